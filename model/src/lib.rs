@@ -37,6 +37,7 @@ pub mod log;
 pub mod partition;
 pub mod broker;
 pub mod threads;
+pub mod quota;
 
 // The metadata quorum and the controller.
 pub mod quorum;

@@ -184,6 +184,14 @@ pub enum Outgoing {
         /// The connection.
         connection: ConnectionId,
     },
+    /// The node throttles a connection that a peer opened, or has stopped throttling it. A world need not read from a muted
+    /// connection. Requests that it delivers nevertheless wait in the node.
+    Mute {
+        /// The connection.
+        connection: ConnectionId,
+        /// Whether it is muted from now on.
+        muted: bool,
+    },
 }
 
 /// Everything that a step wants done.

@@ -1,6 +1,6 @@
 //! A node: one process of the cluster, with its role.
 
-use alloc::boxed::Box;
+use alloc::{boxed::Box, sync::Arc};
 
 pub use crate::machine::{NodeSetup, NodeSetup as Setup};
 use crate::{
@@ -12,6 +12,7 @@ use crate::{
     machine::{Effects, Input, Machine},
     processor::{Processor, ProcessorConfig},
     producer::Producer,
+    quota::QuotaSetup,
     threads::{self, RequestCosts},
     time::{Instant, Now},
 };
@@ -82,6 +83,18 @@ impl Node {
         match &mut self {
             Node::Controller(controller) => threads::give(&mut **controller, costs),
             Node::Broker(broker) => threads::give(&mut **broker, costs),
+            _ => {}
+        }
+        self
+    }
+
+    /// The same process in a simulated cluster with quotas. Call it before the first step. On real sockets quotas come from
+    /// requests, and [`NameClient`](crate::command::NodeCommand::NameClient) names the clients.
+    #[must_use]
+    pub fn with_quotas(mut self, setup: Arc<QuotaSetup>) -> Node {
+        match &mut self {
+            Node::Controller(controller) => controller.quota_setup = Some(setup),
+            Node::Broker(broker) => broker.know_clients(setup),
             _ => {}
         }
         self

@@ -123,6 +123,7 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
     let setup =
         |id: NodeId| NodeSetup { id, seed, museum, voters: voters.clone(), bootstrap: brokers.clone() };
     let disk = disk_config(&scenario.topology.disk);
+    let quotas = scenario.quota_setup().map(Arc::new);
     let node_setups = nodes.iter().map(|id| SimulatedNode {
         id: *id,
         role: all_nodes.role(scenario, *id),
@@ -131,6 +132,7 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
         setup: setup(*id),
         level_changes: scenario.changes_features(),
         request_costs: scenario.topology.request_costs.as_ref().map(|costs| costs.in_model()),
+        quotas: quotas.clone(),
     });
     let network = network_of(scenario, seed, &nodes);
     let plan = Plan::new(scenario.faults.clone(), seed, chaos_ends).in_racks(scenario.topology.racks());

@@ -50,6 +50,7 @@ fn main() {
         "consumers",
         "groups",
         "disks",
+        "quotas",
         "transactions",
         "lessons",
         "regressions",

@@ -196,6 +196,9 @@ kinds! {
     StoreRestored(partition) = "store.ready" by Client, "The store of a partition is restored, and its processor goes on with the partition.";
     StoreClosed(partition) = "store.close" by Client, "A processor closes the store of a partition.";
     RequestDone = "request.done" by Server, "A server with simulated threads has sent the response to a request.";
+    QuotaChanged = "quota.change" by Server, "A committed metadata record sets or removes a quota.";
+    QuotaUsed = "quota.use" by Server, "A broker counts a request of a client with a quota.";
+    ClientThrottled = "quota.throttle" by Server, "A broker tells a client above its quota to wait, and reads nothing from its connection meanwhile.";
     AdminDone = "admin.done" by Client, "An operator's request was answered.";
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
     Halted = "node.halt" by Server, "A process ends itself.";

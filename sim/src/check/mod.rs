@@ -87,6 +87,7 @@ mod single_leader_per_epoch;
 mod snapshot_covers_log_start;
 mod stable_groups_are_reconciled;
 mod stores_count_once;
+mod quotas_are_kept;
 mod transactions_end_one_way;
 mod unclean_replica_is_excluded;
 mod voters_catch_up;
@@ -227,6 +228,7 @@ checks! {
     fenced_members_were_replaced
     results_count_once
     stores_count_once
+    quotas_are_kept
     nodes_stay_up
     quorum_elects_leader
     controller_is_active

@@ -368,6 +368,11 @@ findings! {
         CountTooHigh "a store of {group} counts a record of {partition} again" []
         CountTooLow "a store of {group} lacks a record of {partition}" []
     }
+    quotas_are_kept {
+        ThrottledBelowQuota "{node} throttles a client more than its quota asks for" []
+        NotThrottledAboveQuota "{node} does not hold a client to its quota" []
+        ServedWhileThrottled "{node} serves a connection that it has throttled" []
+    }
     nodes_stay_up {
         DiskFailsAfterEachStart "{node} ends itself after each start" []
     }

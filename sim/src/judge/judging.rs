@@ -244,6 +244,8 @@ impl Judge {
     pub fn recovery(&self, at: Instant) -> Recovery {
         let mut missing = self.missing(at).map(|(info, _)| info.name);
         match missing.next() {
+            // Their checks excuse them, but they may still have work to do.
+            None if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             Some(_) if !self.violations().is_empty() => Recovery::Failed,
             // All else that is missing can follow from this.

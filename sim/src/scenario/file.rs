@@ -24,6 +24,7 @@ pub use super::{
         FeatureLevel, OfTopic,
     },
     processor::{Guarantee, Processor},
+    quotas::Quota,
     request_costs::RequestCosts,
     transactions::{TRANSACTIONAL_ID, Transactions},
     workload::{
@@ -146,6 +147,9 @@ pub struct Topology {
     /// once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_costs: Option<RequestCosts>,
+    /// Quotas that the cluster has from its start, such as `{ "client_id": "shop", "producer_byte_rate": 50000 }`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub quotas: Vec<Quota>,
     /// Nodes whose clocks are wrong. All other clocks are exact.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clocks: Vec<Clock>,

@@ -5,6 +5,7 @@
 //! - `faults`: what goes wrong, one file each.
 //! - `operations`: what operators do, one file each.
 //! - `request_costs`: how long servers work on requests.
+//! - `quotas`: the quotas of clients.
 //! - `expect`: the expected result.
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
 //! - `adding`: faults that tests add in code.
@@ -15,6 +16,7 @@ pub mod file;
 pub mod workload;
 pub mod transactions;
 pub mod request_costs;
+pub mod quotas;
 pub mod processor;
 pub mod faults;
 pub mod operations;

@@ -8,11 +8,12 @@ use trial_model::{
     node::Role,
     processor::ProcessingGuarantee,
     protocol::{produce::Acks, transactions::IsolationLevel},
+    quota::QuotaWindows,
     transaction::TRANSACTIONS_TOPIC,
     units::NodeId,
 };
 
-use super::{AllNodes, processor_config, producer_config, work};
+use super::{AllNodes, broker_config, processor_config, producer_config, work};
 use crate::{
     check::{ClientInfo, ClientKind, JudgeSetup, Patience, TopicRules, TransactionInfo},
     scenario::{
@@ -65,10 +66,19 @@ pub(super) fn judge_setup(scenario: &Scenario, all_nodes: &AllNodes, except: BTr
         demanded: scenario.expect.violated().iter().map(|check| check.0.into()).collect(),
         required: scenario.require.clone(),
         writes_back: topology.disk.writeback.is_some(),
+        quota_windows: quota_windows(topology),
         except,
         patience: patience(scenario, &broker, &controller),
         keep: 0,
     }
+}
+
+fn quota_windows(topology: &file::Topology) -> Vec<(NodeId, QuotaWindows)> {
+    let windows = (1..=topology.brokers).map(NodeId::broker).map(|node| {
+        let config = broker_config(topology, node);
+        (node, QuotaWindows::new(config.quota_window_num, config.quota_window_size_seconds))
+    });
+    windows.filter(|(_, windows)| *windows != QuotaWindows::DEFAULT).collect()
 }
 
 /// What the checks need to know of a client.

@@ -75,6 +75,7 @@ pub fn is_chatter(event: &Event) -> bool {
             | EventKind::BatchRetried
             | EventKind::RecordFailed
             | EventKind::RecordCounted
+            | EventKind::QuotaUsed
     )
 }
 
@@ -101,6 +102,7 @@ pub fn is_echo(event: &Event) -> bool {
         | Event::BrokerUnfenced { active, .. }
         | Event::BrokerLeaving { active, .. }
         | Event::FeatureLevelChanged { active, .. }
+        | Event::QuotaChanged { active, .. }
         | Event::ProducerIdsAllocated { active, .. } => !active,
         _ => false,
     }

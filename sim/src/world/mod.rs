@@ -143,6 +143,8 @@ pub struct SimulatedNode {
     pub level_changes: bool,
     /// What requests cost its threads. `None` if it works on every request at once.
     pub request_costs: Option<RequestCosts>,
+    /// The first quotas and the names of the clients, if the run has quotas.
+    pub quotas: Option<std::sync::Arc<trial_model::quota::QuotaSetup>>,
 }
 
 impl World {

@@ -89,6 +89,16 @@ pub struct Fuzz {
     /// only damaged files show.
     #[arg(long, conflicts_with = "files")]
     damage: bool,
+    /// Give the servers of every random cluster threads, queues and costs of requests, instead of one in eight.
+    #[arg(long, conflicts_with = "files")]
+    costs: bool,
+    /// Put the brokers of every random cluster into racks, instead of one in eight.
+    #[arg(long, conflicts_with = "files")]
+    racks: bool,
+    /// Give the clients of every random cluster quotas, instead of one in eight. On by itself if --plant names a bug of
+    /// quotas.
+    #[arg(long, conflicts_with = "files")]
+    quotas: bool,
     /// Encode each message in Kafka's wire format and decode it again. A run fails if this changes a message.
     #[arg(long)]
     wire: bool,
@@ -501,11 +511,18 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
     let campaign = &plan.campaign;
     let what = match campaign.scenarios.len() {
         0 => {
-            let with = match (campaign.transactions, campaign.damage) {
-                (true, true) => " with transactions and damaged files",
-                (true, false) => " with transactions",
-                (false, true) => " with damaged files",
-                (false, false) => "",
+            let parts = [
+                (campaign.transactions, "transactions"),
+                (campaign.damage, "damaged files"),
+                (campaign.costs, "costs"),
+                (campaign.racks, "racks"),
+                (campaign.quotas, "quotas"),
+            ];
+            let parts: Vec<&str> = parts.into_iter().filter(|(has, _)| *has).map(|(_, part)| part).collect();
+            let with = match parts.as_slice() {
+                [] => String::new(),
+                [only] => format!(" with {only}"),
+                [first @ .., last] => format!(" with {} and {last}", first.join(", ")),
             };
             format!("random clusters{with}, {}", campaign.strategy)
         }

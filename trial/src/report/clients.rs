@@ -1,6 +1,6 @@
 //! The lines about what the clients of a run got: one or two for each producer, one for each group.
 
-use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, QueueTotal, Waits};
+use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, QueueTotal, ThrottleTotal, Waits};
 
 use super::words::{brief, grouped, wrapped};
 
@@ -17,7 +17,8 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
     let groups = clients.groups.iter().take(TOLD).map(|it| (it.group.as_str(), vec![group(it)]));
     let queues = clients.queues.iter().filter(|it| it.waits.longest >= LONG).take(TOLD);
     let queues = queues.map(|it| (it.server.as_str(), vec![queue(it)]));
-    let told: Vec<(&str, Vec<String>)> = producers.chain(groups).chain(queues).collect();
+    let throttles = clients.throttles.iter().take(TOLD).map(|it| (it.client.as_str(), vec![throttle(it)]));
+    let told: Vec<(&str, Vec<String>)> = producers.chain(groups).chain(throttles).chain(queues).collect();
     let width = told.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0).min(24);
     let mut lines = Vec::new();
     for (name, texts) in &told {
@@ -31,6 +32,7 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
         lines.extend(texts.enumerate().map(|(nth, text)| format!("{:<width$}  {text}", label(nth))));
     }
     let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
+    let more = more + clients.throttles.len().saturating_sub(TOLD);
     if more > 0 {
         lines.push(format!("… and {more} more clients in result.json"));
     }
@@ -70,6 +72,15 @@ fn queue(it: &QueueTotal) -> String {
     let QueueTotal { waits, api, of, at, .. } = it;
     let at = format!("{}.{} s", at / 1_000_000_000, at / 100_000_000 % 10);
     format!("requests waited in its queue: median {}; the longest was {api} of {of} at {at}", times(*waits))
+}
+
+fn throttle(it: &ThrottleTotal) -> String {
+    let ThrottleTotal { quota, shared_by, times, total, longest, .. } = it;
+    let often = match times {
+        1 => "once".into(),
+        _ => format!("{} times, longest {}", grouped(*times), brief(*longest)),
+    };
+    format!("throttled for {} by {quota} of {shared_by}: {often}", brief(*total))
 }
 
 /// `4.1 ms, 99 % 9.0 ms, longest 21 ms`.

@@ -322,6 +322,12 @@ impl Words<'_> {
                 let text = format!("A commit of {} is refused: {}.", self.me(), error.name());
                 self.sentence(83, text).map(Moment::repeated)
             }
+            Event::ClientThrottled { of, .. } => {
+                let (client, quota) = (self.name(of.client), of.quota.with(of.limit));
+                let text =
+                    format!("{} makes {client} wait: {} is above its {quota}.", self.me(), of.shared_by);
+                self.sentence(72, text).map(Moment::repeated)
+            }
             Event::AdminDone { what, error } if !BuiltInClients::include(self.node) => {
                 let text = match error {
                     None => format!("The cluster does what {} asks: {what}.", self.me()),

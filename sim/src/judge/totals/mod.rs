@@ -5,11 +5,13 @@
 //! - `disturbances`: when faults disturbed the cluster.
 //! - `waits`: how long records waited.
 //! - `queues`: how long requests waited for the servers' threads.
+//! - `throttles`: which quota held back which client, and for how long.
 
 mod disturbances;
 mod groups;
 mod producers;
 mod queues;
+mod throttles;
 mod waits;
 
 use serde::{Deserialize, Serialize};
@@ -25,8 +27,11 @@ use self::{
     groups::{Origins, Reading},
     producers::Sending,
     queues::Queues,
+    throttles::Throttles,
 };
-pub use self::{groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, waits::Waits};
+pub use self::{
+    groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, throttles::ThrottleTotal, waits::Waits,
+};
 use super::{history::History, setup::JudgeSetup};
 use crate::{judge::promise::Scene, trace::world_event::WorldEvent};
 
@@ -42,12 +47,15 @@ pub struct ClientTotals {
     /// The servers whose requests had to wait for a thread, the longest wait first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub queues: Vec<QueueTotal>,
+    /// The clients that were above a quota, the longest wait first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub throttles: Vec<ThrottleTotal>,
 }
 
 impl ClientTotals {
     /// Whether there was no client.
     pub fn is_empty(&self) -> bool {
-        self.producers.is_empty() && self.groups.is_empty()
+        self.producers.is_empty() && self.groups.is_empty() && self.throttles.is_empty()
     }
 }
 
@@ -57,12 +65,19 @@ pub(crate) struct Accounts {
     reading: Reading,
     disturbances: Disturbances,
     queues: Queues,
+    throttles: Throttles,
 }
 
 impl Accounts {
     pub(super) fn new(setup: &JudgeSetup) -> Accounts {
         let (sending, reading) = (Sending::default(), Reading::new(setup));
-        Accounts { sending, reading, disturbances: Disturbances::default(), queues: Queues::default() }
+        Accounts {
+            sending,
+            reading,
+            disturbances: Disturbances::default(),
+            queues: Queues::default(),
+            throttles: Throttles::default(),
+        }
     }
 
     /// The calls of `send` that block, and since when.
@@ -73,6 +88,7 @@ impl Accounts {
     /// Takes an event of a node, after the history.
     pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event, history: &History) {
         self.queues.event(at, node, event);
+        self.throttles.event(at, event);
         if node.role() == NodeRole::Client && !history.is_auditor(node) {
             self.sending.event(node, event, history);
             self.reading.event(at, node, event, history);
@@ -100,7 +116,15 @@ impl Accounts {
         let origins = Origins::new(scene.history, &self.reading);
         let producers = producers::producers(scene, &self.sending, &self.disturbances, lost, &origins);
         let (groups, examples) = groups::groups(scene, &self.reading, &origins).into_iter().unzip();
-        (ClientTotals { producers, groups, queues: self.queues.totals(scene) }, examples)
+        (
+            ClientTotals {
+                producers,
+                groups,
+                queues: self.queues.totals(scene),
+                throttles: self.throttles.totals(scene),
+            },
+            examples,
+        )
     }
 
     /// How long the acknowledgements of an application's records took. A record that was refused waits for ever:

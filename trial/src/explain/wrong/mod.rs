@@ -165,6 +165,7 @@ pub(super) fn committed_at(event: &Event) -> Option<trial_model::units::Offset> 
         | Event::BrokerLeaving { at, .. }
         | Event::ProducerIdsAllocated { at, .. }
         | Event::FeatureLevelChanged { at, .. }
+        | Event::QuotaChanged { at, .. }
         | Event::TopicCreated { at, .. }
         | Event::TopicDeleted { at, .. } => Some(*at),
         _ => None,

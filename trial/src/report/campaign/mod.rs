@@ -114,6 +114,15 @@ pub struct CampaignSettings {
     /// True if files are damaged in every random cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub damage: bool,
+    /// True if every random cluster has threads and costs of requests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub costs: bool,
+    /// True if every random cluster has racks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub racks: bool,
+    /// True if every random cluster has quotas.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub quotas: bool,
     /// True if messages are encoded in Kafka's wire format.
     #[serde(default)]
     pub wire: bool,
@@ -548,6 +557,9 @@ pub(crate) mod tests {
                 groups: false,
                 transactions: false,
                 damage: false,
+                costs: false,
+                racks: false,
+                quotas: false,
                 wire: false,
                 without: Vec::new(),
                 canary: false,

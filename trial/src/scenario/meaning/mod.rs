@@ -13,6 +13,7 @@ mod processors;
 mod faults;
 mod triggers;
 mod properties;
+mod quotas;
 mod require;
 
 use super::{

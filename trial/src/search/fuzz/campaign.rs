@@ -53,6 +53,12 @@ pub struct Campaign {
     pub transactions: bool,
     /// Whether files are damaged in every drawn cluster; otherwise in some.
     pub damage: bool,
+    /// Whether the servers of every drawn cluster have threads and queues; otherwise those of some.
+    pub costs: bool,
+    /// Whether the brokers of every drawn cluster are in racks; otherwise those of some.
+    pub racks: bool,
+    /// Whether the clients of every drawn cluster have quotas; otherwise those of some.
+    pub quotas: bool,
     /// Whether drawn clusters encode every message in Kafka's wire format.
     pub wire: bool,
     /// Planted bugs, in addition to those that the scenarios plant.
@@ -226,8 +232,18 @@ impl Campaign {
     /// The proposals for this shard, from the first run on.
     pub fn search(&self) -> Search {
         let series = Series { base: self.base, shard: self.shard, runs: self.limits.runs };
-        let Campaign { unlimited, groups, transactions, damage, wire, .. } = *self;
-        let wanted = DrawOptions { unlimited, groups, transactions, damage, wire, ..DrawOptions::default() };
+        let Campaign { unlimited, groups, transactions, damage, costs, racks, quotas, wire, .. } = *self;
+        let wanted = DrawOptions {
+            unlimited,
+            groups,
+            transactions,
+            damage,
+            costs,
+            racks,
+            quotas,
+            wire,
+            ..DrawOptions::default()
+        };
         let strategy = match &self.scenarios[..] {
             [] => self.strategy.begin(wanted, &self.corpus, series),
             scenarios => {
@@ -403,6 +419,9 @@ mod tests {
             groups: false,
             transactions: false,
             damage: false,
+            costs: false,
+            racks: false,
+            quotas: false,
             wire: false,
             museum: Museum::default(),
             without: BTreeSet::new(),
