@@ -8,6 +8,7 @@ use bytes::Bytes;
 use crate::{
     event::RecordTag,
     machine::ConnectionId,
+    mirror::Relayed,
     protocol::{
         NamedPartition, TopicName,
         admin::{AdminRequest, REQUEST_TIMEOUT},
@@ -116,6 +117,8 @@ pub enum NodeCommand {
     NameClient(ConnectionId, Requester),
     /// Broker: its threads have worked so long on the last request of a connection. Simulated threads need no command.
     Worked(ConnectionId, Duration),
+    /// A mirror or its relay: the other one hands this over.
+    Relayed(Relayed),
 }
 
 impl NodeCommand {

@@ -138,6 +138,10 @@ macro_rules! config {
     };
 }
 
+mod mirror;
+
+pub use self::mirror::MirrorConfig;
+
 const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }

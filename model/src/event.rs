@@ -1142,6 +1142,59 @@ pub enum Event {
         /// store again.
         lost: bool,
     } = 99,
+    /// `mirror.resume`: A mirror begins to copy a partition.
+    MirrorResumed {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The offset that it has stored. `None` if it begins at the start of the log.
+        offset: Option<Offset>,
+    } = 113,
+    /// `mirror.copy`: A mirror has read a record and sends its copy.
+    RecordMirrored {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The offset of the record in the source.
+        offset: Offset,
+        /// The beginning of what identifies the record.
+        origin: Payload,
+        /// The copy.
+        tag: RecordTag,
+    } = 114,
+    /// `mirror.store`: A mirror stores how far it has copied a partition.
+    MirrorStored {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// One past the last record whose copy is acknowledged.
+        offset: Offset,
+    } = 115,
+    /// `mirror.checkpoint`: A mirror translates the committed offset of a group.
+    OffsetTranslated {
+        /// The group.
+        group: GroupId,
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The committed offset in the source.
+        upstream: Offset,
+        /// Where the group goes on in the target.
+        downstream: Offset,
+    } = 116,
+    /// `mirror.fail`: A copy was refused. The mirror copies nothing more until it starts again.
+    MirrorFailed {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The error.
+        error: ErrorCode,
+    } = 117,
     /// `request.done`: A server has sent the response to a request. Only servers with simulated threads report it.
     RequestDone {
         /// The API.

@@ -56,6 +56,7 @@ pub mod client;
 pub mod producer;
 pub mod consumer;
 pub mod processor;
+pub mod mirror;
 pub mod admin;
 
 /// The amount of random search in a test: `short` by default, `long` if `TRIAL_LONG` is set, as in `.ci/nightly`.

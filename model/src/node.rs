@@ -10,6 +10,7 @@ use crate::{
     consumer::Consumer,
     controller::Controller,
     machine::{Effects, Input, Machine},
+    mirror::{Mirror, MirrorSetup, Relay},
     processor::{Processor, ProcessorConfig},
     producer::Producer,
     quota::QuotaSetup,
@@ -33,6 +34,10 @@ pub enum Role {
     Admin,
     /// A processor: a consumer and a producer in one application.
     Processor(ProcessorConfig),
+    /// MirrorMaker 2, in the cluster that it writes.
+    Mirror(Box<MirrorSetup>),
+    /// The end of MirrorMaker 2 in the cluster that it reads.
+    Relay,
 }
 
 /// A process of any role.
@@ -50,6 +55,10 @@ pub enum Node {
     Admin(Box<Admin>),
     /// A processor: a consumer and a producer in one application.
     Processor(Box<Processor>),
+    /// MirrorMaker 2, in the cluster that it writes.
+    Mirror(Box<Mirror>),
+    /// The end of MirrorMaker 2 in the cluster that it reads.
+    Relay(Relay),
 }
 
 impl Node {
@@ -63,6 +72,8 @@ impl Node {
             Role::Consumer(config) => Node::Consumer(Box::new(Consumer::new(setup, config))),
             Role::Admin => Node::Admin(Box::new(Admin::new(setup))),
             Role::Processor(config) => Node::Processor(Box::new(Processor::new(setup, config))),
+            Role::Mirror(config) => Node::Mirror(Box::new(Mirror::new(setup, *config))),
+            Role::Relay => Node::Relay(Relay),
         }
     }
 
@@ -123,6 +134,8 @@ impl Machine for Node {
             Node::Consumer(consumer) => consumer.step(now, input, effects),
             Node::Admin(admin) => admin.step(now, input, effects),
             Node::Processor(processor) => processor.step(now, input, effects),
+            Node::Mirror(mirror) => mirror.step(now, input, effects),
+            Node::Relay(relay) => relay.step(now, input, effects),
         }
     }
 
@@ -134,6 +147,8 @@ impl Machine for Node {
             Node::Consumer(consumer) => consumer.deadline(),
             Node::Admin(admin) => admin.deadline(),
             Node::Processor(processor) => processor.deadline(),
+            Node::Mirror(mirror) => mirror.deadline(),
+            Node::Relay(relay) => relay.deadline(),
         }
     }
 }

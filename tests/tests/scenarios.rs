@@ -52,6 +52,7 @@ fn main() {
         "disks",
         "quotas",
         "transactions",
+        "regions",
         "lessons",
         "regressions",
     ];

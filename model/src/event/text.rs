@@ -435,6 +435,16 @@ impl fmt::Display for EventText<'_> {
             Event::RecordForwarded { partition, offset, tag } => {
                 write!(f, "{} @{offset} as record {}", Named(n, partition), tag.0)
             }
+            Event::MirrorResumed { topic, nth, offset: Some(offset) } => write!(f, "{topic}-{nth} @{offset}"),
+            Event::MirrorResumed { topic, nth, offset: None } => write!(f, "{topic}-{nth} from its start"),
+            Event::RecordMirrored { topic, nth, offset, tag, .. } => {
+                write!(f, "{topic}-{nth} @{offset} as record {}", tag.0)
+            }
+            Event::MirrorStored { topic, nth, offset } => write!(f, "{topic}-{nth} up to {offset}"),
+            Event::OffsetTranslated { group, topic, nth, upstream, downstream } => {
+                write!(f, "{group} {topic}-{nth} {upstream} → {downstream}")
+            }
+            Event::MirrorFailed { topic, nth, error } => write!(f, "{topic}-{nth} {error}"),
             Event::StoreRestoring { partition, changelog, end } => {
                 write!(f, "{} from {} up to {end}", Named(n, partition), Named(n, changelog))
             }

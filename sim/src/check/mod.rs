@@ -80,6 +80,7 @@ mod recovery_keeps_flushed;
 mod recovery_keeps_undamaged;
 mod replicas_agree;
 mod results_count_once;
+mod mirror_skips_nothing;
 mod sends_keep_their_order;
 mod shutdown_completes;
 mod single_controller_per_epoch;
@@ -227,6 +228,7 @@ checks! {
     groups_process_every_record
     fenced_members_were_replaced
     results_count_once
+    mirror_skips_nothing
     stores_count_once
     quotas_are_kept
     nodes_stay_up

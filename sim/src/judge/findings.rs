@@ -360,6 +360,10 @@ findings! {
     fenced_members_were_replaced {
         FencedByItself "{node} is fenced by its own former process" ["member" "wrong"]
     }
+    mirror_skips_nothing {
+        MirrorSkipsRecords "the mirror goes on behind records that it has not copied" []
+        TranslationSkipsRecords "the mirror translates an offset too far" []
+    }
     results_count_once {
         NoResult "a record of {partition} has no result of {group}" []
         TwoResults "a record of {partition} has several results of {group}" []
@@ -440,13 +444,16 @@ findings! {
         OperatorUnanswered "{node} gets no answer" []
     }
     no_loss {
+        RecordsNotMirrored "acknowledged records are missing in a second cluster" []
         AcknowledgedRecordsLost "acknowledged records are lost" []
     }
     no_repeats {
         RecordsProcessedAgain "records are processed again" []
+        RecordsProcessedInBothClusters "records are processed again in a second cluster" []
     }
     no_gaps {
         RecordsNeverProcessed "records are never processed" []
+        RecordsNeverProcessedAnywhere "records are processed in neither cluster" []
     }
     wait {
         AcknowledgementsTooLate "acknowledgements come too late" []

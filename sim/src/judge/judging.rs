@@ -19,7 +19,7 @@ use super::{
     promise::{Check, CheckInfo, Kind, Scene, Unsettled, Watch},
     require::{Outcome, USUAL},
     setup::JudgeSetup,
-    totals::{Accounts, ClientTotals},
+    totals::{Accounts, Books, ClientTotals},
 };
 use crate::trace::{
     names::RunNames,
@@ -311,6 +311,11 @@ impl Judge {
     fn scene(&self) -> Scene<'_> {
         let (at, node) = (self.now, NodeId(0));
         Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup }
+    }
+
+    /// All that is known of the cluster, to compare it with another one.
+    pub(crate) fn books(&self) -> Books<'_> {
+        Books { scene: self.scene(), accounts: &self.accounts }
     }
 
     /// What the clients got.

@@ -26,6 +26,7 @@ pub use super::{
     processor::{Guarantee, Processor},
     quotas::Quota,
     request_costs::RequestCosts,
+    second_cluster::{Failover, Mirror, SecondCluster},
     transactions::{TRANSACTIONAL_ID, Transactions},
     workload::{
         Acks, Actor, Admin, AdminStep, Assign, CommitNow, CommitPolicy, Consumer, ConsumerAction,
@@ -92,6 +93,9 @@ pub struct Scenario {
     /// More faults, drawn at random from the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemesis: Option<Nemesis>,
+    /// A second cluster in another region, with MirrorMaker 2 between the two, and a failover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second_cluster: Option<Box<SecondCluster>>,
     /// How long the run takes.
     pub phases: Phases,
     /// The checks that must hold, and events that must occur (`sometimes`). If no check is named, all of them run.

@@ -12,6 +12,7 @@ use super::{
     file::{Actor, Client, ClusterChange, Config},
     names::Setting,
 };
+use crate::world::director::workload::MIRROR;
 
 /// A limit in a file: left out, `null`, or a value.
 pub type Limit = Option<Option<Setting>>;
@@ -107,9 +108,12 @@ impl Scenario {
         let limits = |quota: &Quota| {
             quota.changes().into_iter().filter_map(|(kind, limit)| Some((kind, limit?))).collect()
         };
+        let named = Requester::new(Requester::ANONYMOUS, trial_model::mirror::NAME);
+        let mirror = (MIRROR, ClientNames { producing: named.clone(), otherwise: named });
+        let clients = self.clients().into_iter().map(|client| (client.id, self.names_of(&client)));
         Some(QuotaSetup {
             quotas: self.topology.quotas.iter().map(|quota| (quota.entity(), limits(quota))).collect(),
-            clients: self.clients().iter().map(|client| (client.id, self.names_of(client))).collect(),
+            clients: clients.chain(self.second_cluster.is_some().then_some(mirror)).collect(),
         })
     }
 

@@ -75,6 +75,7 @@ pub fn is_chatter(event: &Event) -> bool {
             | EventKind::BatchRetried
             | EventKind::RecordFailed
             | EventKind::RecordCounted
+            | EventKind::RecordMirrored
             | EventKind::QuotaUsed
     )
 }

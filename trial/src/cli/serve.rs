@@ -307,6 +307,11 @@ fn given(file: Option<&Path>, place: &ServerArgs, output: &mut Output) -> Result
     if let Some(file) = &place.properties {
         kafka_settings::put(&mut scenario, file, output)?;
     }
+    if scenario.second_cluster.is_some() {
+        return Err(
+            output.fail(Exit::Usage, "a `second_cluster` can be simulated, but not served: leave it out")
+        );
+    }
     Ok(scenario)
 }
 

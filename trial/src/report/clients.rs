@@ -5,7 +5,7 @@ use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, QueueTot
 use super::words::{brief, grouped, wrapped};
 
 /// So many producers and so many groups are told. `result.json` has all.
-const TOLD: usize = 6;
+pub(super) const TOLD: usize = 6;
 /// Shorter waits in a queue are not told, in nanoseconds.
 const LONG: u64 = 10_000_000;
 /// The width of the lines.
@@ -18,7 +18,18 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
     let queues = clients.queues.iter().filter(|it| it.waits.longest >= LONG).take(TOLD);
     let queues = queues.map(|it| (it.server.as_str(), vec![queue(it)]));
     let throttles = clients.throttles.iter().take(TOLD).map(|it| (it.client.as_str(), vec![throttle(it)]));
-    let told: Vec<(&str, Vec<String>)> = producers.chain(groups).chain(throttles).chain(queues).collect();
+    let mut lines = table(producers.chain(groups).chain(throttles).chain(queues).collect());
+    let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
+    let more = more + clients.throttles.len().saturating_sub(TOLD);
+    if more > 0 {
+        lines.push(format!("… and {more} more clients in result.json"));
+    }
+    lines.extend(clients.mirror.iter().flat_map(|it| super::mirror::lines(it)));
+    lines
+}
+
+/// Names in a column of their own, each with its texts.
+pub(super) fn table(told: Vec<(&str, Vec<String>)>) -> Vec<String> {
     let width = told.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0).min(24);
     let mut lines = Vec::new();
     for (name, texts) in &told {
@@ -31,16 +42,11 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
         let label = |nth| if nth == 0 && !is_wide { *name } else { "" };
         lines.extend(texts.enumerate().map(|(nth, text)| format!("{:<width$}  {text}", label(nth))));
     }
-    let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
-    let more = more + clients.throttles.len().saturating_sub(TOLD);
-    if more > 0 {
-        lines.push(format!("… and {more} more clients in result.json"));
-    }
     lines
 }
 
 /// The numbers that are not zero, each with its noun.
-fn counts(counts: &[(u64, &str)]) -> String {
+pub(super) fn counts(counts: &[(u64, &str)]) -> String {
     let told = counts.iter().filter(|(count, _)| *count > 0);
     told.map(|(count, what)| format!(", {} {what}", grouped(*count))).collect()
 }
@@ -84,7 +90,7 @@ fn throttle(it: &ThrottleTotal) -> String {
 }
 
 /// `4.1 ms, 99 % 9.0 ms, longest 21 ms`.
-fn times(waits: Waits) -> String {
+pub(super) fn times(waits: Waits) -> String {
     let Waits { median, p99, longest, .. } = waits;
     format!("{}, 99 % {}, longest {}", brief(median), brief(p99), brief(longest))
 }

@@ -318,6 +318,17 @@ impl Words<'_> {
                     format!("{} throws its store away, because its results do not count, of ", self.me());
                 self.partition(59, &before, *partition, ".").map(Moment::repeated)
             }
+            Event::MirrorResumed { topic, nth, offset: Some(offset) } => self.sentence(
+                71,
+                format!("The mirror goes on with {topic}-{nth} at its stored offset {offset}."),
+            ),
+            Event::MirrorFailed { topic, nth, error } => {
+                let text = format!(
+                    "A copy of {topic}-{nth} is refused: {}. The mirror copies no more.",
+                    error.name()
+                );
+                self.sentence(83, text)
+            }
             Event::CommitFailed { error, retried: false, .. } => {
                 let text = format!("A commit of {} is refused: {}.", self.me(), error.name());
                 self.sentence(83, text).map(Moment::repeated)

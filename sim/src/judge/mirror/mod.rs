@@ -503,6 +503,7 @@ impl Cluster {
             | Event::MemberReconciled { .. }
             | Event::MemberAdded { .. }
             | Event::OffsetAccepted { .. }
+            | Event::OffsetTranslated { .. }
             | Event::OffsetForgotten { .. }
             | Event::OffsetPending { .. }
             | Event::PendingOffsetsEnded { .. }
