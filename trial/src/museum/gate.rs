@@ -84,6 +84,7 @@ const WITNESSED: &[Bug] = &[
     Bug::RecoveryCutsAtOddSegment,
     Bug::TxnCompletionNeverTried,
     Bug::ThrottledChannelNotMuted,
+    Bug::MirrorGuessesOffsets,
 ];
 
 /// The path of the witness that shows a planted bug, if there is one.

@@ -190,6 +190,7 @@ mod tests {
                 {{ "producer": {{ "name": "bank", "topic": "safe", "rate": "5/s", "transactions": {{ "records": 5 }} }} }},
                 {{ "processor": {{ "name": "app", "from": ["orders"], "to": "safe" }} }},
                 {{ "consumer": {{ "name": "billing", "topic": "orders", "group": "billing", {consumer} }} }} ],
+              "second_cluster": {{ "topology": {{ "controllers": 1, "brokers": 3 }}, "failover": {{ "at": "3s" }} }},
               "phases": {{ "chaos": "5s" }} }}"#
         )
     }

@@ -267,7 +267,7 @@ mod tests {
             assert_eq!(fs::read_to_string(&properties)?, marked(FORMAT), "it has the current format now");
             assert_eq!(cluster_id(path, "lab").as_deref(), Some("lab"));
         }
-        fs::write(&properties, marked("7"))?;
+        fs::write(&properties, marked("8"))?;
         let newer = DataDirectory::open(path.to_owned(), "lab", "lab", NodeId::broker(1));
         assert!(matches!(newer, Err(StartError::Foreign { .. })));
         Ok(())

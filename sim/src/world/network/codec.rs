@@ -280,6 +280,16 @@ impl Checked<'_> {
 
 /// Copies what only applications need of a refused batch, and what nodes do not read from the frame.
 fn take_texts_over(decoded: &mut Response, sent: &Response) {
+    // Kafka does not list every synonym of a setting. The value that counts and its origin must arrive.
+    if let (Response::DescribeConfigs(decoded), Response::DescribeConfigs(sent)) = (&mut *decoded, sent) {
+        let decoded = decoded.resources.iter_mut().flat_map(|(_, entries)| entries).flatten();
+        for (decoded, sent) in decoded.zip(sent.resources.iter().flat_map(|(_, entries)| entries).flatten()) {
+            let [one, other] = [&*decoded, sent].map(|it| it.said.first().map(|said| (&said.value, said.by)));
+            if one == other {
+                decoded.said = sent.said.clone();
+            }
+        }
+    }
     if let (Response::Produce(decoded), Response::Produce(sent)) = (decoded, sent) {
         for (decoded, sent) in decoded.partitions.iter_mut().zip(&sent.partitions) {
             decoded.rejected = sent.rejected.clone();
