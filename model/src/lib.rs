@@ -14,7 +14,7 @@ extern crate std;
 
 // The contract between a node and the world, and basic types.
 pub mod machine;
-pub mod command;
+pub use machine::command;
 pub mod node;
 pub mod event;
 pub mod units;

@@ -4,14 +4,15 @@
 //! effects. The world is either the simulation, or a real process with sockets and files. The node cannot
 //! tell which.
 
+pub mod command;
+
 use alloc::{boxed::Box, vec::Vec};
 
+use self::command::NodeCommand;
 pub use crate::event::{HaltReason, HaltReason as Halt};
 use crate::{
-    command::NodeCommand,
     disk::{DiskReply, DiskWork},
     event::Event,
-    mirror::Relayed,
     museum::Museum,
     protocol::{Request, Response},
     time::{Instant, Now},
@@ -193,6 +194,15 @@ pub enum Outgoing {
         /// Whether it is muted from now on.
         muted: bool,
     },
+}
+
+/// What a mirror and its relay hand to each other. The world delivers it as [`NodeCommand::Relayed`].
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Relayed {
+    /// To the mirror: this has happened in the source cluster.
+    Input(Box<Input>),
+    /// To the relay: send these messages, and report these events.
+    Effects(Vec<Outgoing>, Vec<Event>),
 }
 
 /// Everything that a step wants done.

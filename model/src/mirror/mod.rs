@@ -23,7 +23,7 @@ mod relay;
 use alloc::{vec, vec::Vec};
 use core::{mem, time::Duration};
 
-pub use self::relay::{Relay, Relayed};
+pub use self::relay::Relay;
 use self::{
     calls::Purpose,
     copying::Copying,
@@ -37,7 +37,7 @@ use crate::{
     config::{ConsumerConfig, MirrorConfig, ProducerConfig},
     consumer::Consumer,
     event::{Event, HaltReason},
-    machine::{Channel, Effects, Input, Machine, NodeSetup},
+    machine::{Channel, Effects, Input, Machine, NodeSetup, Relayed},
     museum::Museum,
     time::{Deadlines, Instant, Now, earliest},
     units::NodeSet,

@@ -3,23 +3,11 @@
 //! Each cluster has a network of its own, and a node belongs to one of them. The mirror is a node of the target. Its relay
 //! stands for it in the source: the relay hands every input to the mirror, and sends and reports what the mirror hands back.
 
-use alloc::{boxed::Box, vec::Vec};
-
 use crate::{
     command::NodeCommand,
-    event::Event,
-    machine::{Effects, Input, Machine, Outgoing},
+    machine::{Effects, Input, Machine, Relayed},
     time::{Instant, Now},
 };
-
-/// What a mirror and its relay hand to each other. The world delivers it as [`NodeCommand::Relayed`].
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Relayed {
-    /// To the mirror: this has happened in the source cluster.
-    Input(Box<Input>),
-    /// To the relay: send these messages, and report these events.
-    Effects(Vec<Outgoing>, Vec<Event>),
-}
 
 /// The process that stands for a mirror in the source cluster. It has no state.
 #[derive(Clone, Copy, Debug, Default)]

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Scene, Violation, safety};
-use crate::{trace::world_event::WorldEvent, world::director::workload::MIRROR};
+use crate::{trace::names::MIRROR, trace::world_event::WorldEvent};
 
 pub(super) const INFO: CheckInfo = safety(
     "mirror_skips_nothing",

@@ -23,7 +23,7 @@ use crate::{
         min_insync,
         values::{CheckName, Shift},
     },
-    world::director::workload::MIRROR,
+    trace::names::MIRROR,
 };
 
 /// What the checks need to know of a scenario, for judging a recorded run.

@@ -15,7 +15,7 @@ use crate::{
     check::{Judge, Violation},
     judge::{
         found::Label,
-        totals::{MirrorTotal, mirrored},
+        totals::{MirrorTotal, Switch, mirrored},
     },
     run::{Options, Run},
     scenario::{Scenario, file::apply},
@@ -79,7 +79,8 @@ pub(super) fn compare(
     let (first, second) = (judges[0]?, judges[1]?);
     let (source, target) = if scenario.is_target() { (second, first) } else { (first, second) };
     let config = scenario.second_cluster.as_ref()?.mirror.settings();
-    Some(mirrored(source.books(), target.books(), &config, scenario.failover()))
+    let switch = scenario.failover().map(|it| Switch { stopped: (!it.keep_mirror).then(|| it.done()) });
+    Some(mirrored(source.books(), target.books(), &config, switch))
 }
 
 /// Adds the run of the other cluster to that of the first, and what the comparison has found.

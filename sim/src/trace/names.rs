@@ -13,6 +13,9 @@ use trial_model::{
     units::{NodeId, TopicId, TopicPartition},
 };
 
+/// The node of the mirror in a scenario with two clusters, and of its relay in the source cluster.
+pub const MIRROR: NodeId = NodeId::client(9_004);
+
 /// Whether only brokers write to the topic: it stores the state of groups or of transactions.
 pub fn is_internal(topic: &str) -> bool {
     topic == OFFSETS_TOPIC || topic == TRANSACTIONS_TOPIC

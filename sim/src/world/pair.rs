@@ -12,8 +12,7 @@ use std::{collections::VecDeque, time::Duration};
 use trial_model::{
     command::NodeCommand,
     event::HaltReason,
-    machine::Input,
-    mirror::Relayed,
+    machine::{Input, Relayed},
     node::Node,
     time::{Instant, earliest},
 };

@@ -11,11 +11,11 @@ use trial_model::{
 use crate::{
     judge::unshown::Attempts,
     scenario::values::WorldKind,
+    trace::names::MIRROR,
     trace::{
         names::RunNames,
         world_event::{Phase, Stop, WorldEvent},
     },
-    world::director::workload::MIRROR,
 };
 
 /// At most this many elections are described.

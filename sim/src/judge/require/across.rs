@@ -9,8 +9,8 @@ use crate::{
         found::{Label, Violation},
         totals::{MirrorTotal, MovedGroup},
     },
+    trace::names::MIRROR,
     words::{are, grouped},
-    world::director::workload::MIRROR,
 };
 
 /// The requirements that are broken.

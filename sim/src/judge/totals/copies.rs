@@ -22,8 +22,8 @@ use crate::{
         found::Violation,
         history::{SendOutcome, SentRecord},
     },
-    scenario::file::Failover,
-    world::director::workload::MIRROR,
+    scenario::values::Span,
+    trace::names::MIRROR,
 };
 
 /// What a mirror has brought from the source cluster to the target cluster.
@@ -125,6 +125,13 @@ impl Copies {
     }
 }
 
+/// A failover.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Switch {
+    /// When the mirror was stopped. `None` if it went on.
+    pub(crate) stopped: Option<Span>,
+}
+
 /// The copies of one record.
 #[derive(Clone, Debug, Default)]
 struct Fate {
@@ -175,7 +182,7 @@ pub(crate) fn mirrored(
     source: Books<'_>,
     target: Books<'_>,
     config: &MirrorConfig,
-    failover: Option<Failover>,
+    failover: Option<Switch>,
 ) -> (MirrorTotal, Vec<Violation>) {
     let (scene, fates) = (source.scene, fates(source, target));
     let (alias, failed) = (config.target_cluster_alias.0.to_string(), target.accounts.copies.failed);
@@ -232,15 +239,15 @@ fn cause(
     is_read: bool,
     fate: &Fate,
     failed: Option<ErrorCode>,
-    failover: Option<Failover>,
+    failover: Option<Switch>,
 ) -> String {
     match (failed, failover) {
         _ if !is_named => "the mirror's `topics` does not name the topic".into(),
         _ if fate.acked.is_some() => "the target has lost the copy".into(),
         (Some(error), _) => format!("the mirror's task has failed with {error}"),
         _ if !is_read => "the mirror has not found the partition (refresh.topics.interval.seconds)".into(),
-        (_, Some(failover)) if !failover.keep_mirror => {
-            format!("the mirror had not copied them when it was stopped at {}", failover.done())
+        (_, Some(Switch { stopped: Some(at) })) => {
+            format!("the mirror had not copied them when it was stopped at {at}")
         }
         _ => "the source has lost them before the mirror could read them".into(),
     }

@@ -22,7 +22,7 @@ use crate::judge::{
     setup::{ClientInfo, ClientKind, JudgeSetup},
     unread::{GroupPosition, positions_of_group},
 };
-use crate::world::director::workload::MIRROR;
+use crate::trace::names::MIRROR;
 
 /// What a consumer group has processed, or a consumer without a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

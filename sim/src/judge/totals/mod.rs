@@ -32,12 +32,15 @@ use self::{
     queues::Queues,
     throttles::Throttles,
 };
-pub(crate) use self::{copies::mirrored, groups::Examples};
+pub(crate) use self::{
+    copies::{Switch, mirrored},
+    groups::Examples,
+};
 pub use self::{
     groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, throttles::ThrottleTotal, waits::Waits,
 };
 use super::{history::History, setup::JudgeSetup};
-use crate::{judge::promise::Scene, trace::world_event::WorldEvent, world::director::workload::MIRROR};
+use crate::{judge::promise::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
 
 /// What the clients of a run got.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -18,7 +18,7 @@ use crate::judge::{
     promise::Scene,
     setup::{ClientInfo, ClientKind},
 };
-use crate::world::director::workload::MIRROR;
+use crate::trace::names::MIRROR;
 
 /// What became of the records of a producer, or of a processor's results. All processes of one entry of the workload
 /// count together.

@@ -130,8 +130,7 @@ const PROBE_AGAIN: Duration = Duration::from_secs(10);
 /// An upper bound for the number of partitions. It gives the prober's records different numbers in each round.
 const MOST_PARTITIONS: u64 = 1_000_000;
 
-/// The node of the mirror in a scenario with two clusters, and of its relay in the source cluster.
-pub const MIRROR: NodeId = NodeId::client(9_004);
+pub use crate::trace::names::MIRROR;
 
 /// The clients that every run has in addition to those of its scenario.
 #[derive(Clone, Copy, Debug)]

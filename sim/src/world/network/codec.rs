@@ -280,11 +280,18 @@ impl Checked<'_> {
 
 /// Copies what only applications need of a refused batch, and what nodes do not read from the frame.
 fn take_texts_over(decoded: &mut Response, sent: &Response) {
-    // Kafka does not list every synonym of a setting. The value that counts and its origin must arrive.
+    // Kafka lists only some synonyms of a setting, and spells defaults in the topic's units. The origin of the value that
+    // counts must arrive, and so must a value that the topic sets itself.
     if let (Response::DescribeConfigs(decoded), Response::DescribeConfigs(sent)) = (&mut *decoded, sent) {
         let decoded = decoded.resources.iter_mut().flat_map(|(_, entries)| entries).flatten();
         for (decoded, sent) in decoded.zip(sent.resources.iter().flat_map(|(_, entries)| entries).flatten()) {
-            let [one, other] = [&*decoded, sent].map(|it| it.said.first().map(|said| (&said.value, said.by)));
+            let [one, other] = [&*decoded, sent].map(|it| {
+                let said = it.said.first()?;
+                Some((
+                    said.by,
+                    (said.by == trial_model::protocol::configs::ConfigOrigin::Topic).then_some(&said.value),
+                ))
+            });
             if one == other {
                 decoded.said = sent.said.clone();
             }

@@ -7,8 +7,7 @@ use bytes::Bytes;
 
 use crate::{
     event::RecordTag,
-    machine::ConnectionId,
-    mirror::Relayed,
+    machine::{ConnectionId, Relayed},
     protocol::{
         NamedPartition, TopicName,
         admin::{AdminRequest, REQUEST_TIMEOUT},
