@@ -244,7 +244,8 @@ impl Judge {
     pub fn recovery(&self, at: Instant) -> Recovery {
         let mut missing = self.missing(at).map(|(info, _)| info.name);
         match missing.next() {
-            None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
+            // Their checks excuse them, but they may still have work to do.
+            None if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             Some(_) if !self.violations().is_empty() => Recovery::Failed,
             // All else that is missing can follow from this.
@@ -261,7 +262,6 @@ impl Judge {
     ///
     /// Of the liveness checks that fail, only the first in causal order is a violation. Its last line names the others.
     pub fn finish(&mut self, at: Instant) {
-        self.cluster.throttled.is_over = true;
         self.now = at;
         self.found.now(at);
         self.settle_aside();
