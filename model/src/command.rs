@@ -7,10 +7,13 @@ use bytes::Bytes;
 
 use crate::{
     event::RecordTag,
+    machine::ConnectionId,
+    mirror::Relayed,
     protocol::{
         NamedPartition, TopicName,
         admin::{AdminRequest, REQUEST_TIMEOUT},
         list_offsets::OffsetSpec,
+        quotas::Requester,
         topics::{CreateTopicsRequest, NewTopic},
         transactions::TransactionResult,
     },
@@ -110,6 +113,12 @@ pub enum NodeCommand {
     EndTransaction(TransactionResult),
     /// Admin: make this request, and report how it ended.
     Call(AdminRequest),
+    /// Broker: the next requests of a connection come from this client. Quotas apply only to clients that are named.
+    NameClient(ConnectionId, Requester),
+    /// Broker: its threads have worked so long on the last request of a connection. Simulated threads need no command.
+    Worked(ConnectionId, Duration),
+    /// A mirror or its relay: the other one hands this over.
+    Relayed(Relayed),
 }
 
 impl NodeCommand {

@@ -138,6 +138,10 @@ macro_rules! config {
     };
 }
 
+mod mirror;
+
+pub use self::mirror::MirrorConfig;
+
 const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
@@ -246,6 +250,8 @@ config! {
         group_consumer_regex_refresh_interval_ms: Duration, "group.consumer.regex.refresh.interval.ms", ms(600_000), 10_000, INT, "after how long the topics that match the regular expressions of a KIP-848 group are looked up again";
         group_consumer_migration_policy: MigrationPolicy, "group.consumer.migration.policy", MigrationPolicy::Bidirectional, 0, 0, "which groups can change to the other protocol while their members keep running";
         group_consumer_assignment_interval_ms: Duration, "group.consumer.assignment.interval.ms", ms(1_000), 0, 15_000, "at least how long the coordinator waits between two new assignments of a KIP-848 group";
+        quota_window_num: u32, "quota.window.num", 11, 1, INT, "over how many windows the bytes and the thread time of a client with a quota are measured";
+        quota_window_size_seconds: u32, "quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";
         socket_request_max_bytes: u32, "socket.request.max.bytes", 100 << 20, 1, INT, "how large a request on a real socket may be";
         num_network_threads: u32, "num.network.threads", 3, 1, INT, "how many threads read requests and send responses; they share the connections (in a simulation with `request_costs`)";
         num_io_threads: u32, "num.io.threads", 8, 1, INT, "how many threads work on requests; one that writes waits for its disk (in a simulation with `request_costs`)";
@@ -291,6 +297,8 @@ config! {
         metadata_max_retention_ms: Option<Duration>, "metadata.max.retention.ms", Some(ms(7 * 24 * 3_600_000)), 0, LONG, "after how long a metadata snapshot is deleted, with the log before the next one; the newest snapshot stays";
         metadata_max_idle_interval_ms: Duration, "metadata.max.idle.interval.ms", ms(500), 0, INT, "how often an idle active controller writes a no-op record; 0 for never";
         producer_ids_block_size: u32, "producer.ids.block.size", 1_000, 1, INT, "how many producer ids a broker gets at once (Kafka: a constant)";
+        controller_quota_window_num: u32, "controller.quota.window.num", 11, 1, INT, "for how many windows a client may save up its controller_mutation_rate";
+        controller_quota_window_size_seconds: u32, "controller.quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";
         socket_request_max_bytes: u32, "socket.request.max.bytes", 100 << 20, 1, INT, "how large a request on a real socket may be";
         num_network_threads: u32, "num.network.threads", 3, 1, INT, "how many threads read requests and send responses; they share the connections (in a simulation with `request_costs`)";
         num_io_threads: u32, "num.io.threads", 8, 1, INT, "how many threads work on requests; one that writes waits for its disk (in a simulation with `request_costs`)";
@@ -361,6 +369,7 @@ config! {
         partitioner: Partitioner, "partitioner", Partitioner::Default, 0, 0, "how the producer chooses the partition of a record (Kafka: partitioner.class)";
         partitioner_adaptive_partitioning_enable: bool, "partitioner.adaptive.partitioning.enable", true, 0, 0, "whether records without a key rather go to partitions with few waiting batches";
         metadata_max_idle_ms: Duration, "metadata.max.idle.ms", ms(300_000), 5_000, LONG, "for how long after the last send the producer asks for the metadata of a topic";
+        client_id: TextSetting, "client.id", TextSetting::default(), 0, 0, "the name by which quotas know the producer; empty for the name of its process";
         transactional_id: TextSetting, "transactional.id", TextSetting::default(), 0, 0, "the name under which the producer writes transactions, also after a restart; empty for none";
         transaction_timeout_ms: Duration, "transaction.timeout.ms", ms(60_000), 0, INT, "after how long the coordinator aborts an open transaction";
         transaction_version: u32, "transaction.version", 2, 0, 2, "which rules the producer's transactions follow until a broker tells it the cluster's level; Kafka's producers have no such setting";
@@ -383,7 +392,7 @@ config! {
         reconnect_backoff_max_ms: Duration, "reconnect.backoff.max.ms", ms(1_000), 0, LONG, "the greatest time between two attempts";
         metadata_max_age_ms: Duration, "metadata.max.age.ms", ms(300_000), 0, LONG, "after how long the client asks for new metadata";
         client_rack: TextSetting, "client.rack", TextSetting::default(), 0, 0, "the rack of the consumer, as in broker.rack; empty for none";
-        client_id: TextSetting, "client.id", TextSetting::default(), 0, 0, "the name of the consumer at the brokers; its member id begins with it";
+        client_id: TextSetting, "client.id", TextSetting::default(), 0, 0, "the name by which quotas know the consumer; empty for the name of its process";
         group_id: TextSetting, "group.id", TextSetting::default(), 0, 0, "the consumer group";
         group_instance_id: TextSetting, "group.instance.id", TextSetting::default(), 0, 0, "the permanent name of a static member in its group (KIP-345)";
         group_protocol: GroupProtocolChoice, "group.protocol", GroupProtocolChoice::Classic, 0, 0, "which group protocol the consumer uses (KIP-848)";

@@ -12,6 +12,7 @@ use alloc::{boxed::Box, string::String, vec::Vec};
 use core::{
     fmt::{self, Formatter},
     hash::Hash,
+    time::Duration,
 };
 
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,7 @@ use crate::{
     protocol::{
         ApiKey, ErrorCode, TopicName,
         produce::Acks,
+        quotas::QuotaKind,
         transactions::{TransactionResult, TransactionState, TransactionVersion},
     },
     record::batch::ProducerStamp,
@@ -34,9 +36,9 @@ use crate::{
 pub use self::{
     data::{
         BrokerState, CommitReason, DamageReason, ForgetReason, GroupState, HaltReason, LogDamage, LogDamages,
-        LogStartReason, MembershipEnd, PartitionState, Payload, QuorumRole, ReadFailure, RebalanceReason,
-        RecordTag, RemovalReason, ReplicaRole, RequestTimes, SeekReason, TransactionCall, TruncateReason,
-        Uncleanable,
+        LogStartReason, MembershipEnd, PartitionState, Payload, QuorumRole, QuotaUse, ReadFailure,
+        RebalanceReason, RecordTag, RemovalReason, ReplicaRole, RequestTimes, SeekReason, TransactionCall,
+        TruncateReason, Uncleanable,
     },
     kind::{EventKind, Reporter},
     text::EventText,
@@ -1140,6 +1142,59 @@ pub enum Event {
         /// store again.
         lost: bool,
     } = 99,
+    /// `mirror.resume`: A mirror begins to copy a partition.
+    MirrorResumed {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The offset that it has stored. `None` if it begins at the start of the log.
+        offset: Option<Offset>,
+    } = 113,
+    /// `mirror.copy`: A mirror has read a record and sends its copy.
+    RecordMirrored {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The offset of the record in the source.
+        offset: Offset,
+        /// The beginning of what identifies the record.
+        origin: Payload,
+        /// The copy.
+        tag: RecordTag,
+    } = 114,
+    /// `mirror.store`: A mirror stores how far it has copied a partition.
+    MirrorStored {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// One past the last record whose copy is acknowledged.
+        offset: Offset,
+    } = 115,
+    /// `mirror.checkpoint`: A mirror translates the committed offset of a group.
+    OffsetTranslated {
+        /// The group.
+        group: GroupId,
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The committed offset in the source.
+        upstream: Offset,
+        /// Where the group goes on in the target.
+        downstream: Offset,
+    } = 116,
+    /// `mirror.fail`: A copy was refused. The mirror copies nothing more until it starts again.
+    MirrorFailed {
+        /// The topic in the source cluster.
+        topic: TopicName,
+        /// The number of the partition.
+        nth: u32,
+        /// The error.
+        error: ErrorCode,
+    } = 117,
     /// `request.done`: A server has sent the response to a request. Only servers with simulated threads report it.
     RequestDone {
         /// The API.
@@ -1149,6 +1204,39 @@ pub enum Event {
         /// Where the time went.
         times: RequestTimes,
     } = 102,
+    /// `quota.change`: A committed metadata record sets or removes a quota.
+    QuotaChanged {
+        /// Whom it is for: `user alice`.
+        entity: String,
+        /// What it limits.
+        quota: QuotaKind,
+        /// The new limit, in the unit of its kind. `None` removes it.
+        limit: Option<u64>,
+        /// The offset of the record.
+        at: Offset,
+        /// True if the active controller reports it.
+        active: bool,
+    } = 110,
+    /// `quota.use`: A broker counts a request of a client with a quota.
+    QuotaUsed {
+        /// The client and its quota.
+        of: Box<QuotaUse>,
+        /// Bytes, or nanoseconds of threads.
+        amount: u64,
+        /// False if the records of a Fetch were left out after all.
+        counts: bool,
+        /// False if the connection has ended before the response.
+        is_answered: bool,
+        /// The throttle time that this quota asks for. Zero if the client is not above it.
+        wait: Duration,
+    } = 111,
+    /// `quota.throttle`: A broker tells a client to wait, and reads nothing from its connection meanwhile.
+    ClientThrottled {
+        /// The client and the quota that it is above.
+        of: Box<QuotaUse>,
+        /// The throttle time.
+        time: Duration,
+    } = 112,
     /// `admin.done`: An operator's request was answered.
     AdminDone {
         /// The request.

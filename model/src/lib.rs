@@ -37,6 +37,7 @@ pub mod log;
 pub mod partition;
 pub mod broker;
 pub mod threads;
+pub mod quota;
 
 // The metadata quorum and the controller.
 pub mod quorum;
@@ -55,6 +56,7 @@ pub mod client;
 pub mod producer;
 pub mod consumer;
 pub mod processor;
+pub mod mirror;
 pub mod admin;
 
 /// The amount of random search in a test: `short` by default, `long` if `TRIAL_LONG` is set, as in `.ci/nightly`.

@@ -11,6 +11,7 @@ use crate::{
     command::NodeCommand,
     disk::{DiskReply, DiskWork},
     event::Event,
+    mirror::Relayed,
     museum::Museum,
     protocol::{Request, Response},
     time::{Instant, Now},
@@ -184,6 +185,14 @@ pub enum Outgoing {
         /// The connection.
         connection: ConnectionId,
     },
+    /// The node throttles a connection that a peer opened, or has stopped throttling it. A world need not read from a muted
+    /// connection. Requests that it delivers nevertheless wait in the node.
+    Mute {
+        /// The connection.
+        connection: ConnectionId,
+        /// Whether it is muted from now on.
+        muted: bool,
+    },
 }
 
 /// Everything that a step wants done.
@@ -198,6 +207,8 @@ pub struct Effects {
     pub disk: DiskWork,
     /// What has happened, for traces, checks and metrics.
     pub events: Vec<Event>,
+    /// What a mirror hands to its relay in the other cluster, or the relay to the mirror.
+    pub relayed: Vec<Relayed>,
     /// Set if the process ends after this step. All other effects are still carried out.
     pub halt: Option<HaltReason>,
 }
@@ -231,6 +242,7 @@ impl Effects {
         self.mail.clear();
         self.disk.clear();
         self.events.clear();
+        self.relayed.clear();
         self.halt = None;
     }
 }

@@ -588,6 +588,12 @@ museum! {
     /// shutdown.
     RecoveryCutsAtOddSegment = "recovery-cuts-at-odd-segment", "none: a mutant", "recovery_keeps_undamaged",
         "one missing byte in an old segment deletes all later segments";
+    /// A mutant: a broker tells a client above its quota to wait, but goes on reading its requests.
+    ThrottledChannelNotMuted = "throttled-channel-not-muted", "none: a mutant", "quotas_are_kept",
+        "a client that does not wait, such as a producer with acks=0, is not held to its quota";
+    /// KAFKA-12468: MirrorMaker 2 adds the distance from the last offset sync to that sync's offset in the target.
+    MirrorGuessesOffsets = "mirror-guesses-offsets", "KAFKA-12468", "mirror_skips_nothing",
+        "a translated offset lies beyond the records that were copied";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

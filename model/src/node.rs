@@ -1,6 +1,6 @@
 //! A node: one process of the cluster, with its role.
 
-use alloc::boxed::Box;
+use alloc::{boxed::Box, sync::Arc};
 
 pub use crate::machine::{NodeSetup, NodeSetup as Setup};
 use crate::{
@@ -10,8 +10,10 @@ use crate::{
     consumer::Consumer,
     controller::Controller,
     machine::{Effects, Input, Machine},
+    mirror::{Mirror, MirrorSetup, Relay},
     processor::{Processor, ProcessorConfig},
     producer::Producer,
+    quota::QuotaSetup,
     threads::{self, RequestCosts},
     time::{Instant, Now},
 };
@@ -32,6 +34,10 @@ pub enum Role {
     Admin,
     /// A processor: a consumer and a producer in one application.
     Processor(ProcessorConfig),
+    /// MirrorMaker 2, in the cluster that it writes.
+    Mirror(Box<MirrorSetup>),
+    /// The end of MirrorMaker 2 in the cluster that it reads.
+    Relay,
 }
 
 /// A process of any role.
@@ -49,6 +55,10 @@ pub enum Node {
     Admin(Box<Admin>),
     /// A processor: a consumer and a producer in one application.
     Processor(Box<Processor>),
+    /// MirrorMaker 2, in the cluster that it writes.
+    Mirror(Box<Mirror>),
+    /// The end of MirrorMaker 2 in the cluster that it reads.
+    Relay(Relay),
 }
 
 impl Node {
@@ -62,6 +72,8 @@ impl Node {
             Role::Consumer(config) => Node::Consumer(Box::new(Consumer::new(setup, config))),
             Role::Admin => Node::Admin(Box::new(Admin::new(setup))),
             Role::Processor(config) => Node::Processor(Box::new(Processor::new(setup, config))),
+            Role::Mirror(config) => Node::Mirror(Box::new(Mirror::new(setup, *config))),
+            Role::Relay => Node::Relay(Relay),
         }
     }
 
@@ -82,6 +94,18 @@ impl Node {
         match &mut self {
             Node::Controller(controller) => threads::give(&mut **controller, costs),
             Node::Broker(broker) => threads::give(&mut **broker, costs),
+            _ => {}
+        }
+        self
+    }
+
+    /// The same process in a simulated cluster with quotas. Call it before the first step. On real sockets quotas come from
+    /// requests, and [`NameClient`](crate::command::NodeCommand::NameClient) names the clients.
+    #[must_use]
+    pub fn with_quotas(mut self, setup: Arc<QuotaSetup>) -> Node {
+        match &mut self {
+            Node::Controller(controller) => controller.quota_setup = Some(setup),
+            Node::Broker(broker) => broker.know_clients(setup),
             _ => {}
         }
         self
@@ -110,6 +134,8 @@ impl Machine for Node {
             Node::Consumer(consumer) => consumer.step(now, input, effects),
             Node::Admin(admin) => admin.step(now, input, effects),
             Node::Processor(processor) => processor.step(now, input, effects),
+            Node::Mirror(mirror) => mirror.step(now, input, effects),
+            Node::Relay(relay) => relay.step(now, input, effects),
         }
     }
 
@@ -121,6 +147,8 @@ impl Machine for Node {
             Node::Consumer(consumer) => consumer.deadline(),
             Node::Admin(admin) => admin.deadline(),
             Node::Processor(processor) => processor.deadline(),
+            Node::Mirror(mirror) => mirror.deadline(),
+            Node::Relay(relay) => relay.deadline(),
         }
     }
 }

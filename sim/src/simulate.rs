@@ -2,6 +2,7 @@
 
 mod judging;
 mod links;
+mod two_clusters;
 mod work;
 
 use std::{
@@ -47,7 +48,7 @@ use crate::{
         director::{
             Director, PhaseEnds, nemesis,
             plan::Plan,
-            workload::{BuiltInClients, Workload},
+            workload::{BuiltInClients, MIRROR, Workload},
         },
         disk::{Disk, DiskConfig},
         engine,
@@ -83,13 +84,20 @@ pub fn simulate(scenario: &Scenario, seed: u64, mut options: Options) -> Run {
 fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
     let scenario = &nemesis::written_out(scenario, seed);
     let names = SharedNames::default();
-    let world = Arc::new(Mutex::new(build(scenario, seed, options, &names)));
+    let mut world = build(scenario, seed, options, &names);
+    let other =
+        scenario.of_other_cluster().map(|it| (nemesis::written_out(&it, seed), SharedNames::default()));
+    if let Some((other, names)) = &other {
+        let theirs = build(other, seed, &mut two_clusters::options_of_other(options), names);
+        world.join(theirs, two_clusters::mirror_ends([scenario, other]));
+    }
+    let world = Arc::new(Mutex::new(world));
     let engine = options.engine;
     let panic = panics::catch(|| match engine {
         Engine::Direct => engine::direct::run(&mut world.lock().expect("only this thread has it")),
         Engine::Tasks(scheduling) => engine::tasks::run(&world, scheduling),
     });
-    let world = match Arc::try_unwrap(world) {
+    let mut world = match Arc::try_unwrap(world) {
         Ok(world) => world.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner),
         // After a panic in a task, other tasks may still hold the world. Then take its content and leave another in
         // place.
@@ -98,11 +106,21 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
             std::mem::replace(&mut *guard, build(scenario, seed, &mut Options::default(), &names))
         }
     };
+    let theirs = world.finish_partner(panic.is_none());
     let outcome = world.finish(panic.is_none());
-    report(scenario, seed, outcome, panic.filter(|_| !options.without.contains("no_panics")), &names, options)
+    let judges = [outcome.judge.as_ref(), theirs.as_ref().and_then(|it| it.judge.as_ref())];
+    let compared = two_clusters::compare(scenario, judges);
+    let panic = panic.filter(|_| !options.without.contains("no_panics"));
+    let mut run = report(scenario, seed, outcome, panic, &names, options);
+    if let Some(((other, names), theirs)) = other.zip(theirs) {
+        let theirs = report(&other, seed, theirs, None, &names, options);
+        two_clusters::add_other(&mut run, theirs, compared, scenario, options);
+    }
+    run
 }
 
 fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNames) -> World {
+    let seed = scenario.cluster_seed(seed);
     let all_nodes = AllNodes::of(scenario);
     for (node, name) in all_nodes.called() {
         names.get().call(node, &name);
@@ -123,6 +141,7 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
     let setup =
         |id: NodeId| NodeSetup { id, seed, museum, voters: voters.clone(), bootstrap: brokers.clone() };
     let disk = disk_config(&scenario.topology.disk);
+    let quotas = scenario.quota_setup().map(Arc::new);
     let node_setups = nodes.iter().map(|id| SimulatedNode {
         id: *id,
         role: all_nodes.role(scenario, *id),
@@ -131,12 +150,14 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
         setup: setup(*id),
         level_changes: scenario.changes_features(),
         request_costs: scenario.topology.request_costs.as_ref().map(|costs| costs.in_model()),
+        quotas: quotas.clone(),
     });
     let network = network_of(scenario, seed, &nodes);
     let plan = Plan::new(scenario.faults.clone(), seed, chaos_ends).in_racks(scenario.topology.racks());
     let workload = Workload::new(scenario, &all_nodes.clients, all_nodes.built_in, seed);
     let director =
         Director::new(plan, workload, all_nodes.built_in, &nodes, ends, options.until, options.stop_at_first);
+    let director = if all_nodes.has_mirror { director.with_mirror(scenario) } else { director };
     let except = options.without.iter().map(|check| (*check).to_string()).collect();
     let judged = (!options.unjudged).then(|| judging::judge_setup(scenario, &all_nodes, except));
     let inspector = judged.as_ref().map(|setup| Inspector::new(setup, Box::new(names.clone())));
@@ -158,7 +179,7 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
         options.progress.take(),
     );
     if let Some((at, seed)) = options.reseed {
-        world.reseed_at(at, seed);
+        world.reseed_at(at, scenario.cluster_seed(seed));
     }
     options.scribe.take().into_iter().for_each(|scribe| world.write_down(scribe));
     world
@@ -173,6 +194,8 @@ pub struct AllNodes {
     pub clients: Vec<Client>,
     pub built_in: BuiltInClients,
     pub servers: Vec<NodeId>,
+    /// Whether the cluster has a mirror, or its relay.
+    pub has_mirror: bool,
 }
 
 impl AllNodes {
@@ -181,14 +204,20 @@ impl AllNodes {
         let built_in = BuiltInClients::NODES;
         let brokers = (1..=scenario.topology.brokers).map(NodeId::broker);
         let servers = brokers.chain((1..=scenario.topology.controllers).map(NodeId::controller)).collect();
-        AllNodes { clients, built_in, servers }
+        AllNodes { clients, built_in, servers, has_mirror: scenario.second_cluster.is_some() }
     }
 
     /// All node ids: brokers, controllers, then clients.
     pub fn nodes(&self) -> Vec<NodeId> {
         let clients = self.clients.iter().map(|client| client.id);
         let built_in = [self.built_in.setup, self.built_in.auditor, self.built_in.prober];
-        self.servers.iter().copied().chain(clients).chain(built_in).collect()
+        self.servers
+            .iter()
+            .copied()
+            .chain(clients)
+            .chain(built_in)
+            .chain(self.has_mirror.then_some(MIRROR))
+            .collect()
     }
 
     /// The clients' names. Brokers and controllers are called by their role and number.
@@ -196,7 +225,8 @@ impl AllNodes {
         let clients = self.clients.iter().map(|client| (client.id, client.name.clone()));
         let BuiltInClients { setup, auditor, prober } = self.built_in;
         let built_in = [(setup, "setup".into()), (auditor, "auditor".into()), (prober, "prober".into())];
-        clients.chain(built_in).collect()
+        let mirror = self.has_mirror.then(|| (MIRROR, trial_model::mirror::NAME.into()));
+        clients.chain(built_in).chain(mirror).collect()
     }
 
     /// What a node runs, with its configuration.
@@ -225,6 +255,9 @@ impl AllNodes {
     }
 
     fn client_role(&self, scenario: &Scenario, node: NodeId) -> Role {
+        if node == MIRROR {
+            return two_clusters::mirror_role(scenario);
+        }
         if node == self.built_in.setup {
             return Role::Admin;
         }
@@ -410,8 +443,9 @@ fn is_named_by(scenario: &Scenario, node: NodeId, selector: &Selector) -> bool {
     match selector {
         Selector::Broker(nth) => node == NodeId::broker(*nth),
         Selector::Controller(nth) => node == NodeId::controller(*nth),
-        Selector::All(group) => group.has(node),
+        Selector::All(group) => group.has(node) && (node != MIRROR || scenario.is_target()),
         Selector::Rack(rack) => scenario.topology.rack_of(node).as_ref() == Some(rack),
+        Selector::Client(name) if node == MIRROR => name == trial_model::mirror::NAME,
         Selector::Client(name) => {
             scenario.clients().iter().any(|client| client.id == node && client.name == *name)
         }
@@ -463,6 +497,7 @@ fn longest_wait(topology: &file::Topology, client: &Role) -> Duration {
                 }
             }
         }
+        Role::Mirror(it) => (it.consumer.request_timeout_ms + it.producer.request_timeout_ms) * 2,
         _ => Duration::ZERO,
     }
 }

@@ -72,6 +72,8 @@ class Conversation:
             }
         if isinstance(value, list):
             return [self.named(each, api, field) for each in value]
+        if field == "throttleTimeMs":
+            return "$throttled"
         if field in CHANGING.get(api or "", ()) and value not in (-1, 0, "", None):
             return f"${field}"
         if isinstance(value, str):

@@ -31,7 +31,7 @@ KEYS = (
     "resourceName",
 )
 # Other lists without an order, with the fields that name their elements.
-NAMED_BY = {"activeProducers": "producerId", "abortedTransactions": "firstOffset"}
+NAMED_BY = {"activeProducers": "producerId", "abortedTransactions": "firstOffset", "entity": "entityType"}
 # Lists of plain values that have no order.
 SETS = ("partitions", "subscribedTopicNames")
 
@@ -49,6 +49,8 @@ def flatten(answer: dict[str, Any], path: str = "") -> Objects:
             for at, element in enumerate(value):
                 named = (NAMED_BY[name],) if name in NAMED_BY else KEYS
                 key = next((element[key] for key in named if element.get(key) not in (None, "", NO_ID)), None)
+                if "entity" in element:
+                    key = ",".join(sorted(f"{it['entityType']}:{it['entityName']}" for it in element["entity"])) or "empty"
                 if key is None:
                     key = "''" if "" in map(element.get, KEYS) else at
                 seen[key] = seen.get(key, 0) + 1

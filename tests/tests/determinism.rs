@@ -78,6 +78,7 @@ fn an_idle_node_changes_nothing() {
     let quiet = Scenario { nemesis: None, ..short() };
     let mut with_idle_node = quiet.clone();
     with_idle_node.workload.push(Actor::Admin(Admin {
+        user: None,
         name: "idle".into(),
         steps: Vec::new(),
         every: None,

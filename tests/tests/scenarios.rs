@@ -50,7 +50,9 @@ fn main() {
         "consumers",
         "groups",
         "disks",
+        "quotas",
         "transactions",
+        "regions",
         "lessons",
         "regressions",
     ];

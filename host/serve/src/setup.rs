@@ -1,4 +1,4 @@
-//! Requests to the cluster's brokers: waits until all of them are ready, creates topics, lists topics.
+//! Requests to the cluster's brokers: waits until all of them are ready, creates topics, sets quotas, lists topics.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use trial_model::{
     protocol::{
         ErrorCode, Request, Response, TopicName, TopicRef,
         metadata::{MetadataRequest, TopicMetadata},
+        quotas::{AlterClientQuotasRequest, DescribeClientQuotasRequest, DescribeClientQuotasResponse},
         topics::{CreateTopicsRequest, NewTopic},
     },
     units::{NodeId, NodeRole, NodeSet},
@@ -91,6 +92,47 @@ pub(crate) async fn wait_for_topics(book: &ClusterBook, topics: &[NewTopic]) {
             tokio::time::sleep(RETRY_BACKOFF).await;
         }
     }
+}
+
+/// Sets and removes quotas, and waits until every broker knows them. Retries without a time limit. Fails with the error of
+/// an entity that is refused.
+pub(crate) async fn alter_quotas(
+    book: &ClusterBook,
+    brokers: &[NodeId],
+    request: &AlterClientQuotasRequest,
+) -> Result<(), ErrorCode> {
+    loop {
+        if let Some(Response::AlterClientQuotas(response)) =
+            ask_any(book, brokers, &Request::AlterClientQuotas(request.clone())).await
+        {
+            match response.entries.iter().find_map(|(_, result)| result.err()) {
+                None => break,
+                Some(error) if error.is_retriable() => {}
+                Some(error) => return Err(error),
+            }
+        }
+        tokio::time::sleep(RETRY_BACKOFF).await;
+    }
+    let all = Request::DescribeClientQuotas(DescribeClientQuotasRequest {
+        user: None,
+        client_id: None,
+        strict: false,
+    });
+    for broker in brokers.iter().filter(|_| !request.validate_only) {
+        while !matches!(try_request(book, *broker, &all).await, Some(Response::DescribeClientQuotas(known)) if has_all(&known, request))
+        {
+            tokio::time::sleep(RETRY_BACKOFF).await;
+        }
+    }
+    Ok(())
+}
+
+/// Whether a broker has applied all changes of a request.
+fn has_all(known: &DescribeClientQuotasResponse, request: &AlterClientQuotasRequest) -> bool {
+    request.entries.iter().all(|(entity, changes)| {
+        let limits = || known.entries.iter().flatten().filter(|it| it.0 == *entity).flat_map(|it| &it.1);
+        changes.iter().all(|(kind, limit)| limits().find(|it| it.0 == *kind).map(|it| it.1) == *limit)
+    })
 }
 
 /// All topics with their partitions. Empty if no broker responds.

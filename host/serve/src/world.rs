@@ -35,6 +35,7 @@ use crate::{
     net::{
         connection::{ConnectionCommand, IncomingEvent},
         peer::{self, OutgoingConnection, OutgoingEvent},
+        quotas::HandlerTime,
         view::MetadataView,
     },
     watch::Watch,
@@ -113,6 +114,7 @@ pub(crate) struct TcpWorld {
     /// The connection whose request the node's current step is about, if metrics are collected.
     handling: Option<ConnectionId>,
     view: Arc<MetadataView>,
+    handler_time: HandlerTime,
     /// The connections that this node has opened.
     peers: HashMap<(NodeId, Channel), OpenConnection>,
     last_generation: u64,
@@ -149,6 +151,7 @@ impl TcpWorld {
             handling: None,
             view,
             peers: HashMap::new(),
+            handler_time: HandlerTime::default(),
             last_generation: 0,
             watch,
             halted,
@@ -291,6 +294,7 @@ impl TcpWorld {
                 let message = self.pass_incoming(connection, Half::Request, peer, api, message)?;
                 self.deliver(message)
             }
+            IncomingEvent::Named(command) => Some(Input::Told(Box::new(command))),
             IncomingEvent::Closed { connection } => {
                 self.gate.close(ConnectionRef::Incoming(connection));
                 self.connections.remove(&connection)?;
@@ -369,6 +373,11 @@ impl TcpWorld {
                 message.and_then(|message| self.deliver(message));
             }
             Outgoing::Disconnect { peer, channel } => self.close_outgoing(peer, channel),
+            Outgoing::Mute { connection, muted } => {
+                if let Some(incoming) = self.connections.get(&connection) {
+                    let _ = incoming.commands.send(ConnectionCommand::Mute(muted));
+                }
+            }
             Outgoing::Close { connection } => {
                 self.gate.close(ConnectionRef::Incoming(connection));
                 if let Some(incoming) = self.connections.remove(&connection) {
@@ -410,6 +419,7 @@ impl World for TcpWorld {
                 self.life.before_step().await;
                 self.time_request(&input);
                 self.watch.given(self.node, &input);
+                self.handler_time.step_begins(&input);
                 return Some((self.clock.now(), input));
             }
         }
@@ -423,6 +433,9 @@ impl World for TcpWorld {
                 .into_iter()
                 .for_each(RequestTimes::handled);
             meter.stepped(now, &effects.events, node);
+        }
+        if let Some(command) = self.handler_time.step_ended(node) {
+            let _ = self.events.send(NodeMessage::Command(command));
         }
         self.view.stepped(&effects.events, node);
         self.watch.stepped(self.node, &effects.events);

@@ -2,12 +2,14 @@
 
 use kacrab_protocol::{KafkaString, KafkaUuid, generated::describe_configs_response::DescribeConfigsResult};
 use trial_model::{
-    protocol::{NamedPartition, PartitionRef, Request, TopicName, TopicRef},
+    protocol::{NamedPartition, PartitionRef, Request, TopicName, TopicRef, quotas::Requester},
     units::{GroupId, MemberId, TopicId, TransactionalId},
 };
 
 use crate::{
     book::ClusterBook,
+    quotas::EntityParts,
+    throttle,
     topic_ids::{LearnedTopicIds, TopicIds},
     versions::Listener,
 };
@@ -29,6 +31,8 @@ pub struct Call {
     pub(crate) wants_cluster_operations: bool,
     /// A request that changes or describes topics or settings. Error messages name the value that was wrong.
     pub(crate) administrative: Option<Box<Request>>,
+    /// The client for which a broker forwards the request.
+    pub(crate) forwarded_for: Option<Box<Requester>>,
 }
 
 /// The parts of a request that the responses of some APIs repeat or depend on.
@@ -60,8 +64,10 @@ pub(crate) enum Echo {
     /// The partitions of an ElectLeaders, or `None` for all. An error of the whole request is reported for each of them.
     ElectLeaders(Option<Vec<NamedPartition>>),
     /// The session id of a Fetch, 0 without a session, and whether it asks only for what is committed. Then the response
-    /// lists aborted transactions, even if there are none.
-    Fetch { session: i32, read_committed: bool },
+    /// lists aborted transactions, even if there are none. `is_full` is false if the request continues its session.
+    Fetch { session: i32, read_committed: bool, is_full: bool },
+    /// The entities of an AlterClientQuotas that were refused before the request reached the node, each with the reason.
+    RefusedEntities(Vec<(EntityParts, String)>),
     /// The transactional ids of an AddPartitionsToTxn. Up to version 3 the response does not repeat them.
     Transactions(Vec<TransactionalId>),
     /// The listener that an ApiVersions was sent to. The response lists its APIs.
@@ -103,6 +109,7 @@ impl Call {
             wants_operations: false,
             wants_cluster_operations: false,
             administrative: None,
+            forwarded_for: None,
         }
     }
 
@@ -142,6 +149,11 @@ impl Call {
     /// The API key.
     pub fn key(&self) -> i16 {
         self.key
+    }
+
+    /// Whether the response has a `throttle_time_ms` in this version.
+    pub fn has_throttle_time(&self) -> bool {
+        throttle::has_throttle_time(self.key, self.version)
     }
 
     /// The correlation id of the frame. The response repeats it.

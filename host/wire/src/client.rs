@@ -15,12 +15,16 @@ use crate::{
     entry,
     frame::{self, FrameError},
     session::FetchSession,
-    versions,
+    throttle, versions,
 };
 
 /// The versions of its API that can carry a request and its response without losing anything. Some of them may be newer
 /// than any supported version.
 pub fn carrying(request: &Request) -> RangeInclusive<i16> {
+    if let Request::Forwarded(forwarded) = request {
+        let (first, last) = carrying(&forwarded.request).into_inner();
+        return first.max(throttle::forwarded_since(request.api()))..=last;
+    }
     entry::find(request.api().code()).map_or(api::since(0), |api| (api.carrying)(request))
 }
 
@@ -49,6 +53,13 @@ pub fn write_request(
     let version = version.or_else(|| usual_version(request));
     let version = version.ok_or(FrameError::UnknownApi { key })?;
     let mut call = Call::new(key, version, correlation).within(book);
+    let request = match request {
+        Request::Forwarded(forwarded) => {
+            call.forwarded_for = Some(Box::new(forwarded.client.clone()));
+            &forwarded.request
+        }
+        request => request,
+    };
     let frame = (api.write_request)(request, from, &mut call, session, book)?;
     Ok((frame, call))
 }

@@ -1,6 +1,6 @@
 //! An API as an entry of the list: the same functions for all, whatever the types of their messages are.
 
-use std::ops::RangeInclusive;
+use std::{ops::RangeInclusive, time::Duration};
 
 use bytes::Bytes;
 use trial_model::{
@@ -12,6 +12,7 @@ use crate::{
     api::{self, Caller, Codec, Instead},
     book::ClusterBook,
     call::Call,
+    convert::{millis, millis_number},
     frame::{self, FrameError, Message, SIZE_BYTES, write_request_frame, write_response_frame},
     refusal::{InjectedError, NamedParts, Refused, Refusing, RequestParts},
     session::FetchSession,
@@ -111,8 +112,14 @@ fn write_response<C: Codec>(
     call: &Call,
     book: &ClusterBook,
 ) -> Result<Bytes, FrameError> {
+    let (throttle_time, response) = response.throttle_and_rest();
     let response = C::Node::of_response(response).ok_or(FrameError::Unspeakable)?;
-    write_response_frame(call, &C::write_response(response, call, book))
+    let mut data = C::write_response(response, call, book);
+    if !throttle_time.is_zero() && call.has_throttle_time() {
+        data.throttle_time_ms().into_iter().for_each(|field| *field = millis_number(throttle_time));
+        C::throttle(&mut data, call);
+    }
+    write_response_frame(call, &data)
 }
 
 fn write_request<C: Codec>(
@@ -152,7 +159,8 @@ fn read_response<C: Codec>(
     call: &mut Call,
     session: &mut FetchSession,
 ) -> Result<Response, FrameError> {
-    let data = C::ResponseData::read(frame, call.version)?;
+    let mut data = C::ResponseData::read(frame, call.version)?;
+    let throttle_time = data.throttle_time_ms().map_or(Duration::ZERO, |field| millis(*field));
     C::take_session(&data, session);
     let mut response = C::read_response(data, call)?;
     if !call.named_topics.is_empty() {
@@ -163,7 +171,7 @@ fn read_response<C: Codec>(
             }
         }
     }
-    Ok(C::Node::response(response))
+    Ok(C::Node::response(response).throttled(throttle_time))
 }
 
 fn carrying<C: Codec>(request: &Request) -> RangeInclusive<i16> {

@@ -8,8 +8,9 @@ use kacrab_protocol::{
     generated::{request_header::RequestHeaderData, response_header::ResponseHeaderData},
     version::{request_header_version, response_header_version},
 };
+use trial_model::protocol::quotas::Requester;
 
-use crate::{call::Call, convert::string};
+use crate::{call::Call, convert::string, throttle};
 
 /// The length of the size field in front of every frame.
 pub const SIZE_BYTES: usize = 4;
@@ -72,11 +73,14 @@ pub(crate) fn peek(frame: &[u8]) -> Result<(i16, i16, i32), FrameError> {
     ))
 }
 
-/// Removes the header from a request's frame. Returns the client id.
-pub(crate) fn read_request_header(frame: &mut Bytes) -> Result<Option<String>, FrameError> {
+/// Removes the header from a request's frame. Returns the client id, and the client for which the request is forwarded.
+pub(crate) fn read_request_header(
+    frame: &mut Bytes,
+) -> Result<(Option<String>, Option<Requester>), FrameError> {
     let (key, version, _) = peek(frame)?;
     let header = RequestHeaderData::read(frame, request_header_version(key, version))?;
-    Ok(header.client_id.map(|client| client.as_str().to_owned()))
+    let client = header.client_id.map(|client| client.as_str().to_owned());
+    Ok((client, throttle::read_client(&header._unknown_tagged_fields)))
 }
 
 /// A generated message.
@@ -84,12 +88,27 @@ pub(crate) trait Message: Default {
     fn read(frame: &mut Bytes, version: i16) -> Result<Self, ProtocolError>;
     fn size(&self, version: i16) -> Result<usize, ProtocolError>;
     fn write(&self, out: &mut BytesMut, version: i16) -> Result<(), ProtocolError>;
+    /// The field `throttle_time_ms` of a response.
+    fn throttle_time_ms(&mut self) -> Option<&mut i32> {
+        None
+    }
 }
 
 /// Implements [`Message`] for generated types, which have these functions, but no trait.
 macro_rules! impl_messages {
-    ($($message:ident),*) => { $(
+    ($request:ident, $response:ident) => {
+        impl_messages!(@one $request);
+        impl_messages!(@one $response throttle_time_ms);
+    };
+    ($request:ident, $response:ident without throttle time) => {
+        impl_messages!(@one $request);
+        impl_messages!(@one $response);
+    };
+    (@one $message:ident $($throttle_time:ident)?) => {
         impl $crate::frame::Message for $message {
+            $(fn throttle_time_ms(&mut self) -> Option<&mut i32> {
+                Some(&mut self.$throttle_time)
+            })?
             fn read(frame: &mut bytes::Bytes, version: i16) -> Result<Self, kacrab_protocol::ProtocolError> {
                 $message::read(frame, version)
             }
@@ -104,7 +123,7 @@ macro_rules! impl_messages {
                 self.write(out, version)
             }
         }
-    )* };
+    };
 }
 pub(crate) use impl_messages;
 
@@ -151,7 +170,12 @@ pub(crate) fn write_request_frame(
             request_api_version: call.version,
             correlation_id: call.correlation,
             client_id: Some(string(client)),
-            ..Default::default()
+            _unknown_tagged_fields: call
+                .forwarded_for
+                .as_deref()
+                .map(throttle::write_client)
+                .into_iter()
+                .collect(),
         };
         let header_version = request_header_version(call.key, call.version);
         let size = header.encoded_len(header_version)? + message.size(call.version)?;
@@ -173,5 +197,5 @@ pub(crate) fn read_response_header(call: &Call, frame: &mut Bytes) -> Result<(),
 /// The client id in the header of a request. `frame` does not include the size in front. Returns `None` if the header
 /// has no client id or is malformed.
 pub fn client_id(frame: &Bytes) -> Option<String> {
-    read_request_header(&mut frame.clone()).ok().flatten()
+    read_request_header(&mut frame.clone()).ok()?.0
 }

@@ -43,6 +43,8 @@ mod groups;
 mod offsets;
 mod transactions;
 mod quorum;
+mod quotas;
+mod throttle;
 
 #[cfg(test)]
 mod tests;
@@ -55,6 +57,7 @@ pub use names::TopicNames;
 pub use refusal::{NamedParts, Refusal, RequestParts, named_parts, refuse, refuse_answer};
 pub use server::{ReceivedRequest, read_request, write_response};
 pub use session::FetchSession;
+pub use throttle::new_requester;
 pub use topic_ids::{LearnedTopicIds, cluster_id_of, random_cluster_id};
 pub use versions::{Listener, SupportedApi, between_nodes, supported};
 pub use vocabulary::{Api, KafkaError, UnknownName};

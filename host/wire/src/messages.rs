@@ -61,6 +61,7 @@ pub(crate) fn general(error: ErrorCode) -> String {
         ErrorCode::EligibleLeadersNotAvailable => "No replica may lead the partition.",
         ErrorCode::ElectionNotNeeded => "The partition already has such a leader.",
         ErrorCode::InvalidRecord => "A record is not valid for this topic.",
+        ErrorCode::ThrottlingQuotaExceeded => "The client is above its controller_mutation_rate.",
         ErrorCode::UnknownTopicId => "There is no topic with this id.",
         ErrorCode::InvalidTxnState => "The transaction is in a state that does not allow this.",
         ErrorCode::ConcurrentTransactions => "The last change of the transaction is not complete yet.",

@@ -199,7 +199,10 @@ impl Refusal {
         let Refusal { refused, chosen, error, everywhere, .. } = self;
         let api = entry::find(call.key).ok_or(FrameError::Unspeakable)?;
         let response = match rest {
-            Some(response) if !everywhere => (api.join)(response, refused, &chosen),
+            Some(response) if !everywhere => {
+                let (throttle_time, response) = response.without_throttle();
+                (api.join)(response, refused, &chosen).throttled(throttle_time)
+            }
             _ => refused,
         };
         if let Echo::Listener(listener) = &call.echo

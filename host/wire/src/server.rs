@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_model::{
-    protocol::{Request, Response, api::ApiVersions},
+    protocol::{Request, Response, api::ApiVersions, quotas::Forwarded},
     units::NodeId,
 };
 
@@ -54,11 +54,17 @@ pub fn read_request(
         }
         return Err(FrameError::UnknownVersion { key, version });
     }
-    let client = frame::read_request_header(&mut frame)?;
+    let (client, forwarded_for) = frame::read_request_header(&mut frame)?;
     let from = client.as_deref().and_then(node_of_client_id);
     let caller = Caller { listener, client: client.as_deref(), session, book };
     match (api.read_request)(&mut frame, &mut call, caller) {
-        Ok(request) => Ok(ReceivedRequest::Node { call: Box::new(call), from, request }),
+        Ok(request) => {
+            let request = match forwarded_for.filter(|_| listener == Listener::Controller) {
+                Some(client) => Request::Forwarded(Box::new(Forwarded { client, request })),
+                None => request,
+            };
+            Ok(ReceivedRequest::Node { call: Box::new(call), from, request })
+        }
         Err(Instead::Answer(frame)) => Ok(ReceivedRequest::Answer(frame)),
         Err(Instead::Close(error)) => Err(error),
     }

@@ -104,6 +104,11 @@ impl Connections {
         self.open.remove(&id)?.parked
     }
 
+    /// Whether a request of the connection is in progress or about to begin.
+    pub fn is_busy(&self, id: ConnectionId) -> bool {
+        self.open.get(&id).is_some_and(|connection| connection.busy)
+    }
+
     /// Whether the connection is open.
     pub fn is_open(&self, id: ConnectionId) -> bool {
         self.open.contains_key(&id)

@@ -52,7 +52,7 @@ impl Forwarding {
 impl Broker {
     /// Forwards a client's request.
     pub(super) fn forward(&mut self, now: Now, caller: Caller, request: Request) {
-        self.enqueue(now, Some(caller), request);
+        self.enqueue(now, Some(caller), self.for_controller(caller, request));
     }
 
     /// Sends a request that this broker itself needs, for example to create a topic. Does nothing if the same

@@ -149,7 +149,7 @@ impl Broker {
                     changes.brokers.insert(broker);
                 }
                 // Coordinators look the level up whenever they need it.
-                Change::FeatureLevel { .. } => {}
+                Change::FeatureLevel { .. } | Change::Quota(_) => {}
                 Change::Nothing | Change::TopicCreated(_) | Change::ProducerIds { .. } => {}
             }
         }

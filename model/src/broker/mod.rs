@@ -6,6 +6,7 @@
 //! | file, in reading order | job |
 //! |---|---|
 //! | `connections.rs` | the order of requests on each connection |
+//! | `throttling.rs` | quotas: what a request counts, and connections that are muted |
 //! | `purgatory.rs` | requests that wait for replicas or the disk |
 //! | `replicas.rs` | the replicas of this broker, and what waits for each |
 //! | `sessions.rs` | fetch sessions (KIP-227): the partitions of each connection, and which of them have changed |
@@ -26,6 +27,7 @@
 //! The rules for one partition (ISR, high watermark, truncation) are in [`partition`](crate::partition).
 
 mod connections;
+mod throttling;
 mod purgatory;
 mod replicas;
 mod sessions;
@@ -58,7 +60,7 @@ mod shutdown;
 #[cfg(test)]
 mod tests;
 
-use alloc::{boxed::Box, string::ToString};
+use alloc::{boxed::Box, string::ToString, sync::Arc};
 
 use self::{
     checkpoints::Checkpoints,
@@ -78,6 +80,7 @@ use self::{
     sessions::Sessions,
     shutdown::ShutdownStage,
     startup::Startup,
+    throttling::Throttling,
     transactions::{LOOPBACK, Transactions},
 };
 use crate::{
@@ -91,6 +94,7 @@ use crate::{
     museum::Museum,
     protocol::{Request, Response, features::ApiVersionsResponse},
     quorum::{Quorum, QuorumContext},
+    quota::QuotaSetup,
     rng::Rng,
     threads::{RequestThreads, has_threads},
     time::{Deadlines, Instant, Now, earliest},
@@ -141,6 +145,8 @@ enum Timer {
     Marking(u64),
     /// Ask again whether a transaction has a partition.
     Verification(u64),
+    /// The throttle time of a connection is over.
+    Unmute(ConnectionId),
 }
 
 /// A broker process.
@@ -155,6 +161,7 @@ enum Timer {
 /// | `metadata` | `metadata.rs` | the metadata image as applied so far |
 /// | `replicas` | `replicas.rs` | the partitions stored here |
 /// | `connections` | `connections.rs` | one request at a time per connection |
+/// | `throttling` | `throttling.rs` | the use of quotas |
 /// | `sessions` | `sessions.rs` | fetch sessions, and the fetches that wait in them |
 /// | `purgatory` | `purgatory.rs` | Produce, DeleteRecords and ListOffsets requests that wait |
 /// | `disk_reads`, `last_disk_read` | `disk_reads.rs` | reads of log segments in progress |
@@ -184,6 +191,7 @@ pub struct Broker {
     metadata: Metadata,
     replicas: Replicas,
     connections: Connections,
+    throttling: Throttling,
     sessions: Sessions,
     purgatory: Purgatory,
     /// The reads in progress, by number: the replica that is read, and what needs the records.
@@ -227,6 +235,7 @@ impl Broker {
             metadata: Metadata::default(),
             replicas: Replicas::default(),
             connections: Connections::default(),
+            throttling: Throttling::default(),
             sessions: Sessions::default(),
             purgatory: Purgatory::default(),
             disk_reads: FlatMap::new(),
@@ -282,6 +291,11 @@ impl Broker {
         self.metadata.image.partition(partition).map(|state| state.leader_epoch)
     }
 
+    /// Tells the broker the users and client ids of simulated clients.
+    pub(crate) fn know_clients(&mut self, setup: Arc<QuotaSetup>) {
+        self.throttling.setup = Some(setup);
+    }
+
     fn museum(&self) -> Museum {
         self.setup.museum
     }
@@ -311,7 +325,10 @@ impl Broker {
     }
 
     /// Carries out one request: answers it now, or parks it until it can be answered.
-    fn serve(&mut self, now: Now, caller: Caller, request: Request, effects: &mut Effects) {
+    fn serve(&mut self, now: Now, caller: Caller, mut request: Request, effects: &mut Effects) {
+        if !self.metadata.image.quotas().is_empty() {
+            self.begin_metering(caller, &mut request);
+        }
         match request {
             Request::Produce(request) => self.produce(now, caller, request, effects),
             Request::Fetch(request) => self.fetch(now, caller, request, effects),
@@ -321,6 +338,7 @@ impl Broker {
             Request::DescribeTopicPartitions(request) => self.describe_topics(caller, request, effects),
             Request::DescribeConfigs(request) => self.describe_configs(caller, request, effects),
             Request::DescribeLogDirs(request) => self.describe_log_dirs(caller, request, effects),
+            Request::DescribeClientQuotas(request) => self.describe_quotas(caller, &request, effects),
             Request::DeleteRecords(request) => self.delete_records(now, caller, request, effects),
             Request::InitProducerId(request) => {
                 self.init_transactional_producer(now, caller, request, effects);
@@ -370,6 +388,7 @@ impl Broker {
             | Request::DescribeQuorum(_)
             | Request::AlterConfigs(_)
             | Request::IncrementalAlterConfigs(_)
+            | Request::AlterClientQuotas(_)
             | Request::UpdateFeatures(_) => self.forward(now, caller, request),
             Request::ApiVersions(_) => {
                 let response = ApiVersionsResponse {
@@ -381,7 +400,7 @@ impl Broker {
             // Only controllers answer the other requests. The broker closes the connection.
             _ => {
                 effects.mail.push(crate::machine::Outgoing::Close { connection: caller.connection });
-                self.on_closed(caller.connection);
+                self.on_closed(caller.connection, effects);
             }
         }
     }
@@ -391,12 +410,16 @@ impl Broker {
         if caller.connection == LOOPBACK {
             return self.transactions.answer_self(caller.correlation, response);
         }
+        if !self.throttling.is_idle() {
+            return self.finish_metered(caller, Some(response), effects);
+        }
         if self.connections.finish(caller.connection) {
             effects.reply(caller, response);
         }
     }
 
-    fn on_closed(&mut self, connection: ConnectionId) {
+    fn on_closed(&mut self, connection: ConnectionId, effects: &mut Effects) {
+        self.end_metering(connection, effects);
         if let Some(parked) = self.connections.closed(connection) {
             self.purgatory.take(parked);
         }
@@ -477,8 +500,13 @@ impl Broker {
     }
 
     fn on_command(&mut self, now: Now, command: NodeCommand, effects: &mut Effects) {
-        if command == NodeCommand::Shutdown {
-            self.begin_shutdown(now, effects);
+        match command {
+            NodeCommand::Shutdown => self.begin_shutdown(now, effects),
+            NodeCommand::NameClient(connection, client) => {
+                drop(self.throttling.named.insert(connection, client))
+            }
+            NodeCommand::Worked(connection, time) => self.throttling.worked(connection, time),
+            _ => {}
         }
     }
 
@@ -516,6 +544,7 @@ impl Broker {
                 Timer::TransactionRequest(id) => self.on_transaction_request_timer(now, id, effects),
                 Timer::Markers(broker) => self.on_markers_timer(broker),
                 Timer::Marking(number) => self.on_marking_timer(now, number, effects),
+                Timer::Unmute(connection) => self.unmute(connection, effects),
                 Timer::Verification(number) => self.on_verification_timer(now, number, effects),
             }
         }
@@ -551,13 +580,14 @@ impl Broker {
     }
 }
 
-has_threads!(Broker);
+has_threads!(Broker, |broker: &mut Broker, connection, time| broker.throttling.worked(connection, time));
 
 impl Machine for Broker {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
         if self.halted {
             return;
         }
+        self.throttling.now = now.monotonic;
         match input {
             Input::Start => self.start(now, effects),
             Input::Request { from, connection, correlation, request } => {
@@ -569,7 +599,7 @@ impl Machine for Broker {
             Input::Disconnected { peer, channel, why } => {
                 self.on_disconnected(now, peer, channel, why, effects);
             }
-            Input::Closed { connection } => self.on_closed(connection),
+            Input::Closed { connection } => self.on_closed(connection, effects),
             Input::Disk(reply) => self.on_disk(now, reply, effects),
             Input::Deadline => {}
             Input::Told(command) => self.on_command(now, *command, effects),

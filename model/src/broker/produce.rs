@@ -277,9 +277,9 @@ impl Broker {
             // instead, so that the producer refreshes its metadata.
             if answers.iter().any(|answer| answer.result.is_err()) {
                 effects.mail.push(Outgoing::Close { connection: caller.connection });
-                self.on_closed(caller.connection);
+                self.on_closed(caller.connection, effects);
             } else {
-                self.connections.finish(caller.connection);
+                self.finish_metered(caller, None, effects);
             }
             return;
         }

@@ -71,6 +71,8 @@ pub struct Session {
     to_check: Vec<u32>,
     /// The index at which the next response begins, so that the first partitions do not always fill it.
     next_begins_at: u32,
+    /// The same when the last fetch arrived.
+    began_at: u32,
 }
 
 /// A response that waits for the disk.
@@ -104,6 +106,7 @@ impl Session {
             changed: Vec::new(),
             to_check: Vec::new(),
             next_begins_at: 0,
+            began_at: 0,
         }
     }
 
@@ -321,7 +324,16 @@ impl Sessions {
         session.min_bytes = request.min_bytes;
         session.max_bytes = request.max_bytes;
         session.asked_at = now;
+        session.began_at = session.next_begins_at;
         changes
+    }
+
+    /// The last response of a session was not sent. The next one looks at all partitions, in the same order.
+    pub fn take_back_response(&mut self, id: ConnectionId) {
+        if let Some(session) = self.open.get_mut(&id) {
+            session.changed = session.all_partitions().into_vec();
+            session.next_begins_at = session.began_at;
+        }
     }
 
     /// Marks a partition of a session as changed, and wakes the fetch that waits there.

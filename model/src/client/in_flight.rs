@@ -13,7 +13,7 @@ use super::backoff::Backoff;
 use crate::{
     flat::FlatMap,
     machine::{Channel, Effects, Outgoing},
-    protocol::{Request, features::ApiVersionsRequest},
+    protocol::{Request, Response, features::ApiVersionsRequest},
     rng::Rng,
     time::Instant,
     units::{CorrelationId, NodeId, NodeSet},
@@ -44,11 +44,26 @@ struct Connection<T> {
     failures: u32,
     /// When the back-off after the last broken connection ends.
     rests_until: Instant,
+    /// When the throttle time of the last responses ends.
+    throttled_until: Instant,
+}
+
+impl<T> Connection<T> {
+    /// From when on requests may be sent.
+    fn ready_at(&self) -> Instant {
+        self.rests_until.max(self.throttled_until)
+    }
 }
 
 impl<T> Default for Connection<T> {
     fn default() -> Self {
-        Connection { waiting: VecDeque::new(), has_responded: false, failures: 0, rests_until: Instant::ZERO }
+        Connection {
+            waiting: VecDeque::new(),
+            has_responded: false,
+            failures: 0,
+            rests_until: Instant::ZERO,
+            throttled_until: Instant::ZERO,
+        }
     }
 }
 
@@ -134,12 +149,12 @@ impl<T> InFlight<T> {
     pub fn can_send(&self, now: Instant, to: NodeId, limit: u32) -> bool {
         self.peers
             .get(&to)
-            .is_none_or(|peer| peer.rests_until <= now && (peer.waiting.len() as u64) < u64::from(limit))
+            .is_none_or(|peer| peer.ready_at() <= now && (peer.waiting.len() as u64) < u64::from(limit))
     }
 
-    /// The end of the back-off for `peer`, if there is one.
+    /// The end of the back-off or the throttle time for `peer`, if there is one.
     pub fn rests_until(&self, now: Instant, peer: NodeId) -> Option<Instant> {
-        self.peers.get(&peer).map(|peer| peer.rests_until).filter(|until| *until > now)
+        self.peers.get(&peer).map(Connection::ready_at).filter(|until| *until > now)
     }
 
     /// The number of requests in flight to `peer`.
@@ -168,6 +183,22 @@ impl<T> InFlight<T> {
         peer.failures = 0;
         self.forget_answered();
         Some(purpose)
+    }
+
+    /// Takes the throttle time out of a response (KIP-219). Nothing is sent to the broker for that long, and the requests in
+    /// flight may take that much longer.
+    #[inline]
+    pub fn obey(&mut self, now: Instant, from: NodeId, response: Response) -> Response {
+        let (time, response) = response.without_throttle();
+        if !time.is_zero()
+            && let Some(peer) = self.peers.get_mut(&from)
+        {
+            peer.throttled_until = peer.throttled_until.max(now + time);
+            self.timeouts.iter_mut().filter(|it| it.1 == from).for_each(|it| it.0 = it.0 + time);
+            self.timeouts.make_contiguous().sort_by_key(|(due, ..)| *due);
+            self.forget_answered();
+        }
+        response
     }
 
     /// Handles a broken connection and starts its back-off. Returns the requests that were in flight on it,
@@ -229,7 +260,7 @@ impl<T> InFlight<T> {
             .filter_map(|node| {
                 let Some(peer) = self.peers.get(node) else { return Some(((2, 0), *node)) };
                 let rank = match (peer.has_responded, peer.waiting.len()) {
-                    _ if peer.rests_until > now => return None,
+                    _ if peer.ready_at() > now => return None,
                     (true, waiting) => (0, waiting as u64),
                     (false, 0) => (2, peer.rests_until.0),
                     (false, _) => (1, 0),

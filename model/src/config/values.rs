@@ -392,6 +392,15 @@ macro_rules! choices {
 }
 
 choices! {
+    /// What MirrorMaker calls the copy of a topic.
+    ReplicationPolicy {
+        /// The alias of the source cluster stands before the name: `source.orders`.
+        Default = "org.apache.kafka.connect.mirror.DefaultReplicationPolicy",
+        /// The copy has the same name.
+        Identity = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
+    }
+}
+choices! {
     /// Which clock gives a record its timestamp.
     TimestampType {
         /// The producer's.

@@ -95,6 +95,10 @@ impl Consumer {
         let isolation = self.config.isolation_level;
         self.fetching.remove(from);
         self.brokers_to_ask.insert(from);
+        if let Some((first, _)) = asked.first().filter(|_| response.partitions.is_empty()) {
+            // The fetch was throttled, so the same partition is still the first in turn.
+            self.next_in_turn.insert(from, *first);
+        }
         for ((at, offset), fetched) in asked.into_iter().zip(response.partitions) {
             let partition = &mut self.partitions[at.0];
             let wanted = partition.assigned && !partition.buffered && partition.state == FetchState::Fetching;

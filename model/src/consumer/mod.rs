@@ -466,16 +466,19 @@ impl Machine for Consumer {
             Input::Told(command) => self.on_command(now, *command, effects),
             Input::Response { from, channel: Channel::MAIN, correlation, response } => {
                 if let Some(asked) = self.net.answered(from, correlation) {
-                    self.on_response(now, from, asked, *response, effects);
+                    let response = self.net.obey(now.monotonic, from, *response);
+                    self.on_response(now, from, asked, response, effects);
                 }
             }
             Input::Disconnected { peer, channel: Channel::MAIN, .. } => {
                 self.disconnected(now, peer, effects);
             }
             Input::Response { from, channel: Channel::GROUP, correlation, response } => {
-                let sent = self.group.as_mut().and_then(|group| group.net.answered(from, correlation));
-                if let Some(sent) = sent {
-                    self.group_answered(now, sent, *response, effects);
+                if let Some(group) = &mut self.group
+                    && let Some(sent) = group.net.answered(from, correlation)
+                {
+                    let response = group.net.obey(now.monotonic, from, *response);
+                    self.group_answered(now, sent, response, effects);
                 }
             }
             Input::Disconnected { peer, channel: Channel::GROUP, .. } => {

@@ -156,7 +156,7 @@ impl Consumer {
                 position.offset = record.offset.next();
                 position.epoch = Some(batch.leader_epoch());
                 if let Some(notes) = &mut self.notes {
-                    notes.keys.push(record.key.clone().filter(|_| record.value.is_some()));
+                    notes.keys.push((record.key.clone(), record.value.is_some()));
                 }
                 effects.note(Event::Delivered {
                     partition: fetched.known,

@@ -24,8 +24,8 @@ use crate::{
 pub(super) struct Notes {
     /// True if the consumer reads a changelog.
     restores: bool,
-    /// The keys of the delivered records, in the order of the events. `None` for a record without a key or a value.
-    pub keys: Vec<Option<Bytes>>,
+    /// The keys of the delivered records, in the order of the events, and whether each record has a value.
+    pub keys: Vec<(Option<Bytes>, bool)>,
     /// The end offsets that were found, by the number of the question.
     pub ends: Vec<(u64, Offset)>,
 }
@@ -78,6 +78,11 @@ impl Consumer {
     /// The keys of the records that were delivered since the last call, in order. `None` for a record without a key or
     /// a value.
     pub(crate) fn take_keys(&mut self) -> Vec<Option<Bytes>> {
+        self.take_all_keys().into_iter().map(|(key, has_value)| key.filter(|_| has_value)).collect()
+    }
+
+    /// The same with the keys of tombstones, and for each record whether it has a value.
+    pub(crate) fn take_all_keys(&mut self) -> Vec<(Option<Bytes>, bool)> {
         self.notes.as_mut().map(|notes| core::mem::take(&mut notes.keys)).unwrap_or_default()
     }
 

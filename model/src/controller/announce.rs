@@ -1,6 +1,6 @@
 //! The events that a controller emits for committed records.
 
-use alloc::boxed::Box;
+use alloc::{boxed::Box, string::ToString};
 
 use super::{
     image::{BrokerImage, Change, Image, PartitionImage},
@@ -55,6 +55,10 @@ pub(super) fn announce(
         Change::FeatureLevel { feature, level } => {
             let (feature, level) = (feature.clone(), *level);
             events.push(Event::FeatureLevelChanged { feature, level, at, active });
+        }
+        Change::Quota(record) => {
+            let (entity, quota, limit) = (record.entity.to_string(), record.kind, record.limit);
+            events.push(Event::QuotaChanged { entity, quota, limit, at, active });
         }
     }
 }

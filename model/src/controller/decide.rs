@@ -1,12 +1,13 @@
 //! The decisions of the controller: what causes a decision, what it depends on, and which file makes it.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{string::String, sync::Arc, vec::Vec};
 
 use super::{
     alter_partition, balance, brokers, configs, features, group_partitions,
     heartbeats::Sessions,
     image::{BrokerImage, Change, Image},
     leaders, min_insync, producer_ids,
+    quotas::{self, MutationQuota},
     record::Record,
     topics,
 };
@@ -15,6 +16,7 @@ use crate::{
     flat::FlatMap,
     museum::Museum,
     protocol::{ErrorCode, Request, Response},
+    quota::QuotaSetup,
     replicated::{self, Replicated},
     rng::Rng,
     time::Instant,
@@ -38,6 +40,8 @@ pub enum ControllerTask {
     Activated,
     /// This controller has become active in a cluster that an earlier release may have created.
     KeepGroupPartitions,
+    /// This controller has become active in a cluster that has quotas from its start.
+    WriteFirstQuotas(Arc<QuotaSetup>),
 }
 
 /// The input of a decision besides the image.
@@ -57,6 +61,15 @@ pub struct Context<'a> {
     pub next: Offset,
     /// One past the last producer id that this controller itself has allocated.
     pub next_own_producer_id: ProducerId,
+    /// The `controller_mutation_rate` of the client, if it has one.
+    pub mutations: Option<MutationQuota<'a>>,
+}
+
+impl Context<'_> {
+    /// The request creates or deletes so many partitions of a topic. Fails if the client is above its quota.
+    pub(super) fn mutates(&mut self, partitions: usize) -> Result<(), ErrorCode> {
+        self.mutations.as_mut().map_or(Ok(()), |quota| quota.take(partitions))
+    }
 }
 
 /// The records and the reply. There is no reply to the controller's own timers.
@@ -73,7 +86,10 @@ impl Replicated for Image {
         let view = View { image: self, config: context.config, museum: context.museum };
         match task {
             ControllerTask::Request(request) => match answer(view, context, request) {
-                Ok((records, response)) => Decision { records, reply: Some(response) },
+                Ok((records, response)) => {
+                    let time = context.mutations.as_ref().map(MutationQuota::throttle_time);
+                    Decision { records, reply: Some(response.throttled(time.unwrap_or_default())) }
+                }
                 Err(error) => Decision::answer(Some(request.refused(error))),
             },
             ControllerTask::SessionExpired(broker) => {
@@ -85,6 +101,9 @@ impl Replicated for Image {
             }
             ControllerTask::WriteNoOp => Decision { records: [Record::NoOp].into(), reply: None },
             ControllerTask::Activated => Decision { records: min_insync::activate(view), reply: None },
+            ControllerTask::WriteFirstQuotas(setup) => {
+                Decision { records: quotas::first(self, &setup.quotas), reply: None }
+            }
             ControllerTask::KeepGroupPartitions => {
                 Decision { records: group_partitions::decide(self), reply: None }
             }
@@ -123,7 +142,7 @@ fn answer(
             (records, Response::CreateTopics(response))
         }
         Request::DeleteTopics(request) => {
-            let (records, response) = topics::delete(view, request);
+            let (records, response) = topics::delete(view, context, request);
             (records, Response::DeleteTopics(response))
         }
         Request::CreatePartitions(request) => {
@@ -146,6 +165,11 @@ fn answer(
             let (records, response) = features::update(view, request);
             (records, Response::UpdateFeatures(response))
         }
+        Request::AlterClientQuotas(request) => {
+            let (records, response) = quotas::alter(view.image, request);
+            (records, Response::AlterClientQuotas(response))
+        }
+        Request::Forwarded(forwarded) => return answer(view, context, &forwarded.request),
         _ => return Err(ErrorCode::UnsupportedVersion),
     })
 }

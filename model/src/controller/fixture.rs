@@ -97,6 +97,7 @@ impl Cluster {
 
     pub(super) fn ask(&mut self, task: ControllerTask) -> Option<Response> {
         let mut context = Context {
+            mutations: None,
             config: &self.config,
             museum: self.museum,
             sessions: &self.sessions,

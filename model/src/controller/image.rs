@@ -11,8 +11,9 @@ use super::{
     group_partitions::GroupPartitions,
     min_insync::ClusterMinInsync,
     record::{
-        BrokerRegistrationChangeRecord, ClusterConfigRecord, ConfigRecord, FeatureLevelRecord,
-        LeaderRecovery, PartitionChangeRecord, PartitionRecord, Record, RegisterBrokerRecord,
+        BrokerRegistrationChangeRecord, ClientQuotaRecord, ClusterConfigRecord, ConfigRecord,
+        FeatureLevelRecord, LeaderRecovery, PartitionChangeRecord, PartitionRecord, Record,
+        RegisterBrokerRecord,
     },
 };
 use crate::{
@@ -23,6 +24,7 @@ use crate::{
         TopicName, features::TRANSACTION_VERSION, producer_ids::ProducerIdBlock,
         transactions::TransactionVersion,
     },
+    quota::QuotaTable,
     units::{
         BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch, ProducerId, TopicId,
         TopicPartition,
@@ -232,6 +234,8 @@ pub enum Change {
         /// The new level. It may be the same as before.
         level: u16,
     },
+    /// A quota was set or removed.
+    Quota(ClientQuotaRecord),
 }
 
 /// The cluster's metadata at one offset.
@@ -249,6 +253,7 @@ pub struct Image {
     group_partitions: Option<GroupPartitions>,
     /// The levels of features that an operator has changed.
     features: FlatMap<String, u16>,
+    quotas: QuotaTable,
     /// The sum of the hashes of all parts. So a change updates it without hashing the other parts again.
     fingerprint: u64,
 }
@@ -336,6 +341,11 @@ impl Image {
         TransactionVersion::from_level(level.into()).unwrap_or_default()
     }
 
+    /// The quotas of clients.
+    pub fn quotas(&self) -> &QuotaTable {
+        &self.quotas
+    }
+
     /// A hash of the image. Equal images have equal hashes, whatever records they were built from.
     pub fn fingerprint(&self) -> u64 {
         self.fingerprint
@@ -362,6 +372,7 @@ impl Image {
             Record::NoOp => Change::Nothing,
             Record::ClusterConfig(record) => self.set_cluster_config(record),
             Record::FeatureLevel(record) => self.set_feature(record),
+            Record::ClientQuota(record) => self.set_quota(record),
         }
     }
 
@@ -451,6 +462,17 @@ impl Image {
         }
         self.mix_in(stable_hash(&(8u8, feature, level)));
         Change::FeatureLevel { feature: feature.clone(), level: *level }
+    }
+
+    fn set_quota(&mut self, record: &ClientQuotaRecord) -> Change {
+        let ClientQuotaRecord { entity, kind, limit } = record;
+        if let Some(before) = self.quotas.set(entity, *kind, *limit) {
+            self.mix_out(stable_hash(&(9u8, entity, kind, before)));
+        }
+        if let Some(after) = limit {
+            self.mix_in(stable_hash(&(9u8, entity, kind, after)));
+        }
+        Change::Quota(record.clone())
     }
 
     fn create_partition(&mut self, record: &PartitionRecord) -> Change {

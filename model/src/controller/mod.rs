@@ -26,6 +26,7 @@ mod configs;
 mod describe;
 mod min_insync;
 mod features;
+mod quotas;
 mod group_partitions;
 mod placement;
 mod producer_ids;
@@ -40,7 +41,7 @@ mod tests;
 // The machine.
 mod connections;
 
-use alloc::{boxed::Box, format, string::ToString};
+use alloc::{boxed::Box, format, string::ToString, sync::Arc};
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -50,6 +51,7 @@ use self::{
     decide::ControllerTask,
     heartbeats::Sessions,
     image::Image,
+    quotas::{MutationBuckets, MutationQuota},
     record::{Malformed, Record},
 };
 use crate::{
@@ -61,6 +63,7 @@ use crate::{
     museum::Bug,
     protocol::{ErrorCode, Request, Response, api::Party, features::ApiVersionsResponse},
     quorum::{Committed, Quorum, QuorumConfig, QuorumContext},
+    quota::QuotaSetup,
     replicated::{Replicated, shard::Shard},
     rng::Rng,
     threads::{RequestThreads, has_threads},
@@ -94,6 +97,10 @@ pub struct Controller {
     renounced_epoch: Option<LeaderEpoch>,
     /// Whether the cluster may have been created by an earlier release.
     may_be_older: bool,
+    /// The quotas that a simulated cluster has from its start.
+    pub(crate) quota_setup: Option<Arc<QuotaSetup>>,
+    /// How many partitions each client with a quota may still create and delete.
+    mutations: MutationBuckets,
     /// Network threads, the request queue and request handlers, if they are simulated.
     threads: Option<Box<RequestThreads>>,
 }
@@ -139,6 +146,8 @@ impl Controller {
             shutdown_deadline: None,
             renounced_epoch: None,
             may_be_older: false,
+            quota_setup: None,
+            mutations: MutationBuckets::default(),
             threads: None,
         }
     }
@@ -268,6 +277,12 @@ impl Controller {
     ) -> usize {
         let (Some(active), Some(state)) = (&self.active, self.shard.state()) else { return 0 };
         let next = self.next_offset();
+        let mutations = match task {
+            ControllerTask::Request(Request::Forwarded(it)) => {
+                MutationQuota::of(&it.client, state, &self.config, &mut self.mutations, now.monotonic)
+            }
+            _ => None,
+        };
         let mut context = decide::Context {
             config: &self.config,
             museum: self.setup.museum,
@@ -276,6 +291,7 @@ impl Controller {
             now: now.monotonic,
             next,
             next_own_producer_id: active.next_own_producer_id,
+            mutations,
         };
         let decision = state.decide(&mut context, task);
         if !decision.records.is_empty()
@@ -479,6 +495,9 @@ impl Controller {
         });
         effects.note(Event::ControllerActivated { epoch, end: self.shard.applied() });
         self.decide(now, &ControllerTask::Activated, None, effects);
+        if let Some(setup) = self.quota_setup.clone() {
+            self.decide(now, &ControllerTask::WriteFirstQuotas(setup), None, effects);
+        }
         if self.may_be_older {
             self.decide(now, &ControllerTask::KeepGroupPartitions, None, effects);
         }

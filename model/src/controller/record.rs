@@ -10,7 +10,11 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    protocol::{TopicName, producer_ids::ProducerIdBlock},
+    protocol::{
+        TopicName,
+        producer_ids::ProducerIdBlock,
+        quotas::{QuotaEntity, QuotaKind},
+    },
     units::{
         BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeSet, PartitionEpoch, ProducerId, TopicId,
         TopicPartition,
@@ -44,6 +48,8 @@ pub enum Record {
     FeatureLevel(FeatureLevelRecord),
     /// A broker process with a `broker.rack` has registered. Kafka: a field of RegisterBrokerRecord.
     RegisterBrokerInRack(RegisterBrokerRecord, String),
+    /// A quota was set or removed.
+    ClientQuota(ClientQuotaRecord),
 }
 
 /// A broker process has registered. The record replaces the broker's former registration.
@@ -117,6 +123,17 @@ pub struct FeatureLevelRecord {
     pub feature: String,
     /// The level.
     pub level: u16,
+}
+
+/// One limit of an entity (KIP-546).
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ClientQuotaRecord {
+    /// Whom it is for.
+    pub entity: QuotaEntity,
+    /// What it limits.
+    pub kind: QuotaKind,
+    /// The limit, in the unit of its kind. `None` removes it.
+    pub limit: Option<u64>,
 }
 
 /// Whether a partition has recovered from an unclean election (KIP-704).

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use super::{
     group_partitions::GroupPartitions,
     image::Image,
+    quotas,
     record::{ConfigRecord, FeatureLevelRecord, Malformed, ProducerIdsRecord, Record, TopicRecord},
 };
 use crate::{
@@ -41,6 +42,9 @@ impl Image {
                     Record::Partition(state.record(TopicPartition::new(topic, number)))
                 }),
             );
+        }
+        for (entity, limits) in self.quotas().entities() {
+            records.extend(quotas::records(entity, &limits));
         }
         if self.next_producer_id().0 > 0 {
             records.push(Record::ProducerIds(ProducerIdsRecord {

@@ -208,7 +208,7 @@ impl World {
                     self.replies.insert(correlation.0, *response);
                 }
             },
-            Outgoing::Disconnect { .. } | Outgoing::Close { .. } => {}
+            Outgoing::Disconnect { .. } | Outgoing::Close { .. } | Outgoing::Mute { .. } => {}
         }
     }
 

@@ -59,6 +59,7 @@ pub(super) fn create(
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics.iter().filter(|topic| !repeated.contains(&topic.name)) {
         let result = names.check(view, &topic.name).and_then(|()| place_replicas(view, context, topic));
+        let result = result.and_then(|placed| context.mutates(placed.len()).map(|()| placed));
         let result = result.map(|placed| {
             let id = TopicId(context.next.0 + records.len() as u64);
             push_topic_records(view, id, topic, &placed, &mut records);
@@ -200,7 +201,11 @@ fn new_partition(view: View<'_>, partition: TopicPartition, replicas: &[NodeId])
 ///
 /// A topic that the request mentions twice is refused, and has one result. This also holds if the request mentions it
 /// once by name and once by id. With `delete.topic.enable=false` no topic is deleted.
-pub(super) fn delete(view: View<'_>, request: &DeleteTopicsRequest) -> (Vec<Record>, DeleteTopicsResponse) {
+pub(super) fn delete(
+    view: View<'_>,
+    context: &mut Context<'_>,
+    request: &DeleteTopicsRequest,
+) -> (Vec<Record>, DeleteTopicsResponse) {
     if !view.config.delete_topic_enable {
         return (Vec::new(), api::DeleteTopics::refused(request, ErrorCode::TopicDeletionDisabled));
     }
@@ -208,16 +213,17 @@ pub(super) fn delete(view: View<'_>, request: &DeleteTopicsRequest) -> (Vec<Reco
     let named = request.topics.iter().filter(|name| !repeated_names.contains(name));
     let named: FlatSet<TopicId> = named.filter_map(|name| view.image.topic_id(name)).collect();
     let mut records = Vec::new();
-    let mut remove = |topic| records.push(Record::RemoveTopic(RemoveTopicRecord { topic }));
+    let mut remove = |topic| {
+        context.mutates(view.image.topic(topic).map_or(0, |it| it.partitions.len()))?;
+        records.push(Record::RemoveTopic(RemoveTopicRecord { topic }));
+        Ok(())
+    };
     let topics = distinct(&request.topics).map(|name| {
         let result = match view.image.topic_id(name) {
             _ if repeated_names.contains(name) => Err(ErrorCode::InvalidRequest),
             None => Err(ErrorCode::UnknownTopicOrPartition),
             Some(topic) if request.ids.contains(&topic) => Err(ErrorCode::InvalidRequest),
-            Some(topic) => {
-                remove(topic);
-                Ok(Unhashed(topic))
-            }
+            Some(topic) => remove(topic).map(|()| Unhashed(topic)),
         };
         (name.clone(), result)
     });
@@ -227,10 +233,7 @@ pub(super) fn delete(view: View<'_>, request: &DeleteTopicsRequest) -> (Vec<Reco
         let result = match view.image.topic(*id) {
             _ if repeated_ids.contains(id) => Err(ErrorCode::InvalidRequest),
             None => Err(ErrorCode::UnknownTopicId),
-            Some(topic) => {
-                remove(*id);
-                Ok(topic.name.clone())
-            }
+            Some(topic) => remove(*id).map(|()| topic.name.clone()),
         };
         (*id, result)
     });
@@ -286,10 +289,11 @@ fn added_partitions(
         return Err(ErrorCode::InvalidPartitions);
     }
     let factor = partitions.first().map_or(0, |first| first.replicas.len());
+    if assignment.is_some_and(|assignment| assignment.len() != (count - existing) as usize) {
+        return Err(ErrorCode::InvalidReplicaAssignment);
+    }
+    context.mutates((count - existing) as usize)?;
     let placed = match assignment {
-        Some(assignment) if assignment.len() != (count - existing) as usize => {
-            return Err(ErrorCode::InvalidReplicaAssignment);
-        }
         Some(assignment) => {
             check_assignment(view, assignment, factor)?;
             assignment.clone()

@@ -1,6 +1,6 @@
 //! The values that events contain: reasons, roles, states, and the bytes of records.
 
-use alloc::vec::Vec;
+use alloc::{string::String, vec::Vec};
 use core::{
     fmt::{self, Formatter},
     hash::{Hash, Hasher},
@@ -10,7 +10,10 @@ use core::{
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::units::{LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch};
+use crate::{
+    protocol::{ApiKey, quotas::QuotaKind},
+    units::{LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch},
+};
 
 /// Why a node has ended its own process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -443,4 +446,23 @@ pub struct RequestTimes {
     pub response_queue: Duration,
     /// Being sent.
     pub response_send: Duration,
+}
+
+/// A request, and the quota that it counts for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct QuotaUse {
+    /// The client that sent it.
+    pub client: NodeId,
+    /// The number of its connection at the broker.
+    pub connection: u64,
+    /// The API.
+    pub api: ApiKey,
+    /// What the quota limits.
+    pub quota: QuotaKind,
+    /// The limit, in the unit of its kind.
+    pub limit: u64,
+    /// The clients whose use counts together: `user alice`.
+    pub shared_by: String,
+    /// The broker's monotonic clock in milliseconds. Rates are measured by it.
+    pub clock_ms: u64,
 }

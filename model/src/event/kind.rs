@@ -195,7 +195,15 @@ kinds! {
     StoreRestoring(partition) = "store.restore" by Client, "A processor begins to restore the store of a partition: it reads the changelog up to its end.";
     StoreRestored(partition) = "store.ready" by Client, "The store of a partition is restored, and its processor goes on with the partition.";
     StoreClosed(partition) = "store.close" by Client, "A processor closes the store of a partition.";
+    MirrorResumed = "mirror.resume" by Client, "A mirror begins to copy a partition.";
+    RecordMirrored = "mirror.copy" by Client, "A mirror has read a record and sends its copy.";
+    MirrorStored = "mirror.store" by Client, "A mirror stores how far it has copied a partition.";
+    OffsetTranslated(group) = "mirror.checkpoint" by Client, "A mirror translates the committed offset of a group.";
+    MirrorFailed = "mirror.fail" by Client, "A copy was refused. The mirror copies nothing more until it starts again.";
     RequestDone = "request.done" by Server, "A server with simulated threads has sent the response to a request.";
+    QuotaChanged = "quota.change" by Server, "A committed metadata record sets or removes a quota.";
+    QuotaUsed = "quota.use" by Server, "A broker counts a request of a client with a quota.";
+    ClientThrottled = "quota.throttle" by Server, "A broker tells a client above its quota to wait, and reads nothing from its connection meanwhile.";
     AdminDone = "admin.done" by Client, "An operator's request was answered.";
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
     Halted = "node.halt" by Server, "A process ends itself.";

@@ -8,12 +8,12 @@ use core::{
 
 use super::{
     BrokerState, CommitReason, DamageReason, Event, EventNames, ForgetReason, GroupState, HaltReason,
-    LogDamage, LogStartReason, MembershipEnd, NumbersAsNames, QuorumRole, ReadFailure, RebalanceReason,
-    RemovalReason, RequestTimes, SeekReason, TransactionCall, TruncateReason, Uncleanable,
+    LogDamage, LogStartReason, MembershipEnd, NumbersAsNames, QuorumRole, QuotaUse, ReadFailure,
+    RebalanceReason, RemovalReason, RequestTimes, SeekReason, TransactionCall, TruncateReason, Uncleanable,
 };
 use crate::{
     disk::DiskError,
-    protocol::ErrorCode,
+    protocol::{ErrorCode, quotas::QuotaKind},
     units::{NodeId, Offset, TopicPartition},
 };
 
@@ -42,6 +42,13 @@ impl fmt::Display for Millis {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let micros = self.0.as_micros();
         write!(f, "{}.{:03}", micros / 1_000, micros % 1_000)
+    }
+}
+
+impl fmt::Display for Named<'_, QuotaUse> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let QuotaUse { client, api, quota, limit, shared_by, .. } = self.1;
+        write!(f, "{} of {}: {} of {shared_by}", api.name(), Named(self.0, client), quota.with(*limit))
     }
 }
 
@@ -378,6 +385,22 @@ impl fmt::Display for EventText<'_> {
                 write!(f, ", {} at a handler, {} waiting", Millis(local), Millis(remote))?;
                 write!(f, ", {} until it was sent", Millis(response_queue + response_send))
             }
+            Event::QuotaChanged { entity, quota, limit, .. } => match limit {
+                Some(limit) => write!(f, "{entity}: {}", quota.with(*limit)),
+                None => write!(f, "{entity}: {} removed", quota.key()),
+            },
+            Event::QuotaUsed { of, amount, counts, .. } => {
+                let unit = if of.quota == QuotaKind::RequestPercentage { "ns" } else { "bytes" };
+                write!(
+                    f,
+                    "{amount} {unit} for {}{}",
+                    Named(n, &**of),
+                    if *counts { "" } else { ", taken back" }
+                )
+            }
+            Event::ClientThrottled { of, time } => {
+                write!(f, "{} ms for {}", time.as_millis(), Named(n, &**of))
+            }
             Event::AdminDone { what, error } => write!(f, "{what}{}", MaybeError(error)),
             Event::DiskFailed { file, error } => write!(f, "{file} {}", error),
             Event::Halted { why } => write!(f, "{}", why),
@@ -412,6 +435,16 @@ impl fmt::Display for EventText<'_> {
             Event::RecordForwarded { partition, offset, tag } => {
                 write!(f, "{} @{offset} as record {}", Named(n, partition), tag.0)
             }
+            Event::MirrorResumed { topic, nth, offset: Some(offset) } => write!(f, "{topic}-{nth} @{offset}"),
+            Event::MirrorResumed { topic, nth, offset: None } => write!(f, "{topic}-{nth} from its start"),
+            Event::RecordMirrored { topic, nth, offset, tag, .. } => {
+                write!(f, "{topic}-{nth} @{offset} as record {}", tag.0)
+            }
+            Event::MirrorStored { topic, nth, offset } => write!(f, "{topic}-{nth} up to {offset}"),
+            Event::OffsetTranslated { group, topic, nth, upstream, downstream } => {
+                write!(f, "{group} {topic}-{nth} {upstream} → {downstream}")
+            }
+            Event::MirrorFailed { topic, nth, error } => write!(f, "{topic}-{nth} {error}"),
             Event::StoreRestoring { partition, changelog, end } => {
                 write!(f, "{} from {} up to {end}", Named(n, partition), Named(n, changelog))
             }

@@ -34,7 +34,8 @@ use crate::{
 };
 
 pub use store::changelog_topic;
-use store::{COUNT, Stores, send};
+pub(crate) use store::send;
+use store::{COUNT, Stores};
 
 /// `processing.guarantee` of Kafka Streams.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

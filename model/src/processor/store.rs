@@ -381,7 +381,7 @@ fn count_in(value: &[u8]) -> Option<u64> {
 }
 
 /// Sends the messages of a client inside the processor on a connection of its own.
-pub(super) fn send(mail: Vec<Outgoing>, own: Channel, effects: &mut Effects) {
+pub(crate) fn send(mail: Vec<Outgoing>, own: Channel, effects: &mut Effects) {
     effects.mail.extend(mail.into_iter().map(|mut outgoing| {
         if let Outgoing::Request { channel, .. } | Outgoing::Disconnect { channel, .. } = &mut outgoing {
             *channel = own;

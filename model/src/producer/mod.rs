@@ -459,7 +459,8 @@ impl Machine for Producer {
             Input::Told(command) => self.on_command(now, *command, effects),
             Input::Response { from, channel: Channel::MAIN, correlation, response } => {
                 if let Some(purpose) = self.net.answered(from, correlation) {
-                    self.on_response(now, purpose, *response, effects);
+                    let response = self.net.obey(now.monotonic, from, *response);
+                    self.on_response(now, purpose, response, effects);
                 }
             }
             Input::Disconnected { peer, channel: Channel::MAIN, .. } => {

@@ -119,5 +119,6 @@ admin_requests! {
     IncrementalAlterConfigs,
     OffsetDelete,
     UpdateFeatures,
+    AlterClientQuotas,
     DescribeTopicPartitions,
 }

@@ -168,6 +168,8 @@ codes! {
     InvalidRecord = 87 "INVALID_RECORD" false,
     /// The offset belongs to a transaction that is still open.
     UnstableOffsetCommit = 88 "UNSTABLE_OFFSET_COMMIT" true,
+    /// The client has created or deleted more partitions than its `controller_mutation_rate` allows.
+    ThrottlingQuotaExceeded = 89 "THROTTLING_QUOTA_EXCEEDED" true,
     /// A newer producer has fenced this one.
     ProducerFenced = 90 "PRODUCER_FENCED" false,
     /// The voter is not in the quorum, or the request names another voter.

@@ -31,6 +31,7 @@ pub mod group_admin {
 
 pub mod transactions;
 pub mod features;
+pub mod quotas;
 
 /// Where producer ids come from.
 pub mod producer_ids {

@@ -12,7 +12,7 @@ mod costs;
 mod network;
 
 use alloc::{boxed::Box, collections::VecDeque, vec::Vec};
-use core::mem;
+use core::{mem, time::Duration};
 
 pub use self::costs::{Cost, RequestCosts};
 use self::network::{NetworkThread, Response};
@@ -44,12 +44,21 @@ pub(crate) trait Server: Machine {
     fn threads(&self) -> Option<&RequestThreads>;
     /// The place of its threads.
     fn threads_mut(&mut self) -> &mut Option<Box<RequestThreads>>;
+    /// Its threads have worked so long on the last request of a connection.
+    fn worked(&mut self, connection: ConnectionId, time: Duration);
 }
 
-/// Implements [`Server`] for a type with the fields `config` and `threads`.
+/// Implements [`Server`] for a type with the fields `config` and `threads`. `$worked` takes the time of each request.
 macro_rules! has_threads {
     ($server:ty) => {
+        has_threads!($server, |_, _, _| {});
+    };
+    ($server:ty, $worked:expr) => {
         impl $crate::threads::Server for $server {
+            fn worked(&mut self, connection: $crate::machine::ConnectionId, time: core::time::Duration) {
+                $worked(self, connection, time);
+            }
+
             fn thread_counts(&self) -> $crate::threads::ThreadCounts {
                 $crate::threads::ThreadCounts {
                     network: self.config.num_network_threads,
@@ -81,6 +90,7 @@ pub(crate) fn give(server: &mut impl Server, costs: RequestCosts) {
 pub(crate) fn step<S: Server>(server: &mut S, now: Now, input: Input, effects: &mut Effects) {
     let Some(mut threads) = server.threads_mut().take() else { return server.step(now, input, effects) };
     threads.step(now, input, effects, &mut |input, effects| server.step(now, input, effects));
+    threads.worked.drain(..).for_each(|(connection, time)| server.worked(connection, time));
     *server.threads_mut() = Some(threads);
 }
 
@@ -105,6 +115,8 @@ struct Current {
     times: RequestTimes,
     /// When a request handler was done with it. Until then, when the last part of the work began.
     handled: Instant,
+    /// How long a network thread has read it.
+    reading: Duration,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -115,6 +127,8 @@ struct Connection {
     unread: VecDeque<(Caller, Box<Request>)>,
     /// Whether a request is between the network thread and its response. Until then no other is read.
     muted: bool,
+    /// Whether the server throttles the connection. No request is read then, either.
+    throttled: bool,
     /// The request, once a handler has begun with it.
     current: Option<Current>,
     /// Whether the peer has closed the connection while its request waited.
@@ -143,6 +157,8 @@ pub(crate) struct RequestThreads {
     connections: FlatMap<ConnectionId, Connection>,
     /// How many connections there have been.
     accepted: usize,
+    /// The time of all threads for each request that was answered in this step.
+    worked: Vec<(ConnectionId, Duration)>,
 }
 
 impl RequestThreads {
@@ -155,6 +171,7 @@ impl RequestThreads {
             queue: VecDeque::new(),
             connections: FlatMap::new(),
             accepted: 0,
+            worked: Vec::new(),
         }
     }
 
@@ -202,7 +219,7 @@ impl RequestThreads {
             Connection { thread: (*accepted - 1) % threads, ..Connection::default() }
         });
         connection.unread.push_back((caller, request));
-        if !connection.muted && connection.unread.len() == 1 {
+        if !connection.muted && !connection.throttled && connection.unread.len() == 1 {
             self.network[connection.thread].readable.push_back(caller.connection);
         }
     }
@@ -254,6 +271,7 @@ impl RequestThreads {
                     self.connections.remove(&connection);
                     effects.mail.push(outgoing);
                 }
+                Outgoing::Mute { connection, muted } => self.throttle(connection, muted),
                 other => effects.mail.push(other),
             }
         }
@@ -294,7 +312,9 @@ impl RequestThreads {
                                 ..RequestTimes::default()
                             };
                             let handled = now + cost;
-                            connection.current = Some(Current { api: next.request.api(), times, handled });
+                            let (api, reading) =
+                                (next.request.api(), self.costs.network.of(next.request.size()));
+                            connection.current = Some(Current { api, times, handled, reading });
                         }
                         self.handlers[nth] = Handler::Working(now + cost, next);
                     }
@@ -349,8 +369,19 @@ impl RequestThreads {
     fn unmute(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         (connection.muted, connection.current) = (false, None);
-        if !connection.unread.is_empty() {
+        if !connection.throttled && !connection.unread.is_empty() {
             self.network[connection.thread].readable.push_back(id);
+        }
+    }
+
+    /// The server begins or ends to throttle a connection.
+    fn throttle(&mut self, id: ConnectionId, throttled: bool) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.throttled = throttled;
+        let readable = &mut self.network[connection.thread].readable;
+        readable.retain(|other| *other != id);
+        if !throttled && !connection.muted && !connection.unread.is_empty() {
+            readable.push_back(id);
         }
     }
 }

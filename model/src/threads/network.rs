@@ -113,6 +113,7 @@ impl RequestThreads {
             times.response_send = self.costs.network.of(response.size());
             times.response_queue = now.since(since).saturating_sub(times.response_send);
             effects.note(Event::RequestDone { api, of, times });
+            self.worked.push((id, current.reading + times.local + times.response_send));
         }
         effects.mail.push(response);
         self.unmute(id);

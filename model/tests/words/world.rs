@@ -468,6 +468,7 @@ impl World {
                 }
             }
             Outgoing::Close { connection } => self.disconnect(connection, Some(from)),
+            Outgoing::Mute { .. } => {}
         }
     }
 

@@ -80,6 +80,7 @@ mod recovery_keeps_flushed;
 mod recovery_keeps_undamaged;
 mod replicas_agree;
 mod results_count_once;
+mod mirror_skips_nothing;
 mod sends_keep_their_order;
 mod shutdown_completes;
 mod single_controller_per_epoch;
@@ -87,6 +88,7 @@ mod single_leader_per_epoch;
 mod snapshot_covers_log_start;
 mod stable_groups_are_reconciled;
 mod stores_count_once;
+mod quotas_are_kept;
 mod transactions_end_one_way;
 mod unclean_replica_is_excluded;
 mod voters_catch_up;
@@ -226,7 +228,9 @@ checks! {
     groups_process_every_record
     fenced_members_were_replaced
     results_count_once
+    mirror_skips_nothing
     stores_count_once
+    quotas_are_kept
     nodes_stay_up
     quorum_elects_leader
     controller_is_active

@@ -360,6 +360,10 @@ findings! {
     fenced_members_were_replaced {
         FencedByItself "{node} is fenced by its own former process" ["member" "wrong"]
     }
+    mirror_skips_nothing {
+        MirrorSkipsRecords "the mirror goes on behind records that it has not copied" []
+        TranslationSkipsRecords "the mirror translates an offset too far" []
+    }
     results_count_once {
         NoResult "a record of {partition} has no result of {group}" []
         TwoResults "a record of {partition} has several results of {group}" []
@@ -367,6 +371,11 @@ findings! {
     stores_count_once {
         CountTooHigh "a store of {group} counts a record of {partition} again" []
         CountTooLow "a store of {group} lacks a record of {partition}" []
+    }
+    quotas_are_kept {
+        ThrottledBelowQuota "{node} throttles a client more than its quota asks for" []
+        NotThrottledAboveQuota "{node} does not hold a client to its quota" []
+        ServedWhileThrottled "{node} serves a connection that it has throttled" []
     }
     nodes_stay_up {
         DiskFailsAfterEachStart "{node} ends itself after each start" []
@@ -435,13 +444,16 @@ findings! {
         OperatorUnanswered "{node} gets no answer" []
     }
     no_loss {
+        RecordsNotMirrored "acknowledged records are missing in a second cluster" []
         AcknowledgedRecordsLost "acknowledged records are lost" []
     }
     no_repeats {
         RecordsProcessedAgain "records are processed again" []
+        RecordsProcessedInBothClusters "records are processed again in a second cluster" []
     }
     no_gaps {
         RecordsNeverProcessed "records are never processed" []
+        RecordsNeverProcessedAnywhere "records are processed in neither cluster" []
     }
     wait {
         AcknowledgementsTooLate "acknowledgements come too late" []

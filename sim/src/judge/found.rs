@@ -173,6 +173,7 @@ labels! {
     Candidate = "candidate",
     Cause = "cause",
     Client = "client",
+    Cluster = "cluster",
     Commit = "commit",
     Committed = "committed",
     Consumer = "consumer",

@@ -19,7 +19,7 @@ use super::{
     promise::{Check, CheckInfo, Kind, Scene, Unsettled, Watch},
     require::{Outcome, USUAL},
     setup::JudgeSetup,
-    totals::{Accounts, ClientTotals},
+    totals::{Accounts, Books, ClientTotals},
 };
 use crate::trace::{
     names::RunNames,
@@ -244,6 +244,7 @@ impl Judge {
     pub fn recovery(&self, at: Instant) -> Recovery {
         let mut missing = self.missing(at).map(|(info, _)| info.name);
         match missing.next() {
+            None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             Some(_) if !self.violations().is_empty() => Recovery::Failed,
             // All else that is missing can follow from this.
@@ -260,6 +261,7 @@ impl Judge {
     ///
     /// Of the liveness checks that fail, only the first in causal order is a violation. Its last line names the others.
     pub fn finish(&mut self, at: Instant) {
+        self.cluster.throttled.is_over = true;
         self.now = at;
         self.found.now(at);
         self.settle_aside();
@@ -309,6 +311,11 @@ impl Judge {
     fn scene(&self) -> Scene<'_> {
         let (at, node) = (self.now, NodeId(0));
         Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup }
+    }
+
+    /// All that is known of the cluster, to compare it with another one.
+    pub(crate) fn books(&self) -> Books<'_> {
+        Books { scene: self.scene(), accounts: &self.accounts }
     }
 
     /// What the clients got.

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{
     protocol::produce::Acks,
+    quota::QuotaWindows,
     time::Instant,
     units::{GroupId, NodeId},
 };
@@ -267,6 +268,8 @@ pub struct JudgeSetup {
     pub required: Vec<Requirement>,
     /// Whether the operating system writes dirty pages by itself.
     pub writes_back: bool,
+    /// The brokers that measure quotas in other windows than Kafka's default ones.
+    pub quota_windows: Vec<(NodeId, QuotaWindows)>,
     /// Checks to leave out.
     pub except: BTreeSet<String>,
     /// The time limits.
@@ -279,6 +282,12 @@ impl JudgeSetup {
     /// The rules of the topic with this name.
     pub fn rules(&self, topic: &str) -> &TopicRules {
         self.topics.iter().find(|(name, _)| name == topic).map_or(&self.topic_defaults, |(_, rules)| rules)
+    }
+
+    /// The windows in which a broker measures quotas.
+    pub fn quota_windows(&self, broker: NodeId) -> QuotaWindows {
+        let own = self.quota_windows.iter().find(|(node, _)| *node == broker);
+        own.map_or(QuotaWindows::DEFAULT, |(_, windows)| *windows)
     }
 
     /// The settings of a client.

@@ -97,6 +97,7 @@ fn setup(check: &'static str) -> JudgeSetup {
         work: None,
     };
     JudgeSetup {
+        quota_windows: Vec::new(),
         controllers: (1..=3).map(c).collect(),
         brokers: (1..=3).map(b).collect(),
         clients: vec![

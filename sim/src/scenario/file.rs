@@ -24,7 +24,9 @@ pub use super::{
         FeatureLevel, OfTopic,
     },
     processor::{Guarantee, Processor},
+    quotas::Quota,
     request_costs::RequestCosts,
+    second_cluster::{Failover, Mirror, SecondCluster},
     transactions::{TRANSACTIONAL_ID, Transactions},
     workload::{
         Acks, Actor, Admin, AdminStep, Assign, CommitNow, CommitPolicy, Consumer, ConsumerAction,
@@ -91,6 +93,9 @@ pub struct Scenario {
     /// More faults, drawn at random from the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemesis: Option<Nemesis>,
+    /// A second cluster in another region, with MirrorMaker 2 between the two, and a failover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second_cluster: Option<Box<SecondCluster>>,
     /// How long the run takes.
     pub phases: Phases,
     /// The checks that must hold, and events that must occur (`sometimes`). If no check is named, all of them run.
@@ -146,6 +151,9 @@ pub struct Topology {
     /// once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_costs: Option<RequestCosts>,
+    /// Quotas that the cluster has from its start, such as `{ "client_id": "shop", "producer_byte_rate": 50000 }`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub quotas: Vec<Quota>,
     /// Nodes whose clocks are wrong. All other clocks are exact.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clocks: Vec<Clock>,

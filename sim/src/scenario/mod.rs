@@ -5,16 +5,19 @@
 //! - `faults`: what goes wrong, one file each.
 //! - `operations`: what operators do, one file each.
 //! - `request_costs`: how long servers work on requests.
+//! - `quotas`: the quotas of clients.
 //! - `expect`: the expected result.
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
 //! - `adding`: faults that tests add in code.
 //! - `racks`: the racks of the brokers.
+//! - `second_cluster`, `failover`: a second cluster with a mirror, and the clients that move there.
 //! - `min_insync`: which `min.insync.replicas` applies.
 
 pub mod file;
 pub mod workload;
 pub mod transactions;
 pub mod request_costs;
+pub mod quotas;
 pub mod processor;
 pub mod faults;
 pub mod operations;
@@ -23,6 +26,8 @@ pub mod values;
 pub mod names;
 mod adding;
 pub mod racks;
+pub mod second_cluster;
+mod failover;
 pub mod min_insync;
 
 pub use faults::damage_file as damage;

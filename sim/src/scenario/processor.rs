@@ -18,6 +18,9 @@ use super::{
 pub struct Processor {
     /// Name of the application, and of its consumer group. If `count` is more than one, `sums` becomes sums-1, sums-2 …
     pub name: String,
+    /// The user that quotas know the clients as. Default: `"ANONYMOUS"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
     /// Number of instances. They share the partitions. Default: 1.
     #[serde(default = "one")]
     pub count: u32,
@@ -91,6 +94,7 @@ impl Processor {
     pub fn consumer(&self) -> Consumer {
         Consumer {
             name: self.name.clone(),
+            user: self.user.clone(),
             count: self.count,
             topic: None,
             partitions: None,

@@ -39,6 +39,16 @@ impl Actor {
         }
     }
 
+    /// The user of its clients, if the scenario names one.
+    pub fn user(&self) -> Option<&str> {
+        match self {
+            Actor::Producer(it) => it.user.as_deref(),
+            Actor::Consumer(it) => it.user.as_deref(),
+            Actor::Admin(it) => it.user.as_deref(),
+            Actor::Processor(it) => it.user.as_deref(),
+        }
+    }
+
     /// The name of one of the actor's processes, counted from zero.
     pub fn process(&self, nth: u32) -> String {
         if self.count() == 1 { self.name().into() } else { format!("{}-{}", self.name(), nth + 1) }
@@ -61,6 +71,9 @@ impl Actor {
 pub struct Producer {
     /// Name of the client. If `count` is more than one, `p` becomes p-1, p-2 …
     pub name: String,
+    /// The user that quotas know the clients as. Default: `"ANONYMOUS"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
     /// Number of clients. Default: 1.
     #[serde(default = "one")]
     pub count: u32,
@@ -224,6 +237,9 @@ pub struct Header {
 pub struct Consumer {
     /// Name of the client. If `count` is more than one, `c` becomes c-1, c-2 …
     pub name: String,
+    /// The user that quotas know the clients as. Default: `"ANONYMOUS"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
     /// Number of clients. Each reads all records, or its share if they are in a group. Default: 1.
     #[serde(default = "one")]
     pub count: u32,
@@ -407,6 +423,9 @@ pub struct Assign {
 pub struct Admin {
     /// Name of the client.
     pub name: String,
+    /// The user that quotas know the client as. Default: `"ANONYMOUS"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
     /// Operations at given times.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<AdminStep>,

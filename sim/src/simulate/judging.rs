@@ -7,12 +7,14 @@ use trial_model::{
     group::OFFSETS_TOPIC,
     node::Role,
     processor::ProcessingGuarantee,
+    producer::MOST_IN_FLIGHT,
     protocol::{produce::Acks, transactions::IsolationLevel},
+    quota::QuotaWindows,
     transaction::TRANSACTIONS_TOPIC,
     units::NodeId,
 };
 
-use super::{AllNodes, processor_config, producer_config, work};
+use super::{AllNodes, broker_config, processor_config, producer_config, two_clusters, work};
 use crate::{
     check::{ClientInfo, ClientKind, JudgeSetup, Patience, TopicRules, TransactionInfo},
     scenario::{
@@ -21,6 +23,7 @@ use crate::{
         min_insync,
         values::{CheckName, Shift},
     },
+    world::director::workload::MIRROR,
 };
 
 /// What the checks need to know of a scenario, for judging a recorded run.
@@ -28,7 +31,14 @@ pub fn setup_of(scenario: &Scenario) -> JudgeSetup {
     judge_setup(scenario, &AllNodes::of(scenario), BTreeSet::new())
 }
 
-pub(super) fn judge_setup(scenario: &Scenario, all_nodes: &AllNodes, except: BTreeSet<String>) -> JudgeSetup {
+pub(super) fn judge_setup(
+    scenario: &Scenario,
+    all_nodes: &AllNodes,
+    mut except: BTreeSet<String>,
+) -> JudgeSetup {
+    if scenario.failover().is_some() && !scenario.is_target() {
+        except.extend(two_clusters::NOT_OF_SOURCE.map(String::from));
+    }
     let topology = &scenario.topology;
     let controllers: Vec<NodeId> = (1..=topology.controllers).map(NodeId::controller).collect();
     let (mut broker, mut controller) = (BrokerConfig::default(), ControllerConfig::default());
@@ -65,15 +75,29 @@ pub(super) fn judge_setup(scenario: &Scenario, all_nodes: &AllNodes, except: BTr
         demanded: scenario.expect.violated().iter().map(|check| check.0.into()).collect(),
         required: scenario.require.clone(),
         writes_back: topology.disk.writeback.is_some(),
+        quota_windows: quota_windows(topology),
         except,
         patience: patience(scenario, &broker, &controller),
         keep: 0,
     }
 }
 
+fn quota_windows(topology: &file::Topology) -> Vec<(NodeId, QuotaWindows)> {
+    let windows = (1..=topology.brokers).map(NodeId::broker).map(|node| {
+        let config = broker_config(topology, node);
+        (node, QuotaWindows::new(config.quota_window_num, config.quota_window_size_seconds))
+    });
+    windows.filter(|(_, windows)| *windows != QuotaWindows::DEFAULT).collect()
+}
+
 /// What the checks need to know of a client.
 fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &str) -> ClientInfo {
-    let role = all_nodes.client_role(scenario, node);
+    let role = match (all_nodes.client_role(scenario, node), two_clusters::mirror_setup(scenario)) {
+        // In each cluster, the mirror is promised what its client there is.
+        (Role::Relay, Some(mirror)) => Role::Consumer(mirror.consumer),
+        (Role::Mirror(mirror), _) => Role::Producer(mirror.producer),
+        (role, _) => role,
+    };
     let read_committed = match &role {
         Role::Consumer(config) => config.isolation_level == IsolationLevel::ReadCommitted,
         Role::Processor(config) => {
@@ -97,6 +121,8 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
             config.acks.into(),
             config.max_in_flight_requests_per_connection,
         ),
+        // The mirror also writes its offset syncs there, with Kafka's default settings.
+        Role::Consumer(_) if node == MIRROR => (ClientKind::Consumer, true, Acks::All, MOST_IN_FLIGHT),
         Role::Consumer(_) => (ClientKind::Consumer, false, Acks::All, 1),
         Role::Processor(config) => (
             ClientKind::Consumer,
@@ -131,9 +157,9 @@ fn all_topic_rules(
     defaults: &TopicRules,
 ) -> Vec<(String, TopicRules)> {
     let altered = scenario.altered_topics();
-    let changelogs = scenario.changelogs();
+    let made = scenario.topics_of_clients();
     let all_topics =
-        scenario.topology.topics.iter().chain(scenario.created_topics()).chain(&altered).chain(&changelogs);
+        scenario.topology.topics.iter().chain(scenario.created_topics()).chain(&altered).chain(&made);
     let mut topics: Vec<(String, TopicRules)> = Vec::new();
     for topic in all_topics {
         let rules = topic_rules(topic, defaults, scenario);

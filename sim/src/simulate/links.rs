@@ -8,7 +8,10 @@ use crate::{
         Scenario,
         values::{Bandwidth, Chance, Spread},
     },
-    world::network::{LinkConfig, Network, NetworkConfig},
+    world::{
+        director::workload::MIRROR,
+        network::{LinkConfig, Network, NetworkConfig},
+    },
 };
 
 pub(super) fn network_of(scenario: &Scenario, seed: u64, nodes: &[NodeId]) -> Network {
@@ -33,6 +36,14 @@ pub(super) fn network_of(scenario: &Scenario, seed: u64, nodes: &[NodeId]) -> Ne
                 network.set_links(from, to, link_config(links.latency, links.loss, links.bandwidth));
             }
         }
+    }
+    let between_regions = scenario.second_cluster.as_ref().and_then(|second| second.mirror.link.as_ref());
+    if let Some(link) = between_regions.filter(|_| !scenario.is_target()) {
+        let (mirror, all): (NodeSet, NodeSet) =
+            ([MIRROR].into_iter().collect(), nodes.iter().copied().collect());
+        let config = link_config(link.latency, link.loss, link.bandwidth);
+        network.set_links(&mirror, &all, config);
+        network.set_links(&all, &mirror, config);
     }
     for link in &it.links {
         let [from, to] = [&link.from, &link.to].map(|selector| -> NodeSet {

@@ -21,7 +21,8 @@ pub(super) fn work_plan(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId)
     let client = all_nodes.clients.iter().find(|client| client.id == node)?;
     let role = all_nodes.client_role(scenario, node);
     let recovery = longest_wait(&scenario.topology, &role) + Duration::from_secs(30);
-    match (&scenario.workload[client.actor], role) {
+    let actor = &scenario.workload[client.actor];
+    let mut plan = match (actor, role) {
         (Actor::Producer(it), Role::Producer(config)) => {
             let id = config.transactional_id.0.to_string();
             let is_shared = !id.is_empty() && producers_with(scenario, all_nodes, &id) > 1;
@@ -40,7 +41,15 @@ pub(super) fn work_plan(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId)
         }
         (Actor::Admin(it), _) => of_operator(scenario, it, recovery),
         _ => None,
+    }?;
+    match scenario.failover().filter(|_| scenario.moves(actor)) {
+        Some(failover) if scenario.is_target() => {
+            plan.from = plan.from.max(Instant::ZERO + failover.done().0)
+        }
+        Some(failover) => (plan.until, plan.stays) = (plan.until.min(Instant::ZERO + failover.at.0), false),
+        None => {}
     }
+    Some(plan)
 }
 
 fn of_producer(scenario: &Scenario, it: &file::Producer, linger: Duration, recovery: Duration) -> WorkPlan {

@@ -75,6 +75,8 @@ pub fn is_chatter(event: &Event) -> bool {
             | EventKind::BatchRetried
             | EventKind::RecordFailed
             | EventKind::RecordCounted
+            | EventKind::RecordMirrored
+            | EventKind::QuotaUsed
     )
 }
 
@@ -101,6 +103,7 @@ pub fn is_echo(event: &Event) -> bool {
         | Event::BrokerUnfenced { active, .. }
         | Event::BrokerLeaving { active, .. }
         | Event::FeatureLevelChanged { active, .. }
+        | Event::QuotaChanged { active, .. }
         | Event::ProducerIdsAllocated { active, .. } => !active,
         _ => false,
     }

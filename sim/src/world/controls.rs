@@ -6,9 +6,10 @@ use trial_model::{machine::Input, units::NodeId};
 
 use super::{
     Life, NodeIndex, World,
-    director::{Control, Recovery},
+    director::{Control, Recovery, workload::MIRROR},
     disk::{DamagedAt, DiskFault},
     network::FaultId,
+    pair::Signal,
 };
 use crate::trace::world_event::{Stop, WorldEvent};
 
@@ -82,6 +83,13 @@ impl World {
     }
 
     pub(super) fn say(&mut self, event: WorldEvent) {
+        match event {
+            WorldEvent::NodeStarted { node: MIRROR } => self.signal(Signal::Started),
+            WorldEvent::NodeStopped { node: MIRROR, how, .. } => self.signal(Signal::Stopped(how)),
+            WorldEvent::Paused { node: MIRROR } => self.signal(Signal::Paused(true)),
+            WorldEvent::Resumed { node: MIRROR } => self.signal(Signal::Paused(false)),
+            _ => {}
+        }
         self.show_batch();
         if let Some(inspector) = &mut self.inspector {
             inspector.world(&event);
@@ -92,7 +100,7 @@ impl World {
     pub(super) fn begin_process(&mut self, index: NodeIndex) {
         let now = self.now;
         let slot = &mut self.slots[index];
-        if slot.life != Life::Down {
+        if slot.life != Life::Down || self.director.is_away(slot.id, now) {
             return;
         }
         slot.start(now);

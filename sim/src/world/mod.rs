@@ -17,6 +17,7 @@
 //! - `batch`: steps that the observers have not seen yet.
 //! - `controls`: what the director does to processes, disks, clocks and links.
 //! - `observers`: readers, counters and checks, on this thread or another.
+//! - `pair`: the world of a second cluster, and the mirror between the two.
 //! - `tally`: the counters.
 
 pub mod clock;
@@ -29,6 +30,7 @@ mod agenda;
 mod batch;
 mod controls;
 mod observers;
+mod pair;
 mod slot;
 mod tally;
 
@@ -44,7 +46,12 @@ use trial_model::{
     units::NodeId,
 };
 
-use self::{agenda::Agenda, batch::Batch, slot::Slot};
+use self::{
+    agenda::Agenda,
+    batch::Batch,
+    pair::{Gate, Partner, Signal},
+    slot::Slot,
+};
 pub use self::{
     observers::{Observers, Observing},
     slot::Life,
@@ -65,7 +72,7 @@ use crate::{
         clock::NodeClock,
         director::{
             Control, Director,
-            workload::{BuiltInClients, ClientTask},
+            workload::{BuiltInClients, ClientTask, MIRROR},
         },
         disk::Disk,
         network::{Delivery, Network},
@@ -106,6 +113,10 @@ pub struct World {
     ended: bool,
     /// Whether the current instant still has to be closed.
     open: bool,
+    /// This world's side of the mirror, if there are two clusters.
+    gate: Option<Box<Gate>>,
+    /// The world of the second cluster, in that of the first.
+    partner: Option<Box<Partner>>,
 }
 
 /// What has happened in the current instant so far.
@@ -143,6 +154,8 @@ pub struct SimulatedNode {
     pub level_changes: bool,
     /// What requests cost its threads. `None` if it works on every request at once.
     pub request_costs: Option<RequestCosts>,
+    /// The first quotas and the names of the clients, if the run has quotas.
+    pub quotas: Option<std::sync::Arc<trial_model::quota::QuotaSetup>>,
 }
 
 impl World {
@@ -180,6 +193,8 @@ impl World {
             scratch: Scratch::default(),
             ended: false,
             open: false,
+            gate: None,
+            partner: None,
         }
     }
 
@@ -206,13 +221,27 @@ impl World {
     /// Afterwards the engine must drop the nodes of `take_ended_nodes`, create those of `take_starts`, and let each
     /// node of `take_ready` step until `take_input` returns `None`.
     pub fn next_instant(&mut self) -> Option<Instant> {
-        self.close_instant();
-        if self.ended {
-            return None;
+        if self.partner.is_some() {
+            return self.next_instant_of_pair();
         }
+        self.close_instant();
+        self.begin_instant()
+    }
+
+    /// When something is due next. `None` if the run is over.
+    fn next_due(&mut self) -> Option<Instant> {
+        self.next_due_with(self.director.next_due())
+    }
+
+    #[inline]
+    fn next_due_with(&mut self, directed_at: Option<Instant>) -> Option<Instant> {
+        let due = [self.agenda.next(), self.network.next_due(), directed_at, self.next_signal()];
+        due.into_iter().flatten().min().filter(|_| !self.ended)
+    }
+
+    fn begin_instant(&mut self) -> Option<Instant> {
         let directed_at = self.director.next_due();
-        let due = [self.agenda.next(), self.network.next_due(), directed_at];
-        let at = due.into_iter().flatten().min()?;
+        let at = self.next_due_with(directed_at)?;
         assert!(
             at > self.now || self.now == Instant::ZERO,
             "the next instant must be later: {} after {}",
@@ -228,6 +257,9 @@ impl World {
         // An interrupted run ends exactly as a run with `until` at this instant, so it can be repeated.
         if self.ended {
             return None;
+        }
+        if self.gate.is_some() {
+            self.take_signals();
         }
         // Most instants have neither faults nor commands.
         let directed = directed_at.is_some_and(|due| due <= at);
@@ -304,6 +336,9 @@ impl World {
 
     /// Records a step, and lets checks inspect the node, before `perform` carries out its effects.
     pub fn stepped(&mut self, index: NodeIndex, input: InputKind, effects: &mut Effects, node: &Node) {
+        if self.slots[index].id == MIRROR {
+            self.mirror_stepped(node);
+        }
         let slot = &mut self.slots[index];
         slot.nth += 1;
         self.steps += 1;
@@ -348,6 +383,9 @@ impl World {
             if let Some(due) = slot.disk.next_due() {
                 self.look_at(index, due);
             }
+        }
+        while let Some(relayed) = effects.relayed.pop() {
+            self.signal(Signal::Relayed(relayed));
         }
         if let Some(why) = effects.halt {
             self.end_process(index, Stop::Halted(why), false);

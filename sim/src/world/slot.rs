@@ -1,12 +1,13 @@
 //! What belongs to one node besides the node itself: its process, clocks, disk and inbox.
 
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use trial_model::{
     disk::DiskReply,
     event::RecordTag,
     machine::{Input, NodeSetup},
     node::{Node, Role},
+    quota::QuotaSetup,
     rng::Rng,
     threads::RequestCosts,
     time::{Instant, Now},
@@ -52,6 +53,7 @@ pub struct Slot {
     /// Whether an operator changes the cluster's `transaction.version` during the run.
     level_changes: bool,
     request_costs: Option<RequestCosts>,
+    quotas: Option<Arc<QuotaSetup>>,
     role: Role,
     seed: u64,
     /// Inputs that wait, in the order in which the process takes them. A new input nearly always belongs at the end.
@@ -79,7 +81,7 @@ struct WaitingInput {
 
 impl Slot {
     pub fn new(node: SimulatedNode) -> Slot {
-        let SimulatedNode { id, role, clock, disk, setup, level_changes, request_costs } = node;
+        let SimulatedNode { id, role, clock, disk, setup, level_changes, request_costs, quotas } = node;
         let first_drift = clock.drift_ppm();
         Slot {
             id,
@@ -96,6 +98,7 @@ impl Slot {
             setup,
             level_changes,
             request_costs,
+            quotas,
             role,
             inbox: VecDeque::new(),
             busy_until: Instant::ZERO,
@@ -110,6 +113,10 @@ impl Slot {
         let node = Node::new(setup, self.role.clone());
         let node = match &self.request_costs {
             Some(costs) => node.with_request_threads(costs.clone()),
+            None => node,
+        };
+        let node = match &self.quotas {
+            Some(setup) => node.with_quotas(Arc::clone(setup)),
             None => node,
         };
         if self.level_changes { node.in_changing_cluster() } else { node }

@@ -15,6 +15,7 @@ use crate::{
         names::RunNames,
         world_event::{Phase, Stop, WorldEvent},
     },
+    world::director::workload::MIRROR,
 };
 
 /// At most this many elections are described.
@@ -51,6 +52,8 @@ impl Tally {
         for event in events {
             self.kinds[event.kind() as usize] += 1;
             match event {
+                // The mirror's records are counted where they come from.
+                _ if node == MIRROR => {}
                 Event::RecordAcked { .. } => {
                     let second = (at.0 / 1_000_000_000) as usize;
                     if self.acked.len() <= second {

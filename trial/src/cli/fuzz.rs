@@ -89,6 +89,16 @@ pub struct Fuzz {
     /// only damaged files show.
     #[arg(long, conflicts_with = "files")]
     damage: bool,
+    /// Give the servers of every random cluster threads, queues and costs of requests, instead of one in eight.
+    #[arg(long, conflicts_with = "files")]
+    costs: bool,
+    /// Put the brokers of every random cluster into racks, instead of one in eight.
+    #[arg(long, conflicts_with = "files")]
+    racks: bool,
+    /// Give the clients of every random cluster quotas, instead of one in eight. On by itself if --plant names a bug of
+    /// quotas.
+    #[arg(long, conflicts_with = "files")]
+    quotas: bool,
     /// Encode each message in Kafka's wire format and decode it again. A run fails if this changes a message.
     #[arg(long)]
     wire: bool,
@@ -261,7 +271,7 @@ fn runs(
                 save_draft(plan, executor, findings, seen, found, watch.took());
             }
             if let Some(most) = plan.stop_after {
-                let same = seen.kinds.same();
+                let same = seen.kinds.same(|kind| found.contains_key(kind));
                 let bugs = found.keys().filter(|kind| !same.contains_key(*kind));
                 if bugs.filter(|kind| is_new(kind, seen) != Some(false)).count() >= most {
                     enough.store(true, Ordering::Relaxed);
@@ -390,6 +400,7 @@ fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: Durat
             .map(|landmark| landmark.about().to_string())
             .collect(),
         buckets,
+        kinds: seen.kinds.clone(),
         exit: 0,
     };
     for bucket in &mut summary.buckets {
@@ -422,7 +433,8 @@ fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
     drawn.into_iter().chain(given).collect()
 }
 
-fn exit_code(summary: &CampaignSummary) -> Exit {
+/// The exit code of a campaign with these results.
+pub fn exit_code(summary: &CampaignSummary) -> Exit {
     let parts = summary.buckets.iter().any(|bucket| !bucket.parts.is_empty());
     let found = summary.counted().next().is_some();
     match () {
@@ -501,11 +513,18 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
     let campaign = &plan.campaign;
     let what = match campaign.scenarios.len() {
         0 => {
-            let with = match (campaign.transactions, campaign.damage) {
-                (true, true) => " with transactions and damaged files",
-                (true, false) => " with transactions",
-                (false, true) => " with damaged files",
-                (false, false) => "",
+            let parts = [
+                (campaign.transactions, "transactions"),
+                (campaign.damage, "damaged files"),
+                (campaign.costs, "costs"),
+                (campaign.racks, "racks"),
+                (campaign.quotas, "quotas"),
+            ];
+            let parts: Vec<&str> = parts.into_iter().filter(|(has, _)| *has).map(|(_, part)| part).collect();
+            let with = match parts.as_slice() {
+                [] => String::new(),
+                [only] => format!(" with {only}"),
+                [first @ .., last] => format!(" with {} and {last}", first.join(", ")),
             };
             format!("random clusters{with}, {}", campaign.strategy)
         }

@@ -49,6 +49,17 @@ pub fn notes(source: &Source, scenario: &Scenario) -> String {
     scenario::notes(scenario).into_iter().map(line).collect()
 }
 
+/// Gives the cluster with this alias the first place in a scenario with two clusters.
+pub fn put_first(scenario: &mut Scenario, alias: &str) -> Result<(), String> {
+    let [first, second] = scenario.aliases().ok_or("--cluster: the scenario has no `second_cluster`")?;
+    match scenario.of_other_cluster() {
+        _ if alias == first => {}
+        Some(other) if alias == second => *scenario = other,
+        _ => return Err(format!("--cluster: there is no cluster {alias:?}; there are {first} and {second}")),
+    }
+    Ok(())
+}
+
 /// A scenario and the seed to run it with.
 pub struct SeededScenario {
     /// The scenario, including planted bugs.

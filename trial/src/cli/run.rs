@@ -55,6 +55,10 @@ pub struct Run {
     /// Strimzi. They win over those of the scenario.
     #[arg(long, value_name = "FILE")]
     properties: Option<PathBuf>,
+    /// In a scenario with two clusters, the one that the trace is about, by its alias. The run stays the same. Default: the
+    /// first.
+    #[arg(long, value_name = "ALIAS")]
+    cluster: Option<String>,
     #[command(flatten)]
     require: RequireArgs,
     /// End the run at this simulated time.
@@ -114,6 +118,9 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         nemesis::put(&mut loaded.scenario, name).map_err(|why| output.fail(Exit::Usage, &why))?;
     }
     it.require.add_to(&mut loaded.scenario, output)?;
+    if let Some(alias) = &it.cluster {
+        input::put_first(&mut loaded.scenario, alias).map_err(|why| output.fail(Exit::Usage, &why))?;
+    }
     let seed = it.seed.map(|seed| seed.0).or(loaded.scenario.seed).unwrap_or(Seed(1));
     let (story, reader) = Story::new();
     let reader: Option<Box<dyn Reader>> = it.story.then(|| Box::new(reader) as Box<dyn Reader>);
@@ -247,6 +254,7 @@ fn again(it: &Run, seed: Seed) -> String {
     words.extend(it.plant.iter().map(|bug| format!("--plant {bug}")));
     words.extend(it.set.iter().map(set_option));
     words.extend(it.properties.iter().map(|file| format!("--properties {}", path(file))));
+    words.extend(it.cluster.iter().map(|alias| format!("--cluster {}", quoted(alias))));
     words.extend(it.require.words());
     words.extend(it.without_check.iter().map(|check| format!("--without-check {check}")));
     words.extend(it.until.map(|until| format!("--until {until}")));

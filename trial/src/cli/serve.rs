@@ -12,7 +12,7 @@ use std::{
 
 use clap::Args;
 use serde_json::json;
-use trial_model::{printable::printable, units::NodeId};
+use trial_model::{printable::printable, protocol::quotas::AlterClientQuotasRequest, units::NodeId};
 use trial_serve::{
     Layout, SERVED, Watch,
     command::{self, CommandContext, OrderSender},
@@ -122,6 +122,7 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     let possible = possible::of(&scenario, it.workload);
     let mut layout = layout(&scenario, &it.place, output)?;
     let (hand, orders) = OrderSender::new();
+    order_quotas(&hand, &scenario);
     order(&hand, &layout, &it.place, output)?;
     let record = recording(it, &scenario, &possible.faults, output)?;
     let data = data(it.place.data.as_ref(), output)?;
@@ -306,6 +307,11 @@ fn given(file: Option<&Path>, place: &ServerArgs, output: &mut Output) -> Result
     if let Some(file) = &place.properties {
         kafka_settings::put(&mut scenario, file, output)?;
     }
+    if scenario.second_cluster.is_some() {
+        return Err(
+            output.fail(Exit::Usage, "a `second_cluster` can be simulated, but not served: leave it out")
+        );
+    }
     Ok(scenario)
 }
 
@@ -341,6 +347,16 @@ fn served(mut scenario: Scenario) -> Scenario {
     let (key, value) = SERVED;
     scenario.topology.controller_config.entry(key.into()).or_insert_with(|| Setting(value.into()));
     scenario
+}
+
+/// Sets the quotas of the topology before clients connect.
+fn order_quotas(hand: &OrderSender, scenario: &Scenario) {
+    let entries: Vec<_> =
+        scenario.topology.quotas.iter().map(|quota| (quota.entity(), quota.changes())).collect();
+    if !entries.is_empty() {
+        let request = AlterClientQuotasRequest { entries, validate_only: false };
+        hand.order(console::Order::Quietly(vec![trial_serve::Act::AlterQuotas(request)]));
+    }
 }
 
 /// Sends the commands of `--do`.

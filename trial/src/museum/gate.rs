@@ -83,6 +83,7 @@ const WITNESSED: &[Bug] = &[
     Bug::ProducerCheckedBeforeCompletion,
     Bug::RecoveryCutsAtOddSegment,
     Bug::TxnCompletionNeverTried,
+    Bug::ThrottledChannelNotMuted,
 ];
 
 /// The path of the witness that shows a planted bug, if there is one.

@@ -56,6 +56,11 @@ pub fn need_transactions(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "transactions" && bugs.has(it.bug.0))
 }
 
+/// Whether only quotas show one of these bugs.
+pub fn need_quotas(bugs: Museum) -> bool {
+    bugs.bugs().any(|bug| bug.caught_by() == "quotas_are_kept")
+}
+
 /// Whether only damaged files show one of these bugs.
 pub fn need_damage(bugs: Museum) -> bool {
     Bug::ALL.iter().any(|bug| bugs.has(*bug) && bug.caught_by() == "recovery_keeps_undamaged")

@@ -77,6 +77,7 @@ pub fn in_cluster(change: &Change, scenario: &Scenario) -> String {
             format!("topic {name}: {}", setting(rest, &value))
         }
         ["topology", "broker_config", key] => format!("brokers: {key}={value}"),
+        ["second_cluster", "mirror", "config", key] => format!("MirrorMaker: {key}={value}"),
         ["topology", "controller_config", key] => format!("controllers: {key}={value}"),
         ["topology", "node_config", node, key] => format!("{node}: {key}={value}"),
         ["topology", "node_config"] => {

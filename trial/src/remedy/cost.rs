@@ -45,7 +45,7 @@ struct Sums {
 impl Sums {
     fn of<'a>(runs: impl Iterator<Item = &'a ClientTotals>) -> Sums {
         let mut sums = Sums::default();
-        for run in runs {
+        for run in runs.flat_map(|run| [Some(run), run.mirror.as_ref().map(|it| &it.clients)]).flatten() {
             for it in &run.producers {
                 sums.acknowledged += it.acknowledged;
                 sums.refused += it.refused + it.unanswered;

@@ -4,7 +4,7 @@ use trial_sim::scenario::racks::BROKER_RACK;
 
 use crate::scenario::{
     Scenario,
-    file::{Actor, Config, Consumer, Guarantee, Processor, Producer, Start, Topic},
+    file::{Actor, Config, Consumer, Guarantee, Mirror, Processor, Producer, Start, Topic},
     values::Setting,
 };
 
@@ -329,6 +329,33 @@ impl<'a> Edit<'a> {
     pub(super) fn double_members(&mut self) {
         self.members(|member| member.count *= 2);
         self.processors(|processor| processor.count *= 2);
+    }
+
+    // The mirror
+
+    /// Changes the settings of the mirror.
+    pub(super) fn mirror(&mut self, change: impl Fn(&mut Mirror)) {
+        if let Some(second) = &mut self.scenario.second_cluster {
+            self.applies = true;
+            change(&mut second.mirror);
+        }
+    }
+
+    /// Lets the mirror translate the offsets of groups and commit them in the target, every second.
+    pub(super) fn sync_group_offsets(&mut self) {
+        self.mirror(|mirror| {
+            mirror.config.insert("sync.group.offsets.enabled".into(), Edit::value(true));
+            for chore in ["refresh.groups", "emit.checkpoints", "sync.group.offsets"] {
+                mirror.config.insert(format!("{chore}.interval.seconds"), Edit::value(1));
+            }
+        });
+    }
+
+    /// Lets the mirror go on after a failover.
+    pub(super) fn keep_mirror(&mut self) {
+        if let Some(failover) = self.scenario.second_cluster.as_mut().and_then(|it| it.failover.as_mut()) {
+            (self.applies, failover.keep_mirror) = (true, true);
+        }
     }
 }
 

@@ -89,6 +89,24 @@ pub const REMEDIES: &[Remedy] = &[
         it.in_groups("partition.assignment.strategy", "cooperative-sticky");
     }),
     remedy("group.protocol=consumer", &[LAG, REPEATS], "", |it| it.modern_groups()),
+    remedy("sync.group.offsets.enabled=true, every second", &[REPEATS, GAPS], "", |it| {
+        it.sync_group_offsets()
+    }),
+    remedy("offset.lag.max=0", &[REPEATS], "an offset sync for each copied record", |it| {
+        it.mirror(|mirror| drop(mirror.config.insert("offset.lag.max".into(), Edit::value(0))));
+    }),
+    remedy("the mirror's offset.flush.interval.ms=1000", &[REPEATS], "", |it| {
+        it.mirror(|mirror| drop(mirror.config.insert("offset.flush.interval.ms".into(), Edit::value(1_000))));
+    }),
+    remedy("the mirror's isolation.level=read_committed", &[REPEATS], "", |it| {
+        if it.has_transactions() {
+            let committed = || Edit::value("read_committed");
+            it.mirror(|mirror| drop(mirror.consumer_config.insert("isolation.level".into(), committed())));
+        }
+    }),
+    remedy("the mirror goes on after the failover", &[LOSS, GAPS], "the last records arrive late", |it| {
+        it.keep_mirror()
+    }),
     remedy("auto.offset.reset=earliest", &[GAPS], "", |it| it.read_from_the_start()),
     remedy("retention.ms=604800000", &[GAPS], "more disk space", |it| {
         it.raise_retention("retention.ms", "log.retention.ms", 604_800_000);

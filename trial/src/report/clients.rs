@@ -1,11 +1,11 @@
 //! The lines about what the clients of a run got: one or two for each producer, one for each group.
 
-use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, QueueTotal, Waits};
+use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, QueueTotal, ThrottleTotal, Waits};
 
 use super::words::{brief, grouped, wrapped};
 
 /// So many producers and so many groups are told. `result.json` has all.
-const TOLD: usize = 6;
+pub(super) const TOLD: usize = 6;
 /// Shorter waits in a queue are not told, in nanoseconds.
 const LONG: u64 = 10_000_000;
 /// The width of the lines.
@@ -17,7 +17,19 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
     let groups = clients.groups.iter().take(TOLD).map(|it| (it.group.as_str(), vec![group(it)]));
     let queues = clients.queues.iter().filter(|it| it.waits.longest >= LONG).take(TOLD);
     let queues = queues.map(|it| (it.server.as_str(), vec![queue(it)]));
-    let told: Vec<(&str, Vec<String>)> = producers.chain(groups).chain(queues).collect();
+    let throttles = clients.throttles.iter().take(TOLD).map(|it| (it.client.as_str(), vec![throttle(it)]));
+    let mut lines = table(producers.chain(groups).chain(throttles).chain(queues).collect());
+    let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
+    let more = more + clients.throttles.len().saturating_sub(TOLD);
+    if more > 0 {
+        lines.push(format!("… and {more} more clients in result.json"));
+    }
+    lines.extend(clients.mirror.iter().flat_map(|it| super::mirror::lines(it)));
+    lines
+}
+
+/// Names in a column of their own, each with its texts.
+pub(super) fn table(told: Vec<(&str, Vec<String>)>) -> Vec<String> {
     let width = told.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0).min(24);
     let mut lines = Vec::new();
     for (name, texts) in &told {
@@ -30,15 +42,11 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
         let label = |nth| if nth == 0 && !is_wide { *name } else { "" };
         lines.extend(texts.enumerate().map(|(nth, text)| format!("{:<width$}  {text}", label(nth))));
     }
-    let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
-    if more > 0 {
-        lines.push(format!("… and {more} more clients in result.json"));
-    }
     lines
 }
 
 /// The numbers that are not zero, each with its noun.
-fn counts(counts: &[(u64, &str)]) -> String {
+pub(super) fn counts(counts: &[(u64, &str)]) -> String {
     let told = counts.iter().filter(|(count, _)| *count > 0);
     told.map(|(count, what)| format!(", {} {what}", grouped(*count))).collect()
 }
@@ -72,8 +80,17 @@ fn queue(it: &QueueTotal) -> String {
     format!("requests waited in its queue: median {}; the longest was {api} of {of} at {at}", times(*waits))
 }
 
+fn throttle(it: &ThrottleTotal) -> String {
+    let ThrottleTotal { quota, shared_by, times, total, longest, .. } = it;
+    let often = match times {
+        1 => "once".into(),
+        _ => format!("{} times, longest {}", grouped(*times), brief(*longest)),
+    };
+    format!("throttled for {} by {quota} of {shared_by}: {often}", brief(*total))
+}
+
 /// `4.1 ms, 99 % 9.0 ms, longest 21 ms`.
-fn times(waits: Waits) -> String {
+pub(super) fn times(waits: Waits) -> String {
     let Waits { median, p99, longest, .. } = waits;
     format!("{}, 99 % {}, longest {}", brief(median), brief(p99), brief(longest))
 }

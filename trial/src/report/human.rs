@@ -32,6 +32,10 @@ pub fn head(scenario: &Scenario, seed: Seed) -> String {
     let mut nodes: Vec<String> = servers.iter().map(|(n, what)| counted(*n as usize, what)).collect();
     nodes.push(counted(scenario.clients().len(), "client"));
     let mut line = format!("{}   seed {seed}   {}", scenario.name, nodes.join(", "));
+    if let Some([first, other]) = scenario.aliases() {
+        let way = if scenario.is_target() { "from" } else { "to" };
+        line.push_str(&format!(" in {first}, mirrored {way} {other}"));
+    }
     if !scenario.plant.is_empty() {
         let bugs: Vec<String> = scenario.plant.iter().map(ToString::to_string).collect();
         line.push_str(&format!("   planted {}", bugs.join(", ")));

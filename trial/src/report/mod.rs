@@ -6,6 +6,7 @@ pub mod summary;
 pub mod commands;
 pub mod human;
 pub mod clients;
+mod mirror;
 pub mod failure;
 mod goals;
 #[cfg(not(target_family = "wasm"))]

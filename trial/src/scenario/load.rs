@@ -7,7 +7,8 @@ use jsonc_parser::ast;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use trial_model::config::{
-    BrokerConfig, ConfigKey, ConfigType, ConsumerConfig, ControllerConfig, ProducerConfig, TopicConfig,
+    BrokerConfig, ConfigKey, ConfigType, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig,
+    TopicConfig,
 };
 
 use super::json;
@@ -112,6 +113,7 @@ fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
     }
     whole_numbers(&mut value, false);
     count_assigned_partitions(&mut value);
+    value.get_mut("second_cluster").into_iter().for_each(count_assigned_partitions);
     let scenario = types::scenario(&value, location, source)?;
     let written = serde_json::to_value(&scenario).unwrap_or_default();
     lists_for_objects(&value, &written, location, &mut problems);
@@ -172,7 +174,8 @@ fn whole_numbers(value: &mut Value, in_config: bool) {
 }
 
 fn takes_whole_numbers(key: &str) -> bool {
-    let all: [&[ConfigKey]; 5] = [
+    let all: [&[ConfigKey]; 6] = [
+        MirrorConfig::KEYS,
         BrokerConfig::KEYS,
         ControllerConfig::KEYS,
         TopicConfig::KEYS,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_model::units::NodeId;
+use trial_model::{protocol::quotas::EntityName, units::NodeId};
 use trial_sim::simulate::broker_config;
 
 use super::{
@@ -22,6 +22,7 @@ pub fn notes(scenario: &Scenario) -> Vec<String> {
     notes.extend(slow_network(topology));
     notes.extend(imbalance(topology));
     notes.extend(threads_without_costs(topology));
+    notes.extend(quota_without_effect(scenario));
     notes.extend(flush_ms(scenario));
     notes.extend(late_flusher(scenario));
     notes.extend(offsets_topic(scenario));
@@ -80,6 +81,30 @@ fn threads_without_costs(topology: &Topology) -> Option<String> {
     })?;
     topology.request_costs.is_none().then(|| {
         format!("`{key}` has no effect without `request_costs` in the topology: servers work on every request at once")
+    })
+}
+
+/// A quota for clients that the scenario does not have, or for threads that it does not simulate.
+fn quota_without_effect(scenario: &Scenario) -> Option<String> {
+    let setup = scenario.quota_setup()?;
+    if scenario.topology.request_costs.is_none()
+        && scenario.quotas().any(|it| it.request_percentage.is_some())
+    {
+        return Some(
+            "`request_percentage` has no effect in a simulation without `request_costs` in the topology"
+                .into(),
+        );
+    }
+    let clients = || setup.clients.values().flat_map(|names| [&names.producing, &names.otherwise]);
+    let is_for = |wanted: &Option<String>, name: &str| {
+        wanted.as_deref().is_none_or(|it| it == name || it == EntityName::DEFAULT)
+    };
+    let unused = scenario.quotas().find(|it| {
+        !clients().any(|client| is_for(&it.user, &client.user) && is_for(&it.client_id, &client.client_id))
+    })?;
+    // A scenario without clients is one for `trial serve`.
+    (!setup.clients.is_empty()).then(|| {
+        format!("the quota of {} applies to no client of the workload: a client id is the name of a process, unless `client.id` sets it", unused.entity())
     })
 }
 

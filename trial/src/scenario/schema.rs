@@ -2,21 +2,22 @@
 
 use serde_json::{Map, Value, json};
 use trial_model::config::{
-    BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, ProducerConfig, TopicConfig,
+    BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, TopicConfig,
 };
 
 use super::Scenario;
 
 /// The keys of each configuration, by the name of its type in the schema.
-const SETTINGS: [(&str, &[ConfigKey]); 5] = [
+const SETTINGS: [(&str, &[ConfigKey]); 6] = [
     ("BrokerSettings", BrokerConfig::KEYS),
     ("ControllerSettings", ControllerConfig::KEYS),
     ("TopicSettings", TopicConfig::KEYS),
     ("ProducerSettings", ProducerConfig::KEYS),
     ("ConsumerSettings", ConsumerConfig::KEYS),
+    ("MirrorSettings", MirrorConfig::KEYS),
 ];
 /// The places of configurations: the type and its field.
-const PLACES: [(&str, &str, &str); 7] = [
+const PLACES: [(&str, &str, &str); 10] = [
     ("Topology", "broker_config", "BrokerSettings"),
     ("Topology", "controller_config", "ControllerSettings"),
     ("Topic", "config", "TopicSettings"),
@@ -24,6 +25,9 @@ const PLACES: [(&str, &str, &str); 7] = [
     ("Consumer", "config", "ConsumerSettings"),
     ("Processor", "producer_config", "ProducerSettings"),
     ("Processor", "consumer_config", "ConsumerSettings"),
+    ("Mirror", "config", "MirrorSettings"),
+    ("Mirror", "producer_config", "ProducerSettings"),
+    ("Mirror", "consumer_config", "ConsumerSettings"),
 ];
 
 /// The JSON Schema of scenario files, as it is in the repository.

@@ -1,7 +1,9 @@
 //! Kafka's configuration keys and Trial's own, with the defaults that hold in a simulation.
 
 use trial_model::{
-    config::{BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, ProducerConfig, TopicConfig},
+    config::{
+        BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, TopicConfig,
+    },
     node::Role,
 };
 use trial_sim::simulate::AllNodes;
@@ -24,12 +26,14 @@ const PLAIN: &str = r#"{
 }"#;
 
 /// The order of the list.
-const ORDER: [&str; 5] = ["broker", "controller", "topic", "producer", "consumer"];
+const ORDER: [&str; 6] = ["broker", "controller", "topic", "producer", "consumer", "mirror"];
 
 /// A line for each key. The defaults are those of nodes whose scenario sets nothing.
 pub fn rows() -> Vec<Row> {
     let scenario = load(PLAIN, &[]).expect("the scenario is valid: a test loads it");
     let mut rows: Vec<Row> = roles(&scenario).iter().flat_map(rows_of).collect();
+    let mirror = MirrorConfig::default();
+    rows.extend(of("mirror", MirrorConfig::KEYS, |key| [mirror.get(key), mirror.get(key)]));
     rows.sort_by_key(|row| ORDER.iter().position(|of| *of == row[0].1));
     rows
 }
@@ -64,7 +68,7 @@ fn rows_of(role: &Role) -> Vec<Row> {
             let kafka = ConsumerConfig::default();
             of("consumer", ConsumerConfig::KEYS, |key| [it.get(key), kafka.get(key)])
         }
-        Role::Admin | Role::Processor(_) => Vec::new(),
+        Role::Admin | Role::Processor(_) | Role::Mirror(_) | Role::Relay => Vec::new(),
     }
 }
 
@@ -100,6 +104,7 @@ mod tests {
             TopicConfig::KEYS,
             ProducerConfig::KEYS,
             ConsumerConfig::KEYS,
+            MirrorConfig::KEYS,
         ];
         assert_eq!(ORDER.map(of), keys.map(<[ConfigKey]>::len));
     }

@@ -318,9 +318,26 @@ impl Words<'_> {
                     format!("{} throws its store away, because its results do not count, of ", self.me());
                 self.partition(59, &before, *partition, ".").map(Moment::repeated)
             }
+            Event::MirrorResumed { topic, nth, offset: Some(offset) } => self.sentence(
+                71,
+                format!("The mirror goes on with {topic}-{nth} at its stored offset {offset}."),
+            ),
+            Event::MirrorFailed { topic, nth, error } => {
+                let text = format!(
+                    "A copy of {topic}-{nth} is refused: {}. The mirror copies no more.",
+                    error.name()
+                );
+                self.sentence(83, text)
+            }
             Event::CommitFailed { error, retried: false, .. } => {
                 let text = format!("A commit of {} is refused: {}.", self.me(), error.name());
                 self.sentence(83, text).map(Moment::repeated)
+            }
+            Event::ClientThrottled { of, .. } => {
+                let (client, quota) = (self.name(of.client), of.quota.with(of.limit));
+                let text =
+                    format!("{} makes {client} wait: {} is above its {quota}.", self.me(), of.shared_by);
+                self.sentence(72, text).map(Moment::repeated)
             }
             Event::AdminDone { what, error } if !BuiltInClients::include(self.node) => {
                 let text = match error {

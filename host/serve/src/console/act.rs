@@ -2,7 +2,14 @@
 
 use std::time::Duration;
 
-use trial_model::{command::NodeCommand, units::NodeId};
+use trial_model::{
+    command::NodeCommand,
+    protocol::{
+        admin::{AdminRequest, REQUEST_TIMEOUT},
+        quotas::AlterClientQuotasRequest,
+    },
+    units::NodeId,
+};
 
 use crate::{
     cluster::Cluster,
@@ -10,6 +17,7 @@ use crate::{
         links::{Ends, LinkFault},
         requests::RequestFault,
     },
+    setup,
     watch::Happened,
 };
 
@@ -42,6 +50,8 @@ pub enum Act {
     Reset(Ends, Ends),
     /// Gives a command to one of the model's own clients.
     Tell(NodeId, Box<NodeCommand>),
+    /// Sets and removes quotas, and waits until all running brokers apply them.
+    AlterQuotas(AlterClientQuotasRequest),
 }
 
 impl Cluster {
@@ -85,6 +95,7 @@ impl Cluster {
                 self.shared.faults.end(number);
                 Ok(String::new())
             }
+            Act::AlterQuotas(request) => self.alter_quotas(request).await,
             Act::Heal => self.heal(),
             Act::Inject(fault) => {
                 let description = fault.to_string();
@@ -129,6 +140,21 @@ impl Cluster {
                 wait.as_secs() + 1
             ),
         })
+    }
+
+    async fn alter_quotas(&self, request: AlterClientQuotasRequest) -> Result<String, String> {
+        let (what, brokers) =
+            (AdminRequest::AlterClientQuotas(request.clone()).in_words(), self.awake_brokers());
+        match tokio::time::timeout(
+            REQUEST_TIMEOUT,
+            setup::alter_quotas(&self.shared.book, &brokers, &request),
+        )
+        .await
+        {
+            Ok(Ok(())) => Ok(what),
+            Ok(Err(error)) => Err(format!("cannot {what}: {error}")),
+            Err(_) => Err(format!("cannot {what}: no answer in time")),
+        }
     }
 
     fn heal(&mut self) -> Result<String, String> {

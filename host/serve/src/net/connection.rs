@@ -12,6 +12,7 @@ use tokio::{
     time::Instant,
 };
 use trial_model::{
+    command::NodeCommand,
     machine::ConnectionId,
     protocol::{Request, Response, produce::Acks},
     units::{CorrelationId, NodeId, NodeRole},
@@ -32,6 +33,7 @@ use crate::{
         admission::Admission,
         frames::{self, FrameReader, StreamError},
         member_host,
+        quotas::NamedClient,
         refused_clients::{RefusedClient, RefusedClients, reason_of_request, reason_of_size},
         view::MetadataView,
     },
@@ -88,6 +90,8 @@ pub(crate) enum IncomingEvent {
         /// Set if metrics are collected.
         queued: Option<Queued>,
     },
+    /// The next requests come from another client id.
+    Named(NodeCommand),
     /// The connection is closed.
     Closed { connection: ConnectionId },
 }
@@ -102,6 +106,8 @@ pub(crate) enum ConnectionCommand {
         /// Set if metrics are collected.
         measured: Option<(RequestTimes, Queued)>,
     },
+    /// Stop reading requests, because the client is throttled, or go on.
+    Mute(bool),
     /// Close the connection.
     Close,
 }
@@ -151,14 +157,19 @@ async fn serve_requests(
     let mut requests = Requests::new(id, address, server);
     let mut pending: Option<PendingRequest> = None;
     let mut late: Option<ReadyResponse> = None;
+    let mut is_muted = false;
     loop {
         let idle = tokio::time::sleep(server.limits.connections_max_idle);
-        let is_free = pending.is_none() && late.is_none();
+        let is_free = pending.is_none() && late.is_none() && !is_muted;
         let frame: Bytes = tokio::select! {
             biased;
             command = commands.recv() => match command {
                 None => return Err("the node has stopped".into()),
                 Some(ConnectionCommand::Close) => return Err("the node closes it".into()),
+                Some(ConnectionCommand::Mute(muted)) => {
+                    is_muted = muted;
+                    continue;
+                }
                 Some(ConnectionCommand::Respond { correlation, response, measured }) => {
                     // Only one request is pending, so a response to any other is dropped.
                     if let Some(mut request) = pending.take_if(|pending| pending.correlation == correlation) {
@@ -211,12 +222,21 @@ struct Requests<'a> {
     last: CorrelationId,
     /// The last client id that was read. Not every request's client id is read.
     client: Option<String>,
+    named: NamedClient,
 }
 
 impl Requests<'_> {
     fn new(id: ConnectionId, address: SocketAddr, server: &Server) -> Requests<'_> {
         let session = FetchSession::remembering();
-        Requests { id, address, server, session, last: CorrelationId(0), client: None }
+        Requests {
+            id,
+            address,
+            server,
+            session,
+            last: CorrelationId(0),
+            client: None,
+            named: NamedClient::default(),
+        }
     }
 
     async fn receive(&mut self, frame: Bytes) -> Result<Received, String> {
@@ -243,6 +263,9 @@ impl Requests<'_> {
                 frames::detach_batches_of_request(&mut request, frame.len());
                 if from.is_none() {
                     member_host::note(&mut request, self.address.ip());
+                    if let Some(command) = self.named.of(self.id, &frame) {
+                        let _ = server.requests.send(IncomingEvent::Named(command)).await;
+                    }
                 }
                 self.pass_to_node(call, from, request, timed).await
             }

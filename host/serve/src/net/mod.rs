@@ -5,6 +5,7 @@ pub mod view;
 pub mod admission;
 pub mod refused_clients;
 pub mod member_host;
+pub mod quotas;
 pub mod acceptor;
 pub mod connection;
 pub mod peer;

@@ -20,7 +20,7 @@ use crate::{
     quorum::{only_partition, some_epoch, topics},
 };
 
-impl_messages!(BeginQuorumEpochRequestData, BeginQuorumEpochResponseData);
+impl_messages!(BeginQuorumEpochRequestData, BeginQuorumEpochResponseData without throttle time);
 
 impl Codec for BeginQuorumEpoch {
     type Node = Self;

@@ -1,36 +1,44 @@
-//! DescribeClientQuotas (API key 48). There are no quotas, so the answer has none, as from a Kafka without quotas. The node
-//! does not see the request.
+//! DescribeClientQuotas (API key 48, KIP-546).
 
-use std::{convert::Infallible, ops::RangeInclusive};
+use std::ops::RangeInclusive;
 
 use kacrab_protocol::generated::{
     describe_client_quotas_request::{ComponentData, DescribeClientQuotasRequestData},
-    describe_client_quotas_response::DescribeClientQuotasResponseData,
+    describe_client_quotas_response::{DescribeClientQuotasResponseData, EntityData, EntryData, ValueData},
 };
-use trial_model::protocol::ErrorCode;
+use trial_model::protocol::{
+    ErrorCode,
+    api::DescribeClientQuotas,
+    quotas::{
+        DescribeClientQuotasRequest, DescribeClientQuotasResponse, NameFilter, QuotaEntity, QuotaKind,
+        QuotaLimits,
+    },
+};
 
-use super::{Caller, Codec, Instead, Nothing};
+use super::{Caller, Codec, Instead};
 use crate::{
+    book::ClusterBook,
     call::Call,
-    convert::string,
-    frame::impl_messages,
-    messages::quoted,
+    convert::{error, string},
+    frame::{FrameError, impl_messages},
+    messages::{general, quoted},
+    quotas::{
+        CLIENT_ID, IP, USER, entity_name, read_entity, read_limit, write_entity, write_limit, write_name,
+    },
     refusal::{InjectedError, inject},
 };
 
 impl_messages!(DescribeClientQuotasRequestData, DescribeClientQuotasResponseData);
 
-/// What can have a quota.
-const TYPES: [&str; 3] = ["user", "client-id", "ip"];
+/// What can have a quota in Kafka.
+const TYPES: [&str; 3] = [USER, CLIENT_ID, IP];
 /// How a component of the filter chooses: by name, the default of the type, or everything of the type that has a quota.
 const EXACT: i8 = 0;
 const DEFAULT: i8 = 1;
 const SPECIFIED: i8 = 2;
 
-pub(crate) enum DescribeClientQuotas {}
-
 impl Codec for DescribeClientQuotas {
-    type Node = Nothing;
+    type Node = Self;
     type RequestData = DescribeClientQuotasRequestData;
     type ResponseData = DescribeClientQuotasResponseData;
 
@@ -41,20 +49,115 @@ impl Codec for DescribeClientQuotas {
         data: DescribeClientQuotasRequestData,
         _: &mut Call,
         _: Caller<'_>,
-    ) -> Result<Infallible, Instead<DescribeClientQuotasResponseData>> {
-        Err(Instead::Answer(match check(&data.components) {
-            Ok(()) => DescribeClientQuotasResponseData { entries: Some(Vec::new()), ..Default::default() },
-            Err((error, why)) => DescribeClientQuotasResponseData {
-                error_code: error.code(),
-                error_message: Some(string(&why)),
-                ..Default::default()
-            },
-        }))
+    ) -> Result<DescribeClientQuotasRequest, Instead<DescribeClientQuotasResponseData>> {
+        check(&data.components).map_err(|(error, why)| Instead::Answer(refusal(error, &why)))?;
+        let filter = |kind: &str| {
+            let component = data.components.iter().find(|it| it.entity_type.as_str() == kind)?;
+            Some(match component.match_type {
+                SPECIFIED => NameFilter::Present,
+                _ => NameFilter::Exactly(entity_name(component.r#match.as_ref())),
+            })
+        };
+        if filter(IP).is_some() {
+            let entries = Some(Vec::new());
+            return Err(Instead::Answer(DescribeClientQuotasResponseData { entries, ..Default::default() }));
+        }
+        Ok(DescribeClientQuotasRequest {
+            user: filter(USER),
+            client_id: filter(CLIENT_ID),
+            strict: data.strict,
+        })
+    }
+
+    fn write_response(
+        response: &DescribeClientQuotasResponse,
+        _: &Call,
+        _: &ClusterBook,
+    ) -> DescribeClientQuotasResponseData {
+        match &response.entries {
+            Ok(entries) => {
+                let entries = Some(entries.iter().map(write_entry).collect());
+                DescribeClientQuotasResponseData { entries, ..Default::default() }
+            }
+            Err(error) => refusal(*error, &general(*error)),
+        }
+    }
+
+    fn write_request(
+        request: &DescribeClientQuotasRequest,
+        _: &mut Call,
+        _: &ClusterBook,
+    ) -> DescribeClientQuotasRequestData {
+        let component = |(kind, filter): (&str, &Option<NameFilter>)| {
+            let (match_type, name) = match filter.as_ref()? {
+                NameFilter::Present => (SPECIFIED, None),
+                NameFilter::Exactly(name) => {
+                    write_name(name).map_or((DEFAULT, None), |name| (EXACT, Some(name)))
+                }
+            };
+            Some(ComponentData { entity_type: string(kind), match_type, r#match: name, ..Default::default() })
+        };
+        let components =
+            [(USER, &request.user), (CLIENT_ID, &request.client_id)].into_iter().filter_map(component);
+        DescribeClientQuotasRequestData {
+            components: components.collect(),
+            strict: request.strict,
+            ..Default::default()
+        }
+    }
+
+    fn read_response(
+        data: DescribeClientQuotasResponseData,
+        _: &mut Call,
+    ) -> Result<DescribeClientQuotasResponse, FrameError> {
+        let entries: Result<_, String> = data.entries.into_iter().flatten().map(read_entry).collect();
+        let entries = entries.map_err(|_| FrameError::Malformed)?;
+        Ok(DescribeClientQuotasResponse { entries: error(data.error_code).map_or(Ok(entries), Err) })
     }
 
     fn inject(data: &mut DescribeClientQuotasResponseData, error: &InjectedError) {
         inject!(error, data: error_code error_message);
     }
+
+    #[cfg(test)]
+    fn samples() -> Vec<(DescribeClientQuotasRequest, DescribeClientQuotasResponse)> {
+        use trial_model::protocol::quotas::EntityName;
+
+        let ann = EntityName::Named("ann".into());
+        let (user, client_id) = (Some(NameFilter::Exactly(ann.clone())), Some(NameFilter::Present));
+        let entity = QuotaEntity { user: Some(ann), client_id: Some(EntityName::Default) };
+        let limits = vec![(QuotaKind::ConsumerByteRate, 1_024), (QuotaKind::ControllerMutationRate, 300_000)];
+        let response = DescribeClientQuotasResponse { entries: Ok(vec![(entity, limits)]) };
+        vec![(DescribeClientQuotasRequest { user, client_id, strict: true }, response)]
+    }
+}
+
+fn refusal(error: ErrorCode, why: &str) -> DescribeClientQuotasResponseData {
+    DescribeClientQuotasResponseData {
+        error_code: error.code(),
+        error_message: Some(string(why)),
+        ..Default::default()
+    }
+}
+
+fn write_entry((entity, limits): &(QuotaEntity, QuotaLimits)) -> EntryData {
+    let part = |(entity_type, entity_name)| EntityData { entity_type, entity_name, ..Default::default() };
+    let value = |(kind, limit): &(QuotaKind, u64)| ValueData {
+        key: string(kind.key()),
+        value: write_limit(*kind, *limit),
+        ..Default::default()
+    };
+    EntryData {
+        entity: write_entity(entity).into_iter().map(part).collect(),
+        values: limits.iter().map(value).collect(),
+        ..Default::default()
+    }
+}
+
+fn read_entry(entry: EntryData) -> Result<(QuotaEntity, QuotaLimits), String> {
+    let parts = entry.entity.into_iter().map(|it| (it.entity_type, it.entity_name)).collect();
+    let limits = entry.values.iter().map(|it| read_limit(it.key.as_str(), it.value));
+    Ok((read_entity(&parts)?, limits.collect::<Result<_, _>>()?))
 }
 
 /// Refuses the filters that Kafka refuses, with the same errors (`ClientQuotasImage.describe`).
@@ -82,7 +185,7 @@ fn check(filter: &[ComponentData]) -> Result<(), (ErrorCode, String)> {
             (other, _) => return invalid(format!("There is no match type {other}: use 0, 1 or 2.")),
         }
     }
-    if types.contains(&"ip") && types.len() > 1 {
+    if types.contains(&IP) && types.len() > 1 {
         return invalid("A quota for an ip has no user and no client-id.".into());
     }
     Ok(())
@@ -110,9 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn there_are_no_quotas() {
-        assert_eq!(described(&[]), (0, Some(0)));
-        assert_eq!(described(&[("user", EXACT, Some("ann")), ("client-id", DEFAULT, None)]), (0, Some(0)));
+    fn no_ip_has_a_quota() {
         assert_eq!(described(&[("ip", SPECIFIED, None)]), (0, Some(0)));
     }
 

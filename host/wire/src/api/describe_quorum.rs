@@ -30,7 +30,7 @@ use crate::{
     refusal::{InjectedError, inject},
 };
 
-impl_messages!(DescribeQuorumRequestData, DescribeQuorumResponseData);
+impl_messages!(DescribeQuorumRequestData, DescribeQuorumResponseData without throttle time);
 
 impl Codec for DescribeQuorum {
     type Node = Self;

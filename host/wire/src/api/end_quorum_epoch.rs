@@ -20,7 +20,7 @@ use crate::{
     quorum::{only_partition, some_epoch, topics},
 };
 
-impl_messages!(EndQuorumEpochRequestData, EndQuorumEpochResponseData);
+impl_messages!(EndQuorumEpochRequestData, EndQuorumEpochResponseData without throttle time);
 
 impl Codec for EndQuorumEpoch {
     type Node = Self;

@@ -68,7 +68,8 @@ impl Codec for Fetch {
             SessionCheck::WrongEpoch => return Err(no_session(WRONG_SESSION_EPOCH)),
         };
         let isolation = isolation(data.isolation_level);
-        call.echo = Echo::Fetch { session: id, read_committed: isolation == IsolationLevel::ReadCommitted };
+        let read_committed = isolation == IsolationLevel::ReadCommitted;
+        call.echo = Echo::Fetch { session: id, read_committed, is_full: !incremental };
         let replica = match call.version {
             15.. => (data.replica_state.replica_id, data.replica_state.replica_epoch),
             _ => (data.replica_id, -1),
@@ -112,7 +113,7 @@ impl Codec for Fetch {
 
     fn write_response(response: &FetchResponse, call: &Call, book: &ClusterBook) -> FetchResponseData {
         let (session_id, read_committed) = match call.echo {
-            Echo::Fetch { session, read_committed } => (session, read_committed),
+            Echo::Fetch { session, read_committed, .. } => (session, read_committed),
             _ => (0, false),
         };
         let mut leaders: Vec<NodeId> = Vec::new();
@@ -148,6 +149,13 @@ impl Codec for Fetch {
             responses,
             node_endpoints: node_endpoints.collect(),
             ..Default::default()
+        }
+    }
+
+    /// A throttled response has no partitions, so no session can begin with it.
+    fn throttle(data: &mut FetchResponseData, call: &Call) {
+        if matches!(call.echo, Echo::Fetch { is_full: true, .. }) {
+            data.session_id = 0;
         }
     }
 

@@ -43,6 +43,7 @@ mod incremental_alter_configs;
 mod list_partition_reassignments;
 mod offset_delete;
 mod describe_client_quotas;
+mod alter_client_quotas;
 mod describe_user_scram_credentials;
 mod vote;
 mod begin_quorum_epoch;
@@ -118,7 +119,8 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<api::IncrementalAlterConfigs>(),
     Entry::of::<list_partition_reassignments::ListPartitionReassignments>(),
     Entry::of::<api::OffsetDelete>(),
-    Entry::of::<describe_client_quotas::DescribeClientQuotas>(),
+    Entry::of::<api::DescribeClientQuotas>(),
+    Entry::of::<api::AlterClientQuotas>(),
     Entry::of::<describe_user_scram_credentials::DescribeUserScramCredentials>(),
     Entry::of::<api::Vote>(),
     Entry::of::<api::BeginQuorumEpoch>(),
@@ -182,6 +184,9 @@ pub(crate) trait Codec {
     fn write_response(_: &ResponseOf<Self>, _: &Call, _: &ClusterBook) -> Self::ResponseData {
         Self::ResponseData::default()
     }
+
+    /// What else changes in a response that has a throttle time.
+    fn throttle(_: &mut Self::ResponseData, _: &Call) {}
 
     // The side that asks. Left out if no node sends such requests.
 

@@ -17,7 +17,7 @@ use crate::{
     security::NO_SASL,
 };
 
-impl_messages!(SaslAuthenticateRequestData, SaslAuthenticateResponseData);
+impl_messages!(SaslAuthenticateRequestData, SaslAuthenticateResponseData without throttle time);
 
 pub(crate) enum SaslAuthenticate {}
 

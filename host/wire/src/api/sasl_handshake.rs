@@ -15,7 +15,7 @@ use crate::{
     security::NO_SASL,
 };
 
-impl_messages!(SaslHandshakeRequestData, SaslHandshakeResponseData);
+impl_messages!(SaslHandshakeRequestData, SaslHandshakeResponseData without throttle time);
 
 pub(crate) enum SaslHandshake {}
 

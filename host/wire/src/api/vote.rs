@@ -24,7 +24,7 @@ use crate::{
     quorum::{only_partition, some_epoch, topics},
 };
 
-impl_messages!(VoteRequestData, VoteResponseData);
+impl_messages!(VoteRequestData, VoteResponseData without throttle time);
 
 impl Codec for Vote {
     type Node = Self;

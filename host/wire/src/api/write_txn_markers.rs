@@ -30,7 +30,7 @@ use crate::{
     transactions::{indexes_by_topic, named_partitions, producer},
 };
 
-impl_messages!(WriteTxnMarkersRequestData, WriteTxnMarkersResponseData);
+impl_messages!(WriteTxnMarkersRequestData, WriteTxnMarkersResponseData without throttle time);
 
 impl Codec for WriteTxnMarkers {
     type Node = Self;

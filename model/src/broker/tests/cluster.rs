@@ -306,6 +306,7 @@ impl Cluster {
                 }
             }
             Outgoing::Close { connection } => self.disconnect(connection, Some(from)),
+            Outgoing::Mute { .. } => {}
         }
     }
 

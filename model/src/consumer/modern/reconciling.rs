@@ -142,7 +142,7 @@ impl Consumer {
     }
 
     /// The partition by its topic name. `None` if the topic is unknown.
-    fn name_of(&self, at: TopicPartition) -> Option<NamedPartition> {
+    pub(crate) fn name_of(&self, at: TopicPartition) -> Option<NamedPartition> {
         let topic = self.view.by_id(at.topic)?;
         let view = self.view.view(topic);
         (view.id() == Some(at.topic))

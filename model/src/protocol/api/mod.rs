@@ -35,6 +35,8 @@ pub mod delete_groups;
 pub mod elect_leaders;
 pub mod incremental_alter_configs;
 pub mod offset_delete;
+pub mod describe_client_quotas;
+pub mod alter_client_quotas;
 pub mod vote;
 pub mod begin_quorum_epoch;
 pub mod end_quorum_epoch;
@@ -52,9 +54,14 @@ pub mod consumer_group_heartbeat;
 pub mod consumer_group_describe;
 pub mod describe_topic_partitions;
 
+use alloc::boxed::Box;
+
 use serde::{Deserialize, Serialize};
 
-use super::ErrorCode;
+use super::{
+    ErrorCode,
+    quotas::{Forwarded, Throttled},
+};
 
 /// The nodes that send or answer a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -177,12 +184,20 @@ macro_rules! apis {
         /// A request of any API. Trace digests contain the API's key.
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         #[repr(i16)]
-        pub enum Request { $($(#[$doc])* $name(<$name as Exchange>::Request) = $key,)* }
+        pub enum Request {
+            $($(#[$doc])* $name(<$name as Exchange>::Request) = $key,)*
+            /// One of these, with the client that a broker forwards it for.
+            Forwarded(Box<Forwarded>) = -1,
+        }
 
         /// A response of any API.
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         #[repr(i16)]
-        pub enum Response { $($(#[$doc])* $name(<$name as Exchange>::Response) = $key,)* }
+        pub enum Response {
+            $($(#[$doc])* $name(<$name as Exchange>::Response) = $key,)*
+            /// One of these, with a throttle time.
+            Throttled(Box<Throttled>) = -1,
+        }
 
         $($(#[$doc])* #[derive(Clone, Copy, Debug)] pub enum $name {})*
 
@@ -206,46 +221,64 @@ macro_rules! apis {
 
         impl Request {
             /// The API of this request.
-            pub const fn api(&self) -> ApiKey {
-                match self { $(Request::$name(_) => ApiKey::$name,)* }
+            pub fn api(&self) -> ApiKey {
+                match self { $(Request::$name(_) => ApiKey::$name,)* Request::Forwarded(it) => it.request.api() }
             }
 
             /// The response if everything that the request asks for fails with `error`.
             pub fn refused(&self, error: ErrorCode) -> Response {
-                match self { $(Request::$name(it) => Response::$name($name::refused(it, error)),)* }
+                match self {
+                    $(Request::$name(it) => Response::$name($name::refused(it, error)),)*
+                    Request::Forwarded(it) => it.request.refused(error),
+                }
             }
 
             /// Whether Kafka's format can carry the request: see [`Exchange::fits_a_frame`].
             pub fn fits_a_frame(&self) -> bool {
-                match self { $(Request::$name(it) => $name::fits_a_frame(it),)* }
+                match self {
+                    $(Request::$name(it) => $name::fits_a_frame(it),)*
+                    Request::Forwarded(it) => it.request.fits_a_frame(),
+                }
             }
 
             /// The approximate size on the wire, in bytes.
             pub fn size(&self) -> usize {
-                FRAME + match self { $(Request::$name(it) => $name::size_of_request(it),)* }
+                FRAME + match self {
+                    $(Request::$name(it) => $name::size_of_request(it),)*
+                    Request::Forwarded(it) => it.request.size(),
+                }
             }
         }
 
         impl Response {
             /// The API of this response.
-            pub const fn api(&self) -> ApiKey {
-                match self { $(Response::$name(_) => ApiKey::$name,)* }
+            pub fn api(&self) -> ApiKey {
+                match self { $(Response::$name(_) => ApiKey::$name,)* Response::Throttled(it) => it.response.api() }
             }
 
             /// The response with an error instead of the change that it reports: see [`Exchange::refuse`].
             pub fn refused(mut self, error: ErrorCode) -> Response {
-                match &mut self { $(Response::$name(it) => $name::refuse(it, error),)* }
+                match &mut self {
+                    $(Response::$name(it) => $name::refuse(it, error),)*
+                    Response::Throttled(it) => return it.response.clone().refused(error),
+                }
                 self
             }
 
             /// Whether a response of the controller has this error: see [`Exchange::has`].
             pub fn has(&self, error: ErrorCode) -> bool {
-                match self { $(Response::$name(it) => $name::has(it, error),)* }
+                match self {
+                    $(Response::$name(it) => $name::has(it, error),)*
+                    Response::Throttled(it) => it.response.has(error),
+                }
             }
 
             /// The approximate size on the wire, in bytes.
             pub fn size(&self) -> usize {
-                FRAME + match self { $(Response::$name(it) => $name::size_of_response(it),)* }
+                match self {
+                    $(Response::$name(it) => FRAME + $name::size_of_response(it),)*
+                    Response::Throttled(it) => it.response.size(),
+                }
             }
         }
     };
@@ -316,6 +349,10 @@ apis! {
     IncrementalAlterConfigs = 44 "INCREMENTAL_ALTER_CONFIGS",
     /// Deletes committed offsets of a group.
     OffsetDelete = 47 "OFFSET_DELETE",
+    /// Lists quotas.
+    DescribeClientQuotas = 48 "DESCRIBE_CLIENT_QUOTAS",
+    /// Sets and removes quotas.
+    AlterClientQuotas = 49 "ALTER_CLIENT_QUOTAS",
     /// Asks for a vote in the metadata quorum.
     Vote = 52 "VOTE",
     /// Announces a new quorum leader to a voter.

@@ -414,6 +414,7 @@ impl Cluster {
                 }
             }
             Outgoing::Close { connection } => self.break_connection(connection),
+            Outgoing::Mute { .. } => {}
         }
     }
 

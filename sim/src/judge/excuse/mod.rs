@@ -47,6 +47,7 @@ mod static_leaders;
 mod unclean_elections;
 mod unrestored_stores;
 mod unwritten_states;
+mod throttled_clients;
 mod wall_clocks;
 
 pub(crate) use self::{
@@ -56,7 +57,7 @@ pub(crate) use self::{
 };
 use std::fmt;
 
-pub use self::{late_ends::LateEnds, shared_epochs::SharedEpochs};
+pub use self::{late_ends::LateEnds, shared_epochs::SharedEpochs, throttled_clients::ThrottledClients};
 
 /// Something that Kafka does not promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -128,4 +129,5 @@ excuses! {
     lowered_version
     shared_epochs
     unwritten_states
+    throttled_clients
 }

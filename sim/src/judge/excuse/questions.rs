@@ -133,11 +133,13 @@ impl Scene<'_> {
         !self.setup.demands(check) && (lost || self.excuses_outcomes(check))
     }
 
-    /// Whether a client may wait for ever, for the end of a transaction of its own or of others.
+    /// Whether a client may wait for ever, for the end of a transaction of its own or of others. A client that
+    /// is throttled may wait, too.
     pub(crate) fn excuses_waiting(&self, check: &str, client: NodeId) -> bool {
         let member = self.setup.client(client).and_then(|client| client.member.as_ref());
         !self.setup.demands(check) && member.is_some_and(|member| self.has_damaged_changelog(member))
             || member.is_some_and(|member| self.may_have_pending_offsets(check, member))
+            || self.excuses_throttled(check, client)
             || self.history.transactions.has_any(client) && self.excuses_outcomes(check)
     }
 

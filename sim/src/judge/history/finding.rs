@@ -69,15 +69,23 @@ impl History {
         }
     }
 
-    /// Splits a value into the text before the first slash and the number behind it. A value of another form is
-    /// identified by its first bytes.
-    pub(super) fn value(&mut self, payload: &Payload) -> Value {
+    /// The record with this payload, in whatever topic.
+    pub(in crate::judge) fn find(&self, payload: &Payload) -> Option<u32> {
+        let (prefix, width, number) = History::split(payload);
+        let kinds = self.by_value.get(*self.by_prefix.get(prefix)? as usize)?;
+        kinds.iter().filter(|(_, of, _)| *of == width).find_map(|(.., records)| records.get(number))
+    }
+
+    /// Splits a value into the text before the first slash, the number of digits behind it, and their number. A value of
+    /// another form is identified by its first bytes.
+    #[inline]
+    fn split(payload: &Payload) -> (&[u8], u8, u64) {
         let bytes = &payload.0[..payload.0.len().min(NAMED)];
         let named = bytes.iter().position(|byte| *byte == b'/').and_then(|slash| {
             let digits = bytes[slash + 1..].iter().take_while(|byte| byte.is_ascii_digit()).take(18).count();
             (digits > 0).then_some((slash, digits))
         });
-        let (prefix, width, number) = match named {
+        match named {
             Some((slash, digits)) => {
                 let number = bytes[slash + 1..][..digits]
                     .iter()
@@ -85,7 +93,12 @@ impl History {
                 (&bytes[..slash], digits as u8, number)
             }
             None => (bytes, 0, 0),
-        };
+        }
+    }
+
+    /// The value that a payload has. Its prefix is added if it is new.
+    pub(super) fn value(&mut self, payload: &Payload) -> Value {
+        let (prefix, width, number) = History::split(payload);
         let prefix = match self.by_prefix.get(prefix) {
             Some(at) => *at,
             None => {

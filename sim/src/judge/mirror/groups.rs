@@ -1,6 +1,6 @@
 //! The consumer groups, as the events of coordinators and members describe them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::{Event, GroupState, MembershipEnd},
@@ -135,6 +135,8 @@ pub struct Groups {
     pub(in crate::judge) given_up: Vec<GivenUp>,
     /// Offsets that count once the transaction of their producer is committed.
     pending: Vec<PendingOffset>,
+    /// The offsets that a mirror has translated, by group and number of the partition.
+    translated: BTreeSet<(GroupId, u32, Offset)>,
 }
 
 /// A partition that a member owned until a new assignment.

@@ -37,6 +37,7 @@ pub use self::{
     transactions::{CoordinatedTransaction, CoordinatedTransactions, LoggedTransactions, TransactionalBatch},
 };
 use self::{partition::ProcessEnd, topic_names::TopicNames};
+use super::excuse::ThrottledClients;
 use crate::{
     judge::setup::{JudgeSetup, TopicRules},
     scenario::damage::Damage,
@@ -174,6 +175,8 @@ pub struct Cluster {
     pub phase: (Phase, Instant),
     /// When a process last started, ended, was paused or continued, or a fault began or ended.
     pub disturbed: Instant,
+    /// The clients that brokers have throttled.
+    pub throttled: ThrottledClients,
     /// The ids of the active faults.
     pub faults: Vec<String>,
 }
@@ -185,6 +188,7 @@ impl Cluster {
             nodes.map(|node| node.nth() as usize).max().unwrap_or(0)
         };
         Cluster {
+            throttled: ThrottledClients::default(),
             brokers: vec![Broker::default(); most(&mut setup.brokers.iter().copied())],
             clients: vec![Process::default(); most(&mut setup.clients.iter().map(|client| client.node))],
             partitions: Vec::new(),
@@ -457,7 +461,8 @@ impl Cluster {
             | Event::BrokerFenced { .. }
             | Event::BrokerUnfenced { .. }
             | Event::BrokerLeaving { .. } => self.registration(now, node, event),
-            Event::ProducerIdsAllocated { at, .. } => {
+            Event::ClientThrottled { of, time } => self.throttled.note(of, now + *time),
+            Event::ProducerIdsAllocated { at, .. } | Event::QuotaChanged { at, .. } => {
                 self.news(now, node, *at);
             }
             Event::FeatureLevelChanged { feature, level, at, .. } => {
@@ -498,6 +503,7 @@ impl Cluster {
             | Event::MemberReconciled { .. }
             | Event::MemberAdded { .. }
             | Event::OffsetAccepted { .. }
+            | Event::OffsetTranslated { .. }
             | Event::OffsetForgotten { .. }
             | Event::OffsetPending { .. }
             | Event::PendingOffsetsEnded { .. }

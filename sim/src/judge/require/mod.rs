@@ -7,6 +7,7 @@
 //! To add a requirement, write its file in this folder, declare it, add a row to the list below, and add its finding to
 //! `sim/src/judge/findings.rs`. Its witness in `scenarios/gate/` shows that it can fail.
 
+mod across;
 mod lag;
 mod no_gaps;
 mod no_loss;
@@ -19,6 +20,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
+pub(crate) use self::across::across_clusters;
 pub use self::{lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
     found::Violation,

@@ -22,6 +22,7 @@ use crate::judge::{
     setup::{ClientInfo, ClientKind, JudgeSetup},
     unread::{GroupPosition, positions_of_group},
 };
+use crate::world::director::workload::MIRROR;
 
 /// What a consumer group has processed, or a consumer without a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -169,7 +170,9 @@ pub(super) struct Reading {
 impl Reading {
     pub(super) fn new(setup: &JudgeSetup) -> Reading {
         let mut reading = Reading::default();
-        let reads = |client: &&ClientInfo| client.kind == ClientKind::Consumer && !client.auditor;
+        let reads = |client: &&ClientInfo| {
+            client.kind == ClientKind::Consumer && !client.auditor && client.node != MIRROR
+        };
         for client in setup.clients.iter().filter(reads) {
             let group = client.member.as_ref().map(|member| member.group.clone());
             let name = group.as_ref().map_or_else(|| client.application.clone(), GroupId::to_string);
@@ -302,7 +305,7 @@ impl<'a> Origins<'a> {
 }
 
 /// Whether the log says that the record's transaction was aborted.
-fn was_aborted(scene: Scene<'_>, sent: &SentRecord) -> bool {
+pub(super) fn was_aborted(scene: Scene<'_>, sent: &SentRecord) -> bool {
     if sent.transaction.is_none() {
         return false;
     }
@@ -328,6 +331,33 @@ pub(super) fn groups(
     origins: &Origins<'_>,
 ) -> Vec<(GroupTotal, Examples)> {
     (0..reading.readers.len()).map(|nth| total_of(scene, reading, origins, nth)).collect()
+}
+
+/// What one reader has processed.
+pub(super) struct Processing {
+    pub name: String,
+    /// How often it has processed each record, by the record's index in the history.
+    pub times: Vec<u64>,
+    /// Where it began to read each partition, by the partition's index in the history.
+    pub began: Vec<Option<Offset>>,
+}
+
+/// What each reader has processed. An attempt of a processor whose results do not count is left out.
+pub(super) fn processing(scene: Scene<'_>, reading: &Reading, origins: &Origins<'_>) -> Vec<Processing> {
+    let of = |(nth, reader): (usize, &Reader)| {
+        let results =
+            reader.group.as_ref().map(|group| origins.results_of(scene, reading, group)).unwrap_or_default();
+        let times = |at: usize| results.get(&(at as u32)).copied().unwrap_or(reader.times(at));
+        Processing {
+            name: reader.name.clone(),
+            times: (0..scene.history.records.len()).map(times).collect(),
+            began: partitions_of(scene, reading, nth)
+                .iter()
+                .map(|it| it.as_ref().map(|it| it.began))
+                .collect(),
+        }
+    };
+    reading.readers.iter().enumerate().map(of).collect()
 }
 
 fn total_of(

@@ -2,14 +2,18 @@
 //!
 //! - `producers`: records that were acknowledged, refused and lost, and how long acknowledgements took.
 //! - `groups`: records that were processed, processed again, and never processed.
+//! - `copies`: what a mirror has brought to a second cluster.
 //! - `disturbances`: when faults disturbed the cluster.
 //! - `waits`: how long records waited.
 //! - `queues`: how long requests waited for the servers' threads.
+//! - `throttles`: which quota held back which client, and for how long.
 
+mod copies;
 mod disturbances;
 mod groups;
 mod producers;
 mod queues;
+mod throttles;
 mod waits;
 
 use serde::{Deserialize, Serialize};
@@ -19,16 +23,21 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 
-pub(crate) use self::groups::Examples;
+pub use self::copies::{MirrorTotal, MissingCopies, MovedGroup};
 use self::{
+    copies::Copies,
     disturbances::Disturbances,
-    groups::{Origins, Reading},
+    groups::{Origins, Processing, Reading},
     producers::Sending,
     queues::Queues,
+    throttles::Throttles,
 };
-pub use self::{groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, waits::Waits};
+pub(crate) use self::{copies::mirrored, groups::Examples};
+pub use self::{
+    groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, throttles::ThrottleTotal, waits::Waits,
+};
 use super::{history::History, setup::JudgeSetup};
-use crate::{judge::promise::Scene, trace::world_event::WorldEvent};
+use crate::{judge::promise::Scene, trace::world_event::WorldEvent, world::director::workload::MIRROR};
 
 /// What the clients of a run got.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,12 +51,21 @@ pub struct ClientTotals {
     /// The servers whose requests had to wait for a thread, the longest wait first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub queues: Vec<QueueTotal>,
+    /// The clients that were above a quota, the longest wait first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub throttles: Vec<ThrottleTotal>,
+    /// What a mirror has brought to a second cluster, and what the clients got there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mirror: Option<Box<MirrorTotal>>,
 }
 
 impl ClientTotals {
     /// Whether there was no client.
     pub fn is_empty(&self) -> bool {
-        self.producers.is_empty() && self.groups.is_empty()
+        self.producers.is_empty()
+            && self.groups.is_empty()
+            && self.throttles.is_empty()
+            && self.mirror.is_none()
     }
 }
 
@@ -57,12 +75,28 @@ pub(crate) struct Accounts {
     reading: Reading,
     disturbances: Disturbances,
     queues: Queues,
+    throttles: Throttles,
+    copies: Copies,
+}
+
+/// All that is known of one cluster at the end of a run.
+#[derive(Clone, Copy)]
+pub(crate) struct Books<'a> {
+    pub(crate) scene: Scene<'a>,
+    pub(crate) accounts: &'a Accounts,
 }
 
 impl Accounts {
     pub(super) fn new(setup: &JudgeSetup) -> Accounts {
         let (sending, reading) = (Sending::default(), Reading::new(setup));
-        Accounts { sending, reading, disturbances: Disturbances::default(), queues: Queues::default() }
+        Accounts {
+            sending,
+            reading,
+            disturbances: Disturbances::default(),
+            queues: Queues::default(),
+            throttles: Throttles::default(),
+            copies: Copies::default(),
+        }
     }
 
     /// The calls of `send` that block, and since when.
@@ -73,7 +107,10 @@ impl Accounts {
     /// Takes an event of a node, after the history.
     pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event, history: &History) {
         self.queues.event(at, node, event);
-        if node.role() == NodeRole::Client && !history.is_auditor(node) {
+        self.throttles.event(at, event);
+        if node == MIRROR || matches!(event, Event::OffsetAccepted { .. }) {
+            self.copies.event(event);
+        } else if node.role() == NodeRole::Client && !history.is_auditor(node) {
             self.sending.event(node, event, history);
             self.reading.event(at, node, event, history);
         }
@@ -100,7 +137,21 @@ impl Accounts {
         let origins = Origins::new(scene.history, &self.reading);
         let producers = producers::producers(scene, &self.sending, &self.disturbances, lost, &origins);
         let (groups, examples) = groups::groups(scene, &self.reading, &origins).into_iter().unzip();
-        (ClientTotals { producers, groups, queues: self.queues.totals(scene) }, examples)
+        (
+            ClientTotals {
+                producers,
+                groups,
+                queues: self.queues.totals(scene),
+                throttles: self.throttles.totals(scene),
+                mirror: None,
+            },
+            examples,
+        )
+    }
+
+    /// How often each reader has processed each record.
+    fn processing(&self, scene: Scene<'_>) -> Vec<Processing> {
+        groups::processing(scene, &self.reading, &Origins::new(scene.history, &self.reading))
     }
 
     /// How long the acknowledgements of an application's records took. A record that was refused waits for ever:

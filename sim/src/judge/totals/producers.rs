@@ -18,6 +18,7 @@ use crate::judge::{
     promise::Scene,
     setup::{ClientInfo, ClientKind},
 };
+use crate::world::director::workload::MIRROR;
 
 /// What became of the records of a producer, or of a processor's results. All processes of one entry of the workload
 /// count together.
@@ -104,7 +105,7 @@ fn is_refused(history: &History, sent: &SentRecord) -> bool {
 
 /// The producers, and the processors that have sent anything.
 fn senders<'a>(scene: Scene<'a>) -> impl Iterator<Item = &'a ClientInfo> {
-    let clients = scene.setup.clients.iter().filter(|client| !client.auditor);
+    let clients = scene.setup.clients.iter().filter(|client| !client.auditor && client.node != MIRROR);
     clients.filter(move |client| client.kind == ClientKind::Producer || scene.history.has_sent(client.node))
 }
 

@@ -16,6 +16,7 @@ pub mod delete_group;
 pub mod delete_offsets;
 pub mod upgrade_feature;
 pub mod downgrade_feature;
+pub mod alter_quota;
 pub mod fields;
 
 use std::collections::BTreeMap;
@@ -36,6 +37,7 @@ pub use self::{
 use super::{
     file::Topic,
     names::{PartitionName, Setting},
+    quotas::Quota,
 };
 
 /// A value in an action that has the same meaning in all actions. Checking and shrinking a scenario goes by these.
@@ -71,6 +73,8 @@ pub enum ClusterChange<'a> {
     UncleanLeaders(Option<&'a [PartitionName]>),
     /// The features of the cluster may have other levels.
     Features,
+    /// An entity may have these limits.
+    Quota(&'a Quota),
 }
 
 /// A mistake in an action that neither its parts nor its change show.
@@ -176,4 +180,6 @@ operations! {
     DeleteGroup = "delete_group",
     /// Deletes committed offsets of a consumer group, in topics that its members do not read.
     DeleteOffsets = "delete_offsets",
+    /// Sets and removes quotas, as `kafka-configs --alter` does for users and clients.
+    AlterQuota = "alter_quota",
 }

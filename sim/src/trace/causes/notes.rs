@@ -90,7 +90,7 @@ impl Notes {
         let before = content.len();
         match input {
             Input::Request { request, .. } => of_request(request, content),
-            Input::Response { response, .. } => of_response(response, content),
+            Input::Response { response, .. } => of_response(response.throttle_and_rest().1, content),
             _ => {}
         }
         let (message, got) = (in_flight_to(node, input), content.len() - before);
@@ -123,7 +123,7 @@ impl Notes {
                 Outgoing::Reply { to, connection, correlation, response } => {
                     (InFlight::Reply(node, *to, channel_of(*connection), *correlation), response.api())
                 }
-                Outgoing::Disconnect { .. } | Outgoing::Close { .. } => continue,
+                Outgoing::Disconnect { .. } | Outgoing::Close { .. } | Outgoing::Mute { .. } => continue,
             };
             notes.push_back(Note::Leaves(message, Some(api)));
         }

@@ -2,6 +2,7 @@
 //!
 //! - `workload`, `producer`: the commands for clients.
 //! - `plan`: the faults, and when they begin and end.
+//! - `presence`: the clients that a failover moves, and the mirror.
 //! - `triggers`: counts the events that faults wait for.
 //! - `faults`: what the world does for each kind of fault.
 //! - `links`: which links a fault of the network hits, in words.
@@ -14,6 +15,7 @@ mod links;
 mod producer;
 pub mod nemesis;
 pub mod plan;
+pub mod presence;
 pub mod select;
 mod triggers;
 pub mod view;
@@ -25,13 +27,14 @@ use trial_model::{command::NodeCommand, event::Event, time::Instant, units::Node
 
 use self::{
     plan::Plan,
+    presence::Presence,
     view::ClusterView,
     workload::{BuiltInClients, ClientTask, Workload},
 };
 pub use crate::judge::Recovery;
 use crate::{
     run::FaultRecord,
-    scenario::values::WorldKind,
+    scenario::{Scenario, values::WorldKind},
     trace::{
         names::RunNames,
         world_event::{Phase, Stop, WorldEvent},
@@ -135,6 +138,11 @@ pub struct Director {
     /// In overtime, the cluster waited for brokers whose old sessions had not expired.
     waited: bool,
     stop_at_first: bool,
+    presence: Presence,
+    /// While the audit waits for a mirror: how much of the settle phase it is to have.
+    audit_waits: Option<Duration>,
+    /// Whether the cluster was at rest at the last look.
+    at_rest: bool,
 }
 
 impl Director {
@@ -165,7 +173,44 @@ impl Director {
             complete: false,
             waited: false,
             stop_at_first,
+            presence: Presence::default(),
+            audit_waits: None,
+            at_rest: false,
         }
+    }
+
+    /// The same run for a cluster that has a mirror to or from another one.
+    #[must_use]
+    pub fn with_mirror(mut self, scenario: &Scenario) -> Director {
+        self.presence = Presence::of(scenario);
+        self.view.visitor = (!scenario.is_target()).then_some(workload::MIRROR);
+        self.audit_waits = Some(scenario.phases.settle.0 / 2).filter(|half| !half.is_zero());
+        self
+    }
+
+    /// The mirror may run from now on.
+    pub(super) fn admit_mirror(&mut self) {
+        self.presence.has_mirror = true;
+    }
+
+    /// The mirror has ended for good, so the audit may begin.
+    pub(super) fn retire_mirror(&mut self) {
+        (self.presence.has_mirror, self.audit_waits) = (false, None);
+    }
+
+    /// Whether a client does not belong to this cluster at `now`: no process of it starts.
+    pub(super) fn is_away(&self, node: NodeId, now: Instant) -> bool {
+        self.presence.is_away(node, now)
+    }
+
+    /// Whether the chaos phase is over.
+    pub(super) fn is_past_chaos(&self) -> bool {
+        self.phase != Phase::Chaos
+    }
+
+    /// Whether the cluster was at rest when the checks were last asked.
+    pub(super) fn was_at_rest(&self) -> bool {
+        self.at_rest
     }
 
     /// When something has to happen next.
@@ -173,7 +218,8 @@ impl Director {
         if !self.started {
             return Some(Instant::ZERO);
         }
-        [Some(self.phase().1), self.until, self.next_look, self.plan.next_due(), self.workload.next_due()]
+        let (plan, presence) = (self.plan.next_due(), self.presence.next_due());
+        [Some(self.phase().1), self.until, self.next_look, plan, presence, self.workload.next_due()]
             .into_iter()
             .flatten()
             .min()
@@ -197,6 +243,7 @@ impl Director {
             out.push(Control::End);
             return out;
         }
+        self.presence.due(now, &mut out);
         let stays_away = |node| self.workload.has_finished(node, now);
         self.plan.due(now, &self.view, names, stays_away, &mut out);
         if self.phase == Phase::Chaos && now >= self.ends.chaos {
@@ -235,6 +282,11 @@ impl Director {
         if !at_rest && now >= self.next_probe {
             self.workload.probe_again(now + LOOK_EVERY);
             self.next_probe = now + PROBE_EVERY;
+        }
+        self.at_rest = at_rest;
+        if let Some(rest) = self.audit_waits {
+            self.ends.settle = self.ends.settle.max(now + rest.max(LOOK_EVERY * 2));
+            return Vec::new();
         }
         let may_settle_later = match recovery {
             Recovery::WaitsForClients => true,
@@ -294,7 +346,8 @@ impl Director {
 
     /// The next command for a client that is due at `now`.
     pub fn next_told(&mut self, now: Instant, names: &RunNames) -> Option<ClientTask> {
-        self.workload.next_told(now, &self.view, names)
+        let mut tasks = std::iter::from_fn(|| self.workload.next_told(now, &self.view, names));
+        tasks.find(|task| !self.presence.is_away(task.node, now))
     }
 
     /// Processes the events of a node's step. Called at the end of an instant.

@@ -29,7 +29,7 @@ use crate::{
 /// of clients, of a single link or of some messages.
 pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Fault> {
     let Some(nemesis) = &scenario.nemesis else { return Vec::new() };
-    let mut rng = Rng::named(seed, "nemesis");
+    let mut rng = Rng::named(scenario.cluster_seed(seed), "nemesis");
     let spread = |s: Spread| Latency::new(s.min.0, s.mean.0, s.max.0);
     let (every, lasts) = (spread(nemesis.every), spread(nemesis.lasts));
     let kinds: Vec<(NemesisKind, u32)> = nemesis

@@ -10,7 +10,7 @@ use trial_model::{
 
 use super::view::ClusterView;
 use crate::{
-    scenario::values::{PartitionName, Selector},
+    scenario::values::{NodeKind, PartitionName, Selector},
     trace::names::RunNames,
 };
 
@@ -33,6 +33,9 @@ pub struct SelectorContext<'a> {
 pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[NodeId]) -> Vec<NodeId> {
     let view = context.view;
     let known = |node: NodeId| if view.all().contains(&node) { vec![node] } else { Vec::new() };
+    let of_kind = |kind: &NodeKind| -> Vec<NodeId> {
+        view.all().iter().copied().filter(|node| kind.has(*node) && Some(*node) != view.visitor).collect()
+    };
     match selector {
         Selector::Broker(nth) => known(NodeId::broker(*nth)),
         Selector::Controller(nth) => known(NodeId::controller(*nth)),
@@ -55,11 +58,8 @@ pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[
             let standby = view.of_role(NodeRole::Controller).filter(|node| Some(*node) != active).collect();
             draw(standby, context, taken)
         }
-        Selector::Any(group) => {
-            let members = view.all().iter().copied().filter(|node| group.has(*node)).collect();
-            draw(members, context, taken)
-        }
-        Selector::All(group) => view.all().iter().copied().filter(|node| group.has(*node)).collect(),
+        Selector::Any(kind) => draw(of_kind(kind), context, taken),
+        Selector::All(kind) => of_kind(kind),
         Selector::Rack(rack) => in_racks(context, |it| it == rack),
         Selector::RackOf(of) => {
             let inside = resolve(of, context, taken);

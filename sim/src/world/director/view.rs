@@ -16,6 +16,8 @@ pub struct ClusterView {
     controller: Option<(LeaderEpoch, NodeId)>,
     alive: NodeSet,
     all: Vec<NodeId>,
+    /// A node of another cluster that reaches into this one. `all:` and `any:` do not mean it.
+    pub(super) visitor: Option<NodeId>,
 }
 
 impl ClusterView {

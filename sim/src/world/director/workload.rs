@@ -130,6 +130,9 @@ const PROBE_AGAIN: Duration = Duration::from_secs(10);
 /// An upper bound for the number of partitions. It gives the prober's records different numbers in each round.
 const MOST_PARTITIONS: u64 = 1_000_000;
 
+/// The node of the mirror in a scenario with two clusters, and of its relay in the source cluster.
+pub const MIRROR: NodeId = NodeId::client(9_004);
+
 /// The clients that every run has in addition to those of its scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct BuiltInClients {
@@ -409,8 +412,8 @@ fn compacted(scenario: &Scenario) -> Vec<String> {
         apply(&topic.config, None, |key, value| config.set(key, value).is_ok());
         config.cleanup_policy.compacts()
     };
-    let changelogs = scenario.changelogs();
-    let topics = scenario.topology.topics.iter().chain(scenario.created_topics()).chain(&changelogs);
+    let made = scenario.topics_of_clients();
+    let topics = scenario.topology.topics.iter().chain(scenario.created_topics()).chain(&made);
     topics.filter(is_compacted).map(|topic| topic.name.clone()).collect()
 }
 
@@ -426,9 +429,9 @@ fn named(partition: TopicPartition, names: &RunNames) -> Option<NamedPartition> 
 
 impl Consumer {
     fn new(it: &file::Consumer, scenario: &Scenario) -> Consumer {
-        let changelogs = scenario.changelogs();
+        let made = scenario.topics_of_clients();
         let of_topic = it.topic.as_ref().map(|topic| {
-            let mut topics = scenario.topology.topics.iter().chain(&changelogs);
+            let mut topics = scenario.topology.topics.iter().chain(&made);
             let count = topics.find(|t| t.name == *topic).map_or(1, |t| t.partitions);
             (TopicName::from(topic.as_str()), count)
         });

@@ -9,9 +9,24 @@ use crate::{trace::InputKind, world::World};
 
 /// Runs the world until the run is over.
 pub fn run(world: &mut World) {
-    let mut nodes: Vec<Option<Node>> = Vec::new();
-    let mut effects = Effects::new();
+    let mut nodes = Nodes::default();
     while world.next_instant().is_some() {
+        nodes.step(world);
+    }
+}
+
+/// The processes of a world.
+#[derive(Default)]
+pub(in crate::world) struct Nodes {
+    nodes: Vec<Option<Node>>,
+    effects: Effects,
+}
+
+impl Nodes {
+    /// Lets the nodes take their steps in the instant that has begun.
+    #[inline]
+    pub(in crate::world) fn step(&mut self, world: &mut World) {
+        let Nodes { nodes, effects } = self;
         for index in world.take_ended_nodes() {
             // A process that ends in the instant of its start has no node yet.
             if let Some(node) = nodes.get_mut(index) {
@@ -31,9 +46,9 @@ pub fn run(world: &mut World) {
             {
                 let note = InputKind::from(&input);
                 world.note_input(index, &input);
-                node.step(now, input, &mut effects);
-                world.stepped(index, note, &mut effects, node);
-                world.perform(index, &mut effects);
+                node.step(now, input, effects);
+                world.stepped(index, note, effects, node);
+                world.perform(index, effects);
             }
         }
         world.put_back_ready(ready);

@@ -170,9 +170,12 @@ impl End {
                     .take(correlation)
                     .unwrap_or_else(|| panic!("no request belongs to the response {what}"));
                 let decoded = read_response(&mut call, frame, &mut self.session);
-                let mut decoded =
-                    decoded.unwrap_or_else(|refused| panic!("{what} cannot be decoded: {refused}"));
-                take_texts_over(&mut decoded, whole);
+                let decoded = decoded.unwrap_or_else(|refused| panic!("{what} cannot be decoded: {refused}"));
+                let ((told, mut decoded), (time, rest)) =
+                    (decoded.without_throttle(), whole.throttle_and_rest());
+                take_texts_over(&mut decoded, rest);
+                // Old versions have no throttle time, and the run must be the same in all versions.
+                let decoded = decoded.throttled(if call.has_throttle_time() { told } else { time });
                 Message::Response(what.unchanged(&**whole, decoded).into())
             }
             Message::Framed(_) => panic!("a decoded message must not contain another frame"),

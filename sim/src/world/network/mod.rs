@@ -201,6 +201,8 @@ impl Network {
             Outgoing::Request { to, .. } | Outgoing::Reply { to, .. } => *to,
             Outgoing::Disconnect { peer, .. } => *peer,
             Outgoing::Close { connection } => client_of(*connection),
+            // Connections have no windows, so requests arrive nevertheless. They wait in the node.
+            Outgoing::Mute { .. } => return,
         };
         let (me, peer) = (self.place(from), self.place(peer));
         if self.machines[me].power != Power::Running {
@@ -216,6 +218,7 @@ impl Network {
             }
             Outgoing::Disconnect { channel, .. } => link.disconnect(&mut wire, channel),
             Outgoing::Close { connection } => link.close_accepted(&mut wire, connection),
+            Outgoing::Mute { .. } => {}
         }
     }
 

@@ -77,7 +77,7 @@ pub fn suspects(record: &CausalTrace, setup: &JudgeSetup, names: &RunNames) -> V
 }
 
 /// The first wrong decision that can have caused a violation; `anchor` is the event at which the check noticed it.
-pub(super) fn choose(
+fn choose(
     record: &CausalTrace,
     names: &RunNames,
     violation: &Violation,
@@ -165,6 +165,7 @@ pub(super) fn committed_at(event: &Event) -> Option<trial_model::units::Offset> 
         | Event::BrokerLeaving { at, .. }
         | Event::ProducerIdsAllocated { at, .. }
         | Event::FeatureLevelChanged { at, .. }
+        | Event::QuotaChanged { at, .. }
         | Event::TopicCreated { at, .. }
         | Event::TopicDeleted { at, .. } => Some(*at),
         _ => None,

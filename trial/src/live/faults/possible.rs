@@ -70,6 +70,9 @@ fn ignored_settings(scenario: &Scenario, clients: bool) -> Vec<String> {
     if topology.request_costs.is_some() {
         lines.push("topology.request_costs: ignored, because requests cost what they cost".into());
     }
+    if clients && scenario.quotas().next().is_some() {
+        lines.push("the users and client ids of the workload: quotas know its clients as ANONYMOUS, with the ids client-1, client-2 …".into());
+    }
     if !topology.clocks.is_empty() {
         lines.push("topology.clocks: ignored, because the cluster uses the machine's clock".into());
     }

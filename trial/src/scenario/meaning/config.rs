@@ -72,11 +72,6 @@ pub fn check<C: Configured>(it: &mut Checker<'_>, config: &Config, at: JsonLocat
 
 /// The problem of a key that this configuration does not have here. It says whether Kafka has it.
 fn unknown_key<C: Configured>(it: &Checker<'_>, key: &str, at: JsonLocation<'_>) -> Problem {
-    if key == "client.id" && C::OWNER == KeyOwner::Producer {
-        let title = "a producer has no configuration key `client.id`";
-        return Problem::new(title, at.name(), "unknown key")
-            .with_help("its `name` is its client id".to_string());
-    }
     match C::OWNER.support(key) {
         KeySupport::NotSimulated => {
             let title = format!("Trial does not simulate `{key}`");

@@ -26,8 +26,8 @@ pub struct Index<'a> {
     pub groups: BTreeSet<&'a str>,
     /// Whether a producer sends transactions.
     pub has_transactions: bool,
-    /// The changelog topics that processors create.
-    pub changelogs: Vec<Topic>,
+    /// The topics that processors and the mirror create.
+    pub of_clients: Vec<Topic>,
 }
 
 impl<'a> Index<'a> {
@@ -44,7 +44,7 @@ impl<'a> Index<'a> {
             faults: firsts(scenario.faults.iter().map(|fault| fault.id.as_str())),
             groups: BTreeSet::new(),
             has_transactions: false,
-            changelogs: scenario.changelogs(),
+            of_clients: scenario.topics_of_clients(),
         };
         for (kind, many) in
             [("controller", scenario.topology.controllers), ("broker", scenario.topology.brokers)]
@@ -97,7 +97,7 @@ impl<'a> Index<'a> {
 
     /// The names of all topics.
     pub fn topics(&self) -> impl Iterator<Item = &str> {
-        self.partitions.keys().copied().chain(self.changelogs.iter().map(|topic| topic.name.as_str()))
+        self.partitions.keys().copied().chain(self.of_clients.iter().map(|topic| topic.name.as_str()))
     }
 }
 

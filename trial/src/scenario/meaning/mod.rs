@@ -13,7 +13,9 @@ mod processors;
 mod faults;
 mod triggers;
 mod properties;
+mod quotas;
 mod require;
+mod second_cluster;
 
 use super::{
     diagnostic::{self, Problem, SHOWN},
@@ -34,6 +36,7 @@ pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
     triggers::check(&mut it);
     properties::check(&mut it);
     require::check(&mut it);
+    second_cluster::check(&mut it);
     it.problems
 }
 
@@ -131,8 +134,8 @@ impl<'a> Checker<'a> {
 
     /// The largest number of partitions that a topic can have after all actions of admin clients.
     fn most_partitions(&self, name: &str) -> Option<u32> {
-        let changelog = || self.index.changelogs.iter().find(|topic| topic.name == name);
-        self.index.partitions.get(name).copied().or_else(|| Some(changelog()?.partitions))
+        let of_client = || self.index.of_clients.iter().find(|topic| topic.name == name);
+        self.index.partitions.get(name).copied().or_else(|| Some(of_client()?.partitions))
     }
 
     /// Reports a topic that does not exist. `title` is the start of the sentence.
@@ -272,7 +275,8 @@ impl<'a> Checker<'a> {
     }
 
     fn needs_client(&mut self, name: &str, at: JsonLocation<'_>, title: &str) {
-        if self.index.clients.contains_key(name) {
+        let is_mirror = name == trial_model::mirror::NAME && self.scenario.second_cluster.is_some();
+        if is_mirror || self.index.clients.contains_key(name) {
             return;
         }
         let many = self.scenario.workload.iter().find(|actor| actor.name() == name && actor.count() > 1);

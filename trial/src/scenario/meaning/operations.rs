@@ -3,7 +3,7 @@
 use trial_model::config::{BrokerConfig, TopicConfig};
 use trial_sim::scenario::operations::{ClusterChange, Part};
 
-use super::{Checker, Problem, topology, workload};
+use super::{Checker, Problem, quotas, topology, workload};
 use crate::scenario::{
     file::{Admin, AdminAction, Config},
     text::JsonLocation,
@@ -99,6 +99,7 @@ fn check_change(it: &mut Checker<'_>, change: ClusterChange<'_>, at: JsonLocatio
                 .collect();
             topology::check_settings(it, &settings, at.key("config"), onto);
         }
+        ClusterChange::Quota(quota) => quotas::check_quota(it, quota, at),
         ClusterChange::NoTopic(_) | ClusterChange::UncleanLeaders(_) | ClusterChange::Features => {}
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Checker, Problem};
 use crate::scenario::{
-    file::{Acks, Actor, LagLimits, Requirement, WaitLimits},
+    file::{Acks, Actor, LagLimits, Requirement, Scenario, WaitLimits},
     text::JsonLocation,
 };
 
@@ -46,7 +46,7 @@ fn wait(it: &mut Checker<'_>, limits: &WaitLimits, at: JsonLocation<'_>) {
     let at = at.key("client");
     let scenario = it.scenario;
     let sends = |actor: &&Actor| matches!(actor, Actor::Producer(_) | Actor::Processor(_));
-    let senders = || scenario.workload.iter().filter(sends);
+    let senders = || actors(scenario).filter(sends);
     match senders().find(|actor| actor.name() == name) {
         Some(Actor::Producer(producer)) if producer.acks == Acks::None => {
             let title = format!("`{name}` waits for no acknowledgement: it sends with acks=0");
@@ -76,10 +76,14 @@ fn lag(it: &mut Checker<'_>, limits: &LagLimits, at: JsonLocation<'_>) {
     }
 }
 
+/// The clients of both clusters. A requirement applies to both.
+fn actors(scenario: &Scenario) -> impl Iterator<Item = &Actor> {
+    scenario.workload.iter().chain(scenario.second_cluster.iter().flat_map(|second| &second.workload))
+}
+
 /// The consumer groups, and the consumers without a group.
 fn readers<'a>(it: &Checker<'a>) -> impl Iterator<Item = String> + use<'a> {
-    let scenario = it.scenario;
-    scenario.workload.iter().flat_map(|actor| match actor {
+    actors(it.scenario).flat_map(|actor| match actor {
         Actor::Processor(processor) => vec![processor.name.clone()],
         Actor::Consumer(consumer) => match &consumer.group {
             Some(group) => vec![group.clone()],

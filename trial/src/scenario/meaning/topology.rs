@@ -32,6 +32,7 @@ pub fn check(it: &mut Checker<'_>) {
         }
     }
     racks(it, at);
+    super::quotas::check(it);
     let broker = config::servers(it, topology, at);
     let mut metrics: HashMap<String, usize> = HashMap::new();
     for (i, topic) in topology.topics.iter().enumerate() {

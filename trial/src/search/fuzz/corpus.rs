@@ -90,6 +90,9 @@ impl Corpus {
             let targets = FaultTargets::of(&it.scenario);
             (!options.groups || !targets.members().is_empty())
                 && (!options.transactions || targets.have_transactions())
+                && (!options.costs || it.scenario.topology.request_costs.is_some())
+                && (!options.racks || it.scenario.topology.racks.is_some())
+                && (!options.quotas || !it.scenario.topology.quotas.is_empty())
         };
         let changed = |it: &KeptScenario| {
             let mut it = it.clone();

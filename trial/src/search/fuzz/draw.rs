@@ -16,8 +16,8 @@ use trial_sim::{
 
 use super::{
     altering, cleaning, damaging, defaults, dice::Dice, faults::FaultTargets, forgetting, impatient,
-    kinds::FaultKind, members, older_clients, processors, racks, sprint::Corner, tempo::Tempo, threads,
-    transactions, upgrading, workload::workload,
+    kinds::FaultKind, members, older_clients, processors, quotas, racks, sprint::Corner, tempo::Tempo,
+    threads, transactions, upgrading, workload::workload,
 };
 use crate::scenario::{
     self, Scenario,
@@ -47,6 +47,12 @@ pub struct DrawOptions {
     pub transactions: bool,
     /// Whether files are damaged in every cluster; otherwise in some.
     pub damage: bool,
+    /// Whether the servers of every cluster have threads and queues; otherwise those of some.
+    pub costs: bool,
+    /// Whether the brokers of every cluster are in racks; otherwise those of some.
+    pub racks: bool,
+    /// Whether the clients of every cluster have quotas; otherwise those of some.
+    pub quotas: bool,
     /// Whether every message is encoded in Kafka's wire format.
     pub wire: bool,
 }
@@ -115,9 +121,16 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
         scenario["wire"] = true.into();
     }
     let times = (shape.begins + 500, shape.chaos * 1_000 - 800);
-    if options.corner.is_none() {
-        threads::add_threads(&mut scenario, &mut Dice::new(seed, "threads"));
-        racks::add_racks(&mut scenario, times, &mut Dice::new(seed, "racks"));
+    // A minimal cluster has them only on request.
+    let may_have = |always: bool| always || options.corner.is_none();
+    if may_have(options.costs) {
+        threads::add_threads(&mut scenario, options.costs, &mut Dice::new(seed, "threads"));
+    }
+    if may_have(options.racks) {
+        racks::add_racks(&mut scenario, options.racks, times, &mut Dice::new(seed, "racks"));
+    }
+    if may_have(options.quotas) {
+        quotas::add_quotas(&mut scenario, options.quotas, times, &mut Dice::new(seed, "quotas"));
     }
     let text = scenario.to_string();
     let mut scenario = scenario::load(&text, &[])
@@ -447,6 +460,9 @@ mod tests {
                     groups: index % 2 == 0,
                     transactions: index % 9 < 2,
                     damage: index % 7 == 0,
+                    costs: index % 11 == 0,
+                    racks: index % 11 == 0,
+                    quotas: index % 11 == 0,
                     wire: index % 11 == 0,
                     corner: (index % 4 == 0).then(|| Corner::of(index, false)),
                 },

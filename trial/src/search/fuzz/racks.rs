@@ -11,10 +11,10 @@ use super::dice::Dice;
 const RACKS_ONE_IN: u64 = 8;
 const SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// Adds racks, if the seed says so. A rack fails at some time between `times`, in milliseconds.
-pub fn add_racks(scenario: &mut Value, times: (u64, u64), dice: &mut Dice) {
+/// Adds racks, if `always` or the seed says so. A rack fails at some time between `times`, in milliseconds.
+pub fn add_racks(scenario: &mut Value, always: bool, times: (u64, u64), dice: &mut Dice) {
     let brokers = scenario["topology"]["brokers"].as_u64().unwrap_or(1);
-    if !dice.one_in(RACKS_ONE_IN) || brokers < 2 {
+    if (!dice.one_in(RACKS_ONE_IN) || brokers < 2) && !always {
         return;
     }
     let racks = dice.one(&[2, 2, 3]).min(brokers);
@@ -31,7 +31,7 @@ pub fn add_racks(scenario: &mut Value, times: (u64, u64), dice: &mut Dice) {
             }
         }
     }
-    if dice.one_in(2) {
+    if dice.one_in(2) && racks > 1 {
         scenario["faults"] = json!([failing_rack(dice.one(names), times, dice)]);
     }
 }

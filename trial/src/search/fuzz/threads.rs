@@ -9,9 +9,9 @@ use super::dice::Dice;
 /// One in this many clusters has servers with threads.
 const ONE_IN: u64 = 8;
 
-/// Adds what requests cost, and how many threads there are, if the seed says so.
-pub fn add_threads(scenario: &mut Value, dice: &mut Dice) {
-    if !dice.one_in(ONE_IN) {
+/// Adds what requests cost, and how many threads there are, if `always` or the seed says so.
+pub fn add_threads(scenario: &mut Value, always: bool, dice: &mut Dice) {
+    if !dice.one_in(ONE_IN) && !always {
         return;
     }
     scenario["topology"]["request_costs"] = json!({

@@ -1,18 +1,24 @@
 //! Shrinking pass: resets settings to their defaults.
 
-use trial_sim::Scenario;
+use trial_sim::{Scenario, scenario::quotas::Limit};
 
 use super::{ddmin::ddmin, lab::Lab};
 use crate::scenario::{
-    file::{Actor, Config, Disk, Network},
+    file::{Actor, Config, Disk, Network, Quota},
     values::Setting,
 };
 
-/// Resets racks, configuration keys, network, disks and clocks to their defaults.
+/// Resets racks, quotas, costs, configuration keys, network, disks and clocks to their defaults.
 pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
     if now.topology.racks.is_some() {
         let mut candidate = now.clone();
         candidate.topology.racks = None;
+        lab.adopt(now, candidate);
+    }
+    quotas(lab, now);
+    if now.topology.request_costs.is_some() {
+        let mut candidate = now.clone();
+        candidate.topology.request_costs = None;
         lab.adopt(now, candidate);
     }
     config(lab, now);
@@ -24,6 +30,39 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
         candidate.topology.clocks = part.to_vec();
         lab.adopt(now, candidate)
     });
+}
+
+/// Removes as many quotas as possible, then single limits, then the users of the clients.
+fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
+    let (base, quotas) = (now.clone(), now.topology.quotas.clone());
+    ddmin(&quotas, |part| {
+        let mut candidate = base.clone();
+        candidate.topology.quotas = part.to_vec();
+        lab.adopt(now, candidate)
+    });
+    let limits: [fn(&mut Quota) -> &mut Limit; 4] = [
+        |it| &mut it.controller_mutation_rate,
+        |it| &mut it.request_percentage,
+        |it| &mut it.consumer_byte_rate,
+        |it| &mut it.producer_byte_rate,
+    ];
+    for (nth, limit) in (0..now.topology.quotas.len()).flat_map(|nth| limits.map(|limit| (nth, limit))) {
+        let mut candidate = now.clone();
+        let Some(quota) = candidate.topology.quotas.get_mut(nth) else { break };
+        if limit(quota).take().is_some() && quota.values().next().is_some() {
+            lab.adopt(now, candidate);
+        }
+    }
+    if now.workload.iter().any(|actor| actor.user().is_some()) {
+        let mut candidate = now.clone();
+        candidate.workload.iter_mut().for_each(|actor| match actor {
+            Actor::Producer(it) => it.user = None,
+            Actor::Consumer(it) => it.user = None,
+            Actor::Processor(it) => it.user = None,
+            Actor::Admin(it) => it.user = None,
+        });
+        lab.adopt(now, candidate);
+    }
 }
 
 /// Removes as many configuration keys as possible from the nodes, topics and clients.

@@ -206,8 +206,19 @@ impl Groups {
                     doubtful,
                     told: false,
                 };
+                let is_translated =
+                    by.is_none() && self.translated.contains(&(group.clone(), partition.partition, *offset));
                 let progress = self.of(group, *partition);
                 progress.commits.push(commit);
+                // The group has processed the records before a translated offset in another cluster.
+                match is_translated {
+                    true if progress.processed.is_empty() => progress.began = Some(*offset),
+                    true => add(&mut progress.jumped, (Offset::ZERO, *offset)),
+                    false => {}
+                }
+            }
+            Event::OffsetTranslated { group, nth, downstream, .. } => {
+                self.translated.insert((group.clone(), *nth, *downstream));
             }
             Event::OffsetPending { group, partition, offset, producer, .. } => {
                 let (producer, group, partition) = (*producer, group.clone(), *partition);

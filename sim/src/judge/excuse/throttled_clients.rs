@@ -1,0 +1,66 @@
+//! A client is above its quota.
+
+use std::time::Duration;
+
+use trial_model::{event::QuotaUse, protocol::ApiKey, time::Instant, units::NodeId};
+
+use super::Excuse;
+use crate::judge::{mirror::Lookup, promise::Scene};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "a client is above its quota",
+    then: "it waits as long as brokers throttle it, and so does its group. A run goes on while they have work, up to the longest timeout of its clients",
+    ticket: "KIP-219",
+};
+
+/// How long a client needs after a throttle time to send its next request, and to be throttled again.
+const AFTERWARDS: Duration = Duration::from_secs(2);
+
+/// The checks that look whether clients have finished their work. A run goes on until they are content, so they excuse a
+/// throttled client only when its time is up.
+const WAITED_FOR: [&str; 4] =
+    ["clients_recover", "consumers_reach_the_end", "groups_become_stable", "writes_complete"];
+
+/// When the last throttle time of each client ends.
+#[derive(Clone, Debug, Default)]
+pub struct ThrottledClients {
+    until: Lookup<NodeId, Instant>,
+    /// The same for all Produce requests.
+    produce_until: Option<Instant>,
+    /// Whether the run has ended.
+    pub(crate) is_over: bool,
+}
+
+impl ThrottledClients {
+    /// A broker throttles a client until then.
+    pub(crate) fn note(&mut self, of: &QuotaUse, until: Instant) {
+        let known = self.until.entry(of.client).or_default();
+        *known = until.max(*known);
+        if of.api == ApiKey::Produce {
+            self.produce_until = self.produce_until.max(Some(until));
+        }
+    }
+
+    /// Whether Produce requests may wait on a muted connection. With `acks=0` no check knows of them.
+    pub(crate) fn may_hold_records(&self, at: Instant) -> bool {
+        self.produce_until.is_some_and(|until| at < until + AFTERWARDS)
+    }
+}
+
+impl Scene<'_> {
+    /// Whether `check` excuses a client because it or another member of its group is throttled, or has just been.
+    pub(crate) fn excuses_throttled(&self, check: &str, client: NodeId) -> bool {
+        let throttled = &self.cluster.throttled;
+        if throttled.until.is_empty()
+            || self.setup.demands(check)
+            || WAITED_FOR.contains(&check) && !throttled.is_over
+        {
+            return false;
+        }
+        let waits =
+            |node: NodeId| throttled.until.get(&node).is_some_and(|until| self.at < *until + AFTERWARDS);
+        let group = |node: NodeId| Some(&self.setup.client(node)?.member.as_ref()?.group);
+        let of_group = |other: NodeId| group(client).is_some() && group(other) == group(client);
+        self.setup.clients.iter().any(|it| waits(it.node) && (it.node == client || of_group(it.node)))
+    }
+}
