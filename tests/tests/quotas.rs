@@ -119,6 +119,19 @@ fn the_time_of_threads_is_limited_and_no_wait_is_longer_than_a_window() {
     assert!(run.clients.throttles[0].longest <= 1_000_000_000);
 }
 
+/// Its empty fetches alone are above its quota, for ever.
+#[test]
+fn a_run_does_not_wait_for_a_throttled_client_without_work() {
+    let more = json!({
+        "request_costs": { "others": { "each": "1ms" } },
+        "quotas": [{ "client_id": "idle", "request_percentage": 0.5 }] });
+    let idle =
+        json!({ "consumer": { "name": "idle", "topic": "orders", "config": { "fetch.max.wait.ms": 10 } } });
+    let run = run(more, json!([idle]), json!([]));
+    assert_eq!(throttled(&run), ["idle: request_percentage=0.5 of client-id idle"]);
+    assert!(run.settled.is_some() && seconds(&run) < 30, "{} s", seconds(&run));
+}
+
 /// The bucket holds 11 partitions. The first topic leaves a debt of 4, which is paid back in 4 s.
 #[test]
 fn an_operator_waits_until_his_partitions_are_paid_for() {

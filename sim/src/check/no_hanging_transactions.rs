@@ -1,6 +1,6 @@
 //! Does every transaction end? (`L-txn`)
 
-use trial_model::units::TopicPartition;
+use trial_model::{protocol::transactions::TransactionState, units::TopicPartition};
 
 use super::{
     Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness, partitions_have_leaders::is_led,
@@ -35,6 +35,12 @@ impl Check for NoHangingTransactions {
             }
             let called = cluster.called(partition.id);
             let known = cluster.transactions.of_producer(producer);
+            let is_ongoing = known.is_some_and(|it| {
+                it.state == TransactionState::Ongoing && it.partitions.contains(&partition.id)
+            });
+            if is_ongoing && scene.excuses_throttled_transaction(INFO.name) {
+                continue;
+            }
             let state = match known {
                 Some(known) if known.partitions.contains(&partition.id) => {
                     format!("{} is {} since {}s, with this partition", known.id, known.state, known.at)

@@ -24,6 +24,8 @@ pub(super) const INFO: CheckInfo = safety(
 struct QuotasAreKept {
     /// Every limit that was ever set. A broker may be behind the controller.
     set: Vec<(QuotaKind, u64)>,
+    /// The first throttle by each limit. A broker may also be ahead of a controller that still reads its log.
+    applied: BTreeMap<(QuotaKind, u64), (NodeId, QuotaUse)>,
     brokers: BTreeMap<NodeId, BrokerUse>,
 }
 
@@ -137,31 +139,42 @@ impl Check for QuotasAreKept {
                 (of, self.used(scene, of, *amount, *counts, *wait).or(early))
             }
             Event::ClientThrottled { of, time } => {
-                // A recording may have begun after the quotas were set.
-                let is_unknown = !self.set.is_empty() && !self.set.contains(&(of.quota, of.limit));
-                let unknown =
-                    is_unknown.then(|| (Finding::ThrottledBelowQuota, "no such limit was set".into()));
-                (of, self.answered(scene.node, of, *time).or(unknown))
+                self.applied.entry((of.quota, of.limit)).or_insert_with(|| (scene.node, (**of).clone()));
+                (of, self.answered(scene.node, of, *time))
             }
             _ => return,
         };
-        let Some((finding, why)) = wrong else { return };
-        found.report(INFO.name, |n| {
-            let (broker, client) = (Name(n, scene.node), Name(n, of.client));
-            let headline = match finding {
-                Finding::ThrottledBelowQuota => {
-                    format!("{broker} throttles {client} more than its quota asks for")
-                }
-                Finding::NotThrottledAboveQuota => format!("{broker} does not hold {client} to its quota"),
-                _ => format!("{broker} serves {client} on a connection that it has throttled"),
-            };
-            Violation::new(finding, headline)
-                .by(scene.node)
-                .because(why)
-                .line(Label::Allowed, format!("{} of {}", of.quota.with(of.limit), of.shared_by))
-                .line(Label::Message, of.api.name().to_string())
-        });
+        if let Some((finding, why)) = wrong {
+            report(scene.node, of, finding, why, found);
+        }
     }
+
+    fn finish(&mut self, _scene: Scene<'_>, found: &mut Found) {
+        // A recording may have begun after the quotas were set.
+        let unknown =
+            self.applied.iter().filter(|(limit, _)| !self.set.is_empty() && !self.set.contains(limit));
+        for (_, (broker, of)) in unknown {
+            report(*broker, of, Finding::ThrottledBelowQuota, "no such limit was set".into(), found);
+        }
+    }
+}
+
+fn report(node: NodeId, of: &QuotaUse, finding: Finding, why: String, found: &mut Found) {
+    found.report(INFO.name, |n| {
+        let (broker, client) = (Name(n, node), Name(n, of.client));
+        let headline = match finding {
+            Finding::ThrottledBelowQuota => {
+                format!("{broker} throttles {client} more than its quota asks for")
+            }
+            Finding::NotThrottledAboveQuota => format!("{broker} does not hold {client} to its quota"),
+            _ => format!("{broker} serves {client} on a connection that it has throttled"),
+        };
+        Violation::new(finding, headline)
+            .by(node)
+            .because(why)
+            .line(Label::Allowed, format!("{} of {}", of.quota.with(of.limit), of.shared_by))
+            .line(Label::Message, of.api.name().to_string())
+    });
 }
 
 #[cfg(test)]

@@ -244,10 +244,11 @@ impl Judge {
     pub fn recovery(&self, at: Instant) -> Recovery {
         let mut missing = self.missing(at).map(|(info, _)| info.name);
         match missing.next() {
-            // Their checks excuse them, but they may still have work to do.
-            None if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
+            None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             Some(_) if !self.violations().is_empty() => Recovery::Failed,
+            // Throttled clients still work, so a follower may lag for a moment.
+            Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             // All else that is missing can follow from this.
             Some("brokers_are_unfenced") => Recovery::WaitsForSessions,
             Some(first) if HELD_UP_BY_CLIENTS.contains(&first) => {
@@ -262,6 +263,7 @@ impl Judge {
     ///
     /// Of the liveness checks that fail, only the first in causal order is a violation. Its last line names the others.
     pub fn finish(&mut self, at: Instant) {
+        self.cluster.throttled.is_over = true;
         self.now = at;
         self.found.now(at);
         self.settle_aside();

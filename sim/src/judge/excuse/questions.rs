@@ -139,7 +139,7 @@ impl Scene<'_> {
         let member = self.setup.client(client).and_then(|client| client.member.as_ref());
         !self.setup.demands(check) && member.is_some_and(|member| self.has_damaged_changelog(member))
             || member.is_some_and(|member| self.may_have_pending_offsets(check, member))
-            || !self.setup.demands(check) && self.is_throttled(client)
+            || self.excuses_throttled(check, client)
             || self.history.transactions.has_any(client) && self.excuses_outcomes(check)
     }
 

@@ -2,50 +2,87 @@
 
 use std::time::Duration;
 
-use trial_model::{time::Instant, units::NodeId};
+use trial_model::{
+    event::QuotaUse,
+    protocol::{ApiKey, quotas::QuotaKind},
+    time::Instant,
+    units::NodeId,
+};
 
 use super::Excuse;
 use crate::judge::{mirror::Lookup, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a client is above its quota",
-    then: "it waits as long as brokers throttle it, and so does its group. A run goes on meanwhile, up to the longest timeout of its clients",
+    then: "it waits as long as brokers throttle it, and so does its group. A run goes on while they have work, up to the longest timeout of its clients",
     ticket: "KIP-219",
 };
 
 /// How long a client needs after a throttle time to send its next request, and to be throttled again.
 const AFTERWARDS: Duration = Duration::from_secs(2);
 
+/// The checks that look whether clients have finished their work. A run goes on until they are content, so they excuse a
+/// throttled client only when its time is up.
+const WAITED_FOR: [&str; 5] = [
+    "clients_recover",
+    "consumers_reach_the_end",
+    "groups_become_stable",
+    "no_hanging_transactions",
+    "writes_complete",
+];
+
 /// When the last throttle time of each client ends.
 #[derive(Clone, Debug, Default)]
 pub struct ThrottledClients {
     until: Lookup<NodeId, Instant>,
-    last: Option<Instant>,
+    /// The same for all clients that were throttled while they wrote or read records.
+    records_until: Option<Instant>,
+    /// Whether the run has ended.
+    pub(crate) is_over: bool,
 }
 
 impl ThrottledClients {
     /// A broker throttles a client until then.
-    pub(crate) fn note(&mut self, client: NodeId, until: Instant) {
-        let known = self.until.entry(client).or_default();
+    pub(crate) fn note(&mut self, of: &QuotaUse, until: Instant) {
+        let known = self.until.entry(of.client).or_default();
         *known = until.max(*known);
-        self.last = self.last.max(Some(until));
+        if of.api == ApiKey::Produce || of.quota == QuotaKind::ConsumerByteRate {
+            self.records_until = self.records_until.max(Some(until));
+        }
     }
 
     /// Whether any client is throttled, or has just been.
     pub(crate) fn any_at(&self, at: Instant) -> bool {
-        self.last.is_some_and(|until| at < until + AFTERWARDS)
+        self.until.values().any(|until| at < *until + AFTERWARDS)
+    }
+
+    /// Whether records were held back until just now. No check waits for those with `acks=0`, or for the commit of the last
+    /// ones that were read.
+    pub(crate) fn may_hold_records(&self, at: Instant) -> bool {
+        self.records_until.is_some_and(|until| at < until + AFTERWARDS)
     }
 }
 
 impl Scene<'_> {
-    /// Whether a client or another member of its group is throttled, or has just been.
-    pub(crate) fn is_throttled(&self, client: NodeId) -> bool {
+    /// Whether `check` excuses a transaction that is still ongoing, because a client with transactions is throttled.
+    pub(crate) fn excuses_throttled_transaction(&self, check: &str) -> bool {
+        let mut clients = self.setup.clients.iter().map(|client| client.node);
+        clients.any(|node| self.history.transactions.has_any(node) && self.excuses_throttled(check, node))
+    }
+
+    /// Whether `check` excuses a client because it or another member of its group is throttled, or has just been.
+    pub(crate) fn excuses_throttled(&self, check: &str, client: NodeId) -> bool {
         let throttled = &self.cluster.throttled;
+        if throttled.until.is_empty()
+            || self.setup.demands(check)
+            || WAITED_FOR.contains(&check) && !throttled.is_over
+        {
+            return false;
+        }
         let waits =
             |node: NodeId| throttled.until.get(&node).is_some_and(|until| self.at < *until + AFTERWARDS);
         let group = |node: NodeId| Some(&self.setup.client(node)?.member.as_ref()?.group);
         let of_group = |other: NodeId| group(client).is_some() && group(other) == group(client);
-        throttled.any_at(self.at)
-            && self.setup.clients.iter().any(|it| waits(it.node) && (it.node == client || of_group(it.node)))
+        self.setup.clients.iter().any(|it| waits(it.node) && (it.node == client || of_group(it.node)))
     }
 }

@@ -461,7 +461,7 @@ impl Cluster {
             | Event::BrokerFenced { .. }
             | Event::BrokerUnfenced { .. }
             | Event::BrokerLeaving { .. } => self.registration(now, node, event),
-            Event::ClientThrottled { of, time } => self.throttled.note(of.client, now + *time),
+            Event::ClientThrottled { of, time } => self.throttled.note(of, now + *time),
             Event::ProducerIdsAllocated { at, .. } | Event::QuotaChanged { at, .. } => {
                 self.news(now, node, *at);
             }
