@@ -1206,7 +1206,7 @@ pub enum Event {
     } = 102,
     /// `quota.change`: A committed metadata record sets or removes a quota.
     QuotaChanged {
-        /// Whom it is for: `user alice`.
+        /// The entity of the quota: `user alice`.
         entity: String,
         /// What it limits.
         quota: QuotaKind,

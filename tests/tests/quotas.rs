@@ -1,4 +1,4 @@
-//! Quotas: who is throttled by which of them, how much gets through, and what survives a restart.
+//! Quotas: which quota throttles which client, how much gets through, and what survives a restart.
 
 use serde_json::{Value, json};
 use trial::{Options, Run, scenario, simulate};

@@ -128,7 +128,7 @@ pub struct FeatureLevelRecord {
 /// One limit of an entity (KIP-546).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ClientQuotaRecord {
-    /// Whom it is for.
+    /// The user and client id that the quota applies to.
     pub entity: QuotaEntity,
     /// What it limits.
     pub kind: QuotaKind,

@@ -1,4 +1,4 @@
-//! What requests, records and events say about quotas: their kinds, whom they are for, and throttled responses.
+//! What requests, records and events say about quotas: their kinds, their entities, and throttled responses.
 
 use alloc::{format, string::String, sync::Arc};
 use core::{fmt, time::Duration};
@@ -95,7 +95,7 @@ impl fmt::Display for EntityName {
     }
 }
 
-/// Whom a quota is for: a user, a client id, or both.
+/// The entity that a quota applies to: a user, a client id, or both.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct QuotaEntity {
     /// The user. `None` if clients of all users count together.

@@ -60,7 +60,7 @@ pub fn limit_of(kind: QuotaKind, value: &Setting) -> Option<u64> {
 }
 
 impl Quota {
-    /// Whom it is for.
+    /// The user and client id that the quota applies to.
     pub fn entity(&self) -> QuotaEntity {
         let name = |name: &str| match name {
             EntityName::DEFAULT => EntityName::Default,

@@ -47,12 +47,19 @@ pub(super) struct Gate {
     is_idle: bool,
 }
 
+/// How far the mirror is in its life.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Waiting,
+    Working,
+    Retired,
+}
+
 /// The second world, which the first one drives.
 pub(super) struct Partner {
     world: World,
     nodes: Nodes,
-    /// Whether the mirror has begun, and whether it has ended.
-    mirror: (bool, bool),
+    mirror: Stage,
     /// When the mirror ends at the latest.
     retires: Instant,
     /// When it last had something to copy.
@@ -66,7 +73,7 @@ impl World {
             world.gate = Some(Box::default());
         }
         let (nodes, busy) = (Nodes::default(), Instant::ZERO);
-        self.partner = Some(Box::new(Partner { world: other, nodes, mirror: (false, false), retires, busy }));
+        self.partner = Some(Box::new(Partner { world: other, nodes, mirror: Stage::Waiting, retires, busy }));
     }
 
     /// Ends the run of the second cluster, and returns its result.
@@ -172,7 +179,7 @@ impl Partner {
     fn steer(&mut self, first: &mut World) {
         let now = first.now.max(self.world.now);
         let next = earliest(first.next_due(), self.world.next_due());
-        if self.mirror.1 || next.is_none_or(|next| next <= now) {
+        if self.mirror == Stage::Retired || next.is_none_or(|next| next <= now) {
             return;
         }
         let both = |holds: fn(&World) -> bool| holds(first) && holds(&self.world);
@@ -181,10 +188,10 @@ impl Partner {
         }
         let is_done = now.since(self.busy) >= QUIET && both(|it| it.director.was_at_rest());
         let (at, signal): (Instant, fn() -> Signal) = if is_done || next >= Some(self.retires) {
-            self.mirror.1 = true;
+            self.mirror = Stage::Retired;
             (if is_done { now } else { self.retires }, || Signal::Retire)
-        } else if !self.mirror.0 && both(|it| it.director.has_set_up_topics()) {
-            self.mirror.0 = true;
+        } else if self.mirror == Stage::Waiting && both(|it| it.director.has_set_up_topics()) {
+            self.mirror = Stage::Working;
             (now, || Signal::Begin)
         } else {
             return;

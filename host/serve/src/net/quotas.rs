@@ -1,4 +1,4 @@
-//! What a broker on real sockets must be told for its quotas: who sends the requests of a connection, and how long it has
+//! What a broker on real sockets must be told for its quotas: the client id of a connection, and how long it has
 //! worked on them.
 
 use tokio::time::Instant;

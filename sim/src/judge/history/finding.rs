@@ -69,7 +69,7 @@ impl History {
         }
     }
 
-    /// The record with this payload, in whatever topic.
+    /// The record with this payload. All topics are searched.
     pub(in crate::judge) fn find(&self, payload: &Payload) -> Option<u32> {
         let (prefix, width, number) = History::split(payload);
         let kinds = self.by_value.get(*self.by_prefix.get(prefix)? as usize)?;

@@ -278,7 +278,7 @@ impl Checked<'_> {
     }
 }
 
-/// Copies what only applications need of a refused batch, and what nodes do not read from the frame.
+/// Copies what nodes do not read from the frame: the details of a refused batch, and the synonyms of a setting.
 fn take_texts_over(decoded: &mut Response, sent: &Response) {
     // Kafka lists only some synonyms of a setting, and spells defaults in the topic's units. The origin of the value that
     // counts must arrive, and so must a value that the topic sets itself.
