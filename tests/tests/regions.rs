@@ -178,3 +178,18 @@ fn mistakes_are_named() {
         assert!(titles[0].contains(title), "{path}: {titles:?}");
     }
 }
+
+#[test]
+fn a_failure_in_the_other_cluster_is_explained_by_earlier_events_only() {
+    let target = trial_tests::scenario("gate/mirror_skips_nothing");
+    let source = target.of_other_cluster().expect("it has two clusters");
+    let case = trial::explain::Case::of(&source, 1).expect("the witness fails");
+    let times: Vec<_> = case.chain(14).iter().map(|line| line.at).collect();
+    assert!(times.len() > 1 && times.is_sorted(), "{times:?}");
+}
+
+#[test]
+fn the_mirror_does_the_same_through_kafkas_frames() {
+    let (plain, _) = run("planned-switch", &[]);
+    assert_eq!(run("planned-switch", &[("wire", json!(true))]).0.digest, plain.digest);
+}

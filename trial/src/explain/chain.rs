@@ -272,9 +272,9 @@ fn best(case: &Case, fixed: &BTreeSet<usize>, room: usize) -> Vec<usize> {
         Place::Entry(entry) => Some(entry),
         Place::Step(_) => None,
     });
-    let last = focus
-        .anchor
-        .map_or(record.entries.len().saturating_sub(1), |anchor| decided.unwrap_or(anchor).max(anchor));
+    // No event shows a violation in another cluster. What happens after it is not its cause.
+    let in_time = record.entries.partition_point(|entry| entry.at <= violation.at).saturating_sub(1);
+    let last = focus.anchor.map_or(in_time, |anchor| decided.unwrap_or(anchor).max(anchor));
     let mut scored: Vec<(i32, usize)> = Vec::new();
     let news = news(record);
     // Backwards, to know how many similar events come later.

@@ -78,6 +78,9 @@ pub fn in_cluster(change: &Change, scenario: &Scenario) -> String {
         }
         ["topology", "broker_config", key] => format!("brokers: {key}={value}"),
         ["second_cluster", "mirror", "config", key] => format!("MirrorMaker: {key}={value}"),
+        ["second_cluster", "failover", "keep_mirror"] => {
+            "MirrorMaker: keep it running after the failover".into()
+        }
         ["topology", "controller_config", key] => format!("controllers: {key}={value}"),
         ["topology", "node_config", node, key] => format!("{node}: {key}={value}"),
         ["topology", "node_config"] => {
