@@ -50,7 +50,8 @@ def flatten(answer: dict[str, Any], path: str = "") -> Objects:
                 named = (NAMED_BY[name],) if name in NAMED_BY else KEYS
                 key = next((element[key] for key in named if element.get(key) not in (None, "", NO_ID)), None)
                 if "entity" in element:
-                    key = ",".join(sorted(f"{it['entityType']}:{it['entityName']}" for it in element["entity"])) or "empty"
+                    parts = sorted(f"{it['entityType']}:{it['entityName']}" for it in element["entity"])
+                    key = ",".join(parts) or "empty"
                 if key is None:
                     key = "''" if "" in map(element.get, KEYS) else at
                 seen[key] = seen.get(key, 0) + 1
