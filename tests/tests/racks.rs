@@ -117,3 +117,22 @@ fn mistakes_about_racks_are_explained() {
         only("`racks` names 2 racks, but there are 3 brokers")
     );
 }
+
+#[test]
+fn the_report_of_a_loss_says_that_the_replicas_shared_a_rack() {
+    let mut scenario = trial_tests::scenario("outages/rack-loss");
+    let replicas = |scenario: &Scenario| {
+        let run = simulate(scenario, 1, Options::default());
+        let line = run.violations[0].lines.iter().find(|(label, _)| *label == "replicas");
+        line.map(|(_, text)| text.clone()).unwrap_or_default()
+    };
+    assert!(
+        replicas(&scenario).ends_with("all in rack a. broker.rack does not say so"),
+        "{}",
+        replicas(&scenario)
+    );
+    scenario.topology.racks = None;
+    let faults = serde_json::to_string(&scenario.faults).expect("can be written");
+    scenario.faults = serde_json::from_str(&faults.replace("rack:a", "isr:orders-4")).expect("can be read");
+    assert!(replicas(&scenario).ends_with("No broker.rack keeps them apart"), "{}", replicas(&scenario));
+}

@@ -104,8 +104,8 @@ pub use crate::judge::{
     inspector::Inspector,
     promise::{Check, CheckInfo, Hears, Inside, Inspect, Kind, Scene, Unsettled},
     setup::{
-        ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, TopicRules, TransactionInfo, WorkPlan,
-        WorkResult,
+        ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, RackInfo, TopicRules, TransactionInfo,
+        WorkPlan, WorkResult,
     },
 };
 use crate::judge::{

@@ -220,6 +220,7 @@ labels! {
     Panic = "panic",
     Position = "position",
     Producer = "producer",
+    Queued = "queued",
     Quorum = "quorum",
     Reaches = "log range",
     Read = "read",

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use trial_model::{
     protocol::produce::Acks,
     quota::QuotaWindows,
+    threads::ThreadCounts,
     time::Instant,
     units::{GroupId, NodeId},
 };
@@ -242,6 +243,17 @@ impl Default for Patience {
     }
 }
 
+/// The rack in which a broker stands.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RackInfo {
+    /// The broker.
+    pub broker: NodeId,
+    /// The name of the rack.
+    pub name: String,
+    /// Whether the broker's `broker.rack` has this name.
+    pub is_known: bool,
+}
+
 /// What a judge is told before a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JudgeSetup {
@@ -249,6 +261,10 @@ pub struct JudgeSetup {
     pub controllers: Vec<NodeId>,
     /// The brokers.
     pub brokers: Vec<NodeId>,
+    /// The brokers that stand in a rack.
+    pub racks: Vec<RackInfo>,
+    /// The servers whose threads are simulated.
+    pub threads: Vec<(NodeId, ThreadCounts)>,
     /// The clients, those of the audit included.
     pub clients: Vec<ClientInfo>,
     /// The topics that differ from `topic_defaults`, by name.
@@ -288,6 +304,11 @@ impl JudgeSetup {
     pub fn quota_windows(&self, broker: NodeId) -> QuotaWindows {
         let own = self.quota_windows.iter().find(|(node, _)| *node == broker);
         own.map_or(QuotaWindows::DEFAULT, |(_, windows)| *windows)
+    }
+
+    /// The rack of a broker, if it stands in one.
+    pub fn rack(&self, broker: NodeId) -> Option<&RackInfo> {
+        self.racks.iter().find(|rack| rack.broker == broker)
     }
 
     /// The settings of a client.

@@ -10,13 +10,16 @@ use trial_model::{
     producer::MOST_IN_FLIGHT,
     protocol::{produce::Acks, transactions::IsolationLevel},
     quota::QuotaWindows,
+    threads::ThreadCounts,
     transaction::TRANSACTIONS_TOPIC,
     units::NodeId,
 };
 
-use super::{AllNodes, broker_config, processor_config, producer_config, two_clusters, work};
+use super::{
+    AllNodes, broker_config, controller_config, processor_config, producer_config, two_clusters, work,
+};
 use crate::{
-    check::{ClientInfo, ClientKind, JudgeSetup, Patience, TopicRules, TransactionInfo},
+    check::{ClientInfo, ClientKind, JudgeSetup, Patience, RackInfo, TopicRules, TransactionInfo},
     scenario::{
         Scenario,
         file::{self, Actor, ClusterChange, Disturbed, Fault, Part, apply},
@@ -62,6 +65,8 @@ pub(super) fn judge_setup(
     JudgeSetup {
         controllers,
         brokers: (1..=topology.brokers).map(NodeId::broker).collect(),
+        racks: racks(topology),
+        threads: threads(topology),
         clients: all_nodes
             .called()
             .iter()
@@ -88,6 +93,32 @@ fn quota_windows(topology: &file::Topology) -> Vec<(NodeId, QuotaWindows)> {
         (node, QuotaWindows::new(config.quota_window_num, config.quota_window_size_seconds))
     });
     windows.filter(|(_, windows)| *windows != QuotaWindows::DEFAULT).collect()
+}
+
+fn racks(topology: &file::Topology) -> Vec<RackInfo> {
+    let info = |(broker, name): (NodeId, String)| RackInfo {
+        broker,
+        is_known: topology.broker_rack(broker).as_ref() == Some(&name),
+        name,
+    };
+    topology.racks().map(info).collect()
+}
+
+/// The threads of each server, if they are simulated.
+fn threads(topology: &file::Topology) -> Vec<(NodeId, ThreadCounts)> {
+    if topology.request_costs.is_none() {
+        return Vec::new();
+    }
+    let counts = |network, handlers, queued| ThreadCounts { network, handlers, queued };
+    let controllers = (1..=topology.controllers).map(NodeId::controller).map(|node| {
+        let it = controller_config(topology, node);
+        (node, counts(it.num_network_threads, it.num_io_threads, it.queued_max_requests))
+    });
+    let brokers = (1..=topology.brokers).map(NodeId::broker).map(|node| {
+        let it = broker_config(topology, node);
+        (node, counts(it.num_network_threads, it.num_io_threads, it.queued_max_requests))
+    });
+    controllers.chain(brokers).collect()
 }
 
 /// What the checks need to know of a client.

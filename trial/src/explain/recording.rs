@@ -11,12 +11,14 @@ use std::{
 
 use trial_model::{
     event::{Event, EventKind},
+    protocol::ApiKey,
     time::Instant,
     units::NodeRole,
 };
 use trial_sim::{
     Engine, Options, Run, Scenario,
     check::{JudgeSetup, Violation},
+    judge::totals::queued::NOTABLE,
     simulate,
     trace::names::RunNames,
 };
@@ -88,8 +90,8 @@ pub(super) fn recorded_in_part(
     (record, search.expect("only this takes it"))
 }
 
-/// Requests that waited so long for a request handler may explain why a record came late.
-const LONG_IN_QUEUE: Duration = Duration::from_millis(1);
+/// If a leader waited so long for its followers, their fetches may have been in its request queue.
+const LONG_FOR_FOLLOWERS: Duration = Duration::from_millis(50);
 
 /// Whether an event is of a kind that happens rarely, and so stays in the record of a long run.
 fn is_rare(search: &WrongSearch, entry: &TraceEntry) -> bool {
@@ -98,8 +100,9 @@ fn is_rare(search: &WrongSearch, entry: &TraceEntry) -> bool {
     if committed_at(event).is_some() {
         return search.is_news(*node, event);
     }
-    if let Event::RequestDone { times, .. } = event {
-        return times.request_queue >= LONG_IN_QUEUE;
+    if let Event::RequestDone { api, times, .. } = event {
+        return times.request_queue.max(times.local) >= NOTABLE
+            || (*api == ApiKey::Produce && times.remote >= LONG_FOR_FOLLOWERS);
     }
     !matches!(
         event.kind(),

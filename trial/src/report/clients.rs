@@ -1,6 +1,8 @@
-//! The lines about what the clients of a run got: one or two for each producer, one for each group.
+//! The lines about what the clients of a run got: a few for each producer, group and request queue.
 
-use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, QueueTotal, ThrottleTotal, Waits};
+use trial_sim::judge::totals::{
+    ClientTotals, GroupTotal, ProducerTotal, QueueTotal, ThrottleTotal, Waits, queued::QueuedPart,
+};
 
 use super::words::{brief, grouped, wrapped};
 
@@ -14,7 +16,7 @@ const COLUMNS: usize = 93;
 /// The lines, without indentation: names stand in a column of their own. Empty if there were no clients.
 pub fn lines(clients: &ClientTotals) -> Vec<String> {
     let producers = clients.producers.iter().take(TOLD).map(|it| (it.client.as_str(), producer(it)));
-    let groups = clients.groups.iter().take(TOLD).map(|it| (it.group.as_str(), vec![group(it)]));
+    let groups = clients.groups.iter().take(TOLD).map(|it| (it.group.as_str(), group(it)));
     let queues = clients.queues.iter().filter(|it| it.waits.longest >= LONG).take(TOLD);
     let queues = queues.map(|it| (it.server.as_str(), vec![queue(it)]));
     let throttles = clients.throttles.iter().take(TOLD).map(|it| (it.client.as_str(), vec![throttle(it)]));
@@ -55,14 +57,22 @@ fn producer(it: &ProducerTotal) -> Vec<String> {
     let more = counts(&[(it.lost, "lost"), (it.refused, "refused"), (it.unanswered, "unanswered")]);
     let calm = it.waits.map_or(String::new(), |waits| format!("; median wait {}", times(waits)));
     let mut lines = vec![format!("{} acknowledged{more}{calm}", grouped(it.acknowledged))];
+    lines.extend(queued(it.waits, it.queued.as_ref()));
     // Most faults hinder only some producers.
     let is_worse = |waits: &Waits| it.waits.is_none_or(|calm| waits.longest > calm.longest);
     let in_faults = it.waits_in_faults.filter(is_worse);
     lines.extend(in_faults.map(|waits| format!("during faults {}", times(waits))));
+    lines.extend(queued(in_faults, it.queued_in_faults.as_ref()));
     lines
 }
 
-fn group(it: &GroupTotal) -> String {
+/// `longest 3.8 s: 3.6 s in the request queue of broker-2`.
+fn queued(waits: Option<Waits>, part: Option<&QueuedPart>) -> Option<String> {
+    let part = part.filter(|it| it.queue + it.handlers >= LONG)?;
+    Some(format!("longest {}: {part}", brief(waits?.longest)))
+}
+
+fn group(it: &GroupTotal) -> Vec<String> {
     let more = counts(&[
         (it.again, "processed again"),
         (it.aborted, "of aborted transactions"),
@@ -71,7 +81,8 @@ fn group(it: &GroupTotal) -> String {
         (it.lag, "left"),
     ]);
     let waits = it.waits.map_or(String::new(), |waits| format!("; median delay {}", times(waits)));
-    format!("{} processed{more}{waits}", grouped(it.processed))
+    let processed = format!("{} processed{more}{waits}", grouped(it.processed));
+    std::iter::once(processed).chain(queued(it.waits, it.queued.as_ref())).collect()
 }
 
 fn queue(it: &QueueTotal) -> String {

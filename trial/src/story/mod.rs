@@ -4,9 +4,11 @@
 //! - `sentences`: the sentence for each event.
 //! - `transactions`: the sentences about transactions.
 //! - `waiting`: producers and consumers that wait.
+//! - `queues`: brokers whose requests wait in a queue.
 //! - `moment`: moments, and which of them matter most.
 
 mod moment;
+mod queues;
 mod sentences;
 mod teller;
 mod transactions;

@@ -14,6 +14,14 @@ const AGAIN: Duration = Duration::from_secs(5);
 const FRESH: usize = 2;
 /// At most this many partitions of a moment are named.
 const NAMED: usize = 3;
+/// The verbs that follow the names at the beginning of a sentence: for one name, and for several.
+const VERBS: [(&str, &str); 5] = [
+    (" starts ", " start "),
+    (" has ", " have "),
+    (" continues ", " continue "),
+    (" gets ", " get "),
+    (" ends itself, because its disk has ", " end themselves, because their disks have "),
+];
 
 /// Something that happened in a run, in one sentence. The sentence may name several partitions, records or members.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,7 +111,11 @@ impl fmt::Display for Moment {
             ([first @ .., last], 0) => write!(f, "{} and {last}", first.join(", "))?,
             (_, more) => write!(f, "{} and {more} more", shown.join(", "))?,
         }
-        f.write_str(&self.after)?;
+        let plural = VERBS.iter().find_map(|(one, several)| Some((several, self.after.strip_prefix(one)?)));
+        match plural.filter(|_| self.before.is_empty() && self.names.len() > 1) {
+            Some((verb, rest)) => write!(f, "{verb}{rest}")?,
+            None => f.write_str(&self.after)?,
+        }
         match self.times {
             1 => Ok(()),
             times => write!(f, " ({times} times)"),
@@ -148,6 +160,15 @@ mod tests {
         assert!(first.joins(&moment(12, 50, "a-3")));
         assert_eq!(first.to_string(), "broker-1 leads a-0, a-1, a-2 and 1 more now.");
         assert!(!first.joins(&moment(900, 50, "a-4")), "that is another moment");
+    }
+
+    #[test]
+    fn the_verb_of_several_nodes_is_a_plural() {
+        let starts = |name: &str| Moment::new(Instant::ZERO, 45, "", name.into(), " starts again.");
+        let mut first = starts("broker-1");
+        assert_eq!(first.to_string(), "broker-1 starts again.");
+        assert!(first.joins(&starts("broker-2")));
+        assert_eq!(first.to_string(), "broker-1 and broker-2 start again.");
     }
 
     #[test]

@@ -16,7 +16,7 @@ use trial_sim::trace::{
     world_event::{Phase, Stop, WorldEvent},
 };
 
-use super::{moment::Moment, sentences, transactions::Transactions, waiting::Waiting};
+use super::{moment::Moment, queues::Queues, sentences, transactions::Transactions, waiting::Waiting};
 use crate::report::words::seconds;
 
 /// Clients that the simulation itself adds to every run. A story does not mention them.
@@ -60,13 +60,14 @@ pub(super) struct Teller {
     gives_up: BTreeMap<NodeId, u64>,
     transactions: Transactions,
     waiting: Waiting,
+    queues: Queues,
 }
 
 impl Teller {
     /// The moments so far.
     pub(super) fn moments(&self) -> Vec<Moment> {
-        let known_later = self.transactions.known_later().chain(self.waiting.moments());
-        self.moments.iter().cloned().chain(known_later).collect()
+        let known_later = self.transactions.known_later().chain(self.waiting.moments(&self.queues.requests));
+        self.moments.iter().cloned().chain(known_later).chain(self.queues.moments()).collect()
     }
 
     /// When the last topic was created.
@@ -97,6 +98,7 @@ impl Teller {
         if let Some(moment) = self.transactions.event(at, node, event, names) {
             self.tell(moment);
         }
+        self.queues.event(at, node, event, names, |broker| !self.silent.contains_key(&broker));
         self.waiting.event(at, node, event, names, &self.transactions);
         self.learn(at, node, event);
         if let Some(moment) = sentences::moment(self, at, node, event, names) {

@@ -7,7 +7,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
-use trial_sim::trace::names::RunNames;
+use trial_sim::{
+    judge::totals::queued::{RecordWait, RequestHistory},
+    trace::names::RunNames,
+};
 
 use super::{moment::Moment, transactions::Transactions};
 use crate::report::words::seconds;
@@ -36,7 +39,7 @@ struct Interruption {
     whose: String,
     first: Instant,
     last: Instant,
-    longest: Duration,
+    longest: RecordWait,
     times: u32,
 }
 
@@ -79,10 +82,16 @@ impl Waiting {
             Event::RecordSent { .. } => {
                 self.producers.entry(node).or_insert(at);
             }
-            Event::RecordAcked { .. } => {
-                let waited = self.producers.remove(&node).map_or(Duration::ZERO, |since| at.since(since));
-                if waited >= INTERRUPTION {
-                    self.interrupted(at, node, waited, names);
+            Event::RecordAcked { partition, .. } => {
+                let since = self.producers.remove(&node).unwrap_or(at);
+                if at.since(since) >= INTERRUPTION {
+                    let wait = RecordWait {
+                        partition: *partition,
+                        producer: node,
+                        sending: since..at,
+                        reading: None,
+                    };
+                    self.interrupted(wait, names);
                 }
             }
             Event::TransactionBegan { partition, first, producer, .. } => {
@@ -120,20 +129,27 @@ impl Waiting {
         }
     }
 
-    fn interrupted(&mut self, at: Instant, node: NodeId, waited: Duration, names: &RunNames) {
+    fn interrupted(&mut self, wait: RecordWait, names: &RunNames) {
+        let (at, node) = (wait.sending.end, wait.producer);
+        let waited = length(&wait);
         let all = self.interruptions.entry(node).or_default();
         match all.last_mut().filter(|it| at.since(it.last) <= TOGETHER + waited) {
-            Some(it) => (it.last, it.longest, it.times) = (at, it.longest.max(waited), it.times + 1),
+            Some(it) => {
+                (it.last, it.times) = (at, it.times + 1);
+                if waited > length(&it.longest) {
+                    it.longest = wait;
+                }
+            }
             None => {
                 let whose = names.node_name(node);
-                all.push(Interruption { whose, first: at, last: at, longest: waited, times: 1 });
+                all.push(Interruption { whose, first: at, last: at, longest: wait, times: 1 });
             }
         }
     }
 
-    /// Everything that is known so far.
-    pub(super) fn moments(&self) -> Vec<Moment> {
-        let interruptions = self.interruptions.values().flatten().map(Interruption::moment);
+    /// Everything that is known so far. Some `requests` that explain a wait are answered only after it.
+    pub(super) fn moments(&self, requests: &RequestHistory) -> Vec<Moment> {
+        let interruptions = self.interruptions.values().flatten().map(|it| it.moment(requests));
         let mut moments: Vec<Moment> = self.held_up.iter().cloned().chain(interruptions).collect();
         for consumer in self.consumers.values() {
             for (partition, stands) in &consumer.positions {
@@ -154,11 +170,12 @@ impl Waiting {
 }
 
 impl Interruption {
-    fn moment(&self) -> Moment {
-        let longest = seconds(nanos(self.longest), 1);
+    fn moment(&self, requests: &RequestHistory) -> Moment {
+        let longest = seconds(nanos(length(&self.longest)), 1);
+        let queued = requests.part_of(&self.longest).map_or(String::new(), |part| format!(": {part}"));
         let after = match self.times {
-            1 => format!(" gets an acknowledgement, after {longest} s without one."),
-            times => format!(" gets no acknowledgement for up to {longest} s, {times} times."),
+            1 => format!(" gets an acknowledgement, after {longest} s without one{queued}."),
+            times => format!(" gets no acknowledgement for up to {longest} s, {times} times{queued}."),
         };
         Moment::new(self.first, 55, "", self.whose.clone(), &after)
     }
@@ -185,6 +202,10 @@ impl OpenTransaction {
         let waited = until.since(self.since.max(stands.1));
         (stands.0 <= first && waited >= HELD_UP).then_some(waited)
     }
+}
+
+fn length(wait: &RecordWait) -> Duration {
+    wait.sending.end.since(wait.sending.start)
 }
 
 fn nanos(time: Duration) -> u64 {

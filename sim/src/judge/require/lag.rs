@@ -82,9 +82,13 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
                 (None, None) => return None,
             };
             let known = run.scene.cluster.groups.all.iter().find(|known| known.id.as_str() == group);
-            let violation = Violation::new(Finding::GroupLags, headline)
+            let mut violation = Violation::new(Finding::GroupLags, headline)
                 .of_group(known.map(|known| &known.id))
                 .line(Label::Group, format!("{} processed, {} left", grouped(*processed), grouped(*lag)));
+            if let (Some(waits), Some(part), None) = (total.waits, &total.queued, left) {
+                violation =
+                    violation.line(Label::Queued, format!("longest {}: {part}", brief(waits.longest)));
+            }
             // What is left has no event to show.
             Some(if left.is_some() { violation } else { about(violation, run, examples.slowest) })
         },

@@ -1,14 +1,15 @@
 //! Is every acknowledged record still there at the end?
 
-use trial_model::event::EventNames;
+use trial_model::{event::EventNames, units::TopicPartition};
 
 use super::{CheckInfo, Outcome, Requirement, info, listed};
 use crate::{
     judge::{
         findings::Finding,
-        found::{Label, Violation},
+        found::{Label, Name, Violation},
         losses::{LostRecords, loss_of, lost_records, unconfirmed_losses},
         mirror::DiskLoss,
+        promise::Scene,
     },
     words::{are, grouped},
 };
@@ -56,12 +57,35 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
     for lost in causes.iter().take(2) {
         violation = violation.line(Label::Cause, lost.cause.clone());
     }
+    if let Some(place) = loss.and_then(|loss| loss.lacks).and_then(|_| common_place(scene, partition, names))
+    {
+        violation = violation.line(Label::Replicas, place);
+    }
     let has_failed = loss.is_some_and(|loss| loss.lacks == Some(DiskLoss::Unflushed));
     if has_failed && !scene.setup.writes_back {
         let why = "never: `writeback` is never and no setting does it. Linux writes pages after some 30 s";
         violation = violation.line(Label::Flushed, why.into());
     }
     Some(violation)
+}
+
+/// Where the replicas of a partition are, if they share a rack or may do so, and there are brokers elsewhere.
+fn common_place(scene: Scene<'_>, partition: TopicPartition, names: &dyn EventNames) -> Option<String> {
+    let setup = scene.setup;
+    let replicas = &scene.cluster.partition(partition)?.truth.as_ref()?.replicas;
+    if replicas.len() < 2 || replicas.len() >= setup.brokers.len() {
+        return None;
+    }
+    let brokers: Vec<String> = replicas.iter().map(|broker| Name(names, *broker).to_string()).collect();
+    let (partition, brokers) = (Name(names, partition), brokers.join(", "));
+    if setup.racks.is_empty() {
+        return Some(format!("{partition} on {brokers}. No broker.rack keeps them apart"));
+    }
+    let racks: Vec<_> = replicas.iter().map(|broker| setup.rack(*broker)).collect::<Option<_>>()?;
+    let name = &racks[0].name;
+    let unknown = if racks.iter().all(|rack| rack.is_known) { "" } else { ". broker.rack does not say so" };
+    let is_shared = racks.iter().all(|rack| rack.name == *name);
+    is_shared.then(|| format!("{partition} on {brokers}, all in rack {name}{unknown}"))
 }
 
 #[cfg(test)]

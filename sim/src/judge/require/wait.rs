@@ -66,7 +66,9 @@ fn late(run: Outcome<'_>) -> Option<Violation> {
     let in_faults = it.waits_in_faults.map(|waits| (waits.median, " during faults"));
     let headline = match calm.into_iter().chain(in_faults).max() {
         Some((took, when)) if median < u64::MAX => {
-            format!("acknowledgements for {} took {}{when}", it.client, brief(took))
+            let part = run.accounts.queued(run.scene, &it.client, took);
+            let part = part.map_or(String::new(), |part| format!(": {part}"));
+            format!("acknowledgements for {} took {}{when}{part}", it.client, brief(took))
         }
         _ => format!("most records of {} were refused", it.client),
     };
@@ -83,7 +85,7 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
     let is_meant = |it: &&ProducerTotal| limits.client.as_ref().is_none_or(|client| it.client == *client);
     run.clients.producers.iter().filter(is_meant).find_map(|it| {
         let waits = waits_of(run, it)?;
-        let broken = compare(limits, it, waits)?;
+        let broken = compare(limits, run, it, waits)?;
         if waits.longest == u64::MAX {
             // The slowest acknowledgement does not explain why others were refused.
             let clients = run.scene.setup.clients.iter().filter(|client| client.application == it.client);
@@ -94,7 +96,7 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
 }
 
 /// In which way a producer's waits break the limits.
-fn compare(limits: &WaitLimits, it: &ProducerTotal, waits: Waits) -> Option<Violation> {
+fn compare(limits: &WaitLimits, run: Outcome<'_>, it: &ProducerTotal, waits: Waits) -> Option<Violation> {
     let compared = [
         ("the median", waits.median, limits.median),
         ("99 %", waits.p99, limits.p99),
@@ -115,6 +117,9 @@ fn compare(limits: &WaitLimits, it: &ProducerTotal, waits: Waits) -> Option<Viol
     let figures = compared.map(|(what, took, _)| format!("{what} {}", time(took))).join(", ");
     let mut violation =
         Violation::new(Finding::AcknowledgementsTooLate, headline).line(Label::Waited, figures);
+    if let Some(part) = run.accounts.queued(run.scene, &it.client, *took) {
+        violation = violation.line(Label::Queued, format!("{}: {part}", brief(*took)));
+    }
     if waits.longest == u64::MAX {
         let refused = "an application got an error in place of an acknowledgement".into();
         violation = violation.line(Label::Wrong, refused);

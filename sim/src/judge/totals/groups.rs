@@ -13,7 +13,7 @@ use trial_model::{
     units::{GroupId, NodeId, Offset},
 };
 
-use super::{producers::is_zero, waits::Waits};
+use super::{producers::is_zero, queued::QueuedPart, waits::Waits};
 use crate::judge::{
     group_lag::commit_time,
     history::{History, SendOutcome, SentRecord},
@@ -50,6 +50,9 @@ pub struct GroupTotal {
     /// which the group began to read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits: Option<Waits>,
+    /// The part of the longest of these times that was spent in a request queue, if it is a notable one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queued: Option<QueuedPart>,
 }
 
 /// Records of the history that show what a group got.
@@ -61,6 +64,8 @@ pub(crate) struct Examples {
     pub(crate) missed: Option<u32>,
     /// The record that reached it latest.
     pub(crate) slowest: Option<u32>,
+    /// When it processed that record.
+    pub(crate) slowest_at: Instant,
 }
 
 /// A record that was processed again. Both fields are indexes in the history.
@@ -86,8 +91,8 @@ struct Reader {
     since: Option<Instant>,
     /// From sending each record until it was processed, in nanoseconds.
     waits: Vec<u64>,
-    /// The longest of these times, and its record.
-    slowest: Option<(u64, u32)>,
+    /// The longest of these times, its record, and when it ended.
+    slowest: Option<(u64, u32, Instant)>,
     /// Where it began to read each partition, by the partition's index in the history. `None` if it does not read it.
     began: Vec<Option<Offset>>,
     /// What its application has skipped by a seek.
@@ -109,8 +114,8 @@ impl Reader {
             let since = self.since.map_or(sent.at, |since| since.max(sent.at));
             let wait = now.0.saturating_sub(since.0);
             self.waits.push(wait);
-            if self.slowest.is_none_or(|(longest, _)| wait > longest) {
-                self.slowest = Some((wait, record));
+            if self.slowest.is_none_or(|(longest, ..)| wait > longest) {
+                self.slowest = Some((wait, record, now));
             }
         }
         *times = (*times + 1).min(ON_PURPOSE - 1);
@@ -374,8 +379,8 @@ fn total_of(
     };
     let in_time = reader.group.as_ref().and_then(|group| commit_time(scene, group));
     let mut total = GroupTotal { group: reader.name.clone(), ..GroupTotal::default() };
-    let slowest = reader.slowest.map(|(_, record)| record);
-    let mut examples = Examples { slowest, ..Examples::default() };
+    let (slowest, at) = reader.slowest.map(|(_, record, at)| (record, at)).unzip();
+    let mut examples = Examples { slowest, slowest_at: at.unwrap_or_default(), ..Examples::default() };
     // How often each record was processed, by its origin. Without processors a record is its own origin.
     let mut processed: Lookup<u32, u64> = Lookup::default();
     for (at, sent) in scene.history.records.iter().enumerate() {

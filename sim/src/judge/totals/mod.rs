@@ -6,12 +6,14 @@
 //! - `disturbances`: when faults disturbed the cluster.
 //! - `waits`: how long records waited.
 //! - `queues`: how long requests waited for the servers' threads.
+//! - `queued`: which part of a record's wait that was.
 //! - `throttles`: which quota held back which client, and for how long.
 
 mod copies;
 mod disturbances;
 mod groups;
 mod producers;
+pub mod queued;
 mod queues;
 mod throttles;
 mod waits;
@@ -29,6 +31,7 @@ use self::{
     disturbances::Disturbances,
     groups::{Origins, Processing, Reading},
     producers::Sending,
+    queued::{QueuedPart, RecordWait, RequestHistory},
     queues::Queues,
     throttles::Throttles,
 };
@@ -79,6 +82,7 @@ pub(crate) struct Accounts {
     disturbances: Disturbances,
     queues: Queues,
     throttles: Throttles,
+    requests: RequestHistory,
     copies: Copies,
 }
 
@@ -97,6 +101,7 @@ impl Accounts {
             reading,
             disturbances: Disturbances::default(),
             queues: Queues::default(),
+            requests: RequestHistory::default(),
             throttles: Throttles::default(),
             copies: Copies::default(),
         }
@@ -109,8 +114,11 @@ impl Accounts {
 
     /// Takes an event of a node, after the history.
     pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event, history: &History) {
-        self.queues.event(at, node, event);
         self.throttles.event(at, event);
+        if node.role() != NodeRole::Client {
+            self.queues.event(at, node, event);
+            self.requests.event(at, node, event);
+        }
         if node == MIRROR || matches!(event, Event::OffsetAccepted { .. }) {
             self.copies.event(event);
         } else if node.role() == NodeRole::Client && !history.is_auditor(node) {
@@ -138,18 +146,44 @@ impl Accounts {
     /// order.
     pub(super) fn totals(&self, scene: Scene<'_>, lost: &[u32]) -> (ClientTotals, Vec<Examples>) {
         let origins = Origins::new(scene.history, &self.reading);
-        let producers = producers::producers(scene, &self.sending, &self.disturbances, lost, &origins);
-        let (groups, examples) = groups::groups(scene, &self.reading, &origins).into_iter().unzip();
-        (
-            ClientTotals {
-                producers,
-                groups,
-                queues: self.queues.totals(scene),
-                throttles: self.throttles.totals(scene),
-                mirror: None,
-            },
-            examples,
-        )
+        let producers =
+            producers::producers(scene, &self.sending, &self.disturbances, &self.requests, lost, &origins);
+        let mut groups = groups::groups(scene, &self.reading, &origins);
+        for (total, examples) in groups.iter_mut().filter(|_| !self.requests.is_empty()) {
+            total.queued = self.queued_of_slowest(scene, total, examples);
+        }
+        let (groups, examples) = groups.into_iter().unzip();
+        let (queues, throttles) = (self.queues.totals(scene), self.throttles.totals(scene));
+        (ClientTotals { producers, groups, queues, throttles, mirror: None }, examples)
+    }
+
+    /// The part that the record which reached a group latest spent in a request queue.
+    fn queued_of_slowest(
+        &self,
+        scene: Scene<'_>,
+        total: &GroupTotal,
+        examples: &Examples,
+    ) -> Option<QueuedPart> {
+        let sent = &scene.history.records[examples.slowest? as usize];
+        let (until, took) = (examples.slowest_at, total.waits?.longest);
+        let from = Instant(until.0.saturating_sub(took));
+        let readers = scene.setup.clients.iter().filter(|client| match &client.member {
+            Some(member) => member.group.as_str() == total.group,
+            None => client.application == total.group,
+        });
+        self.requests.part_of(&RecordWait {
+            partition: scene.history.partitions[sent.place as usize].id,
+            producer: sent.node,
+            sending: from..sent.told.max(from),
+            reading: Some((readers.map(|client| client.node).collect(), until)),
+        })
+    }
+
+    /// The part that a record of an application spent in a request queue: the first one that waited for `took` nanoseconds.
+    pub(crate) fn queued(&self, scene: Scene<'_>, application: &str, took: u64) -> Option<QueuedPart> {
+        let mut waiting = producers::waiting(scene, &self.sending, self.disturbances.up(), application);
+        let (record, _) = waiting.find(|(_, wait)| *wait == took && took < u64::MAX)?;
+        producers::queued(scene, &self.requests, record, took)
     }
 
     /// How often each reader has processed each record.

@@ -11,6 +11,7 @@ use trial_model::{
 use super::{
     disturbances::{Disturbances, touches},
     groups::Origins,
+    queued::{QueuedPart, RecordWait, RequestHistory},
     waits::Waits,
 };
 use crate::judge::{
@@ -44,6 +45,12 @@ pub struct ProducerTotal {
     /// The same from the beginning of a fault until the cluster had recovered from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_in_faults: Option<Waits>,
+    /// The part of the longest of `waits` that was spent in a request queue, if it is a notable one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queued: Option<QueuedPart>,
+    /// The same for `waits_in_faults`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queued_in_faults: Option<QueuedPart>,
 }
 
 pub(super) fn is_zero(number: &u64) -> bool {
@@ -109,16 +116,51 @@ fn senders<'a>(scene: Scene<'a>) -> impl Iterator<Item = &'a ClientInfo> {
     clients.filter(move |client| client.kind == ClientKind::Producer || scene.history.has_sent(client.node))
 }
 
+/// The waits of records, and the longest one with its record.
+#[derive(Default)]
+struct Waited {
+    all: Vec<u64>,
+    slowest: (u64, u32),
+}
+
+impl Waited {
+    fn add(&mut self, record: u32, wait: u64) {
+        self.all.push(wait);
+        if wait > self.slowest.0 {
+            self.slowest = (wait, record);
+        }
+    }
+
+    fn queued(&self, scene: Scene<'_>, requests: &RequestHistory) -> Option<QueuedPart> {
+        let (took, record) = self.slowest;
+        (took > 0).then(|| queued(scene, requests, record, took)).flatten()
+    }
+}
+
+/// The part of the `took` nanoseconds before a record's acknowledgement that it spent in a request queue.
+pub(super) fn queued(
+    scene: Scene<'_>,
+    requests: &RequestHistory,
+    record: u32,
+    took: u64,
+) -> Option<QueuedPart> {
+    let sent = &scene.history.records[record as usize];
+    let partition = scene.history.partitions[sent.place as usize].id;
+    let sending = Instant(sent.told.0.saturating_sub(took))..sent.told;
+    requests.part_of(&RecordWait { partition, producer: sent.node, sending, reading: None })
+}
+
 /// The totals of all producers, in the order of the workload. `lost` are the indexes of the lost records, in order.
 pub(super) fn producers(
     scene: Scene<'_>,
     sending: &Sending,
     disturbances: &Disturbances,
+    requests: &RequestHistory,
     lost: &[u32],
     origins: &Origins<'_>,
 ) -> Vec<ProducerTotal> {
     let (up, disturbances) = (disturbances.up(), disturbances.until(scene.at));
-    let mut totals: Vec<(ProducerTotal, [Vec<u64>; 2])> = Vec::new();
+    let mut totals: Vec<(ProducerTotal, [Waited; 2])> = Vec::new();
     // The index of each client's total, by the client's number.
     let mut places: Vec<Option<usize>> = Vec::new();
     for client in senders(scene) {
@@ -150,7 +192,7 @@ pub(super) fn producers(
             if sent.acked_at.is_some() {
                 let asked = sending.asked_at(record, sent).max(up);
                 let is_disturbed = touches(&disturbances, asked, sent.told);
-                waits[usize::from(is_disturbed)].push(sent.told.0.saturating_sub(asked.0));
+                waits[usize::from(is_disturbed)].add(record, sent.told.0.saturating_sub(asked.0));
             }
         } else if is_refused(scene.history, sent) {
             total.refused += 1;
@@ -158,9 +200,11 @@ pub(super) fn producers(
             total.unanswered += 1;
         }
     }
-    let with_waits = |(total, [calm, disturbed]): (ProducerTotal, [Vec<u64>; 2])| ProducerTotal {
-        waits: Waits::of(calm),
-        waits_in_faults: Waits::of(disturbed),
+    let with_waits = |(total, [calm, disturbed]): (ProducerTotal, [Waited; 2])| ProducerTotal {
+        queued: calm.queued(scene, requests),
+        queued_in_faults: disturbed.queued(scene, requests),
+        waits: Waits::of(calm.all),
+        waits_in_faults: Waits::of(disturbed.all),
         ..total
     };
     totals.into_iter().map(with_waits).collect()
@@ -183,7 +227,7 @@ pub(super) fn slowest(scene: Scene<'_>, sending: &Sending, up: Instant, applicat
 }
 
 /// The records of an application that got an answer, and how long each of them waited for it.
-fn waiting<'a>(
+pub(super) fn waiting<'a>(
     scene: Scene<'a>,
     sending: &'a Sending,
     up: Instant,

@@ -21,6 +21,7 @@ mod transactional;
 mod judged;
 mod loss;
 mod waiting;
+mod queues;
 
 use std::collections::BTreeMap;
 

@@ -6,10 +6,14 @@ use trial_model::{
 };
 use trial_sim::{
     check::{Finding, Violation},
+    judge::totals::queued::RecordWait,
     trace::names::RunNames,
 };
 
-use super::{Mistake, Place, Wrong};
+use super::{
+    Mistake, Place, Wrong,
+    queues::{self, FencedInQueue},
+};
 use crate::{explain::record::CausalTrace, report::words::brief};
 
 /// A moment in the life of a record.
@@ -41,18 +45,19 @@ pub(super) fn longest(record: &CausalTrace, names: &RunNames, violation: &Violat
     let (from, to) = (&pair[0], &pair[1]);
     let waited = brief(took(pair));
     let held = held_back(record, partition, offset, from.nth..to.nth).filter(|_| to.what == READ);
-    let queued = longest_in_queue(record, from, to);
-    let server = names.node_name(to.node);
-    let (because, mark) = match held {
-        Some(_) => (", when a transaction before it had ended".to_string(), String::new()),
-        None if queued >= took(pair) / 50 && queued > 0 => {
-            let longest = brief(queued);
-            let because = format!(". Requests waited up to {longest} in the request queue of {server}");
-            (because, format!(", behind the queue of {server}"))
+    let history = queues::history(record);
+    let wait = wait_of(record, partition, &life);
+    let whole = record.entries[life[0].nth].at..record.entries[life[life.len() - 1].nth].at;
+    let (because, mark) = match (held, wait.and_then(|wait| history.part_of(&wait))) {
+        (Some(_), _) => (", when a transaction before it had ended".to_string(), String::new()),
+        (None, Some(part)) => {
+            let place = if part.queue >= part.handlers { "queue" } else { "handlers" };
+            let whole = brief(whole.end.0.saturating_sub(whole.start.0));
+            (format!(". It waited {whole}: {part}"), format!(", behind the {place} of {}", part.server))
         }
-        None => (String::new(), String::new()),
+        (None, None) => (String::new(), String::new()),
     };
-    Some(Wrong {
+    let late = Wrong {
         mistake: Mistake::LostRecords,
         place: Place::Entry(to.nth),
         at: record.entries[to.nth].at,
@@ -67,7 +72,11 @@ pub(super) fn longest(record: &CausalTrace, names: &RunNames, violation: &Violat
         but: format!("{waited} after {}{because}", from.after),
         mark: format!("{waited} later{mark}"),
         against: Some(held.unwrap_or(from.nth)),
-    })
+    };
+    let Some(fenced) = FencedInQueue::before(record, &history, partition, &whole) else { return Some(late) };
+    let ([what, but, mark], at) = (fenced.words(names), record.entries[fenced.entry].at);
+    let (place, node) = (Place::Entry(fenced.entry), fenced.controller);
+    Some(Wrong { place, at, node, what, but, mark, against: None, ..late })
 }
 
 /// The first error that an application got in place of an acknowledgement.
@@ -93,15 +102,17 @@ fn refused(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Opt
     })
 }
 
-/// The longest time that a request waited in the queue of `to` between the two moments, in nanoseconds.
-fn longest_in_queue(record: &CausalTrace, from: &Reached<'_>, to: &Reached<'_>) -> u64 {
-    let waits = record.entries[from.nth..to.nth].iter().filter_map(|entry| match entry.event()? {
-        (node, Event::RequestDone { times, .. }) if node == to.node => Some(times.request_queue.as_nanos()),
-        _ => None,
-    });
-    waits.max().and_then(|longest| u64::try_from(longest).ok()).unwrap_or(0)
+/// The wait of a record with this life. `None` if it is not known when the record was sent.
+fn wait_of(record: &CausalTrace, partition: TopicPartition, life: &[Reached<'_>]) -> Option<RecordWait> {
+    let (sent, last) = (life.first().filter(|it| it.what == SENT)?, life.last()?);
+    let at = |it: &Reached<'_>| record.entries[it.nth].at;
+    let reading = (last.what == READ).then(|| ([last.node].into_iter().collect(), at(last)));
+    // A consumer can have the record once all replicas in sync have it.
+    let acknowledged = life.iter().rfind(|it| it.what != READ)?;
+    Some(RecordWait { partition, producer: sent.node, sending: at(sent)..at(acknowledged), reading })
 }
 
+const SENT: &str = "sent";
 const READ: &str = "read";
 
 /// What happened to a record, from `send` until its producer or a consumer had it.
@@ -143,7 +154,7 @@ fn life(record: &CausalTrace, id: TopicPartition, offset: Offset, read: bool) ->
         (acked.map(|(nth, node, _)| (nth, node)), "got the acknowledgement of", "it was acknowledged")
     };
     let all = [
-        (sent, "sent", "it was sent"),
+        (sent, SENT, "it was sent"),
         (appended, "appended", "its leader had it"),
         (committed, "had on all replicas in sync", "all replicas in sync had it"),
         last,
