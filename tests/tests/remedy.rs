@@ -29,6 +29,7 @@ fn every_outage_has_a_remedy() {
         ("rack-loss", "no_loss", "broker.rack of each broker"),
         ("paused-pod", "no_repeats", "isolation.level=read_committed"),
         ("slow-disk", "wait", "replica.lag.time.max.ms=10000"),
+        ("busy-controller", "wait", "num.io.threads=32 for controllers"),
         ("retention", "no_gaps", "retention.ms=604800000"),
         ("deployment", "lag", "group.instance.id for each member"),
     ];
@@ -39,6 +40,22 @@ fn every_outage_has_a_remedy() {
         assert!(best.is_remedy(), "{name}: {best:?}");
         assert_eq!(best.name(), remedy, "{name}: {found:#?}");
     }
+}
+
+/// The scenario says nothing of racks: three of six brokers lose their disks at the same time.
+#[test]
+fn brokers_that_die_together_get_a_rack() {
+    let mut region = scenario("outages/rack-loss");
+    let fault = |nth| {
+        let act = serde_json::json!({ "lose_disk": { "node": format!("broker-{nth}") } });
+        serde_json::json!({ "id": format!("f{nth}"), "when": { "at": "15s" }, "do": act, "for": "10s" })
+    };
+    region.faults = serde_json::from_value([1, 2, 3].map(fault).into()).expect("the faults are valid");
+    region.topology.racks = None;
+    region.topology.broker_config.remove("broker.rack");
+    let found = found(&region, searched(1, 20));
+    let best = found.best().unwrap_or_else(|| panic!("there is no remedy: {found:?}"));
+    assert_eq!((best.name().as_str(), best.is_remedy()), ("broker.rack of each broker", true), "{found:#?}");
 }
 
 /// A pod dies. With at least once its results are there twice, and with exactly once the warehouse still reads those of

@@ -140,10 +140,13 @@ impl<'a> Edit<'a> {
         self.scenario.topology.broker_config.insert(key.into(), Self::value(value));
     }
 
-    /// Lets each broker know the rack in which it stands.
+    /// Lets each broker know the rack in which it stands. If the scenario has no racks, its faults may suggest some.
     pub(super) fn tell_racks(&mut self) {
+        let mut racks: Vec<_> = self.scenario.topology.racks().collect();
+        if racks.is_empty() {
+            racks = super::racks::suggested(self.scenario);
+        }
         let topology = &mut self.scenario.topology;
-        let racks: Vec<_> = topology.racks().collect();
         for (broker, rack) in racks {
             self.applies = true;
             if topology.broker_rack(broker).as_ref() != Some(&rack) {
@@ -164,6 +167,14 @@ impl<'a> Edit<'a> {
         if self.scenario.topology.request_costs.is_some() {
             self.applies = true;
             raise(&mut self.scenario.topology.broker_config, "num.io.threads", 8, 32);
+        }
+    }
+
+    /// Gives each controller 32 request handlers, if they are simulated.
+    pub(super) fn more_controller_handlers(&mut self) {
+        if self.scenario.topology.request_costs.is_some() {
+            self.applies = true;
+            raise(&mut self.scenario.topology.controller_config, "num.io.threads", 8, 32);
         }
     }
 

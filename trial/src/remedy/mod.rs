@@ -2,6 +2,7 @@
 //!
 //! - `settings`: the settings to try, one row each.
 //! - `editing`: how a row changes a scenario.
+//! - `racks`: the racks that faults suggest.
 //! - `changes`: the same as `--set` options, and where a real cluster has these settings.
 //! - `lab`: runs on all cores.
 //! - `cost`: what a setting costs, compared with the same runs without it.
@@ -10,6 +11,7 @@
 
 mod settings;
 mod editing;
+mod racks;
 mod changes;
 mod lab;
 mod cost;

@@ -134,6 +134,7 @@ pub const REMEDIES: &[Remedy] = &[
         it.lower_in_brokers("replica.lag.time.max.ms", 30_000, 3_000)
     }),
     remedy("num.io.threads=32", &[WAIT, LAG], "", |it| it.more_request_handlers()),
+    remedy("num.io.threads=32 for controllers", &[WAIT, LAG], "", |it| it.more_controller_handlers()),
     remedy(
         "broker.session.timeout.ms=3000",
         &[WAIT, LAG],
