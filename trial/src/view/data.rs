@@ -20,6 +20,7 @@ use super::{
     marks, messages,
     parallel::both,
     part::EarlierPart,
+    requests,
     text::visible,
     texts,
 };
@@ -67,6 +68,7 @@ impl RunData {
         let mut columns = Columns::default();
         let events = events.finish(&mut columns);
         columns.append(of_messages);
+        let requests = requests::add(&mut columns, record, &lanes, range.clone());
         let description = json!({
             "name": visible(run.name),
             "about": visible(&run.about),
@@ -75,11 +77,12 @@ impl RunData {
             "notes": run.notes,
             "left_out": left_out,
             "again": run.again.as_deref().map(visible),
-            "lanes": lanes.describe(run.names),
+            "lanes": lanes.describe(run.names, run.setup),
             "first": record.entries[range.start].number,
             "ended": ended(run).0 / 1_000,
             "events": events,
             "messages": messages,
+            "requests": requests,
             "state": state.description,
             "initial": state.initial,
             "partition": state.partition,

@@ -13,9 +13,10 @@ const CAMPAIGN: &str = include_str!("assets/campaign.html");
 const STYLE: &str = include_str!("assets/style.css");
 
 /// The programs, in the order in which the browser runs them. They share one scope; each file has one job.
-const PROGRAMS: [&str; 29] = [
+const PROGRAMS: [&str; 31] = [
     include_str!("assets/data.js"),
     include_str!("assets/text.js"),
+    include_str!("assets/requests.js"),
     include_str!("assets/state.js"),
     include_str!("assets/view.js"),
     include_str!("assets/theme.js"),
@@ -26,6 +27,7 @@ const PROGRAMS: [&str; 29] = [
     include_str!("assets/lanes.js"),
     include_str!("assets/overview.js"),
     include_str!("assets/owners.js"),
+    include_str!("assets/threads.js"),
     include_str!("assets/transactions.js"),
     include_str!("assets/logs.js"),
     include_str!("assets/cluster.js"),

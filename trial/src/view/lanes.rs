@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use trial_model::units::{NodeId, NodeRole};
 use trial_sim::{
+    check::JudgeSetup,
     trace::{
         causes::{CausalTrace, EventSource},
         names::RunNames,
@@ -54,12 +55,20 @@ impl Lanes {
         at.map_or(OUTSIDE, |at| self.by_node[at].1)
     }
 
-    /// Name and role of each lane, for the page.
-    pub fn describe(&self, names: &RunNames) -> Value {
+    /// Name and role of each lane, and the rack and the threads of a server that has any, for the page.
+    pub fn describe(&self, names: &RunNames, setup: &JudgeSetup) -> Value {
         let outside = json!({ "name": "faults", "role": "outside", "id": null });
         let nodes = self.nodes.iter().map(|node| {
             let role = ["controller", "broker", "client", "staff"][usize::from(rank(*node))];
-            json!({ "name": visible(&names.node_name(*node)), "role": role, "id": node.nth() })
+            let mut lane =
+                json!({ "name": visible(&names.node_name(*node)), "role": role, "id": node.nth() });
+            if let Some(rack) = setup.rack(*node) {
+                lane["rack"] = json!({ "name": visible(&rack.name), "known": rack.is_known });
+            }
+            if let Some((_, threads)) = setup.threads.iter().find(|(server, _)| server == node) {
+                lane["threads"] = json!({ "handlers": threads.handlers, "queued": threads.queued });
+            }
+            lane
         });
         std::iter::once(outside).chain(nodes).collect()
     }

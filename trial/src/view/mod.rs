@@ -4,7 +4,7 @@
 //! as one in a browser. The folder `assets` has what runs in the reader's browser.
 //!
 //! - `data`: everything that the page of a run needs. Its parts:
-//! - `lanes`, `events`, `messages`: what happened.
+//! - `lanes`, `events`, `messages`, `requests`: what happened.
 //! - `state`: what an event changes, so that the page can show the state at any moment. `changes` finds this out for a
 //!   whole run.
 //! - `marks`: which events matter at every zoom.
@@ -31,6 +31,7 @@ mod messages;
 mod pair;
 mod parallel;
 mod part;
+mod requests;
 mod state;
 pub(crate) mod text;
 mod texts;

@@ -1,8 +1,9 @@
 'use strict';
-// Shows the controllers' quorum and the brokers at a moment.
+// Shows the controllers' quorum, the brokers and their threads at a moment.
 
 /** @param {Run} run @param {States} states @param {View} view */
 function clusterAt(run, states, { moment }) {
+  const hasRacks = run.lanes.some(({ rack }) => rack);
   const rows = run.lanes.flatMap((lane, nth) => {
     if (lane.role !== 'controller' && lane.role !== 'broker') return [];
     const at = (/** @type {string} */ fact) => states.at(moment, fact, { lane: nth });
@@ -15,12 +16,16 @@ function clusterAt(run, states, { moment }) {
         'tr',
         { class: down ? 'off' : '' },
         element('th', { scope: 'row' }, lane.name),
+        ...(hasRacks ? [element('td', {}, rackText(lane))] : []),
         element('td', {}, ...state),
       ),
     ];
   });
   return element('table', {}, element('tbody', {}, ...rows));
 }
+
+/** The rack of a broker in words; empty if it has none. @param {Lane} lane */
+const rackText = ({ rack }) => (rack ? `rack ${rack.name}${rack.known ? '' : ', not in broker.rack'}` : '');
 
 /** @param {(fact: string) => Known<any> | null} at */
 function ofController(at) {
@@ -45,4 +50,35 @@ function ofBroker(at) {
     ', ',
     linkTo(registration?.value ?? 'not registered', registration?.event ?? -1, fenced ? 'strong' : ''),
   ];
+}
+
+/** So many requests of a queue, or of the handlers, are named. */
+const MOST_REQUESTS = 6;
+
+/** The table of the threads at a moment. @param {Run} run @param {View} view @returns {HTMLElement[]} */
+function threadsAt(run, view) {
+  if (!run.servers.length) return [];
+  /** @type {(count: string, isFull: boolean, requests: Served[]) => HTMLElement} */
+  const cell = (count, isFull, requests) => {
+    const named = requests
+      .slice(0, MOST_REQUESTS)
+      .flatMap(({ api, sender, event }, nth) => [nth ? ', ' : ': ', linkTo(`${api} of ${run.lanes[sender].name}`, event)]);
+    const more = requests.length > MOST_REQUESTS ? ` and ${grouped(requests.length - MOST_NAMED)} more` : '';
+    return element('td', {}, element('span', { class: isFull ? 'strong disagree' : '' }, count), ...named, more);
+  };
+  const rows = run.servers.map(server => {
+    const { handlers, queue } = threadsOf(server, view.time());
+    const { threads, lane } = server;
+    const waiting = Math.min(queue.length, threads.queued);
+    return element(
+      'tr',
+      {},
+      element('th', { scope: 'row' }, run.lanes[lane].name),
+      cell(`${handlers.length} of ${threads.handlers}`, handlers.length >= threads.handlers, handlers),
+      cell(`${grouped(waiting)} of ${grouped(threads.queued)}`, waiting >= threads.queued, queue),
+    );
+  });
+  const table = element('table', {}, tableHead(['', 'busy handlers', 'in the queue']), element('tbody', {}, ...rows));
+  const legend = 'Only requests that got a response count: not those with acks=0, nor those whose sender gave up first.';
+  return [element('h3', {}, 'Request handlers and queues'), table, element('p', { class: 'legend' }, legend)];
 }

@@ -8,6 +8,7 @@ const COLOURS = /** @type {const} */ ([
   'line',
   'event',
   'bad',
+  'good',
   'warn',
   'chain',
   'leader',

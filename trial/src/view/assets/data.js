@@ -1,10 +1,11 @@
 'use strict';
 // Reads the data of the page: columns of numbers, which trial/src/view writes.
 
+/** The request handlers of a server, and the places in its queue. @typedef {{ handlers: number, queued: number }} Threads */
 /**
- * A node, or what happens from outside.
+ * A node, or what happens from outside. A rack is `known` if the broker's `broker.rack` names it.
  * @typedef {{ name: string, role: 'outside' | 'controller' | 'broker' | 'client' | 'staff', id: number | null,
- *   events: Uint32Array }} Lane
+ *   events: Uint32Array, rack?: { name: string, known: boolean }, threads?: Threads }} Lane
  */
 /**
  * What many events have in common. `sets` are the series whose values the event changes.
@@ -34,6 +35,7 @@
  *   violations: Violation[], chain: ChainLine[], decision: [string, string | null] | null,
  *   events: { count: number, kinds: [string, string][], patterns: string[], sets: number[][], shapes: any[][] },
  *   messages: { count: number, left_out: number, wires: [number, number, string, 0 | 1][] },
+ *   requests: { count: number, kinds: [number, string][] },
  *   state: { series: [string, number | null, number | null, number | null, number?][], texts: string[],
  *     textual: string[], partitions: { name: string, internal: boolean }[], groups: string[],
  *     transactional_ids: string[] },
@@ -44,7 +46,7 @@
  * A run. Events are numbered from 0; `causes` has the event that led to each, or -1. Times are in microseconds.
  * @typedef {{
  *   about: Description, count: number, times: Float64Array, shapeOf: Uint16Array | Uint32Array, causes: Int32Array,
- *   shapes: Shape[], lanes: Lane[], landmarks: Uint32Array, messages: Messages, end: number
+ *   shapes: Shape[], lanes: Lane[], landmarks: Uint32Array, messages: Messages, servers: Server[], end: number
  * }} Run
  */
 
@@ -166,8 +168,9 @@ async function readRun(id = 'data') {
   if (decisions.length <= MOST_DECISIONS) marked.push(...decisions);
   const landmarks = Uint32Array.from(marked).sort();
   const messages = readMessages(about, columns);
+  const servers = readServers(about, columns, times, event => shapes[shapeOf[event]].lane);
   const end = Math.max(count ? times[count - 1] : 0, 1);
-  return { about, count, times, shapeOf, causes, shapes, lanes: about.lanes, landmarks, messages, end };
+  return { about, count, times, shapeOf, causes, shapes, lanes: about.lanes, landmarks, messages, servers, end };
 }
 
 /** @param {Description} about @param {Uint8Array} numbers @returns {Shape[]} */

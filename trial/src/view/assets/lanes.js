@@ -44,6 +44,10 @@ class LaneCanvas {
     this.height = height;
     /** The names that need room. Canvases with the same names have the same time at the same place. */
     this.names = this.run.lanes.map(({ name }) => name);
+    /** The racks, each once. Canvases with the same racks give each the same colour. */
+    this.racks = [...new Set(this.run.lanes.flatMap(({ rack }) => rack?.name ?? []))];
+    /** The width of a rack's name, beside the name of a broker. */
+    this.rackWidth = 0;
     /** The width of the names. */
     this.label = 100;
     /** The height of the axis. */
@@ -102,7 +106,9 @@ class LaneCanvas {
     const { size, font } = this.colours;
     context.font = font;
     const widest = Math.max(...this.names.map(name => context.measureText(name).width));
-    this.label = Math.min(widest + size * 1.2, width * 0.2);
+    const ofRacks = this.racks.map(name => context.measureText(name).width + size * 0.6);
+    this.rackWidth = Math.min(Math.max(0, ...ofRacks), width * 0.07);
+    this.label = Math.min(widest + size * 1.2, width * 0.2) + this.rackWidth;
     this.top = size * 1.8;
     this.foot = this.title ? 0 : size * 1.3;
     const room = height - this.top - this.foot;
@@ -394,9 +400,13 @@ class LaneCanvas {
       context.font = `${lane === current ? 'bold ' : ''}${colours.font}`;
       context.fillStyle = colours.text;
       // Letters may be a little narrower than usual.
-      const room = this.label - 8;
+      const room = this.label - this.rackWidth - 8;
       context.fillText(cutName(context, run.lanes[lane].name, room * 1.2), 6, y, room);
+      this.drawRack(run.lanes[lane], y);
     }
+    context.fillStyle = colours.faint;
+    context.font = `${colours.size * 0.75}px system-ui, sans-serif`;
+    if (this.racks.length) context.fillText('rack', this.label - context.measureText('rack').width - 4, this.top / 2);
     context.font = `bold ${colours.size * 1.2}px system-ui, sans-serif`;
     context.fillStyle = colours.text;
     context.fillText(this.title, 6, this.top / 2);
@@ -421,6 +431,22 @@ class LaneCanvas {
       colours.size * 1.3,
     );
     this.write(text, this.width - wide + 6, this.height - colours.size * 0.65, wide, colours.faint);
+  }
+
+  /**
+   * Draws the rack of a broker beside its name. Each rack has a colour.
+   * @param {Lane} lane
+   * @param {number} y
+   */
+  drawRack({ rack }, y) {
+    if (!rack) return;
+    const { context, colours, rackWidth } = this;
+    const [x, room] = [this.label - rackWidth - 4, rackWidth - colours.size * 0.5];
+    context.fillStyle = colours.members[this.racks.indexOf(rack.name) % colours.members.length];
+    context.fillRect(x, y - colours.size * 0.6, rackWidth, colours.size * 1.2);
+    context.font = colours.font;
+    context.fillStyle = colours.text;
+    context.fillText(cutName(context, rack.name, room * 1.2), x + colours.size * 0.3, y, room);
   }
 
   /**

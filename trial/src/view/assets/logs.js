@@ -159,7 +159,7 @@ function logsAt(run, states, view, boxes = BOXES) {
     return element(
       'tr',
       { class: down ? 'off' : '' },
-      element('th', { scope: 'row' }, run.lanes[lane].name),
+      element('th', { scope: 'row' }, run.lanes[lane].name, ...rackBeside(run.lanes[lane])),
       element(
         'td',
         {},
@@ -290,3 +290,6 @@ function reads(states, moment, lane, partition) {
   const owns = states.at(moment, 'owns', { lane })?.value ?? '';
   return owns.split(' ').includes(String(partition));
 }
+
+/** The rack of a replica, if it has one. @param {Lane} lane */
+const rackBeside = ({ rack }) => (rack ? [element('span', { class: 'legend' }, ` rack ${rack.name}`)] : []);

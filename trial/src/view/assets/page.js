@@ -60,7 +60,7 @@ class Page {
     this.sides.forEach((side, nth) => {
       side.begin();
       followPointer(side);
-      for (const name of ['lanes', 'overview', 'owners'])
+      for (const name of ['lanes', 'overview', 'threads', 'owners'])
         for (const event of ['pointerdown', 'focus']) side.part(name).addEventListener(event, () => this.enter(nth));
       new ResizeObserver(this.draw).observe(side.part('lanes'));
     });
@@ -317,7 +317,8 @@ class Page {
       for (const side of sides) if (side.isOld()) side.drawPanels();
     });
     if (this.pair)
-      for (const panel of ['logs-body', 'quorum', 'groups', 'transactions']) markDifferences(sides.map(side => side.part(panel)));
+      for (const panel of ['logs-body', 'quorum', 'queues', 'groups', 'transactions'])
+        markDifferences(sides.map(side => side.part(panel)));
   }
 }
 

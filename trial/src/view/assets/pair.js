@@ -21,13 +21,15 @@ class Pair {
     this.same = difference.same ?? Infinity;
     const end = Math.max(...sides.map(({ run }) => run.end));
     const names = sides.flatMap(({ run }) => run.lanes.map(({ name }) => name));
+    const racks = [...new Set(sides.flatMap(({ lanes }) => lanes.racks))];
+    const apis = [...new Set(sides.flatMap(({ threads }) => threads.apis))].slice(0, COLOURED_APIS);
     const important = new Set(sides.flatMap(side => this.importantLanes(side)));
     const isAboutControllers = sides.some(({ run }) =>
       run.lanes.some(({ role, name }) => role === 'controller' && important.has(name)),
     );
-    for (const { run, view, lanes, owners } of sides) {
+    for (const { run, view, lanes, threads, owners } of sides) {
       [view.end, view.to] = [end, end];
-      lanes.names = names;
+      [lanes.names, lanes.racks, threads.apis] = [names, racks, apis];
       // Two runs need room, so lanes that matter little are hidden.
       const isCrowded = innerHeight < LOW && owners.rows.length > 0;
       run.lanes.forEach(({ role, name }, lane) => {

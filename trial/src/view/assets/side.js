@@ -16,6 +16,7 @@ class Side {
     this.steps = new Steps(this.view);
     this.lanes = new LaneCanvas(this.part('lanes'), this.view, this.states, name);
     this.overview = new Overview(this.part('overview'), this.lanes);
+    this.threads = new ThreadCanvas(this.part('threads'), this.lanes);
     this.owners = new OwnerCanvas(this.part('owners'), this.lanes, this.states);
     /** What the panels show now. */
     this.shown = '';
@@ -67,6 +68,7 @@ class Side {
 
   drawCanvases() {
     this.lanes.draw();
+    this.threads.draw();
     this.owners.draw();
     this.overview.draw();
   }
@@ -83,6 +85,7 @@ class Side {
     this.part('partition').value = String(view.partition);
     this.part('logs-body').replaceChildren(...logsAt(run, states, view, boxesIn(this.part('logs'))));
     this.part('quorum').replaceChildren(clusterAt(run, states, view));
+    this.part('queues').replaceChildren(...threadsAt(run, view));
     this.part('groups').replaceChildren(...groupsAt(run, states, view));
     this.part('transactions').replaceChildren(...transactionsAt(run, states, view));
     this.part('causes').replaceChildren(...causesOf(run, view));
