@@ -261,3 +261,53 @@ test('foreign pages and hosts are refused', async () => {
   const read = `fetch('${studio.address}ask', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: ${JSON.stringify(body)} }).then(() => 'read', () => 'refused')`;
   assert.equal(await tab.value(read), 'refused');
 });
+
+/** Opens the short forms for racks and threads. @param {any} tab */
+async function openRacksAndThreads(tab) {
+  await tab.value(`[...document.querySelectorAll('summary')].find(it => it.textContent === 'Racks and threads').click()`);
+  await tab.until(`Boolean(document.querySelector('[data-path="short/topology/racks"]'))`);
+}
+
+test('a cluster gets racks, and a click on a rack hits all its brokers', async () => {
+  const tab = await studio.open(browser);
+  await openRacksAndThreads(tab);
+  const racks = () => tab.value(`[...document.querySelectorAll('.row.rack')].map(row => row.dataset.row)`);
+  assert.deepEqual(await racks(), []);
+  await changed(tab, () => fill(tab, 'short/topology/racks', '3'));
+  assert.deepEqual(await racks(), ['rack:a', 'rack:b', 'rack:c']);
+  await changed(tab, () => fill(tab, 'short/topology/racks', 'eu, us, us'));
+  assert.deepEqual(await racks(), ['rack:eu', 'rack:us']);
+  assert.deepEqual(await tab.value(`[...document.querySelectorAll('.in-rack')].map(it => it.textContent)`), ['eu', 'us', 'us']);
+  const faults = {
+    power: /^power loss of rack us \(broker-2, broker-3\)/,
+    cut: /^cut broker-2 broker-3 \| all others/,
+    slow: /^slow rack us \(broker-2, broker-3\)/,
+  };
+  for (const [tool, what] of Object.entries(faults)) {
+    await tab.value(`document.querySelector('[data-tool=${tool}]').click()`);
+    await changed(tab, async () => drag(tab, await placeOf(tab, '[data-row="rack:us"] .track', 0.2)));
+    const fault = await tab.value(`studio.versions.run.faults.find(({ id }) => id === '${tool}-rack-us')`);
+    assert.match(fault.what, what);
+    if (tool === 'power') assert.equal(await tab.value(`stateAt(studio.versions.run, 'rack:us', ${fault.at + 1000})`), 'down');
+    await changed(tab, () => tab.value('document.getElementById("undo").click()'));
+  }
+  await changed(tab, () => fill(tab, 'short/topology/broker_config/broker.rack', false));
+  assert.match(await textOf(tab), /"broker.rack": ""/);
+  assert.equal(await digest(tab), digestOf(await textOf(tab)));
+  await changed(tab, () => fill(tab, 'short/topology/racks', 'eu, us'));
+  assert.match(await tab.value('document.getElementById("problems").textContent'), /cannot run/);
+  assert.deepEqual(tab.complaints, []);
+});
+
+test('a number of threads takes effect also in a scenario that had none', async () => {
+  const tab = await studio.open(browser);
+  const first = await digest(tab);
+  await openRacksAndThreads(tab);
+  await changed(tab, () => fill(tab, 'short/topology/broker_config/num.io.threads', '1'));
+  const topology = await tab.value('studio.versions.current.answer.content.topology');
+  assert.ok(topology.broker_config['num.io.threads'] === 1 && topology.request_costs);
+  assert.notEqual(await digest(tab), first);
+  await changed(tab, () => fill(tab, 'short/topology/request_costs', false));
+  assert.equal(await digest(tab), first);
+  assert.deepEqual(tab.complaints, []);
+});

@@ -14,7 +14,7 @@ const PAGE: &str = include_str!("assets/page.html");
 const STYLES: [&str; 2] = [include_str!("../view/assets/style.css"), include_str!("assets/studio.css")];
 
 /// The programs, in the order in which the browser runs them. They share one scope; each file has one job.
-const PROGRAMS: [&str; 18] = [
+const PROGRAMS: [&str; 19] = [
     include_str!("../view/assets/text.js"),
     include_str!("../view/assets/theme.js"),
     include_str!("assets/engines.js"),
@@ -26,6 +26,7 @@ const PROGRAMS: [&str; 18] = [
     include_str!("assets/timeline.js"),
     include_str!("assets/tools.js"),
     include_str!("assets/forms.js"),
+    include_str!("assets/racks.js"),
     include_str!("assets/edit.js"),
     include_str!("assets/file.js"),
     include_str!("assets/telling.js"),

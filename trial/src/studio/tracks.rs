@@ -1,4 +1,4 @@
-//! The state of each partition and each node over time, as bands to draw.
+//! The state of each partition, rack and node over time, as bands to draw.
 
 use std::{
     collections::BTreeMap,
@@ -60,13 +60,16 @@ pub struct Band {
     pub leader: Option<u32>,
 }
 
-/// The bands of one partition or node.
+/// The bands of one partition, rack or node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Track {
-    /// The name of the partition or node.
+    /// The name of the partition or node. A rack has that of its selector: `rack:a`.
     pub name: String,
-    /// `partition`, `broker`, `controller` or `client`.
+    /// `partition`, `rack`, `broker`, `controller` or `client`.
     pub role: &'static str,
+    /// The rack of a broker that stands in one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rack: Option<String>,
     /// Its states. The first begins at zero.
     pub bands: Vec<Band>,
     /// For a client: the records that were acknowledged or read in each tenth of a second.
@@ -77,6 +80,8 @@ pub struct Track {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Row {
     Partition(TopicPartition),
+    /// By its place in `Collector::racks`.
+    Rack(usize),
     Broker(NodeId),
     Controller(NodeId),
     Client(NodeId),
@@ -90,6 +95,8 @@ pub struct TracksReader(Arc<Mutex<Collector>>);
 
 struct Collector {
     cluster: Cluster,
+    /// The name of each rack, and its brokers.
+    racks: Vec<(String, Vec<NodeId>)>,
     rows: BTreeMap<Row, Vec<Band>>,
     records: BTreeMap<NodeId, Vec<u32>>,
     events: u64,
@@ -101,8 +108,11 @@ struct Collector {
 impl Tracks {
     /// The tracks of a run of `scenario`, and the reader that collects them.
     pub fn new(scenario: &Scenario) -> (Tracks, TracksReader) {
+        let mut racks: BTreeMap<String, Vec<NodeId>> = BTreeMap::new();
+        scenario.topology.racks().for_each(|(broker, rack)| racks.entry(rack).or_default().push(broker));
         let collector = Collector {
             cluster: Cluster::new(&setup_of(scenario)),
+            racks: racks.into_iter().collect(),
             rows: BTreeMap::new(),
             records: BTreeMap::new(),
             events: 0,
@@ -120,19 +130,24 @@ impl Tracks {
         move || shared.lock().unwrap_or_else(PoisonError::into_inner).events
     }
 
-    /// The tracks: partitions, brokers, controllers, clients.
+    /// The tracks: partitions, racks, brokers, controllers, clients.
     pub fn all(&self) -> Vec<Track> {
         let it = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let track = |(row, bands): (&Row, &Vec<Band>)| {
             let (role, client) = match row {
                 Row::Partition(_) => ("partition", None),
+                Row::Rack(_) => ("rack", None),
                 Row::Broker(_) => ("broker", None),
                 Row::Controller(_) => ("controller", None),
                 Row::Client(node) => ("client", Some(node)),
             };
             let records = client.and_then(|node| it.records.get(node)).cloned().unwrap_or_default();
             let name = it.names.get(row).cloned().unwrap_or_default();
-            Track { name, role, bands: bands.clone(), records }
+            let rack = match row {
+                Row::Broker(node) => it.rack_of(*node).map(|nth| printable(&it.racks[nth].0).into_owned()),
+                _ => None,
+            };
+            Track { name, role, rack, bands: bands.clone(), records }
         };
         let mut partitions = 0;
         let shown = it.rows.iter().filter(|(row, _)| {
@@ -284,6 +299,31 @@ impl Collector {
         };
         self.names.entry(row).or_insert_with(|| printable(&names.node_name(node)).into_owned());
         self.put(at, row, state);
+        if let Some(rack) = self.rack_of(node) {
+            let name = || format!("rack:{}", printable(&self.racks[rack].0));
+            self.names.entry(Row::Rack(rack)).or_insert_with(name);
+            self.put(at, Row::Rack(rack), self.rack(&self.racks[rack].1, names));
+        }
+    }
+
+    fn rack_of(&self, broker: NodeId) -> Option<usize> {
+        self.racks.iter().position(|(_, brokers)| brokers.contains(&broker))
+    }
+
+    /// Which brokers of a rack run, and whether the controller has fenced them.
+    fn rack(&self, brokers: &[NodeId], names: &RunNames) -> State {
+        let named = |is_meant: &dyn Fn(NodeId) -> bool| -> Vec<String> {
+            brokers.iter().filter(|node| is_meant(**node)).map(|node| names.node_name(*node)).collect()
+        };
+        let down = named(&|node| self.cluster.process(node).is_some_and(|it| !it.alive));
+        let fenced =
+            named(&|node| self.cluster.broker(node).is_some_and(|it| it.fenced && it.registered.is_some()));
+        match (down.len(), fenced.len()) {
+            (0, 0) => (BandKind::Follower, listed(&named(&|_| true)), None),
+            (0, _) => (BandKind::Behind, format!("fenced: {}", listed(&fenced)), None),
+            (all, _) if all == brokers.len() => (BandKind::Down, "down".into(), None),
+            _ => (BandKind::Behind, format!("down: {}", listed(&down)), None),
+        }
     }
 
     /// What a broker does in the partitions of the scenario's topics, as it knows itself.

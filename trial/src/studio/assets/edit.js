@@ -108,7 +108,9 @@ class ChangePanel {
       }),
     );
     const rest = { ...schema, properties: Object.fromEntries(others.map(key => [key, schema.properties[key]])) };
-    return [...parts, section('Seed, checks and the rest', () => forms.object(rest, content, [], 'scenario'))];
+    const topology = content.topology ?? {};
+    const short = section('Racks and threads', () => element('div', {}, racksForm(forms, topology), threadsForm(forms, topology)));
+    return [...parts.slice(0, 2), short, ...parts.slice(2), section('Seed, checks and the rest', () => forms.object(rest, content, [], 'scenario'))];
   }
 
   /** A part to begin with. @param {string} key @param {Schema} schema */

@@ -2,7 +2,7 @@
 // Who answers the page: the server that sent it, the simulator in this browser, or runs that were recorded.
 
 /** A state of a partition or node from one time on. @typedef {{ from: number, kind: string, label: string, leader?: number }} Band */
-/** @typedef {{ name: string, role: 'partition' | 'broker' | 'controller' | 'client', bands: Band[], records?: number[] }} Track */
+/** @typedef {{ name: string, role: 'partition' | 'rack' | 'broker' | 'controller' | 'client', rack?: string, bands: Band[], records?: number[] }} Track */
 /** @typedef {{ id: string, at: number, ended: number | null, what: string }} ShownFault */
 /** @typedef {{ check: string, at: number, headline: string, lines: [string, string][] }} ShownViolation */
 /**

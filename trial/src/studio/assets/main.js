@@ -162,7 +162,8 @@ class Studio {
   drawClicks() {
     byId('clicks').hidden = !this.clicks.on;
     const focus = /** @type {HTMLElement | null} */ (document.activeElement)?.dataset.tool;
-    byId('clicks').replaceChildren(...toolButtons(this.clicks, () => this.drawClicks()));
+    const hasRacks = Boolean(this.versions.run?.tracks.some(({ role }) => role === 'rack'));
+    byId('clicks').replaceChildren(...toolButtons(this.clicks, hasRacks, () => this.drawClicks()));
     if (focus) /** @type {HTMLElement} */ (byId('clicks').querySelector(`[data-tool=${this.clicks.tool}]`)).focus();
   }
 

@@ -1,5 +1,5 @@
 'use strict';
-// What a click on a node does: it adds a fault at that moment.
+// What a click on a node or rack does: it adds a fault at that moment.
 
 /** @typedef {{ name: string, about: string, act: (node: string) => any, lasts: string }} Tool */
 /** @type {Record<string, Tool>} */
@@ -25,6 +25,12 @@ const TOOLS = {
     lasts: '3s',
   },
   disk: { name: 'lose its disk', about: 'The process dies and starts again with an empty disk', act: node => ({ lose_disk: { node } }), lasts: '3s' },
+  slow: {
+    name: 'be slow',
+    about: 'For 3 s, each message and each answer of its disk reaches the node 200 ms later',
+    act: node => ({ slow_node: { node, by: '200ms' } }),
+    lasts: '3s',
+  },
 };
 
 /** A name that no fault has yet, also none that is being added. @param {Versions} versions @param {string} wanted */
@@ -36,7 +42,7 @@ function freshId(versions, wanted) {
   return id;
 }
 
-/** What a selector for a row is: the leader of a partition, or the node. @param {Track} track */
+/** What a selector for a row is: the leader of a partition, or the rack or node. @param {Track} track */
 const selectorOf = track => (track.role === 'partition' ? `leader:${track.name}` : track.name);
 
 /**
@@ -49,7 +55,7 @@ const selectorOf = track => (track.role === 'partition' ? `leader:${track.name}`
 function applyTool(versions, tool, name, at) {
   const { content } = versions.current.answer;
   const track = versions.run?.tracks.find(it => it.name === name);
-  if (!track || !content) return 'Choose a row of a partition or node.';
+  if (!track || !content) return 'Choose a row of a partition, rack or node.';
   const chaos = versions.run?.settle_began;
   if (chaos && at >= chaos) return `Faults happen before ${timeText(chaos)}. Phases, under Change the scenario, can move that.`;
   const { act, lasts, name: does } = TOOLS[tool];
@@ -65,8 +71,8 @@ function applyTool(versions, tool, name, at) {
   return null;
 }
 
-/** The buttons that choose what a click does. @param {{ tool: string }} chosen @param {() => void} changed */
-function toolButtons(chosen, changed) {
+/** The buttons that choose what a click does. @param {{ tool: string }} chosen @param {boolean} hasRacks @param {() => void} changed */
+function toolButtons(chosen, hasRacks, changed) {
   const buttons = Object.entries(TOOLS).map(([key, { name, about }], nth) => {
     const button = element('button', { 'data-tool': key, title: `${about} (${nth + 1})`, 'aria-pressed': String(key === chosen.tool) }, name);
     button.addEventListener('click', () => {
@@ -75,5 +81,5 @@ function toolButtons(chosen, changed) {
     });
     return button;
   });
-  return [element('span', {}, 'Click on a row at a moment. The node will'), ...buttons];
+  return [element('span', {}, `Click on a row at a moment. The node${hasRacks ? ', or the whole rack,' : ''} will`), ...buttons];
 }

@@ -1,5 +1,5 @@
 'use strict';
-// The rows of the timeline: partitions, nodes and clients, each with its states now and, where they differ, before.
+// The rows of the timeline: partitions, racks, nodes and clients, each with its states now and, where they differ, before.
 
 /** Narrower bands, in percent of the width, are drawn as part of the one before. */
 const NARROW = 0.12;
@@ -87,6 +87,7 @@ function trackRows(scale, run, before) {
     // A long name is cut before its end: names often differ only there.
     const parts = [track.name.slice(0, -8), track.name.slice(-8)].map(part => element('span', {}, part));
     const name = element('span', { class: 'name', title: track.name }, ...parts);
+    if (track.rack) name.append(element('small', { class: 'in-rack', title: `in rack ${track.rack}` }, track.rack));
     return row(track.name, track.role, name, ...strips);
   });
 }
