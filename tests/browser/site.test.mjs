@@ -51,7 +51,7 @@ const walk = `(() => {
 })()`;
 
 test('each lesson goes through its steps to the end, each at its moment', async () => {
-  assert.equal(pages().length, 18);
+  assert.equal(pages().length, 20);
   for (const name of pages()) {
     const tab = await browser.open(join(site, name), { ready: READY });
     const { steps, answer, isEnd, own, variants } = await tab.value(walk);

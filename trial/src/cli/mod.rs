@@ -110,7 +110,7 @@ enum Command {
     Remedy(remedy::Remedy),
     /// Tell a run in plain sentences: the moments that matter, from the first fault on.
     Story(story::TellStory),
-    /// Learn Kafka by watching a cluster: eighteen lessons, each with a run, a question and something to try.
+    /// Learn Kafka by watching a cluster: twenty lessons, each with a run, a question and something to try.
     Lesson(lesson::TellLesson),
     Lessons(lessons::Lessons),
     Studio(studio::Studio),

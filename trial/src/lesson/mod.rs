@@ -98,6 +98,8 @@ lessons! {
     "16-what-a-power-failure-takes"
     "17-a-transaction-commits"
     "18-two-producers-one-transactional-id"
+    "19-requests-wait-in-a-queue"
+    "20-a-rack-fails"
 }
 
 /// All lessons, each with its name.
