@@ -253,8 +253,9 @@ config! {
         quota_window_num: u32, "quota.window.num", 11, 1, INT, "over how many windows the bytes and the thread time of a client with a quota are measured";
         quota_window_size_seconds: u32, "quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";
         socket_request_max_bytes: u32, "socket.request.max.bytes", 100 << 20, 1, INT, "how large a request on a real socket may be";
-        num_network_threads: u32, "num.network.threads", 3, 1, INT, "how many threads read requests and send responses; they share the connections (in a simulation with `request_costs`)";
-        num_io_threads: u32, "num.io.threads", 8, 1, INT, "how many threads work on requests; one that writes waits for its disk (in a simulation with `request_costs`)";
+        socket_send_buffer_bytes: Option<u32>, "socket.send.buffer.bytes", Some(100 << 10), 0, INT, "how many bytes of responses the system keeps for a real connection; -1 leaves it to the system";
+        num_network_threads: u32, "num.network.threads", 3, 1, INT, "how many threads read requests and send responses; they share the connections (in a simulation only with `request_costs`)";
+        num_io_threads: u32, "num.io.threads", 8, 1, INT, "how many threads work on requests; one that writes waits for its disk (in a simulation only with `request_costs`)";
         queued_max_requests: u32, "queued.max.requests", 500, 1, INT, "how many requests wait for the threads that work on them; while there are so many, no others are read";
         max_connections: u32, "max.connections", INT as u32, 0, INT, "how many connections a node on real sockets serves at once; others wait";
         connections_max_idle_ms: Option<Duration>, "connections.max.idle.ms", Some(ms(600_000)), 0, LONG, "after how long a real connection without requests is closed";
@@ -300,8 +301,9 @@ config! {
         controller_quota_window_num: u32, "controller.quota.window.num", 11, 1, INT, "for how many windows a client may save up its controller_mutation_rate";
         controller_quota_window_size_seconds: u32, "controller.quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";
         socket_request_max_bytes: u32, "socket.request.max.bytes", 100 << 20, 1, INT, "how large a request on a real socket may be";
-        num_network_threads: u32, "num.network.threads", 3, 1, INT, "how many threads read requests and send responses; they share the connections (in a simulation with `request_costs`)";
-        num_io_threads: u32, "num.io.threads", 8, 1, INT, "how many threads work on requests; one that writes waits for its disk (in a simulation with `request_costs`)";
+        socket_send_buffer_bytes: Option<u32>, "socket.send.buffer.bytes", Some(100 << 10), 0, INT, "how many bytes of responses the system keeps for a real connection; -1 leaves it to the system";
+        num_network_threads: u32, "num.network.threads", 3, 1, INT, "how many threads read requests and send responses; they share the connections (in a simulation only with `request_costs`)";
+        num_io_threads: u32, "num.io.threads", 8, 1, INT, "how many threads work on requests; one that writes waits for its disk (in a simulation only with `request_costs`)";
         queued_max_requests: u32, "queued.max.requests", 500, 1, INT, "how many requests wait for the threads that work on them; while there are so many, no others are read";
         max_connections: u32, "max.connections", INT as u32, 0, INT, "how many connections a node on real sockets serves at once; others wait";
         connections_max_idle_ms: Option<Duration>, "connections.max.idle.ms", Some(ms(600_000)), 0, LONG, "after how long a real connection without requests is closed";

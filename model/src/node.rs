@@ -14,7 +14,7 @@ use crate::{
     processor::{Processor, ProcessorConfig},
     producer::Producer,
     quota::QuotaSetup,
-    threads::{self, RequestCosts},
+    threads::{self, RequestCosts, Server, ThreadCounts},
     time::{Instant, Now},
 };
 
@@ -109,6 +109,15 @@ impl Node {
             _ => {}
         }
         self
+    }
+
+    /// How many threads the configuration asks for. `None` for a client.
+    pub fn thread_counts(&self) -> Option<ThreadCounts> {
+        match self {
+            Node::Controller(controller) => Some(controller.thread_counts()),
+            Node::Broker(broker) => Some(broker.thread_counts()),
+            _ => None,
+        }
     }
 
     /// The same process in a cluster whose `transaction.version` may change while the process runs. Producers then ask

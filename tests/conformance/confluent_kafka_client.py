@@ -9,6 +9,7 @@ from confluent_kafka.admin import (
     AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ConfigSource, NewTopic,
 )
 
+import confluent_kafka_racks
 import confluent_kafka_transactions
 from trying import BOOTSTRAP, CREATES, Commits, expect, kill, topic, tries
 
@@ -535,5 +536,6 @@ tries("KIP-848 regular expressions", patterns)
 tries("KIP-848 coordinator killed", lambda: coordinator_dies(modern))
 tries("KIP-848 from classic and back", from_classic)
 confluent_kafka_transactions.tried()
+tries("reads from a follower", confluent_kafka_racks.reads_from_a_follower)
 tries("configurations", configurations)
 tries("delete topic", delete)

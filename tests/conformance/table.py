@@ -12,9 +12,11 @@ FEATURES = [
     "groups described and deleted", "coordinator killed", "KIP-848 groups", "KIP-848 static members",
     "KIP-848 regular expressions", "KIP-848 coordinator killed", "KIP-848 from classic and back",
     "transactional produce", "transaction aborted", "read committed", "second instance fences the first",
-    "offsets in a transaction", "coordinator killed before the markers", "configurations",
+    "offsets in a transaction", "coordinator killed before the markers", "reads from a follower", "configurations",
     "delete topic",
 ]
+# Features that only these clients try. The cells of the others stay empty.
+TRIED_BY = {"reads from a follower": ("confluent-kafka", "java")}
 # The programs that come with Kafka, which are tried along with its own client.
 PROGRAMS = [
     "kafka-topics", "kafka-topics --describe", "kafka-verifiable-producer, -consumer", "kafka-console-producer, -consumer", "kafka-consumer-groups",
@@ -45,6 +47,9 @@ def main():
     for feature in FEATURES + (PROGRAMS if "java" in clients else []):
         cells = []
         for client in clients:
+            if client not in TRIED_BY.get(feature, clients):
+                cells.append("")
+                continue
             found = results[client]
             foreign = feature in PROGRAMS and client != "java"
             outcome = "-" if foreign else "not installed" if found is None else found.get(feature, "not tried")

@@ -158,31 +158,32 @@ class Cluster:
         shutil.rmtree(self.data, ignore_errors=True)
 
 
+def server_properties(data: pathlib.Path, port: int, own: Sequence[str]) -> pathlib.Path:
+    """Writes the settings of one process of Apache Kafka that is broker and controller."""
+    file = data / "server.properties"
+    broker, controller = f"{HOST}:{port}", f"{HOST}:{port + 1}"
+    lines = [
+        *own,
+        "process.roles=broker,controller",
+        "node.id=1",
+        f"controller.quorum.voters=1@{controller}",
+        f"listeners=PLAINTEXT://{broker},CONTROLLER://{controller}",
+        "controller.listener.names=CONTROLLER",
+        f"advertised.listeners=PLAINTEXT://{broker}",
+        f"log.dirs={data / 'log'}",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    ]
+    file.write_text("".join(f"{line}\n" for line in lines))
+    return file
+
+
 class Kafka(Cluster):
     """Apache Kafka from Maven: one process, broker and controller."""
 
     name = "Apache Kafka"
 
     def command(self) -> list[str]:
-        file = self.data / "server.properties"
-        broker, controller = f"{HOST}:{self.port}", f"{HOST}:{self.port + 1}"
-        file.write_text(
-            "\n".join(
-                [
-                    *self.settings,
-                    *ONLY_KAFKA,
-                    "process.roles=broker,controller",
-                    "node.id=1",
-                    f"controller.quorum.voters=1@{controller}",
-                    f"listeners=PLAINTEXT://{broker},CONTROLLER://{controller}",
-                    "controller.listener.names=CONTROLLER",
-                    f"advertised.listeners=PLAINTEXT://{broker}",
-                    f"log.dirs={self.data / 'log'}",
-                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-                    "",
-                ]
-            )
-        )
+        file = server_properties(self.data, self.port, [*self.settings, *ONLY_KAFKA])
         java = [*JAVA, "-Xmx1G", "-cp", jars()]
         random = subprocess.run(
             [*java, "kafka.tools.StorageTool", "random-uuid"], check=True, capture_output=True, text=True

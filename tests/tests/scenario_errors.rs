@@ -62,6 +62,33 @@ fn features_that_cannot_change_are_reported() {
     }
 }
 
+/// Each mistake in the costs of requests, with the words that must occur in the message.
+#[test]
+fn presets_of_costs_are_checked() {
+    let with =
+        |costs: &str| spoiled(r#""topology": {"#, &format!(r#""topology": {{ "request_costs": {costs},"#));
+    for (costs, expected) in [
+        (r#""kafka-4.3""#, "did you mean `kafka-4.3.1`"),
+        (r#"{ "preset": "kafak-4.3.1" }"#, "did you mean `kafka-4.3.1`"),
+        (r#""fast""#, "kafka-4.3.1"),
+        (r#"{ "prest": "kafka-4.3.1" }"#, "did you mean `preset`"),
+        ("4.3", r#"expected a preset such as "kafka-4.3.1""#),
+        (r#""kafka-4.3.1""#, "no problem"),
+    ] {
+        let problems = problems_of(&with(costs));
+        assert!(problems.contains(expected), "{costs} should say {expected}:\n{problems}");
+    }
+    let change = Change {
+        path: ["topology", "request_costs", "others", "each"].map(String::from).into(),
+        value: "1ms".into(),
+    };
+    let changed = load(&with(r#""kafka-4.3.1""#), &[change]).expect("a value of a preset can be set");
+    assert_eq!(
+        load(&with(r#"{ "preset": "kafka-4.3.1", "others": { "each": "1ms" } }"#), &[]).ok(),
+        Some(changed)
+    );
+}
+
 /// Each mistake in a requirement, with the words that must occur in the message.
 #[test]
 fn requirements_that_mean_nothing_are_reported() {

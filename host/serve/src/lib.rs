@@ -54,6 +54,7 @@ pub use existing::{PropertiesError, text_of as text_of_properties};
 pub use faults::{
     links::{Ends, Half, LinkFault, LinkFaultKind},
     requests::{FaultyResponse, ImpossibleFault, RequestFault, RequestFaultStatus},
+    slow_disks::SlowDisk,
 };
 pub use files::home::StartError;
 pub use layout::{Layout, SERVED};

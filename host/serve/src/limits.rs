@@ -9,7 +9,7 @@ use trial_model::config::{BrokerConfig, ControllerConfig};
 pub struct Limits {
     /// `socket.request.max.bytes`: a larger request closes its connection.
     pub socket_request_max_bytes: usize,
-    /// `queued.max.requests`: how many requests may wait for the node. While the queue is full, no requests are read.
+    /// `queued.max.requests`: how many requests may wait for a request handler. While the queue is full, no requests are read.
     pub queued_max_requests: usize,
     /// `max.connections`: further connections wait until others are closed.
     pub max_connections: usize,

@@ -9,7 +9,7 @@ use std::{
 };
 
 use tokio::{
-    sync::mpsc::{UnboundedSender, channel, unbounded_channel},
+    sync::mpsc::{UnboundedSender, unbounded_channel},
     task::JoinHandle,
 };
 use trial_model::{
@@ -18,6 +18,7 @@ use trial_model::{
     machine::NodeSetup,
     museum::Museum,
     node::{Node, Role},
+    threads::{ThreadCounts, ThreadKind},
     units::{NodeId, NodeRole, NodeSet},
 };
 use trial_wire::ClusterBook;
@@ -28,6 +29,7 @@ use crate::{
         life::Life,
         links::{Ends, LinkFaults},
         requests::RequestFaults,
+        slow_disks::{LateReplies, SlowDisks},
     },
     files::{
         cluster_id,
@@ -42,6 +44,8 @@ use crate::{
         acceptor::accept,
         admission::Admission,
         connection::Server,
+        handlers::Handlers,
+        network_threads::NetworkThreads,
         refused_clients::RefusedClients,
         view::{MetadataView, Registrations},
     },
@@ -57,6 +61,7 @@ pub(crate) struct ProcessContext {
     pub(crate) data: PathBuf,
     pub(crate) watch: Watch,
     pub(crate) faults: Arc<LinkFaults>,
+    pub(crate) slow_disks: Arc<SlowDisks>,
     pub(crate) request_faults: Arc<RequestFaults>,
     pub(crate) refused_clients: Arc<RefusedClients>,
     pub(crate) admission: Arc<Admission>,
@@ -79,6 +84,7 @@ impl ProcessContext {
             data: data.to_owned(),
             watch,
             faults: Arc::default(),
+            slow_disks: Arc::default(),
             request_faults: Arc::default(),
             refused_clients: Arc::default(),
             admission: Arc::new(Admission::new(false)),
@@ -129,10 +135,12 @@ impl RunningNode {
         let (role, limits) = role(layout, id).ok_or_else(|| StartError::NoSuchNode(id.to_string()))?;
         let ProcessContext { book, data, watch, faults, metrics, alone, .. } = shared;
         let directory = DataDirectory::open(data.join(id.to_string()), &layout.cluster, &book.cluster, id)?;
-        let listener = listener.map(tokio::net::TcpListener::from_std).transpose();
+        let listener = listener.map(|listener| prepare(listener, &role)).transpose();
         let listener = listener.map_err(|source| StartError::bind(&layout.host, layout.port, source))?;
         let (messages, receiver) = unbounded_channel();
-        let (requests, arriving) = channel(limits.queued_max_requests.max(1));
+        let (requests, arriving) = unbounded_channel();
+        let node = Node::new(node_setup(layout, id), role).in_lasting_cluster();
+        let (network, handlers) = threads(id, node.thread_counts(), metrics.as_deref());
         let replies = messages.clone();
         let path = directory.path.clone();
         let killed = Killed::default();
@@ -158,7 +166,9 @@ impl RunningNode {
         let life = Arc::new(Life::default());
         watch.happened(id, Happened::Started);
         let hooks = NodeHooks {
+            handlers,
             gate: LinkGate::new(id, faults),
+            late: LateReplies::new(id, shared.slow_disks),
             alone,
             life: Arc::clone(&life),
             meter: metrics.clone().map(|metrics| Meter::new(id, metrics)),
@@ -175,15 +185,13 @@ impl RunningNode {
             hooks,
             Arc::clone(&halt),
         );
-        let listening = listener_of(id);
-        let traffic = metrics.map(|metrics| Traffic::new(id, metrics));
         let server = Arc::new(Server {
             node: id,
-            listener: listening,
+            listener: listener_of(id),
             book,
             limits,
             life: Arc::clone(&life),
-            traffic,
+            traffic: metrics.map(|metrics| Traffic::new(id, metrics)),
             view,
             request_faults: shared.request_faults,
             refused_clients: shared.refused_clients,
@@ -191,9 +199,8 @@ impl RunningNode {
             watch,
             requests,
         });
-        let accepting = tokio::spawn(accept_connections(listener, server));
+        let accepting = tokio::spawn(accept_connections(listener, server, network));
         let _ = messages.send(NodeMessage::Start);
-        let node = Node::new(node_setup(layout, id), role).in_lasting_cluster();
         let running = tokio::spawn(trial_host::run(node, world));
         Ok(RunningNode { id, messages, accepting, running, halt, trouble, life, killed })
     }
@@ -284,9 +291,41 @@ fn node_setup(layout: &Layout, id: NodeId) -> NodeSetup {
     }
 }
 
-async fn accept_connections(listener: Option<tokio::net::TcpListener>, server: Arc<Server>) {
+/// The threads of a node. A client has no `counts`, and gets no requests.
+fn threads(
+    id: NodeId,
+    counts: Option<ThreadCounts>,
+    metrics: Option<&Metrics>,
+) -> (NetworkThreads, Handlers) {
+    let metrics = metrics.filter(|_| counts.is_some());
+    let counts = counts.unwrap_or(ThreadCounts { network: 1, handlers: 1, queued: 1 });
+    let usage = |kind, count| metrics.map(|metrics| metrics.threads(id, kind, count));
+    (
+        NetworkThreads::new(counts, usage(ThreadKind::Network, counts.network)),
+        Handlers::new(counts.handlers, usage(ThreadKind::Handler, counts.handlers)),
+    )
+}
+
+/// Gives `socket.send.buffer.bytes` to a listener. Its connections inherit the size.
+fn prepare(listener: TcpListener, role: &Role) -> std::io::Result<tokio::net::TcpListener> {
+    let bytes = match role {
+        Role::Broker(config) => config.socket_send_buffer_bytes,
+        Role::Controller(config) => config.socket_send_buffer_bytes,
+        _ => None,
+    };
+    if let Some(bytes) = bytes {
+        socket2::SockRef::from(&listener).set_send_buffer_size(bytes as usize)?;
+    }
+    tokio::net::TcpListener::from_std(listener)
+}
+
+async fn accept_connections(
+    listener: Option<tokio::net::TcpListener>,
+    server: Arc<Server>,
+    threads: NetworkThreads,
+) {
     match listener {
-        Some(listener) => accept(listener, server).await,
+        Some(listener) => accept(listener, server, threads).await,
         // A client has no listener. This task only holds `server`, and with it the sender of the request queue: the node
         // would end if the queue closed.
         None => std::future::pending().await,

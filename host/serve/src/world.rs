@@ -1,13 +1,13 @@
 //! Connects a node to real sockets and files: turns their events into the node's inputs, and carries out its effects.
 
 use std::{
-    collections::{HashMap, hash_map::Entry},
+    collections::{HashMap, VecDeque, hash_map::Entry},
     net::SocketAddr,
     sync::Arc,
 };
 
 use tokio::{
-    sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, unbounded_channel},
+    sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     task::AbortHandle,
 };
 use trial_host::World;
@@ -15,7 +15,7 @@ use trial_model::{
     command::NodeCommand,
     disk::DiskReply,
     event::HaltReason,
-    machine::{Channel, ConnectionId, DisconnectReason, Effects, Input, Outgoing},
+    machine::{Caller, Channel, ConnectionId, DisconnectReason, Effects, Input, Outgoing},
     node::Node,
     protocol::{ApiKey, Request},
     time::{Instant, Now},
@@ -29,13 +29,16 @@ use crate::{
         gate::{ConnectionRef, GateMessage, LinkGate, RoutedMessage},
         life::Life,
         links::{Ends, Half, Party},
+        slow_disks::LateReplies,
     },
     files::disk::FileDisk,
-    metrics::{Meter, RequestTimes},
+    metrics::Meter,
     net::{
-        connection::{ConnectionCommand, IncomingEvent},
+        connection::{ConnectionCommand, IncomingEvent, is_silent, until},
+        handlers::{Handlers, Progress},
         peer::{self, OutgoingConnection, OutgoingEvent},
-        quotas::HandlerTime,
+        quotas::needs_thread_time,
+        stopwatch::{Stopwatch, TimePart},
         view::MetadataView,
     },
     watch::Watch,
@@ -73,19 +76,41 @@ pub(crate) struct IncomingConnection {
     address: SocketAddr,
     /// The node at the other end. `None` for a client, and until the first request arrives.
     node: Option<NodeId>,
-    /// The times of the request that this node is working on, if metrics are collected.
-    times: Option<RequestTimes>,
+    /// The request that has left the queue, until it is answered.
+    current: Option<CurrentRequest>,
+}
+
+struct CurrentRequest {
+    correlation: CorrelationId,
+    stopwatch: Stopwatch,
+    /// Whether it asks for no response.
+    is_silent: bool,
 }
 
 impl IncomingConnection {
     fn party(&self) -> Party {
         self.node.map_or(Party::Client(self.address), Party::Node)
     }
+
+    /// The stopwatch of a request, until the request is answered.
+    fn stopwatch(&mut self, correlation: CorrelationId) -> Option<&mut Stopwatch> {
+        self.current.as_mut().filter(|it| it.correlation == correlation).map(|it| &mut it.stopwatch)
+    }
+
+    /// Lets the connection read its next request, if this one asks for no response.
+    fn unmute_if_silent(&mut self, correlation: CorrelationId) {
+        if let Some(mut done) = self.current.take_if(|it| it.is_silent && it.correlation == correlation) {
+            done.stopwatch.switch(TimePart::ResponseQueue);
+            let _ = self.commands.send(ConnectionCommand::Handled(done.stopwatch));
+        }
+    }
 }
 
 /// What else a node runs with, besides its sockets and its disk.
 pub(crate) struct NodeHooks {
+    pub(crate) handlers: Handlers,
     pub(crate) gate: LinkGate,
+    pub(crate) late: LateReplies,
     /// Whether the cluster's other nodes run in other processes. If so, `gate` must also apply link faults to the
     /// connections that those nodes have opened.
     pub(crate) alone: bool,
@@ -104,17 +129,20 @@ pub(crate) struct TcpWorld {
     pub(crate) messages: UnboundedReceiver<NodeMessage>,
     /// The sender of `messages`, for the tasks of outgoing connections.
     pub(crate) events: UnboundedSender<NodeMessage>,
-    pub(crate) requests: Receiver<IncomingEvent>,
+    pub(crate) requests: UnboundedReceiver<IncomingEvent>,
     /// The connections that clients and other nodes have opened to this node.
     pub(crate) connections: HashMap<ConnectionId, IncomingConnection>,
+    handlers: Handlers,
     gate: LinkGate,
+    /// Requests that a link fault has let go. They wait for a request handler.
+    released: VecDeque<GateMessage>,
+    late: LateReplies,
     alone: bool,
     life: Arc<Life>,
     meter: Option<Meter>,
-    /// The connection whose request the node's current step is about, if metrics are collected.
-    handling: Option<ConnectionId>,
     view: Arc<MetadataView>,
-    handler_time: HandlerTime,
+    /// Whether the node has a quota on the time of its threads.
+    needs_thread_time: bool,
     /// The connections that this node has opened.
     peers: HashMap<(NodeId, Channel), OpenConnection>,
     last_generation: u64,
@@ -130,11 +158,11 @@ impl TcpWorld {
         disk: FileDisk,
         messages: UnboundedReceiver<NodeMessage>,
         events: UnboundedSender<NodeMessage>,
-        requests: Receiver<IncomingEvent>,
+        requests: UnboundedReceiver<IncomingEvent>,
         hooks: NodeHooks,
         halted: Arc<std::sync::OnceLock<HaltReason>>,
     ) -> TcpWorld {
-        let NodeHooks { gate, alone, life, meter, view, watch } = hooks;
+        let NodeHooks { handlers, gate, late, alone, life, meter, view, watch } = hooks;
         TcpWorld {
             node,
             clock: Clock::new(),
@@ -144,14 +172,16 @@ impl TcpWorld {
             events,
             requests,
             connections: HashMap::new(),
+            handlers,
             gate,
+            released: VecDeque::new(),
+            late,
             alone,
             life,
             meter,
-            handling: None,
             view,
+            needs_thread_time: false,
             peers: HashMap::new(),
-            handler_time: HandlerTime::default(),
             last_generation: 0,
             watch,
             halted,
@@ -162,7 +192,7 @@ impl TcpWorld {
     fn input_of_message(&mut self, message: NodeMessage) -> Option<Input> {
         Some(match message {
             NodeMessage::Start => Input::Start,
-            NodeMessage::Disk(reply) => Input::Disk(reply),
+            NodeMessage::Disk(reply) => Input::Disk(self.late.pass(reply)?),
             NodeMessage::Command(command) => Input::Told(Box::new(command)),
             NodeMessage::Outgoing(event) => return self.receive(event),
             NodeMessage::CloseConnections(with) => {
@@ -196,15 +226,19 @@ impl TcpWorld {
                 None
             }
             GateMessage::SendResponse { connection, correlation, response } => {
-                if let Some(incoming) = self.connections.get(&connection) {
-                    let mut measured = None;
-                    if let Some(meter) = &self.meter {
-                        meter.response_sent(&response, incoming.node.is_some());
-                        measured = incoming.times.map(|times| (times, meter.response_queued()));
-                    }
-                    let command = ConnectionCommand::Respond { correlation, response, measured };
-                    let _ = incoming.commands.send(command);
-                }
+                let incoming = self.connections.get_mut(&connection)?;
+                let mut stopwatch = incoming.current.take_if(|it| it.correlation == correlation)?.stopwatch;
+                stopwatch.skip();
+                let queued = self.meter.as_ref().map(|meter| {
+                    meter.response_sent(&response, incoming.node.is_some());
+                    meter.response_queued()
+                });
+                let _ = incoming.commands.send(ConnectionCommand::Respond {
+                    correlation,
+                    response,
+                    stopwatch,
+                    queued,
+                });
                 None
             }
             GateMessage::ReceiveRequest { connection, from, correlation, request } => {
@@ -235,14 +269,57 @@ impl TcpWorld {
         }
     }
 
+    /// Handles a message that a link fault has held.
+    fn release(&mut self, message: GateMessage) -> Option<Input> {
+        let GateMessage::ReceiveRequest { connection, correlation, .. } = &message else {
+            return self.deliver(message);
+        };
+        self.stopwatch(*connection, *correlation).into_iter().for_each(Stopwatch::skip);
+        self.released.push_back(message);
+        None
+    }
+
+    fn stopwatch(&mut self, connection: ConnectionId, correlation: CorrelationId) -> Option<&mut Stopwatch> {
+        self.connections.get_mut(&connection)?.stopwatch(correlation)
+    }
+
     /// The node begins a step. If it is about a request, the request's time in the queue ends.
-    fn time_request(&mut self, input: &Input) {
-        let Input::Request { connection, .. } = input else { return };
-        if self.meter.is_some()
-            && let Some(incoming) = self.connections.get_mut(connection)
+    fn begin_step(&mut self, input: &Input) {
+        self.handlers.step_begins(input);
+        if let Input::Request { connection, correlation, .. } = input
+            && let Some(stopwatch) = self.stopwatch(*connection, *correlation)
         {
-            incoming.times = Some(RequestTimes::begin());
-            self.handling = Some(*connection);
+            stopwatch.switch(TimePart::Local);
+        }
+    }
+
+    /// A step has brought a request further.
+    fn advance(&mut self, caller: Caller, progress: Progress) {
+        let Some(incoming) = self.connections.get_mut(&caller.connection) else { return };
+        let Some(stopwatch) = incoming.stopwatch(caller.correlation) else { return };
+        stopwatch.switch(if progress == Progress::Copying {
+            TimePart::ResponseSend
+        } else {
+            TimePart::Remote
+        });
+        if self.needs_thread_time && progress != Progress::Copied {
+            let worked = NodeCommand::Worked(caller.connection, stopwatch.thread_time());
+            let _ = self.events.send(NodeMessage::Command(worked));
+        }
+        match progress {
+            Progress::Handled => incoming.unmute_if_silent(caller.correlation),
+            Progress::Copying => drop(incoming.commands.send(ConnectionCommand::HoldThread)),
+            // The response usually follows in the same step, and frees the thread.
+            Progress::Copied => {}
+        }
+    }
+
+    /// Frees the network thread of a fetch whose records are read, unless its response is on the way to that thread.
+    fn free_network_thread(&mut self, caller: Caller) {
+        if let Some(incoming) = self.connections.get_mut(&caller.connection)
+            && incoming.stopwatch(caller.correlation).is_some()
+        {
+            let _ = incoming.commands.send(ConnectionCommand::FreeThread);
         }
     }
 
@@ -278,21 +355,35 @@ impl TcpWorld {
     fn input_of_incoming(&mut self, event: IncomingEvent) -> Option<Input> {
         match event {
             IncomingEvent::Opened { connection, address, commands } => {
-                let incoming = IncomingConnection { commands, address, node: None, times: None };
+                let incoming = IncomingConnection { commands, address, node: None, current: None };
                 self.connections.insert(connection, incoming);
                 None
             }
-            IncomingEvent::Request { connection, from, correlation, request, queued } => {
-                drop(queued);
+            IncomingEvent::Request { connection, from, correlation, request, mut stopwatch, place } => {
+                drop(place);
                 let incoming = self.connections.get_mut(&connection)?;
                 if incoming.node.is_none() && from.role() != NodeRole::Client {
                     incoming.node = Some(from);
                 }
+                stopwatch.switch(TimePart::RequestQueue);
+                incoming.current =
+                    Some(CurrentRequest { correlation, stopwatch, is_silent: is_silent(&request) });
                 let peer = incoming.party();
                 let api = Some(request.api());
                 let message = GateMessage::ReceiveRequest { connection, from, correlation, request };
-                let message = self.pass_incoming(connection, Half::Request, peer, api, message)?;
+                let Some(message) = self.pass_incoming(connection, Half::Request, peer, api, message) else {
+                    // A producer with `acks=0` has many requests on a slow link at once.
+                    self.connections.get_mut(&connection)?.unmute_if_silent(correlation);
+                    return None;
+                };
                 self.deliver(message)
+            }
+            IncomingEvent::OwnRequest { connection, mut stopwatch, place } => {
+                drop(place);
+                stopwatch.switch(TimePart::ResponseQueue);
+                let _ =
+                    self.connections.get(&connection)?.commands.send(ConnectionCommand::Handled(stopwatch));
+                None
             }
             IncomingEvent::Named(command) => Some(Input::Told(Box::new(command))),
             IncomingEvent::Closed { connection } => {
@@ -365,7 +456,9 @@ impl TcpWorld {
             }
             Outgoing::Reply { connection, correlation, response, .. } => {
                 let Some(incoming) = self.connections.get_mut(&connection) else { return };
-                incoming.times.iter_mut().for_each(RequestTimes::answered);
+                if let Some(stopwatch) = incoming.stopwatch(correlation) {
+                    stopwatch.switch(TimePart::ResponseQueue);
+                }
                 let peer = incoming.party();
                 let api = Some(response.api());
                 let message = GateMessage::SendResponse { connection, correlation, response: *response };
@@ -405,21 +498,27 @@ impl World for TcpWorld {
         }
         let due = deadline.and_then(|deadline| self.clock.at(deadline));
         loop {
-            let input = match self.gate.take() {
-                Some(message) => self.deliver(message),
-                None => tokio::select! {
+            let has_handler = self.handlers.has_free();
+            let input = if let Some(message) = self.gate.take() {
+                self.release(message)
+            } else if let Some(reply) = self.late.take() {
+                Some(Input::Disk(reply))
+            } else if let Some(request) = self.released.pop_front_if(|_| has_handler) {
+                self.deliver(request)
+            } else {
+                tokio::select! {
                     biased;
                     message = self.messages.recv() => self.input_of_message(message?),
                     () = self.gate.ready() => None,
-                    event = self.requests.recv() => self.input_of_incoming(event?),
-                    () = wait_until(due) => Some(Input::Deadline),
-                },
+                    () = until(self.late.next_look()) => None,
+                    event = self.requests.recv(), if has_handler => self.input_of_incoming(event?),
+                    () = until(due) => Some(Input::Deadline),
+                }
             };
             if let Some(input) = input {
                 self.life.before_step().await;
-                self.time_request(&input);
+                self.begin_step(&input);
                 self.watch.given(self.node, &input);
-                self.handler_time.step_begins(&input);
                 return Some((self.clock.now(), input));
             }
         }
@@ -427,16 +526,9 @@ impl World for TcpWorld {
 
     fn stepped(&mut self, now: Now, effects: &mut Effects, node: &Node) {
         if let Some(meter) = &mut self.meter {
-            let handled = self.handling.take().and_then(|connection| self.connections.get_mut(&connection));
-            handled
-                .and_then(|connection| connection.times.as_mut())
-                .into_iter()
-                .for_each(RequestTimes::handled);
             meter.stepped(now, &effects.events, node);
         }
-        if let Some(command) = self.handler_time.step_ended(node) {
-            let _ = self.events.send(NodeMessage::Command(command));
-        }
+        self.needs_thread_time = needs_thread_time(node);
         self.view.stepped(&effects.events, node);
         self.watch.stepped(self.node, &effects.events);
         for event in effects.events.drain(..) {
@@ -446,22 +538,20 @@ impl World for TcpWorld {
     }
 
     fn perform(&mut self, _now: Now, effects: &mut Effects) {
+        let progress = self.handlers.step_ended(&effects.disk);
+        progress.iter().for_each(|(caller, progress)| self.advance(*caller, *progress));
         if !effects.disk.is_empty() {
             self.disk.ask(std::mem::take(&mut effects.disk));
         }
         for outgoing in effects.mail.drain(..) {
             self.send_outgoing(outgoing);
         }
+        for (caller, _) in progress.into_iter().filter(|(_, progress)| *progress == Progress::Copied) {
+            self.free_network_thread(caller);
+        }
         if let Some(why) = effects.halt {
             let _ = self.halted.set(why);
         }
         effects.clear();
-    }
-}
-
-async fn wait_until(due: Option<tokio::time::Instant>) {
-    match due {
-        Some(due) => tokio::time::sleep_until(due).await,
-        None => std::future::pending().await,
     }
 }

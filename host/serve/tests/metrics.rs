@@ -1,53 +1,15 @@
 //! The metrics of a running cluster, under Kafka's names.
 
 mod client;
+mod scraping;
 
 use std::{collections::BTreeMap, net::SocketAddr, time::Duration};
 
 use client::{Client, Tested, batch, brisk};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-};
+use scraping::{get, scrape, sum, until};
+use tokio::{io::AsyncWriteExt, net::TcpStream};
 use trial_model::{protocol::produce::Acks, units::NodeId};
 use trial_serve::{Act, Cluster, Watch};
-
-async fn get(address: SocketAddr, path: &str) -> Tested<(String, String)> {
-    let mut stream = TcpStream::connect(address).await?;
-    stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes()).await?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await?;
-    let (head, body) = answer.split_once("\r\n\r\n").ok_or("a head and a body")?;
-    Ok((head.to_owned(), body.to_owned()))
-}
-
-/// All samples, by name and labels.
-async fn scrape(address: SocketAddr) -> Tested<BTreeMap<String, f64>> {
-    let (head, body) = get(address, "/metrics").await?;
-    assert!(head.starts_with("HTTP/1.1 200 OK") && head.contains("text/plain; version=0.0.4"), "{head}");
-    let mut samples = BTreeMap::new();
-    for line in body.lines().filter(|line| !line.starts_with('#')) {
-        let (name, value) = line.rsplit_once(' ').ok_or("a name and a value")?;
-        assert!(samples.insert(name.to_owned(), value.parse()?).is_none(), "{name} occurs twice");
-    }
-    Ok(samples)
-}
-
-/// The sum of a metric over all nodes and labels.
-fn sum(samples: &BTreeMap<String, f64>, name: &str) -> f64 {
-    let named = |key: &&String| key.split('{').next() == Some(name);
-    samples.keys().filter(named).filter_map(|key| samples.get(key)).sum()
-}
-
-async fn until(address: SocketAddr, what: &str, holds: impl Fn(&BTreeMap<String, f64>) -> bool) -> Tested {
-    for _ in 0..200 {
-        if holds(&scrape(address).await?) {
-            return Ok(());
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    Err(format!("{what}: {:#?}", scrape(address).await?).into())
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_reports_metrics_under_kafkas_names() -> Tested {
@@ -92,6 +54,12 @@ async fn a_cluster_reports_metrics_under_kafkas_names() -> Tested {
         of("kafka_log_log_size", &format!("node=\"{leader}\",partition=\"0\",topic=\"orders\"")) >= bytes
     );
     assert!(of("kafka_server_socket_server_metrics_connection_count", &format!("node=\"{leader}\"")) >= 3.0);
+
+    // As in Kafka, a fetch counts under `Fetch` and under the kind of its sender.
+    for kind in ["Fetch", "FetchConsumer", "FetchFollower"] {
+        let fetches = format!("node=\"{leader}\",request=\"{kind}\"");
+        assert!(of("kafka_network_requestmetrics_remotetimems_count", &fetches) >= 1.0, "{kind}");
+    }
 
     // The parts of the requests' time add up. With acks=all most of it is spent waiting for the followers.
     let time = |part: &str| of(&format!("kafka_network_requestmetrics_{part}timems_sum"), &produce);

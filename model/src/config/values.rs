@@ -140,7 +140,7 @@ impl ConfigValue for Option<u64> {
     }
 }
 
-/// How much a codec compresses; `-1` means the codec's own default.
+/// A number; `-1` means the default of another program, such as a codec or the operating system.
 impl ConfigValue for Option<u32> {
     const KIND: ConfigType = ConfigType::Int;
     fn parse(text: &str) -> Option<Self> {

@@ -10,20 +10,27 @@
 
 mod costs;
 mod network;
+mod waiting;
 
 use alloc::{boxed::Box, collections::VecDeque, vec::Vec};
 use core::{mem, time::Duration};
 
-pub use self::costs::{Cost, RequestCosts};
 use self::network::{NetworkThread, Response};
+pub use self::{
+    costs::{Cost, RequestCosts},
+    waiting::{FinishedOperation, ThreadKind, awaited},
+};
 use crate::{
-    disk::{DiskOp, DiskReply, DiskRequest, DiskTag, FileName},
+    disk::{DiskRequest, DiskTag, FileName},
     event::RequestTimes,
     flat::FlatMap,
     machine::{Caller, ConnectionId, Effects, Input, Machine, Outgoing},
     protocol::{ApiKey, Request, produce::Acks},
     time::{Instant, Now, earliest},
 };
+
+/// More threads of one kind are not simulated. Each connection uses one at most.
+const MOST_THREADS: u32 = 4_096;
 
 /// How many threads a server has, and how long its queue may become.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,8 +149,8 @@ enum Handler {
     Idle,
     /// Works on a request until then.
     Working(Instant, Received),
-    /// Waits until these operations are done.
-    Writing(ConnectionId, Vec<(FileName, DiskTag)>),
+    /// Waits until these operations are done. If the request gets no response, its connection is muted until then.
+    Writing { connection: ConnectionId, files: Vec<(FileName, DiskTag)>, is_answered: bool },
 }
 
 /// The threads of a server, and the requests and responses that wait for them.
@@ -166,8 +173,8 @@ impl RequestThreads {
         RequestThreads {
             costs,
             longest_queue: counts.queued.max(1) as usize,
-            network: (0..counts.network.max(1)).map(|_| NetworkThread::default()).collect(),
-            handlers: (0..counts.handlers.max(1)).map(|_| Handler::Idle).collect(),
+            network: (0..counts.network.clamp(1, MOST_THREADS)).map(|_| NetworkThread::default()).collect(),
+            handlers: (0..counts.handlers.clamp(1, MOST_THREADS)).map(|_| Handler::Idle).collect(),
             queue: VecDeque::new(),
             connections: FlatMap::new(),
             accepted: 0,
@@ -202,12 +209,12 @@ impl RequestThreads {
                 self.closes(connection);
                 self.pass(now.monotonic, input, effects, work);
             }
-            other => {
-                if let Input::Disk(reply) = &other {
-                    self.disk_is_done(now.monotonic, reply);
-                }
-                self.pass(now.monotonic, other, effects, work);
+            Input::Disk(ref reply) => {
+                let (finished, asked) = (FinishedOperation::of(reply), effects.disk.len());
+                self.pass(now.monotonic, input, effects, work);
+                self.disk_is_done(now.monotonic, finished, &effects.disk[asked..]);
             }
+            other => drop(self.pass(now.monotonic, other, effects, work)),
         }
         while self.run_network(now.monotonic, effects) | self.run_handlers(now.monotonic, effects, work) {}
     }
@@ -237,20 +244,24 @@ impl RequestThreads {
         }
     }
 
-    fn disk_is_done(&mut self, now: Instant, reply: &DiskReply) {
-        let is_other = |it: &(FileName, DiskTag)| *it != (reply.file, reply.tag);
-        self.network.iter_mut().for_each(|thread| thread.copying.retain(is_other));
-        for handler in &mut self.handlers {
-            let Handler::Writing(connection, files) = handler else { continue };
-            files.retain(is_other);
+    /// The server has got the result of an operation, and asks for `next`.
+    fn disk_is_done(&mut self, now: Instant, finished: FinishedOperation, next: &[DiskRequest]) {
+        self.network.iter_mut().for_each(|thread| finished.update(&mut thread.copying, next));
+        for nth in 0..self.handlers.len() {
+            let Handler::Writing { connection, files, is_answered } = &mut self.handlers[nth] else {
+                continue;
+            };
+            finished.update(files, next);
             if !files.is_empty() {
                 continue;
             }
             if let Some(current) = self.connections.get_mut(connection).and_then(|it| it.current.as_mut()) {
                 current.times.local += now.since(current.handled);
-                current.handled = now;
+                (current.handled, current.times.remote) = (now, core::time::Duration::ZERO);
             }
-            *handler = Handler::Idle;
+            let unanswered = (!*is_answered).then_some(*connection);
+            self.handlers[nth] = Handler::Idle;
+            unanswered.into_iter().for_each(|id| self.unmute(id));
         }
     }
 
@@ -275,7 +286,7 @@ impl RequestThreads {
                 other => effects.mail.push(other),
             }
         }
-        effects.disk[disk..].iter().filter(|it| holds_a_thread(it)).map(|it| (it.file, it.tag)).collect()
+        awaited(&effects.disk[disk..])
     }
 
     /// The server has answered the request of a connection.
@@ -346,22 +357,22 @@ impl RequestThreads {
         let is_closed = self.connections.get(&id).is_none_or(|connection| connection.closed);
         let input = Input::Request { from, connection: id, correlation, request };
         let files = self.pass(now, input, effects, work);
+        let waits = ThreadKind::that_waits_for_disk(api).filter(|_| !files.is_empty());
         if is_closed {
             self.pass(now, Input::Closed { connection: id }, effects, work);
             self.connections.remove(&id);
-        } else if !is_answered {
+        } else if !is_answered && waits.is_none() {
             self.unmute(id);
         }
-        match api {
-            _ if files.is_empty() => Handler::Idle,
-            ApiKey::Fetch => {
+        match waits {
+            None => Handler::Idle,
+            Some(ThreadKind::Network) => {
                 if let Some(connection) = self.connections.get(&id) {
                     self.network[connection.thread].copying.extend(files);
                 }
                 Handler::Idle
             }
-            _ if waits_for_disk(api) => Handler::Writing(id, files),
-            _ => Handler::Idle,
+            Some(ThreadKind::Handler) => Handler::Writing { connection: id, files, is_answered },
         }
     }
 
@@ -384,27 +395,6 @@ impl RequestThreads {
             readable.push_back(id);
         }
     }
-}
-
-/// Whether a thread that needs this operation waits for it. Logs are flushed, renamed and removed by other threads.
-fn holds_a_thread(request: &DiskRequest) -> bool {
-    matches!(request.op, DiskOp::Append(_) | DiskOp::Read { .. })
-}
-
-/// Whether a request handler itself reads and writes the log. The coordinators of groups have threads of their own, and so
-/// have controllers.
-fn waits_for_disk(api: ApiKey) -> bool {
-    matches!(
-        api,
-        ApiKey::Produce
-            | ApiKey::ListOffsets
-            | ApiKey::DeleteRecords
-            | ApiKey::WriteTxnMarkers
-            | ApiKey::InitProducerId
-            | ApiKey::AddPartitionsToTxn
-            | ApiKey::AddOffsetsToTxn
-            | ApiKey::EndTxn
-    )
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use super::*;
 use crate::{
-    disk::{Content, DiskDone, FileKind},
+    disk::{Content, DiskDone, DiskOp, DiskReply, FileKind},
     event::Event,
     protocol::{ErrorCode, metadata::MetadataRequest, produce::ProduceRequest},
     time::Timestamp,
@@ -52,7 +52,9 @@ impl Bench {
                 let op = DiskOp::Append(Content::Bytes(vec![1].into()));
                 effects.disk.push(DiskRequest { tag: DiskTag(1), file: file(connection.0), op });
             }
-            effects.reply(caller, request.refused(ErrorCode::UnknownServerError));
+            if !matches!(&*request, Request::Produce(it) if it.acks == Acks::None) {
+                effects.reply(caller, request.refused(ErrorCode::UnknownServerError));
+            }
         });
         for outgoing in effects.mail {
             if let Outgoing::Reply { connection, .. } = outgoing {
@@ -70,13 +72,9 @@ impl Bench {
         self.send(connection, Request::Metadata(request));
     }
 
-    fn produce(&mut self, connection: u64) {
-        let request = ProduceRequest {
-            acks: Acks::Leader,
-            timeout: Duration::ZERO,
-            transaction: None,
-            partitions: Vec::new(),
-        };
+    fn produce(&mut self, connection: u64, acks: Acks) {
+        let request =
+            ProduceRequest { acks, timeout: Duration::ZERO, transaction: None, partitions: Vec::new() };
         self.send(connection, Request::Produce(request));
     }
 
@@ -132,13 +130,24 @@ fn requests_wait_for_a_free_handler() {
 #[test]
 fn a_handler_that_writes_is_busy_until_the_disk_is_done() {
     let mut bench = Bench::new(1, 1, 500, RequestCosts::default());
-    bench.produce(1);
+    bench.produce(1, Acks::Leader);
     bench.ask(2);
     assert_eq!(bench.served, [1], "the only handler waits for its disk");
     bench.now.monotonic = Instant::ZERO + 7 * MILLI;
     bench.written(1);
     assert_eq!(bench.served, [1, 2]);
     assert_eq!(bench.done.last().map(|times| times.request_queue), Some(7 * MILLI));
+}
+
+#[test]
+fn a_producer_without_acks_holds_one_handler_at_a_time() {
+    let mut bench = Bench::new(1, 2, 500, RequestCosts::default());
+    bench.produce(1, Acks::None);
+    bench.produce(1, Acks::None);
+    bench.ask(2);
+    assert_eq!(bench.served, [1, 2], "the second request is read when the first is written");
+    bench.written(1);
+    assert_eq!(bench.served, [1, 2, 1]);
 }
 
 #[test]

@@ -15,7 +15,10 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 
-use super::values::{bare_number, in_a_string};
+use super::{
+    request_costs::Preset,
+    values::{bare_number, in_a_string},
+};
 
 /// A partition, named by its topic and number: `orders-0`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -438,6 +441,8 @@ in_a_list!(TriggerKind, "event", TriggerKind::all(), |kind: &TriggerKind| kind.n
 pub struct Api(pub ApiKey);
 
 in_a_list!(Api, "request", ApiKey::ALL.iter().copied().map(Api), |api: &Api| api.0.name());
+
+in_a_list!(Preset, "preset", Preset::all(), |preset: &Preset| preset.name());
 
 /// A historical bug by its name: `truncate-to-local-hw`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -626,6 +626,7 @@ class Client {
         tries("KIP-848 coordinator killed", () -> coordinatorDies("new survives " + NAME, Client::modern));
         tries("KIP-848 from classic and back", Client::fromClassic);
         Transactions.tried();
+        tries("reads from a follower", Racks::readsFromAFollower);
         tries("configurations", Client::configurations);
         tries("delete topic", () -> admin.deleteTopics(List.of(NAME)).all().get());
         admin.close(Duration.ofSeconds(5));

@@ -10,7 +10,7 @@ use std::{
 use bytes::Bytes;
 use madsim::runtime::{Handle, Runtime};
 use tokio::{
-    sync::mpsc::{UnboundedSender, channel, unbounded_channel},
+    sync::mpsc::{UnboundedSender, unbounded_channel},
     time,
 };
 use trial::disk::{Disk, DiskConfig};
@@ -23,15 +23,19 @@ use trial_model::{
     node::{Node, Role},
     protocol::{NamedPartition, topics::NewTopic},
     rng::Rng,
+    threads::ThreadCounts,
     units::{NodeId, NodeRole, NodeSet, Offset, TopicPartition},
 };
 use trial_wire::{ClusterBook, Endpoint, LearnedTopicIds, Listener, TopicNames};
 
 use crate::{
-    faults::{gate::LinkGate, life::Life},
+    faults::{gate::LinkGate, life::Life, slow_disks::LateReplies},
     files::disk::{FileDisk, Platter},
     limits::Limits,
-    net::{acceptor::accept, admission::Admission, connection::Server, view::MetadataView},
+    net::{
+        acceptor::accept, admission::Admission, connection::Server, handlers::Handlers,
+        network_threads::NetworkThreads, view::MetadataView,
+    },
     runtime::TcpListener,
     watch::Watch,
     world::{NodeHooks, NodeMessage, TcpWorld},
@@ -221,6 +225,9 @@ impl Lab {
             voters: (1..=CONTROLLERS).map(NodeId::controller).collect(),
             bootstrap: (1..=BROKERS).map(NodeId::broker).collect(),
         };
+        // With few threads and a short queue, connections wait for each other.
+        let [network, handlers, queued] = [(); 3].map(|()| 1 + life.below(3) as u32);
+        let threads = NetworkThreads::new(ThreadCounts { network, handlers, queued }, None);
         let (tell, happenings) = unbounded_channel();
         machine.tell = Some(tell.clone());
         let (book, platter) = (Arc::clone(&self.book), machine.platter.clone());
@@ -233,7 +240,7 @@ impl Lab {
         let host = self.handle.get_node(machine.host).expect("the node's host was created before");
         host.spawn(async move {
             let limits = Limits::default();
-            let (requests, arriving) = channel(limits.queued_max_requests);
+            let (requests, arriving) = unbounded_channel();
             let replies = tell.clone();
             let disk = FileDisk::new(platter, move |reply| {
                 let _ = replies.send(NodeMessage::Disk(reply));
@@ -241,7 +248,9 @@ impl Lab {
             let life = Arc::new(Life::default());
             let view = Arc::new(MetadataView::new(id, NodeSet::new(), Arc::default()));
             let around = NodeHooks {
+                handlers: Handlers::new(handlers, None),
                 gate: LinkGate::new(id, Arc::default()),
+                late: LateReplies::new(id, Arc::default()),
                 alone: true,
                 life: Arc::clone(&life),
                 meter: None,
@@ -280,7 +289,7 @@ impl Lab {
                     watch,
                     requests: requests.clone(),
                 };
-                tokio::spawn(accept(listener, Arc::new(server)));
+                tokio::spawn(accept(listener, Arc::new(server), threads));
             }
             let _ = tell.send(NodeMessage::Start);
             let _ = trial_host::run(Node::new(setup, role), world).await;

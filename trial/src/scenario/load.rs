@@ -104,6 +104,7 @@ fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
     }
     version(&value, location).map_err(|problem| vec![problem])?;
     for change in changes {
+        spell_out_preset(&mut value, change);
         if let Err(why) = put(&mut value, change) {
             problems.push(Problem::new(why, location_of(location, &change.path).bytes(), OF_OPTION));
         }
@@ -218,6 +219,15 @@ fn version(value: &Value, root: JsonLocation<'_>) -> Result<(), Problem> {
             Err(Problem { other_version: true, ..problem })
         }
         _ => Ok(()),
+    }
+}
+
+/// Turns `"request_costs": NAME` into an object, if `change` sets a value within it.
+fn spell_out_preset(root: &mut Value, change: &Change) {
+    if matches!(&change.path[..], [topology, costs, _, ..] if topology == "topology" && costs == "request_costs")
+        && let Some(name @ Value::String(_)) = root.pointer_mut("/topology/request_costs")
+    {
+        *name = serde_json::json!({ "preset": name.take() });
     }
 }
 

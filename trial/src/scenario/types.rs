@@ -141,7 +141,7 @@ fn mistake(
         let wrong = rest.split('`').nth(1).unwrap_or_default();
         return unknown(rest, "unknown name", variant(location, wrong, source), shown);
     }
-    for what in ["event", "check", "request", "bug", "selector"] {
+    for what in ["event", "check", "request", "bug", "selector", "preset"] {
         if let Some(rest) = message.strip_prefix("unknown ").and_then(|rest| rest.strip_prefix(what)) {
             return unknown(rest.trim_start(), &format!("unknown {what}"), location.bytes(), shown);
         }

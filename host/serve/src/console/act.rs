@@ -16,6 +16,7 @@ use crate::{
     faults::{
         links::{Ends, LinkFault},
         requests::RequestFault,
+        slow_disks::SlowDisk,
     },
     setup,
     watch::Happened,
@@ -38,13 +39,15 @@ pub enum Act {
     Slow(NodeId, Duration),
     /// Starts a link fault. The caller chooses the number, and needs it to end the fault.
     Begin(u64, LinkFault),
-    /// Ends a link fault.
+    /// Makes a disk slow. The caller chooses the number, and needs it to end the fault.
+    SlowDisk(u64, SlowDisk),
+    /// Ends the link fault or the slow disks with this number.
     End(u64),
     /// Adds a request fault.
     Inject(Box<RequestFault>),
     /// Ends the request fault with this number, or all of them.
     Clear(Option<u64>),
-    /// Ends all link faults and request faults, and resumes paused nodes.
+    /// Ends all link faults, request faults and slow disks, and resumes paused nodes.
     Heal,
     /// Closes the connections between two sides.
     Reset(Ends, Ends),
@@ -91,7 +94,13 @@ impl Cluster {
                 self.shared.faults.begin(number, fault);
                 Ok(description)
             }
+            Act::SlowDisk(number, fault) => {
+                self.check_belongs_here(fault.node)?;
+                self.shared.slow_disks.begin(number, fault);
+                Ok(fault.to_string())
+            }
             Act::End(number) => {
+                self.shared.slow_disks.end(number);
                 self.shared.faults.end(number);
                 Ok(String::new())
             }
@@ -166,9 +175,10 @@ impl Cluster {
             0 => "there were no link faults",
             _ => "all links work again",
         };
+        let disks = if self.shared.slow_disks.end_all() { "; disks are fast again" } else { "" };
         Ok(match self.clear_request_faults() {
-            0 => links.to_owned(),
-            _ => format!("{links}; clients get ordinary responses again"),
+            0 => format!("{links}{disks}"),
+            _ => format!("{links}{disks}; clients get ordinary responses again"),
         })
     }
 

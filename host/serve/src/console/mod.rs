@@ -16,7 +16,10 @@ use trial_model::{
 use crate::{
     command::OrderSender,
     console::act::Act,
-    faults::links::{Ends, LinkFault, LinkFaultKind},
+    faults::{
+        links::{Ends, LinkFault, LinkFaultKind},
+        slow_disks::SlowDisk,
+    },
     system,
 };
 
@@ -30,10 +33,11 @@ pub const HELP: &str = "\
   cut A > B              breaks only the direction from A to B
   delay A B 200ms        delays all messages between A and B; with A > B only those from A to B
   reset A B              closes the connections between A and B
+  slow_disk NODE 200ms   lets every disk operation of a node take this much longer
   next [N] API WHAT      gives clients an error, a late response or none for their next N requests; see below
   pending                lists what `next` has asked for, and how many requests it has hit
   clear [NUMBER]         ends everything that `next` has asked for, or one entry of the list
-  heal                   ends all cuts and delays, resumes paused nodes, and does what clear does
+  heal                   ends all cuts, delays and slow disks, resumes paused nodes, and does what clear does
   status                 shows nodes, link faults, and the leader and ISR of partitions
   1, 2, 3, ...           crashes broker-1, broker-2, ..., or restarts it if it is down
   quit                   shuts the cluster down cleanly
@@ -103,9 +107,23 @@ pub fn understand_all(lines: &[String], nodes: &[NodeId]) -> Result<Vec<Order>, 
     orders.collect()
 }
 
-const COMMANDS: [&str; 15] = [
-    "crash", "restart", "shutdown", "pause", "resume", "cut", "delay", "reset", "next", "pending", "clear",
-    "heal", "status", "help", "quit",
+const COMMANDS: [&str; 16] = [
+    "crash",
+    "restart",
+    "shutdown",
+    "pause",
+    "resume",
+    "cut",
+    "delay",
+    "reset",
+    "slow_disk",
+    "next",
+    "pending",
+    "clear",
+    "heal",
+    "status",
+    "help",
+    "quit",
 ];
 
 /// Parses a line. `None` if it is empty.
@@ -158,6 +176,7 @@ pub fn understand(line: &str, nodes: &[NodeId], number: u64) -> Result<Option<Or
             let (one, other, _) = sides(rest, nodes, "reset")?;
             Ok(Some(Order::Do(vec![Act::Reset(one, other)])))
         }
+        "slow_disk" => slow_disk(rest, nodes, number).map(Some),
         "pending" => without_arguments(Order::RequestFaults),
         "clear" => match rest {
             [] => Ok(Some(Order::Do(vec![Act::Clear(None)]))),
@@ -261,13 +280,29 @@ fn between(
 ) -> Result<Option<Order>, String> {
     let what = if kind == LinkFaultKind::Cut { "cut" } else { "delay" };
     let (one, other, one_way) = sides(words, nodes, what)?;
-    // Scenarios number their faults from 0. The numbers of typed faults must be different.
-    let number = (1 << 48) + 2 * number;
+    let number = fault_number(number);
     let mut acts = vec![Act::Begin(number, LinkFault { from: one.clone(), to: other.clone(), kind })];
     if !one_way {
         acts.push(Act::Begin(number + 1, LinkFault { from: other, to: one, kind }));
     }
     Ok(Some(Order::Do(acts)))
+}
+
+/// The first of two numbers for the faults of a typed line. Scenarios number their faults from 0.
+fn fault_number(line: u64) -> u64 {
+    (1 << 48) + 2 * line
+}
+
+/// Parses `NODE... 200ms`.
+fn slow_disk(words: &[&str], nodes: &[NodeId], line: u64) -> Result<Order, String> {
+    let Some((by, names @ [_, ..])) = words.split_last() else {
+        return Err("`slow_disk` needs a node and a duration, such as `slow_disk broker-1 200ms`".into());
+    };
+    let by = parse_duration(by)?;
+    let names = names.iter().flat_map(|word| word.split(',')).filter(|name| !name.is_empty());
+    let act =
+        |name| Ok(Act::SlowDisk(fault_number(line), SlowDisk { node: node(name, nodes)?, log: None, by }));
+    names.map(act).collect::<Result<_, _>>().map(Order::Do)
 }
 
 #[cfg(test)]
@@ -300,6 +335,8 @@ mod tests {
         let fault = RequestFault::new(ApiKey::Fetch).close();
         assert_eq!(parse(" next Fetch close"), Ok(Some(Order::Do(vec![Act::Inject(Box::new(fault))]))));
         assert_eq!(parse("clear 2"), Ok(Some(Order::Do(vec![Act::Clear(Some(2))]))));
+        let slow = SlowDisk { node: NodeId::broker(2), log: None, by: std::time::Duration::from_millis(5) };
+        assert_eq!(parse("slow_disk broker-2 5ms"), Ok(Some(Order::Do(vec![Act::SlowDisk(1 << 48, slow)]))));
         assert_eq!(parse(" heal "), Ok(Some(Order::Do(vec![Act::Heal]))));
         assert_eq!([parse(""), parse("  ")], [Ok(None), Ok(None)]);
         assert_eq!(links("cut broker-1 broker-2"), ["cut broker-1 > broker-2", "cut broker-2 > broker-1"]);
@@ -324,6 +361,7 @@ mod tests {
             ("next Produze close", "Kafka has no API `Produze`: did you mean `Produce`?"),
             ("nex Produce close", "there is no command `nex`: did you mean `next`?"),
             ("clear it", "`clear` takes a number from the list of `pending`, but was given `it`"),
+            ("slow_disk 5ms", "`slow_disk` needs a node and a duration, such as `slow_disk broker-1 200ms`"),
             ("heal all", "`heal` takes no arguments, but was given `all`"),
             ("7", "there is no node `broker-7`: did you mean `broker-1`?"),
             (

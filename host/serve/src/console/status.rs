@@ -32,6 +32,9 @@ pub(crate) async fn of(cluster: &Cluster) -> String {
     for fault in shared.faults.list().iter() {
         let _ = writeln!(out, "  {fault}");
     }
+    for disk in shared.slow_disks.list() {
+        let _ = writeln!(out, "  {disk}");
+    }
     if cluster.request_faults().iter().any(RequestFaultStatus::is_pending) {
         out.push_str(&request_faults(cluster));
     }

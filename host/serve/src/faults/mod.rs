@@ -5,3 +5,4 @@ pub mod gate;
 pub mod requests;
 pub mod interference;
 pub mod life;
+pub mod slow_disks;

@@ -8,7 +8,7 @@ use std::{
 
 use prometheus::IntGauge;
 use trial_model::{
-    event::{Event, ReplicaRole},
+    event::{Event, ReplicaRole, RequestTimes},
     node::Node,
     protocol::{Request, Response, TopicRef},
     time::{Instant, Now},
@@ -16,7 +16,7 @@ use trial_model::{
 };
 use trial_wire::Api;
 
-use super::{Metrics, Queued, RequestTimes, sample::Sample};
+use super::{Metrics, Queued, sample::Sample};
 
 /// How often the gauges of a node are updated, as long as it takes steps.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -45,39 +45,46 @@ impl Traffic {
         OpenConnection(self.clone())
     }
 
-    /// Counts a request. `frame` does not include the size field.
-    pub(crate) fn request_received(&self, frame: &[u8]) -> TimedRequest {
+    /// Counts a request. `frame` does not include the size field. `request` is its content, if the node answers it.
+    pub(crate) fn request_received(&self, frame: &[u8], request: Option<&Request>) -> RequestNames {
         let number_at = |at| {
             let bytes = frame.get(at..at + 2).and_then(|bytes| bytes.try_into().ok());
             bytes.map_or(-1, i16::from_be_bytes)
         };
         let api = Api::of_key(number_at(0)).map_or("Unknown", Api::name);
+        let names = RequestNames(match request {
+            Some(Request::Fetch(it)) if it.replica.is_some() => [Some(api), Some("FetchFollower")],
+            Some(Request::Fetch(_)) => [Some(api), Some("FetchConsumer")],
+            Some(Request::AddPartitionsToTxn(it)) if it.transactions.iter().all(|it| it.verify_only) => {
+                [Some("VerifyPartitionsInTxn"), None]
+            }
+            _ => [Some(api), None],
+        });
         self.metrics.socket_in.with_label_values(&[&self.node]).inc_by(frame.len() as u64 + 4);
-        self.metrics.requests.with_label_values(&[self.node.as_str(), api, &number_at(2).to_string()]).inc();
-        TimedRequest { api, received: tokio::time::Instant::now(), times: None }
+        let version = number_at(2).to_string();
+        for name in names.0.into_iter().flatten() {
+            self.metrics.requests.with_label_values(&[self.node.as_str(), name, &version]).inc();
+        }
+        names
     }
 
-    /// Counts a request as waiting for the node until the returned value is dropped.
+    /// Counts a request as waiting for a request handler until the returned value is dropped.
     pub(crate) fn request_queued(&self) -> Queued {
         Queued::new(&self.requests)
     }
 
-    /// Counts the response to a request, and records how long the request took. Sending the response began at `sending`.
-    pub(crate) fn response_sent(&self, request: &TimedRequest, bytes: usize, sending: tokio::time::Instant) {
+    /// Records how long a request took, and the bytes of its response.
+    pub(crate) fn request_done(&self, names: RequestNames, bytes: usize, times: RequestTimes) {
         self.metrics.socket_out.with_label_values(&[&self.node]).inc_by(bytes as u64);
-        let labels = [self.node.as_str(), request.api];
-        let times = request.times.unwrap_or_else(RequestTimes::begin);
-        self.metrics.parts.observe(labels, request.received, times, sending);
+        for name in names.0.into_iter().flatten() {
+            self.metrics.parts.observe([self.node.as_str(), name], times);
+        }
     }
 }
 
-/// A request without its response yet.
-pub(crate) struct TimedRequest {
-    api: &'static str,
-    received: tokio::time::Instant,
-    /// What the node, or the connection itself, did with the request.
-    pub(crate) times: Option<RequestTimes>,
-}
+/// The values of the label `request` under which a request counts. As in Kafka, a fetch counts under two.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RequestNames([Option<&'static str>; 2]);
 
 /// An open connection.
 pub(crate) struct OpenConnection(Traffic);

@@ -5,27 +5,31 @@
 //! `kafka_server_brokertopicmetrics_messagesin_total`. Every metric has the label `node`, since a process may run
 //! several nodes. Latencies are histograms here; the exporter has quantiles instead.
 //!
-//! `meter.rs` counts events, `request_times.rs` measures requests, `sample.rs` reads gauges, and `http.rs` is the HTTP server that Prometheus scrapes.
+//! `meter.rs` counts events, `request_times.rs` records the times of requests, `thread_use.rs` those of threads,
+//! `sample.rs` reads gauges, and `http.rs` is the HTTP server that Prometheus scrapes.
 
 mod http;
 mod meter;
 mod request_times;
 mod sample;
+mod thread_use;
 
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry, TextEncoder, core::Collector};
-use trial_model::{printable::printable, units::NodeId};
+use trial_model::{printable::printable, threads::ThreadKind, units::NodeId};
 
 pub(crate) use http::serve;
-pub(crate) use meter::{Meter, TimedRequest, Traffic};
+pub(crate) use meter::{Meter, RequestNames, Traffic};
+pub(crate) use request_times::Queued;
 use request_times::RequestParts;
-pub(crate) use request_times::{Queued, RequestTimes};
 use sample::Sample;
+use thread_use::ThreadPool;
+pub(crate) use thread_use::{Busy, ThreadUse};
 
 /// The upper bounds of the latency buckets, in milliseconds.
 const BUCKETS: [f64; 15] =
@@ -59,6 +63,7 @@ pub(crate) struct Metrics {
     connections_closed: IntCounterVec,
     connections: IntGaugeVec,
     samples: Mutex<BTreeMap<NodeId, Sample>>,
+    pools: Mutex<Vec<ThreadPool>>,
 }
 
 impl Default for Metrics {
@@ -81,11 +86,11 @@ impl Default for Metrics {
             parts: RequestParts::new(&registry),
             request_queue: queue(
                 "kafka_network_requestchannel_requestqueuesize",
-                "Requests that wait for the node. queued.max.requests is the limit.",
+                "Requests that wait for a request handler. queued.max.requests is the limit.",
             ),
             response_queue: queue(
                 "kafka_network_requestchannel_responsequeuesize",
-                "Responses that wait until they are sent.",
+                "Responses that wait for their network threads.",
             ),
             messages_in: counter(
                 "kafka_server_brokertopicmetrics_messagesin_total",
@@ -179,6 +184,7 @@ impl Default for Metrics {
             ),
             connections: register(&registry, IntGaugeVec::new(connections, node)),
             samples: Mutex::default(),
+            pools: Mutex::default(),
             registry,
         }
     }
@@ -206,10 +212,21 @@ impl Metrics {
         self.samples().remove(&node);
     }
 
+    /// Begins to measure `count` threads of a node that starts. Their metrics disappear with the returned value.
+    pub(crate) fn threads(&self, node: NodeId, kind: ThreadKind, count: u32) -> Arc<ThreadUse> {
+        let usage = Arc::new(ThreadUse::new(count));
+        let mut pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner);
+        pools.retain(|pool| (pool.0, pool.1) != (node, kind));
+        pools.push((node, kind, Arc::downgrade(&usage)));
+        usage
+    }
+
     /// All metrics in Prometheus' text format.
     pub(crate) fn text(&self) -> String {
         let mut families = self.registry.gather();
         families.extend(sample::gauges(&self.samples()).gather());
+        let pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        families.extend(thread_use::gauges(&pools).gather());
         families.sort_by(|a, b| a.name().cmp(b.name()));
         TextEncoder::new().encode_to_string(&families).unwrap_or_default()
     }

@@ -9,12 +9,15 @@ use tokio::sync::Semaphore;
 use trial_model::machine::ConnectionId;
 
 use crate::{
-    net::connection::{self, Server},
+    net::{
+        connection::{self, Server},
+        network_threads::NetworkThreads,
+    },
     runtime::{JoinSet, TcpListener},
 };
 
 /// Accepts connections, each served by a task of its own. Dropping this future ends those tasks, too.
-pub(crate) async fn accept(listener: TcpListener, server: Arc<Server>) {
+pub(crate) async fn accept(listener: TcpListener, server: Arc<Server>, mut threads: NetworkThreads) {
     let seats = Arc::new(Semaphore::new(server.limits.max_connections));
     let last = AtomicU64::new(0);
     let mut connections = JoinSet::new();
@@ -35,9 +38,9 @@ pub(crate) async fn accept(listener: TcpListener, server: Arc<Server>) {
         // Fails only if the semaphore is closed, which does not happen.
         let Ok(seat) = Arc::clone(&seats).acquire_owned().await else { return };
         let id = ConnectionId(last.fetch_add(1, Ordering::Relaxed) + 1);
-        let server = Arc::clone(&server);
+        let (server, thread) = (Arc::clone(&server), threads.assign());
         connections.spawn(async move {
-            connection::serve(stream, id, address, &server).await;
+            connection::serve(stream, id, address, &server, &thread).await;
             drop(seat);
         });
     }

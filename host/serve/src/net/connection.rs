@@ -1,14 +1,18 @@
 //! Serves one connection that a client or another node has opened to this node.
 //!
 //! The next request is read only after the response to the previous request was sent, as in Kafka, which mutes a
-//! channel during a request. So responses keep their order, and a slow node slows its clients down.
+//! channel during a request. So responses keep their order, and a slow node slows its clients down. After a request
+//! without a response, the connection is muted until a request handler is done with it.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use tokio::{
     io::AsyncWrite,
-    sync::mpsc::{Sender, UnboundedReceiver, UnboundedSender, unbounded_channel},
+    sync::{
+        OwnedSemaphorePermit,
+        mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
+    },
     time::Instant,
 };
 use trial_model::{
@@ -28,13 +32,15 @@ use crate::{
         requests::RequestFaults,
     },
     limits::Limits,
-    metrics::{Queued, RequestTimes, TimedRequest, Traffic},
+    metrics::{Queued, RequestNames, Traffic},
     net::{
         admission::Admission,
         frames::{self, FrameReader, StreamError},
         member_host,
+        network_threads::{NetworkThread, ThreadShare},
         quotas::NamedClient,
         refused_clients::{RefusedClient, RefusedClients, reason_of_request, reason_of_size},
+        stopwatch::{Stopwatch, TimePart},
         view::MetadataView,
     },
     runtime::{TcpStream, split},
@@ -54,15 +60,15 @@ pub(crate) struct Server {
     pub(crate) refused_clients: Arc<RefusedClients>,
     pub(crate) admission: Arc<Admission>,
     pub(crate) watch: Watch,
-    /// The queue to the node. It is bounded: clients wait while the node is behind.
-    pub(crate) requests: Sender<IncomingEvent>,
+    /// The way to the node. Each request on it has a [`QueuePlace`], so clients wait while the node is behind.
+    pub(crate) requests: UnboundedSender<IncomingEvent>,
 }
 
 impl Server {
-    /// Counts a response. Sending it began at `sending`.
-    fn count_response(&self, request: Option<&TimedRequest>, bytes: usize, sending: Instant) {
-        if let (Some(traffic), Some(request)) = (&self.traffic, request) {
-            traffic.response_sent(request, bytes, sending);
+    /// Records a request that is over, and the bytes of its response.
+    fn count(&self, names: RequestNames, bytes: usize, stopwatch: Stopwatch) {
+        if let Some(traffic) = &self.traffic {
+            traffic.request_done(names, bytes, stopwatch.stop());
         }
     }
 
@@ -76,6 +82,14 @@ impl Server {
     }
 }
 
+/// A place in the request queue. It is free again when this is dropped.
+#[derive(Debug)]
+pub(crate) struct QueuePlace {
+    /// Set if metrics are collected.
+    _counted: Option<Queued>,
+    _permit: OwnedSemaphorePermit,
+}
+
 /// What an incoming connection reports to its node.
 #[derive(Debug)]
 pub(crate) enum IncomingEvent {
@@ -87,9 +101,12 @@ pub(crate) enum IncomingEvent {
         from: NodeId,
         correlation: CorrelationId,
         request: Request,
-        /// Set if metrics are collected.
-        queued: Option<Queued>,
+        stopwatch: Stopwatch,
+        place: QueuePlace,
     },
+    /// A request has arrived that the connection answers itself, such as ApiVersions. It waits for a request handler like
+    /// any other.
+    OwnRequest { connection: ConnectionId, stopwatch: Stopwatch, place: QueuePlace },
     /// The next requests come from another client id.
     Named(NodeCommand),
     /// The connection is closed.
@@ -103,9 +120,16 @@ pub(crate) enum ConnectionCommand {
     Respond {
         correlation: CorrelationId,
         response: Response,
+        stopwatch: Stopwatch,
         /// Set if metrics are collected.
-        measured: Option<(RequestTimes, Queued)>,
+        queued: Option<Queued>,
     },
+    /// Go on: a request handler is done with a request that the node does not answer.
+    Handled(Stopwatch),
+    /// Hold the network thread until the next command: the records of a fetch are read from the disk.
+    HoldThread,
+    /// The records are read, and the response does not follow at once.
+    FreeThread,
     /// Stop reading requests, because the client is throttled, or go on.
     Mute(bool),
     /// Close the connection.
@@ -116,8 +140,7 @@ pub(crate) enum ConnectionCommand {
 struct PendingRequest {
     call: Box<Call>,
     correlation: CorrelationId,
-    /// Set if metrics are collected.
-    timed: Option<TimedRequest>,
+    names: RequestNames,
     /// Set if a request fault has hit the request.
     interference: Option<Interference>,
 }
@@ -126,91 +149,100 @@ struct PendingRequest {
 struct ReadyResponse {
     /// `None` closes the connection instead.
     frame: Option<Bytes>,
-    /// When it is sent, if a request fault delays it.
-    due: Option<Instant>,
-    timed: Option<TimedRequest>,
+    /// How much a request fault delays it.
+    delay: Duration,
+    names: RequestNames,
+}
+
+/// What a connection waits for.
+enum ConnectionState {
+    /// The next request.
+    Reading,
+    /// The node's response.
+    Pending(PendingRequest),
+    /// A request handler, for a request with this response.
+    Answered(ReadyResponse),
+    /// A request handler, for a request without a response.
+    Silent(RequestNames),
+    /// The time at which a request fault lets this response go.
+    Late(Instant, ReadyResponse, Stopwatch),
 }
 
 /// Serves a connection until the client or the node closes it.
-pub(crate) async fn serve(stream: TcpStream, id: ConnectionId, address: SocketAddr, server: &Server) {
+pub(crate) async fn serve(
+    stream: TcpStream,
+    id: ConnectionId,
+    address: SocketAddr,
+    server: &Server,
+    thread: &NetworkThread,
+) {
     let (commands, receiver) = unbounded_channel();
     let _open = server.traffic.as_ref().map(Traffic::connection_opened);
-    if server.requests.send(IncomingEvent::Opened { connection: id, address, commands }).await.is_err() {
+    if server.requests.send(IncomingEvent::Opened { connection: id, address, commands }).is_err() {
         return;
     }
-    if let Err(why) = serve_requests(stream, id, address, server, receiver).await {
+    if let Err(why) = serve_requests(stream, Requests::new(id, address, server), thread, receiver).await {
         tracing::debug!(node = %server.node, connection = id.0, why, "closing a connection");
     }
-    let _ = server.requests.send(IncomingEvent::Closed { connection: id }).await;
+    let _ = server.requests.send(IncomingEvent::Closed { connection: id });
 }
 
 async fn serve_requests(
     mut stream: TcpStream,
-    id: ConnectionId,
-    address: SocketAddr,
-    server: &Server,
+    mut requests: Requests<'_>,
+    thread: &NetworkThread,
     mut commands: UnboundedReceiver<ConnectionCommand>,
 ) -> Result<(), String> {
+    let server = requests.server;
     stream.set_nodelay(true).map_err(|error| error.to_string())?;
-    let (mut reader, mut writer) = split(&mut stream);
+    let (mut reader, writer) = split(&mut stream);
     let mut frames = FrameReader::new(server.limits.socket_request_max_bytes);
-    let mut requests = Requests::new(id, address, server);
-    let mut pending: Option<PendingRequest> = None;
-    let mut late: Option<ReadyResponse> = None;
-    let mut is_muted = false;
+    let mut responses = Responses { writer, server, thread: ThreadShare::of(thread), is_muted: false };
+    let mut state = ConnectionState::Reading;
     loop {
         let idle = tokio::time::sleep(server.limits.connections_max_idle);
-        let is_free = pending.is_none() && late.is_none() && !is_muted;
+        if responses.is_muted {
+            responses.thread.free();
+        }
+        let is_free = matches!(state, ConnectionState::Reading) && !responses.is_muted;
+        let due = if let ConnectionState::Late(due, ..) = state { Some(due) } else { None };
         let frame: Bytes = tokio::select! {
             biased;
-            command = commands.recv() => match command {
-                None => return Err("the node has stopped".into()),
-                Some(ConnectionCommand::Close) => return Err("the node closes it".into()),
-                Some(ConnectionCommand::Mute(muted)) => {
-                    is_muted = muted;
-                    continue;
-                }
-                Some(ConnectionCommand::Respond { correlation, response, measured }) => {
-                    // Only one request is pending, so a response to any other is dropped.
-                    if let Some(mut request) = pending.take_if(|pending| pending.correlation == correlation) {
-                        if let Some(timed) = &mut request.timed {
-                            timed.times = measured.map(|(times, _)| times);
-                        }
-                        late = send(&mut writer, server, request.respond(Some(response), server)?).await?;
-                    }
-                    continue;
-                }
-            },
-            () = until_due(late.as_ref()) => {
-                if let Some(response) = late.take() {
-                    send(&mut writer, server, ReadyResponse { due: None, ..response }).await?;
+            command = commands.recv() => {
+                state = responses.obey(command.ok_or("the node has stopped")?, state).await?;
+                continue;
+            }
+            () = until(due) => {
+                if let ConnectionState::Late(_, response, stopwatch) = state {
+                    state = responses.send(ReadyResponse { delay: Duration::ZERO, ..response }, stopwatch).await?;
                 }
                 continue;
             }
-            frame = frames.next(&mut reader), if is_free => {
+            frame = responses.thread.work(frames.next(&mut reader)), if is_free => {
                 frame.map_err(|broken| requests.explain(broken))?
             }
             () = idle, if is_free => return Err("it was idle for longer than connections.max.idle.ms".into()),
         };
         // A paused node answers no new requests. That includes requests, such as ApiVersions, which are answered here
         // without asking the node.
-        server.life.until_resumed().await;
-        match requests.receive(frame).await? {
-            Received::Pending(request) => pending = Some(request),
-            Received::Ready(response) => late = send(&mut writer, server, response).await?,
-            Received::Silent => {}
+        if server.life.is_paused() {
+            responses.thread.free();
+            server.life.until_resumed().await;
         }
+        let stopwatch = Stopwatch::start();
+        state = match requests.receive(frame, stopwatch, &mut responses.thread).await? {
+            Received::Waits(state) => state,
+            Received::Ready(response) => responses.send(response, stopwatch).await?,
+        };
     }
 }
 
 /// What a connection does after it has read a request.
 enum Received {
-    /// The node will respond.
-    Pending(PendingRequest),
-    /// The response is ready.
+    /// The request is in the queue.
+    Waits(ConnectionState),
+    /// A request fault has made the response.
     Ready(ReadyResponse),
-    /// There will be no response.
-    Silent,
 }
 
 /// Reads the requests of one connection, and passes them to the node.
@@ -239,35 +271,55 @@ impl Requests<'_> {
         }
     }
 
-    async fn receive(&mut self, frame: Bytes) -> Result<Received, String> {
+    async fn receive(
+        &mut self,
+        frame: Bytes,
+        stopwatch: Stopwatch,
+        thread: &mut ThreadShare<'_>,
+    ) -> Result<Received, String> {
         let server = self.server;
-        let mut timed = server.traffic.as_ref().map(|traffic| traffic.request_received(&frame));
+        thread.take().await;
         // Reading the client id costs some time. Request faults need the client id of every request. If there are no
         // request faults, the first client id of the connection is enough: it is used only to report a refused client.
         if self.client.is_none() || !server.request_faults.is_empty() {
             self.client = client_id(&frame);
         }
-        match read_request(frame.clone(), server.listener, &mut self.session, &server.book) {
+        let mut read = read_request(frame.clone(), server.listener, &mut self.session, &server.book);
+        let request = match &mut read {
+            Ok(ReceivedRequest::Node { request, .. }) => {
+                frames::detach_batches_of_request(request, frame.len());
+                Some(&*request)
+            }
+            _ => None,
+        };
+        let names = server.traffic.as_ref().map(|traffic| traffic.request_received(&frame, request));
+        let names = names.unwrap_or_default();
+        // A request that waits until the node serves its sender must not stop the other connections.
+        thread.free();
+        match read {
             Ok(ReceivedRequest::Answer(answer)) => {
                 self.until_served(None).await;
-                if let Some(timed) = &mut timed {
-                    timed.times = Some(RequestTimes::begin());
-                }
-                let (delay, answer) = interference::of_answer(server, self.client.as_deref(), &frame, answer);
-                Ok(Received::Ready(ReadyResponse::new(answer, delay, timed)))
+                let (delay, frame) = interference::of_answer(server, self.client.as_deref(), &frame, answer);
+                let connection = self.id;
+                self.enqueue(thread, stopwatch, |stopwatch, place| IncomingEvent::OwnRequest {
+                    connection,
+                    stopwatch,
+                    place,
+                })
+                .await?;
+                Ok(Received::Waits(ConnectionState::Answered(ReadyResponse { frame, delay, names })))
             }
             Ok(ReceivedRequest::Node { call, from, mut request }) => {
                 if !is_of_replica(&request) {
                     self.until_served(from).await;
                 }
-                frames::detach_batches_of_request(&mut request, frame.len());
                 if from.is_none() {
                     member_host::note(&mut request, self.address.ip());
                     if let Some(command) = self.named.of(self.id, &frame) {
-                        let _ = server.requests.send(IncomingEvent::Named(command)).await;
+                        let _ = server.requests.send(IncomingEvent::Named(command));
                     }
                 }
-                self.pass_to_node(call, from, request, timed).await
+                self.pass_to_node(call, from, request, names, stopwatch, thread).await
             }
             Err(refused) => {
                 let reason = reason_of_request(refused, server.listener, &frame);
@@ -275,6 +327,20 @@ impl Requests<'_> {
                 Err(refused.to_string())
             }
         }
+    }
+
+    /// Puts a request into the queue, when that has room.
+    async fn enqueue(
+        &self,
+        thread: &mut ThreadShare<'_>,
+        stopwatch: Stopwatch,
+        request: impl FnOnce(Stopwatch, QueuePlace) -> IncomingEvent,
+    ) -> Result<(), String> {
+        let (permit, worked) = thread.place_in_queue().await;
+        let counted = self.server.traffic.as_ref().map(Traffic::request_queued);
+        let request =
+            request(stopwatch.with_network_thread(worked), QueuePlace { _counted: counted, _permit: permit });
+        self.server.requests.send(request).map_err(|_| "the node has stopped".to_owned())
     }
 
     /// Waits until the node serves the sender of a request. `from` is the sender, if it is a node of this cluster.
@@ -292,12 +358,14 @@ impl Requests<'_> {
         call: Box<Call>,
         from: Option<NodeId>,
         request: Request,
-        timed: Option<TimedRequest>,
+        names: RequestNames,
+        stopwatch: Stopwatch,
+        thread: &mut ThreadShare<'_>,
     ) -> Result<Received, String> {
         let server = self.server;
         self.last = self.last.next();
         let correlation = self.last;
-        let is_silent = matches!(&request, Request::Produce(request) if request.acks == Acks::None);
+        let is_silent = is_silent(&request);
         let client = self.client.as_deref();
         let mut interference = Interference::with(server, client, &call, &request, &self.session);
         if matches!(&request, Request::Fetch(_)) && interference.as_ref().is_some_and(Interference::refuses) {
@@ -308,19 +376,26 @@ impl Requests<'_> {
             None => Some(request),
         };
         let has_fault = interference.is_some();
-        let pending = PendingRequest { call, correlation, timed, interference };
+        let pending = PendingRequest { call, correlation, names, interference };
         let Some(request) = request else { return Ok(Received::Ready(pending.respond(None, server)?)) };
         // Clients have no node id. Each client gets one that is valid as long as its connection.
         let client = || NodeId::client(u32::try_from(self.id.0 % 1_000_000_000).unwrap_or(0));
         let from = from.unwrap_or_else(client);
-        let queued = server.traffic.as_ref().map(Traffic::request_queued);
-        let request = IncomingEvent::Request { connection: self.id, from, correlation, request, queued };
-        server.requests.send(request).await.map_err(|_| "the node has stopped".to_owned())?;
+        let connection = self.id;
+        self.enqueue(thread, stopwatch, |stopwatch, place| IncomingEvent::Request {
+            connection,
+            from,
+            correlation,
+            request,
+            stopwatch,
+            place,
+        })
+        .await?;
         Ok(match (is_silent, has_fault) {
-            (false, _) => Received::Pending(pending),
+            (false, _) => Received::Waits(ConnectionState::Pending(pending)),
             // A request without a response can have only one kind of fault: the connection is closed.
             (true, true) => Received::Ready(pending.respond(None, server)?),
-            (true, false) => Received::Silent,
+            (true, false) => Received::Waits(ConnectionState::Silent(names)),
         })
     }
 
@@ -334,47 +409,106 @@ impl Requests<'_> {
     }
 }
 
-impl ReadyResponse {
-    fn new(frame: Option<Bytes>, delay: Duration, timed: Option<TimedRequest>) -> ReadyResponse {
-        let due = (!delay.is_zero()).then(|| Instant::now() + delay);
-        ReadyResponse { frame, due, timed }
-    }
+/// Whether a request asks for no response.
+pub(crate) fn is_silent(request: &Request) -> bool {
+    matches!(request, Request::Produce(request) if request.acks == Acks::None)
 }
 
 impl PendingRequest {
     /// Makes the frame for the client from the node's response. There is no response if a request fault has kept the
     /// request from the node, or if the request asks for none.
     fn respond(self, response: Option<Response>, server: &Server) -> Result<ReadyResponse, String> {
-        let PendingRequest { call, timed, interference, .. } = self;
+        let PendingRequest { call, names, interference, .. } = self;
         let delay = interference.as_ref().map_or(Duration::ZERO, |interference| interference.delay);
         let frame = match (interference, response) {
             (Some(interference), response) => interference.write(&call, response, &server.book),
             (None, Some(response)) => write_response(&call, &response, &server.book).map(Some),
             (None, None) => Ok(None),
         };
-        Ok(ReadyResponse::new(frame.map_err(|error| error.to_string())?, delay, timed))
+        Ok(ReadyResponse { frame: frame.map_err(|error| error.to_string())?, delay, names })
     }
 }
 
-async fn until_due(late: Option<&ReadyResponse>) {
-    match late.and_then(|response| response.due) {
+/// Waits until `due`, or forever.
+pub(crate) async fn until(due: Option<Instant>) {
+    match due {
         Some(due) => tokio::time::sleep_until(due).await,
         None => std::future::pending().await,
     }
 }
 
-/// Sends a response, or returns it if it is not due yet. Fails if a request fault closes the connection instead.
-async fn send(
-    writer: &mut (impl AsyncWrite + Unpin),
-    server: &Server,
-    response: ReadyResponse,
-) -> Result<Option<ReadyResponse>, String> {
-    if response.due.is_some() {
-        return Ok(Some(response));
+/// Sends the responses of one connection.
+struct Responses<'a, W> {
+    writer: W,
+    server: &'a Server,
+    thread: ThreadShare<'a>,
+    /// Whether the node throttles the client.
+    is_muted: bool,
+}
+
+impl<W: AsyncWrite + Unpin> Responses<'_, W> {
+    /// Carries out a command of the node. Returns what the connection waits for next.
+    async fn obey(
+        &mut self,
+        command: ConnectionCommand,
+        state: ConnectionState,
+    ) -> Result<ConnectionState, String> {
+        match (command, state) {
+            (ConnectionCommand::Close, _) => Err("the node closes it".into()),
+            (ConnectionCommand::Mute(is_muted), state) => {
+                self.is_muted = is_muted;
+                Ok(state)
+            }
+            (ConnectionCommand::HoldThread, state) => {
+                self.thread.take().await;
+                Ok(state)
+            }
+            (
+                ConnectionCommand::Respond { correlation, response, mut stopwatch, queued },
+                ConnectionState::Pending(request),
+            ) if request.correlation == correlation => {
+                self.thread.take().await;
+                drop(queued);
+                stopwatch.switch(TimePart::ResponseSend);
+                let response = request.respond(Some(response), self.server)?;
+                self.send(response, stopwatch).await
+            }
+            (ConnectionCommand::Handled(stopwatch), ConnectionState::Answered(response)) => {
+                self.send(response, stopwatch).await
+            }
+            (ConnectionCommand::Handled(stopwatch), ConnectionState::Silent(names)) => {
+                self.server.count(names, 0, stopwatch);
+                Ok(ConnectionState::Reading)
+            }
+            // `FreeThread`, or a response to another request than the only one that is pending.
+            (_, state) => {
+                self.thread.free();
+                Ok(state)
+            }
+        }
     }
-    let frame = response.frame.ok_or("a request fault closes it")?;
-    let sending = Instant::now();
-    frames::send(writer, &frame).await.map_err(|error| error.to_string())?;
-    server.count_response(response.timed.as_ref(), frame.len(), sending);
-    Ok(None)
+
+    /// Sends a response, unless a request fault delays it. Fails if a request fault closes the connection instead.
+    ///
+    /// After a response the connection still has the thread, to look for its next request.
+    async fn send(
+        &mut self,
+        response: ReadyResponse,
+        mut stopwatch: Stopwatch,
+    ) -> Result<ConnectionState, String> {
+        if !response.delay.is_zero() {
+            self.thread.free();
+            stopwatch.switch(TimePart::ResponseQueue);
+            return Ok(ConnectionState::Late(Instant::now() + response.delay, response, stopwatch));
+        }
+        let frame = response.frame.ok_or("a request fault closes it")?;
+        let sending = async {
+            stopwatch.switch(TimePart::ResponseSend);
+            frames::send(&mut self.writer, &frame).await
+        };
+        let sent = self.thread.work(sending).await;
+        // As in Kafka, a request also counts if its client gives up during the response.
+        self.server.count(response.names, if sent.is_ok() { frame.len() } else { 0 }, stopwatch);
+        sent.map(|()| ConnectionState::Reading).map_err(|error| error.to_string())
+    }
 }

@@ -1,10 +1,9 @@
 //! What a broker on real sockets must be told for its quotas: the client id of a connection, and how long it has
 //! worked on them.
 
-use tokio::time::Instant;
 use trial_model::{
     command::NodeCommand,
-    machine::{ConnectionId, Input},
+    machine::ConnectionId,
     node::Node,
     protocol::quotas::{QuotaKind, Requester},
 };
@@ -25,25 +24,7 @@ impl NamedClient {
     }
 }
 
-/// Measures the steps in which a broker handles requests, while its cluster has a `request_percentage`.
-#[derive(Debug, Default)]
-pub(crate) struct HandlerTime {
-    is_needed: bool,
-    began: Option<(ConnectionId, Instant)>,
-}
-
-impl HandlerTime {
-    /// The node begins a step.
-    pub(crate) fn step_begins(&mut self, input: &Input) {
-        if let (true, Input::Request { connection, .. }) = (self.is_needed, input) {
-            self.began = Some((*connection, Instant::now()));
-        }
-    }
-
-    /// The step has ended. Returns the command that tells the broker its time.
-    pub(crate) fn step_ended(&mut self, node: &Node) -> Option<NodeCommand> {
-        self.is_needed =
-            matches!(node, Node::Broker(it) if it.image().quotas().has(QuotaKind::RequestPercentage));
-        self.began.take().map(|(connection, began)| NodeCommand::Worked(connection, began.elapsed()))
-    }
+/// Whether a node must be told how long its threads have worked: while its cluster has a `request_percentage`.
+pub(crate) fn needs_thread_time(node: &Node) -> bool {
+    matches!(node, Node::Broker(it) if it.image().quotas().has(QuotaKind::RequestPercentage))
 }

@@ -37,7 +37,7 @@ impl Disturbance for kind::DiskError {
     const ABOUT: AboutAction = AboutAction {
         disturbs: Disturbed::Disk,
         length: Length::Lasts,
-        on_sockets: Err("real disks cannot be made slow or faulty"),
+        on_sockets: Err("real disks cannot be made faulty"),
     };
 
     fn parts(it: &mut FailDisk) -> Parts<'_> {

@@ -8,7 +8,7 @@ impl Disturbance for kind::FullDisk {
     const ABOUT: AboutAction = AboutAction {
         disturbs: Disturbed::Disk,
         length: Length::Lasts,
-        on_sockets: Err("real disks cannot be made slow or faulty"),
+        on_sockets: Err("real disks cannot be made faulty"),
     };
 
     fn parts(it: &mut OnNode) -> Parts<'_> {

@@ -5,11 +5,8 @@ use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, fields::Sl
 impl Disturbance for kind::SlowDisk {
     type Fields = SlowNode;
 
-    const ABOUT: AboutAction = AboutAction {
-        disturbs: Disturbed::Disk,
-        length: Length::Lasts,
-        on_sockets: Err("real disks cannot be made slow or faulty"),
-    };
+    const ABOUT: AboutAction =
+        AboutAction { disturbs: Disturbed::Disk, length: Length::Lasts, on_sockets: Ok(()) };
 
     fn parts(it: &mut SlowNode) -> Parts<'_> {
         vec![("node", Part::Disk(&mut it.node)), ("by", Part::Delay(&mut it.by))]

@@ -24,11 +24,8 @@ pub struct SlowLog {
 impl Disturbance for kind::SlowLog {
     type Fields = SlowLog;
 
-    const ABOUT: AboutAction = AboutAction {
-        disturbs: Disturbed::Disk,
-        length: Length::Lasts,
-        on_sockets: Err("real disks cannot be made slow or faulty"),
-    };
+    const ABOUT: AboutAction =
+        AboutAction { disturbs: Disturbed::Disk, length: Length::Lasts, on_sockets: Ok(()) };
 
     fn parts(it: &mut SlowLog) -> Parts<'_> {
         vec![

@@ -17,7 +17,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
 };
-use trial_serve::{Act, Ended, Ends, Happened, LinkFault, command::OrderSender, console::Order};
+use trial_serve::{Act, Ended, Ends, Happened, LinkFault, SlowDisk, command::OrderSender, console::Order};
 use trial_sim::{
     simulate::AllNodes,
     trace::{
@@ -26,6 +26,7 @@ use trial_sim::{
     },
     world::{
         director::{Control, Director, PhaseEnds, Recovery, plan::Plan, workload::Workload},
+        disk::DiskFault,
         network::LinkFaultKind,
     },
 };
@@ -386,12 +387,14 @@ impl CourseThread {
                     }
                 }
             }
-            Control::EndLink(id) => Act::End(u64::from(id.0)),
+            Control::BeginDisk(node, id, DiskFault::Slow { log, add, .. }) => {
+                Act::SlowDisk(u64::from(id.0), SlowDisk { node, log, by: add })
+            }
+            Control::EndLink(id) | Control::EndDisk(_, id) => Act::End(u64::from(id.0)),
             // Not possible on a real machine. `possible` has reported these faults.
             Control::JumpClock(..)
             | Control::DriftClock(..)
             | Control::BeginDisk(..)
-            | Control::EndDisk(..)
             | Control::DamageFile(..) => return None,
             // The caller has handled these.
             Control::Say(_)
