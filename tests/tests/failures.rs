@@ -204,3 +204,45 @@ fn three_bugs_make_three_buckets() {
     }
     assert!(buckets.iter().any(|it| !it["behind"].is_null()), "two bugs are seen only behind the first");
 }
+
+/// The buckets that a command prints: for each its name and its other names, sorted.
+fn names_in(it: &Repository, args: &[&str]) -> Vec<Vec<String>> {
+    let output = it.trial(&[args, &["--no-progress", "--format", "json"]].concat());
+    let summary: Value = serde_json::from_slice(&output.stdout).expect("the summary is JSON");
+    let names = |bucket: &Value| {
+        let noticed = bucket["noticed"].as_array().into_iter().flatten();
+        let all = noticed.chain([&bucket["kind"]]).filter_map(Value::as_str);
+        let mut names: Vec<String> = all.filter(|name| !name.contains('/')).map(str::to_string).collect();
+        names.sort_unstable();
+        names
+    };
+    let mut all: Vec<Vec<String>> = summary["buckets"].as_array().into_iter().flatten().map(names).collect();
+    all.sort_unstable();
+    all
+}
+
+/// Every run commits metadata too early, and loses nothing by it.
+#[test]
+fn a_harmless_decision_is_not_blamed_for_the_panic_of_another_bug() {
+    let it = Repository::new("harmless");
+    let planted = ["--plant", "raft-ack-before-flush", "--plant", "log-truncation-not-allowed"];
+    let names = names_in(&it, &[&["fuzz", "--seeds", "12", "--shrink-time", "0s"][..], &planted].concat());
+    assert_eq!(names, [["committed-unflushed"], ["run-panicked-model-broker-replica-fetcher"]]);
+}
+
+#[test]
+fn merge_joins_the_names_that_one_bug_has_in_different_shards() {
+    let it = Repository::new("names");
+    let campaign = ["fuzz", "--plant", "poll-drops-the-rest", "--groups", "--strategy", "swarm"];
+    let campaign = [&campaign[..], &["--seeds", "6", "--shrink-time", "0s"]].concat();
+    let shards = ["1", "2", "3", "4", "5", "6"];
+    let shard =
+        |nth| names_in(&it, &[&campaign[..], &["--shard", &format!("{nth}/6"), "--out", nth]].concat());
+    let apart: Vec<Vec<String>> = shards.into_iter().flat_map(shard).collect();
+    let merged = names_in(&it, &[&["merge", "-o", "all"][..], &shards].concat());
+    assert!(merged.len() == 1 && merged[0].len() > 1, "{apart:?} became {merged:?}");
+    assert_eq!(merged, names_in(&it, &campaign));
+    let buckets = fs::read_dir(it.0.join("all/buckets")).expect("the buckets are copied");
+    let seeds = buckets.flatten().filter_map(|dir| fs::read_to_string(dir.path().join("seeds.txt")).ok());
+    assert_eq!(seeds.map(|text| text.lines().count()).collect::<Vec<_>>(), [apart.len()]);
+}

@@ -271,7 +271,7 @@ fn runs(
                 save_draft(plan, executor, findings, seen, found, watch.took());
             }
             if let Some(most) = plan.stop_after {
-                let same = seen.kinds.same();
+                let same = seen.kinds.same(|kind| found.contains_key(kind));
                 let bugs = found.keys().filter(|kind| !same.contains_key(*kind));
                 if bugs.filter(|kind| is_new(kind, seen) != Some(false)).count() >= most {
                     enough.store(true, Ordering::Relaxed);
@@ -400,6 +400,7 @@ fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: Durat
             .map(|landmark| landmark.about().to_string())
             .collect(),
         buckets,
+        kinds: seen.kinds.clone(),
         exit: 0,
     };
     for bucket in &mut summary.buckets {
@@ -432,7 +433,8 @@ fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
     drawn.into_iter().chain(given).collect()
 }
 
-fn exit_code(summary: &CampaignSummary) -> Exit {
+/// The exit code of a campaign with these results.
+pub fn exit_code(summary: &CampaignSummary) -> Exit {
     let parts = summary.buckets.iter().any(|bucket| !bucket.parts.is_empty());
     let found = summary.counted().next().is_some();
     match () {

@@ -7,10 +7,10 @@ use std::{
 
 use clap::Args;
 
-use super::{Common, Exit, Format, Output, campaign_reports, findings::write_file, reports, rundir};
+use super::{Common, Exit, Format, Output, campaign_reports, findings::write_file, fuzz, reports, rundir};
 use crate::{
     json,
-    report::campaign::{Bucket, CampaignSummary, FILE, Unreadable, human, join},
+    report::campaign::{self, Bucket, CampaignSummary, FILE, Unreadable, human, join},
     shown::ShowPath,
 };
 
@@ -66,6 +66,10 @@ fn read_parts(
 fn merge(it: &Merge, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let (parts, dirs) = read_parts(it, output)?;
     let (mut whole, from) = join(&parts).map_err(|why| output.fail(Exit::Usage, &why.0))?;
+    if whole.exit == Exit::Failed.code() && !whole.what.canary && whole.counted().next().is_none() {
+        // A failure that was new in its shard may be another name of a known one.
+        whole.exit = fuzz::exit_code(&whole).code();
+    }
     let missing = whole.missing();
     if !missing.is_empty() && whole.exit == 0 {
         // The missing shards may contain failures.
@@ -92,7 +96,8 @@ fn merge(it: &Merge, common: &Common, output: &mut Output) -> Result<Exit, Exit>
             remove_former(place);
             whole.update_commands();
             let mut buckets = whole.buckets.iter().zip(&from);
-            let copied = buckets.try_for_each(|(bucket, nth)| copy_bucket(&dirs, *nth, bucket, place));
+            let copied =
+                buckets.try_for_each(|(bucket, nth)| copy_bucket(&dirs, *nth, bucket, &whole, place));
             let written = copied.and_then(|()| campaign_reports::write_summary(place, &whole));
             // If writing fails, for example on a full disk, the summary is still printed. Failures of the campaign
             // take precedence in the exit code.
@@ -146,8 +151,15 @@ pub fn campaign_dir(place: &Path) -> PathBuf {
     if place.join(FILE).exists() { place.into() } else { latest().unwrap_or_else(|| place.into()) }
 }
 
-/// Copies a bucket from `dirs[nth]`, the shard whose run was kept. The copy's `seeds.txt` has the seeds of all shards.
-fn copy_bucket(dirs: &[PathBuf], nth: usize, bucket: &Bucket, place: &Path) -> Result<(), String> {
+/// Copies a bucket from `dirs[nth]`, the shard whose run was kept. The copy's `seeds.txt` has the seeds of all shards,
+/// also those that a shard has under another name of the bug.
+fn copy_bucket(
+    dirs: &[PathBuf],
+    nth: usize,
+    bucket: &Bucket,
+    whole: &CampaignSummary,
+    place: &Path,
+) -> Result<(), String> {
     let below = bucket.place();
     let source = dirs[nth].join(below);
     let failed = |error: std::io::Error| format!("{} cannot be copied: {error}", source.shown());
@@ -159,8 +171,10 @@ fn copy_bucket(dirs: &[PathBuf], nth: usize, bucket: &Bucket, place: &Path) -> R
             fs::copy(entry.path(), target.join(entry.file_name())).map_err(failed)?;
         }
     }
-    let seeds = dirs.iter().filter_map(|dir| json::text_of(&dir.join(below).join("seeds.txt")).ok());
-    let all: String = seeds.collect();
+    let joined = bucket.other_names().filter(|name| whole.buckets.iter().all(|other| other.kind != *name));
+    let places: Vec<String> = joined.map(campaign::below).chain([below.into()]).collect();
+    let files = dirs.iter().flat_map(|dir| places.iter().map(move |it| dir.join(it).join("seeds.txt")));
+    let all: String = files.filter_map(|file| json::text_of(&file).ok()).collect();
     let mut lines: Vec<&str> = all.lines().collect();
     lines.sort_by_key(|line| line.split(' ').next().and_then(|index| index.parse::<u64>().ok()));
     write_file(&target.join("seeds.txt"), &lines.iter().map(|line| format!("{line}\n")).collect::<String>())

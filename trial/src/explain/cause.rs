@@ -52,6 +52,7 @@ fn own_name(record: &CausalTrace, violation: &Violation, wrong: Option<&Wrong>) 
 /// Mistakes that say what an application got, or what never happened. Many bugs can lead there.
 const EFFECTS: &[Mistake] = &[
     Mistake::RefusedRecords,
+    Mistake::RefusedCurrentProducer,
     Mistake::LeftGroupUnstable,
     Mistake::DidNotRead,
     Mistake::SkippedRecords,

@@ -5,21 +5,20 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use trial_sim::{
     Scenario,
-    check::{CATALOGUE, Violation},
-    judge::consequences::consequences_of,
+    check::{Finding, Violation},
 };
 
-use super::{Case, Focus, Wrong, cause, recording, reported, setup_of, wrong, wrong::WrongSearch};
+use super::{Case, Focus, cause, reach::can_follow, recording, reported, setup_of, wrong::WrongSearch};
 use crate::search::bucket::Signature;
 
-/// A violation that came after the one that a report is about.
+/// A violation beside the one that a report is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LaterFailure {
     /// The kind of violation.
     pub signature: Signature,
     /// The violation in one line.
     pub headline: String,
-    /// The name of its cause.
+    /// The name of its cause. If it follows from an earlier violation, the cause of that one.
     pub cause: String,
     /// Whether the reported failure can have led to it, or both can have come from one mistake: they are about the same
     /// partition or group, or one promise breaks if the other does.
@@ -29,43 +28,61 @@ pub struct LaterFailure {
 }
 
 impl Case {
-    /// Explains a run like [`Case::of`], and the first later violation of each other check. Of a long run, only the reported
-    /// violation.
+    /// Explains a run like [`Case::of`], and the first violation of each other check.
     pub fn with_later(scenario: &Scenario, seed: u64) -> Option<(Case, Vec<LaterFailure>)> {
+        Case::with_causes(scenario, seed).map(|(case, _, later)| (case, later))
+    }
+
+    /// Like [`Case::with_later`], with the name of the failure's cause. That is [`Case::cause`], unless a node panicked
+    /// because of an earlier violation.
+    pub(crate) fn with_causes(scenario: &Scenario, seed: u64) -> Option<(Case, String, Vec<LaterFailure>)> {
         let (run, record) = recording::recorded_if_short(scenario, seed);
-        if record.events > recording::WHOLE {
-            return Some((Case::of_long(scenario, seed, &run, record.events)?, Vec::new()));
-        }
         let violation = reported(scenario, &run)?;
-        let search = WrongSearch::over(&record, &setup_of(scenario), &run.names);
-        let found = search.found();
-        let mut checks = BTreeSet::from([violation.check]);
-        let mut before = vec![violation.check];
-        let mut later = Vec::new();
-        for other in run.violations.iter().filter(|other| checks.insert(other.check)) {
-            // The first bug may have made wrong decisions about any partition. They do not explain everything after them.
-            let is_about = |wrong: &&Wrong| wrong.partition.is_none() || wrong.partition == other.partition;
-            let found: Vec<Wrong> = found.iter().filter(is_about).cloned().collect();
-            let focus = Focus::of(&record, &search.violations, other);
-            let wrong = wrong::choose(&record, &run.names, other, focus.anchor, &found);
-            later.push(LaterFailure {
+        let events = record.events;
+        let search =
+            (events <= recording::WHOLE).then(|| WrongSearch::over(&record, &setup_of(scenario), &run.names));
+        let case = match &search {
+            Some(search) => Case::build(&run, record, search, violation),
+            None => Case::of_long(scenario, seed, &run, events, violation),
+        };
+        let explain = |other: &Violation| match &search {
+            _ if other.check == case.violation.check => case.cause(),
+            Some(search) => {
+                let anchor = Focus::of(&case.record, &search.violations, other).anchor;
+                cause::name(&case.record, other, search.decision(&case.record, other, anchor).as_ref())
+            }
+            None => Case::of_long(scenario, seed, &run, events, other.clone()).cause(),
+        };
+        let mut all: Vec<LaterFailure> = Vec::new();
+        for other in in_order(&run.violations, &case.violation) {
+            let earlier = all.iter().find(|it| can_follow(it.signature.check(), other.check));
+            all.push(LaterFailure {
                 signature: Signature::of_violation(other, &run.names),
                 headline: other.headline.clone(),
-                cause: cause::name(&record, other, wrong.as_ref()),
-                related: are_related(&violation, other),
-                follows: consequences_of(&before, CATALOGUE).contains(other.check),
+                cause: earlier.map_or_else(|| explain(other), |it| it.cause.clone()),
+                related: are_related(&case.violation, other),
+                follows: earlier.is_some(),
             });
-            before.push(other.check);
         }
-        Some((Case::build(&run, record, &search, violation), later))
+        let own = all.iter().position(|it| it.signature.check() == case.violation.check)?;
+        let cause = all.remove(own).cause;
+        Some((case, cause, all))
     }
 }
 
+/// The first violation of each check, causes before effects. The reported one is first, unless it is a panic: a report
+/// begins with a panic, but the run ends with it.
+fn in_order<'a>(all: &'a [Violation], reported: &'a Violation) -> Vec<&'a Violation> {
+    let mut checks = BTreeSet::from([reported.check]);
+    let mut order: Vec<&Violation> = all.iter().filter(|it| checks.insert(it.check)).collect();
+    let is_panic = matches!(reported.finding, Finding::RunPanicked | Finding::NodePanicked);
+    order.insert(if is_panic { order.len() } else { 0 }, reported);
+    order
+}
+
 fn are_related(one: &Violation, other: &Violation) -> bool {
-    let follows =
-        |from: &Violation, to: &Violation| consequences_of(&[from.check], CATALOGUE).contains(to.check);
     one.partition.is_some() && one.partition == other.partition
         || one.group.is_some() && one.group == other.group
-        || follows(one, other)
-        || follows(other, one)
+        || can_follow(one.check, other.check)
+        || can_follow(other.check, one.check)
 }

@@ -12,6 +12,7 @@ mod cause;
 #[cfg(not(target_family = "wasm"))]
 mod later;
 mod focus;
+pub(crate) mod reach;
 mod wrong;
 mod chain;
 mod needed;
@@ -74,12 +75,11 @@ impl Case {
         if record.events <= recording::WHOLE {
             return Case::from(scenario, run, record);
         }
-        Case::of_long(scenario, seed, &run, record.events)
+        Some(Case::of_long(scenario, seed, &run, record.events, reported(scenario, &run)?))
     }
 
-    /// Explains a run with too many events to be recorded as a whole.
-    fn of_long(scenario: &Scenario, seed: u64, run: &Run, events: usize) -> Option<Case> {
-        let violation = reported(scenario, run)?;
+    /// Explains a violation of a run with too many events to be recorded as a whole.
+    fn of_long(scenario: &Scenario, seed: u64, run: &Run, events: usize, violation: Violation) -> Case {
         let setup = setup_of(scenario);
         let part = |whole| {
             let (record, search) =
@@ -93,9 +93,9 @@ impl Case {
         match case.wrong.as_ref().map(|wrong| wrong.at).filter(|at| *at < from) {
             Some(earlier) => {
                 drop(case);
-                Some(part(recording::around(earlier, run, events, 70)))
+                part(recording::around(earlier, run, events, 70))
             }
-            None => Some(case),
+            None => case,
         }
     }
 
@@ -109,7 +109,7 @@ impl Case {
     fn build(run: &Run, record: CausalTrace, search: &WrongSearch, violation: Violation) -> Case {
         let (names, faults) = (run.names.clone(), run.faults.clone());
         let mut focus = Focus::of(&record, &search.violations, &violation);
-        let wrong = wrong::choose(&record, &names, &violation, focus.anchor, &search.found());
+        let wrong = search.decision(&record, &violation, focus.anchor);
         if let Some(wrong) = &wrong {
             focus.nodes.insert(wrong.node);
             focus.partition = focus.partition.or(wrong.partition);

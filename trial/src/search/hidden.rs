@@ -8,11 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     bucket::Signature,
     fuzz::{BestRun, FinishedRun},
-    one_bug::is_by_chance,
 };
 
-/// In fewer runs than this, a later violation is more likely a consequence of the first one that the tables do not list.
-const FEWEST: u64 = 2;
+/// How many runs of a kind are kept. A run may fail to show it when one check alone judges it.
+const KEPT: usize = 4;
 
 /// What the runs of a campaign show beside their first violation.
 #[derive(Clone, Debug, Default)]
@@ -24,16 +23,12 @@ pub struct HiddenKinds {
 }
 
 /// A kind of failure that runs show after another one, and that does not follow from it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct HiddenKind {
-    /// The kind of violation.
-    pub signature: Signature,
-    /// The violation in one line.
-    pub headline: String,
     /// The number of runs that show it.
     pub runs: u64,
-    /// The one with the fewest faults.
-    pub best: BestRun,
+    /// Those with the fewest faults, each with its kind of violation. The best is first.
+    pub best: Vec<(BestRun, Signature)>,
     /// The kinds of failure that these runs show first.
     pub behind: BTreeSet<String>,
 }
@@ -43,40 +38,28 @@ impl HiddenKinds {
     pub fn add(&mut self, run: &FinishedRun) {
         self.runs += 1;
         self.failing += u64::from(run.failure.is_some());
-        let here = BestRun::of(run);
-        let mut causes = Vec::new();
-        for it in run.later.iter().flatten().filter(|it| !it.related && !it.follows) {
-            if run.cause.as_ref() == Some(&it.cause) || causes.contains(&&it.cause) {
-                continue;
-            }
-            causes.push(&it.cause);
-            let (signature, headline, best) = (it.signature, it.headline.clone(), here.clone());
-            let kind = self.kinds.entry(it.cause.clone());
-            let kind = kind.or_insert_with(|| HiddenKind {
-                signature,
-                headline,
-                runs: 0,
-                best,
-                behind: BTreeSet::new(),
-            });
+        let mut causes: BTreeSet<&String> = run.cause.iter().collect();
+        for it in run.later.iter().flatten().filter(|it| !it.follows && causes.insert(&it.cause)) {
+            let kind = self.kinds.entry(it.cause.clone()).or_default();
             kind.runs += 1;
             kind.behind.extend(run.kind());
-            if (here.faults(), here.index) < (kind.best.faults(), kind.best.index) {
-                (kind.signature, kind.headline, kind.best) =
-                    (it.signature, it.headline.clone(), here.clone());
-            }
+            kind.best.push((BestRun::of(run), it.signature));
+            kind.best.sort_by_key(|(run, _)| (run.faults(), run.index));
+            kind.best.truncate(KEPT);
         }
     }
 
-    /// The kinds that no run shows first, though only because nearly every run fails in another way before. If most runs pass
-    /// and a kind is still never alone, it follows from the other one.
+    /// The kinds that no run shows first, though only because most runs fail in another way before. If most runs pass and a
+    /// kind is still never alone, it follows from the other one in a way that the tables do not list.
     pub fn alone<'a>(
         &'a self,
         is_found: impl Fn(&str) -> bool + 'a,
     ) -> impl Iterator<Item = (&'a String, &'a HiddenKind)> {
-        let never_first = self.kinds.iter().filter(move |(cause, _)| !is_found(cause));
-        never_first
-            .filter(|(_, kind)| kind.runs >= FEWEST && is_by_chance(self.failing, self.runs, kind.runs))
+        let passing = self.runs - self.failing;
+        // Once is enough only if hardly any run could have shown it first.
+        let fewest = if passing * 10 <= self.runs { 1 } else { 2 };
+        let is_hidden = move |kind: &HiddenKind| kind.runs >= fewest && passing <= self.failing;
+        self.kinds.iter().filter(move |(cause, kind)| !is_found(cause) && is_hidden(kind))
     }
 }
 
@@ -132,6 +115,13 @@ mod tests {
         assert_eq!(alone(&runs), [("rare".into(), 3)]);
         let runs: Vec<FinishedRun> = (0..20).map(|nth| behind(nth, "found")).collect();
         assert_eq!(alone(&runs), []);
+    }
+
+    #[test]
+    fn a_bug_is_hidden_also_if_another_one_needs_the_same_faults() {
+        let runs =
+            (0..40).map(|nth| run(nth, (nth < 28).then_some("frequent"), (nth < 12).then_some("rare")));
+        assert_eq!(alone(&runs.collect::<Vec<_>>()), [("rare".into(), 12)]);
     }
 
     #[test]

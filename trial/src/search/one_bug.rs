@@ -1,136 +1,202 @@
 //! Which kinds of failure of a campaign come from one bug?
 //!
 //! The wrong decision behind a failure mostly names the bug. But one bug can lead to several wrong decisions, and sometimes
-//! only its effects are seen. A campaign shows how its failures belong together: in some runs both are seen.
+//! only its effects are seen. A table says which names belong to one mechanism, and the runs show what else belongs together.
 //!
 //! Nothing here knows which bugs are planted.
 
+mod faces;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_sim::{
-    check::{CATALOGUE, Kind},
-    judge::consequences::consequences_of,
+use serde::{Deserialize, Serialize};
+
+use self::faces::FACES;
+use super::fuzz::FinishedRun;
+use crate::explain::{
+    is_decision,
+    reach::{can_follow, is_liveness},
 };
 
-use super::fuzz::FinishedRun;
-use crate::explain::is_decision;
-
-/// What is more likely than this can be chance. In thousandths.
-const BY_CHANCE: u64 = 350;
-
-/// For each check, others that the same bug can break instead, mostly in another run. These are no consequences: the second
-/// promise can break without the first.
-const INSTEAD: &[(&str, &[&str])] = &[
-    ("producers_fail_for_a_reason", &["transactions_end_one_way", "no_torn_transactions"]),
-    ("reads_never_go_back", &["no_skipped_records", "consumers_reach_the_end"]),
-    ("no_skipped_records", &["consumers_reach_the_end"]),
-];
+/// A kind is rare beside one that has this many times its runs.
+const RARE: u64 = 4;
+/// This check fails with any liveness check, and is reported before it.
+const UNREAD: &str = "acked_records_are_read";
 
 /// What the runs of a campaign say about each kind of failure.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KindsSeen {
     /// The number of runs, also of those that passed.
     runs: u64,
     kinds: BTreeMap<String, KindSeen>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 struct KindSeen {
-    /// The number of runs that count for it.
-    runs: u64,
-    /// The number of runs that were explained.
-    explained: u64,
-    /// The checks that noticed it.
-    checks: BTreeSet<&'static str>,
-    /// How many of the explained runs show each other kind later on, as something that can belong to the same bug.
+    /// The number of runs that show it first.
+    first: u64,
+    /// The number of runs that show it after a failure from which it does not follow.
+    later: u64,
+    /// What the checks have reported about it, as `CHECK/HASH`, and in how many runs.
+    noticed: BTreeMap<String, u64>,
+    /// How many of its runs break the promise of each other check afterwards.
     with: BTreeMap<String, u64>,
 }
 
+/// A kind of failure with its name.
+type Named<'a> = (&'a str, &'a KindSeen);
+
 impl KindsSeen {
+    /// Whether no run has failed.
+    pub fn is_empty(&self) -> bool {
+        self.kinds.is_empty()
+    }
+
     /// Adds a run.
     pub fn add(&mut self, run: &FinishedRun) {
         self.runs += 1;
         let (Some(failure), Some(kind)) = (&run.failure, run.kind()) else { return };
-        let seen = self.kinds.entry(kind.clone()).or_default();
-        seen.runs += 1;
-        seen.checks.insert(failure.check());
-        let Some(later) = &run.later else { return };
-        seen.explained += 1;
-        let related = later.iter().filter(|it| it.related && it.cause != kind);
-        for other in related.map(|it| &it.cause).collect::<BTreeSet<_>>() {
-            *seen.with.entry(other.clone()).or_default() += 1;
-        }
-    }
-
-    /// Adds a kind that runs show only after another failure.
-    pub fn add_hidden(&mut self, kind: &str, check: &'static str, runs: u64) {
-        let seen = self.kinds.entry(kind.into()).or_default();
-        seen.runs += runs;
-        seen.checks.insert(check);
-    }
-
-    /// The kinds that come from the same bug as a more frequent kind, each with that kind.
-    pub fn same(&self) -> BTreeMap<String, String> {
-        let mut order: Vec<(&str, &KindSeen)> =
-            self.kinds.iter().map(|(kind, seen)| (&**kind, seen)).collect();
-        // Of equally frequent kinds, a wrong decision says more than its effect.
-        order.sort_by_key(|(kind, seen)| (seen.runs, is_decision(kind), *kind));
-        let mut into: BTreeMap<String, String> = BTreeMap::new();
-        for (nth, one) in order.iter().enumerate() {
-            let (kind, seen) = one;
-            let more_frequent = || order[nth + 1..].iter().rev();
-            let always_there = more_frequent().find(|(other, by)| self.always_shows(seen, other, by));
-            let is_effect = |other: &&(&str, &KindSeen)| {
-                !is_decision(kind) && (leads_to(other, one) || !is_decision(other.0) && leads_to(one, other))
-            };
-            if let Some((other, _)) = always_there.or_else(|| more_frequent().find(is_effect)) {
-                into.insert((*kind).into(), (*other).into());
+        let later = run.later.as_deref().unwrap_or_default();
+        let mut causes = BTreeSet::new();
+        for it in later.iter().filter(|it| it.cause != kind) {
+            let seen = self.kinds.entry(it.cause.clone()).or_default();
+            if causes.insert(&it.cause) {
+                seen.later += 1;
+                *seen.noticed.entry(it.signature.to_string()).or_default() += 1;
+            } else {
+                *seen.with.entry(it.signature.check().into()).or_default() += 1;
             }
         }
-        into.keys().map(|kind| (kind.clone(), end_of(&into, kind).to_string())).collect()
+        let seen = self.kinds.entry(kind).or_default();
+        seen.first += 1;
+        *seen.noticed.entry(failure.kind()).or_default() += 1;
+        for it in later {
+            *seen.with.entry(it.signature.check().into()).or_default() += 1;
+        }
     }
 
-    /// Whether every run of a kind shows the kind `other` later on, and not by chance: a bug that shows in most runs is seen
-    /// beside each other bug.
-    fn always_shows(&self, seen: &KindSeen, other: &str, by: &KindSeen) -> bool {
-        seen.explained > 0
-            && seen.with.get(other) == Some(&seen.explained)
-            && !is_by_chance(by.runs, self.runs, seen.explained)
+    /// Adds what the `runs` runs of a shard say.
+    pub fn add_shard(&mut self, shard: &KindsSeen, runs: u64) {
+        let add = |sum: &mut u64, more: u64| *sum = sum.saturating_add(more);
+        add(&mut self.runs, runs);
+        for (kind, there) in &shard.kinds {
+            let seen = self.kinds.entry(kind.clone()).or_default();
+            add(&mut seen.first, there.first);
+            add(&mut seen.later, there.later);
+            for (here, there) in [(&mut seen.noticed, &there.noticed), (&mut seen.with, &there.with)] {
+                there.iter().for_each(|(name, runs)| add(here.entry(name.clone()).or_default(), *runs));
+            }
+        }
+    }
+
+    /// Of the kinds that have a bucket, those that come from the bug behind another one, each with that kind.
+    pub fn same(&self, has_bucket: impl Fn(&str) -> bool) -> BTreeMap<String, String> {
+        let all = self.kinds.iter().map(|(kind, seen)| (&**kind, seen));
+        let mut order: Vec<Named<'_>> = all.filter(|(kind, _)| has_bucket(kind)).collect();
+        // The most frequent comes first. Of equally frequent kinds, a wrong decision says more than its effect.
+        order.sort_by_key(|(kind, seen)| std::cmp::Reverse((seen.runs(), is_decision(kind), *kind)));
+        let mut into: BTreeMap<&str, &str> = BTreeMap::new();
+        for (nth, one) in order.iter().enumerate().rev() {
+            // The kinds that were joined to it count for it.
+            let family = order.iter().filter(|(kind, _)| end_of(&into, kind) == one.0);
+            let runs = family.fold(0, |runs, (_, seen)| seen.runs().saturating_add(runs));
+            let noticed_later = order.iter().filter(|other| self.is_noticed_before(*one, **other));
+            let more_frequent = order[..nth].iter().filter(|other| self.comes_from(*one, runs, **other));
+            let by_runs = noticed_later.chain(more_frequent).map(|(kind, _)| *kind);
+            let mut bugs = faces_of(*one, &order, nth).into_iter().chain(by_runs);
+            if let Some(bug) = bugs.find(|other| end_of(&into, other) != one.0) {
+                into.insert(one.0, bug);
+            }
+        }
+        into.keys().map(|kind| (kind.to_string(), end_of(&into, kind).to_string())).collect()
+    }
+
+    /// Whether a kind is an effect of another one that is noticed later in each of its runs. For example, the audit misses a
+    /// record, and the next check finds that its consumer has skipped it.
+    fn is_noticed_before(&self, (kind, seen): Named<'_>, (_, by): Named<'_>) -> bool {
+        let leads_there = |check: &str| seen.checks().all(|effect| can_follow(check, effect));
+        let always = by.with.keys().map(String::as_str).filter(|check| by.always_shows(check));
+        !is_decision(kind)
+            && by.runs() < self.runs - self.runs / RARE
+            && by.checks().chain(always).any(|check| seen.always_shows(check) && leads_there(check))
+    }
+
+    /// Whether a kind that `runs` runs show comes from the bug behind a more frequent one.
+    fn comes_from(&self, (kind, seen): Named<'_>, runs: u64, (other, by): Named<'_>) -> bool {
+        let is_rare = runs.saturating_mul(RARE) <= by.runs();
+        // Each of its runs shows the other kind, too. That says nothing if many runs do.
+        let always = by.checks().any(|check| seen.always_shows(check));
+        let many = self.runs / if is_decision(kind) { RARE } else { 2 };
+        if always && is_rare && by.runs() < many {
+            return true;
+        }
+        if is_decision(kind) {
+            return false;
+        }
+        // More runs have explained the same violation. Many bugs keep a cluster from recovering, so there it takes far more.
+        let is_explained = |(noticed, runs): (&String, &u64)| {
+            let fewest = if is_liveness(check_of(noticed)) { runs.saturating_mul(RARE) } else { *runs };
+            check_of(noticed) != UNREAD && by.noticed.get(noticed).is_some_and(|there| *there >= fewest)
+        };
+        if (is_decision(other) || kind.contains('/')) && seen.noticed.iter().any(is_explained) {
+            return true;
+        }
+        let follows = |check: &str| by.checks().any(|earlier| can_follow(earlier, check));
+        // A cluster that does not recover is not always in the same state when the run ends.
+        let is_stuck = |it: &KindSeen| it.checks().all(|check| is_liveness(check) || check == UNREAD);
+        is_rare
+            && seen.checks().all(follows)
+            && (is_stuck(seen) && is_stuck(by) || seen.checks().any(|it| self.is_typical(it, by, runs)))
+    }
+
+    /// Whether the runs of the kind `by` break the promise of a check more than twice as often as the other runs, of which
+    /// `alone` do.
+    fn is_typical(&self, check: &str, by: &KindSeen, alone: u64) -> bool {
+        let (there, others) = (u128::from(by.with(check)), u128::from(self.runs.saturating_sub(by.runs())));
+        there > 1 && there * others / 2 > u128::from(alone) * u128::from(by.runs())
     }
 }
 
-/// Whether it can be chance that all of `times` runs show something that `runs` of `all` runs show.
-pub(super) fn is_by_chance(runs: u64, all: u64, times: u64) -> bool {
-    let share = runs * 1_000 / all.max(1);
-    // After so many factors, any share below one is next to nothing.
-    (0..times.min(1_000)).fold(1_000, |chance, _| chance * share / 1_000) > BY_CHANCE
+impl KindSeen {
+    fn runs(&self) -> u64 {
+        self.first.saturating_add(self.later)
+    }
+
+    fn checks(&self) -> impl Iterator<Item = &str> {
+        self.noticed.keys().map(|it| check_of(it))
+    }
+
+    fn always_shows(&self, check: &str) -> bool {
+        self.with(check) == self.runs()
+    }
+
+    fn with(&self, check: &str) -> u64 {
+        self.with.get(check).copied().unwrap_or(0)
+    }
 }
 
-/// Whether an effect, for which no decision is known to be wrong, can come from the bug behind `cause`.
-fn leads_to(&(cause, by): &(&str, &KindSeen), &(effect, of): &(&str, &KindSeen)) -> bool {
-    // Other runs have explained the same violation.
-    if is_decision(cause) && by.checks.intersection(&of.checks).next().is_some() {
-        return true;
-    }
-    let can_break = |(check, instead): &(&str, &[&str])| {
-        by.checks.contains(check) && instead.iter().any(|other| of.checks.contains(other))
-    };
-    if INSTEAD.iter().any(can_break) {
-        return true;
-    }
-    // A cluster that does not recover breaks many promises. Then only runs can show what belongs together.
-    let are_together = by.with.contains_key(effect) || of.with.contains_key(cause);
-    let is_liveness = |name: &str| CATALOGUE.iter().any(|it| it.name == name && it.kind == Kind::Liveness);
-    let checks: Vec<&str> = by.checks.iter().copied().collect();
-    let follows = consequences_of(&checks, CATALOGUE);
-    let any_is_liveness = checks.iter().any(|check| is_liveness(check));
-    of.checks
-        .iter()
-        .any(|check| follows.contains(check) && (are_together || !any_is_liveness && !is_liveness(check)))
+fn check_of(noticed: &str) -> &str {
+    noticed.split('/').next().unwrap_or(noticed)
+}
+
+/// The kinds of which `order[nth]` is another face, the most likely first: causes before effects, and then those that runs
+/// show together with it.
+fn faces_of<'a>((kind, seen): Named<'_>, order: &[Named<'a>], nth: usize) -> Vec<&'a str> {
+    let rows = || FACES.iter().filter(|row| row.effects.contains(&kind));
+    let is_cause = |other: &str| rows().any(|row| row.causes.contains(&other));
+    let is_effect = |other: &str| rows().any(|row| row.effects.contains(&other));
+    let fits =
+        |(place, (other, _)): &(usize, &Named<'_>)| is_cause(other) || *place < nth && is_effect(other);
+    let mut found: Vec<Named<'a>> = order.iter().enumerate().filter(fits).map(|(_, it)| *it).collect();
+    let are_together =
+        |by: &KindSeen| seen.checks().any(|it| by.with(it) > 0) || by.checks().any(|it| seen.with(it) > 0);
+    found.sort_by_key(|(other, by)| (!is_cause(other), !are_together(by)));
+    found.into_iter().map(|(other, _)| other).collect()
 }
 
 /// The kind at the end of a chain.
-fn end_of<'a>(into: &'a BTreeMap<String, String>, kind: &'a str) -> &'a str {
+fn end_of<'a>(into: &BTreeMap<&'a str, &'a str>, kind: &'a str) -> &'a str {
     let mut end = kind;
     while let Some(next) = into.get(end) {
         end = next;
@@ -139,73 +205,91 @@ fn end_of<'a>(into: &'a BTreeMap<String, String>, kind: &'a str) -> &'a str {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    /// A kind of failure: its runs, the check that noticed it, and the kinds that its runs show later on.
-    struct Kind<'a>(&'a str, u64, &'static str, &'a [(&'a str, u64)]);
+    /// A kind of failure: its runs, the check that noticed it, and the checks that fail later in its runs.
+    pub struct Kind<'a>(pub &'a str, pub u64, pub &'a str, pub &'a [(&'a str, u64)]);
 
-    fn campaign(runs: u64, kinds: &[Kind<'_>]) -> KindsSeen {
+    pub fn campaign(runs: u64, kinds: &[Kind<'_>]) -> KindsSeen {
         let seen = |Kind(kind, runs, check, with): &Kind<'_>| {
             let with = with.iter().map(|(other, runs)| (other.to_string(), *runs)).collect();
-            (kind.to_string(), KindSeen { runs: *runs, explained: *runs, checks: [*check].into(), with })
+            let noticed = [(format!("{check}/0000"), *runs)].into();
+            (kind.to_string(), KindSeen { first: *runs, later: 0, noticed, with })
         };
         KindsSeen { runs, kinds: kinds.iter().map(seen).collect() }
     }
 
-    fn same(seen: &KindsSeen) -> Vec<(String, String)> {
-        seen.same().into_iter().collect()
+    /// The joined names in a campaign of 100 runs.
+    fn same(kinds: &[Kind<'_>]) -> Vec<String> {
+        let same = campaign(100, kinds).same(|_| true);
+        same.into_iter().map(|(kind, bug)| format!("{kind} is {bug}")).collect()
     }
 
-    fn pair(one: &str, other: &str) -> Vec<(String, String)> {
-        vec![(one.into(), other.into())]
+    const NONE: [&str; 0] = [];
+
+    #[test]
+    fn a_rare_kind_that_always_comes_with_another_one_is_the_same_bug() {
+        let back = |with| Kind("group-generation-goes-back", 2, "generations_only_grow", with);
+        let behind = |runs| Kind("replica-stays-out-of-sync", runs, "isr_is_full", &[]);
+        let always: &[(&str, u64)] = &[("isr_is_full", 2)];
+        assert_eq!(
+            same(&[back(always), behind(20)]),
+            ["group-generation-goes-back is replica-stays-out-of-sync"]
+        );
+        // A bug that most runs show comes with all others.
+        assert_eq!(same(&[back(always), behind(70)]), NONE);
+        assert_eq!(same(&[back(&[("isr_is_full", 1)]), behind(20)]), NONE);
     }
 
     #[test]
-    fn a_kind_that_always_comes_with_another_one_is_the_same_bug() {
-        let early = |with| Kind("commits-too-early", 2, "commits_follow_processing", with);
-        let skips = |runs| Kind("skipped-records", runs, "no_skipped_records", &[]);
-        let always: &[(&str, u64)] = &[("skipped-records", 2)];
-        let found = same(&campaign(100, &[early(always), skips(30)]));
-        assert_eq!(found, pair("commits-too-early", "skipped-records"));
-        // A bug that nearly every run shows comes with all others.
-        assert_eq!(same(&campaign(100, &[early(always), skips(95)])), []);
-        assert_eq!(same(&campaign(100, &[early(&[("skipped-records", 1)]), skips(30)])), []);
+    fn a_lost_record_belongs_to_a_consumer_only_if_that_has_skipped_it_each_time() {
+        let gone = |with| Kind("acked-record-gone", 9, "acked_records_are_readable", with);
+        let skipped = || Kind("skipped-records", 5, "no_skipped_records", &[]);
+        assert_eq!(
+            same(&[gone(&[("no_skipped_records", 9)]), skipped()]),
+            ["acked-record-gone is skipped-records"]
+        );
+        assert_eq!(same(&[gone(&[("no_skipped_records", 8)]), skipped()]), NONE);
     }
 
     #[test]
-    fn an_effect_belongs_to_the_wrong_decision_that_can_lead_to_it() {
-        let served = Kind("served-open-transaction", 9, "no_uncommitted_reads", &[]);
-        let aborted = Kind("reads-aborted-record", 9, "no_aborted_reads", &[]);
-        let found = same(&campaign(100, &[served, aborted]));
-        assert_eq!(found, pair("reads-aborted-record", "served-open-transaction"));
+    fn an_effect_belongs_to_its_wrong_decision_even_if_it_is_more_frequent() {
+        let ended = Kind("ended-other-transaction", 1, "transactions_end_one_way", &[]);
+        let refused = Kind("refused-current-producer", 9, "producers_fail_for_a_reason", &[]);
+        assert_eq!(same(&[ended, refused]), ["refused-current-producer is ended-other-transaction"]);
         // Two wrong decisions are two bugs, even if one can lead to the other's violation.
-        let truncated = Kind("truncated-committed", 5, "no_truncation_below_high_watermark", &[]);
+        let truncated = Kind("truncated-committed", 2, "no_truncation_below_high_watermark", &[]);
         let alone = Kind("committed-without-waiting", 9, "isr_members_agree", &[]);
-        assert_eq!(same(&campaign(100, &[truncated, alone])), []);
+        assert_eq!(same(&[truncated, alone]), NONE);
     }
 
     #[test]
-    fn a_cluster_that_does_not_recover_is_one_bug_only_if_runs_show_it() {
-        let leaderless = |with| Kind("no-leader-elected", 9, "partitions_have_leaders", with);
-        let unstable = || Kind("group-unknown", 5, "groups_become_stable", &[]);
-        assert_eq!(same(&campaign(100, &[leaderless(&[]), unstable()])), []);
-        let both = leaderless(&[("group-unknown", 1)]);
-        assert_eq!(same(&campaign(100, &[both, unstable()])), pair("group-unknown", "no-leader-elected"));
+    fn an_effect_that_often_comes_without_its_usual_cause_is_another_bug() {
+        let unfenced =
+            || Kind("commit-not-fenced", 20, "commits_are_fenced", &[("committed_offsets_never_go_back", 9)]);
+        let back = |runs| Kind("committed-offset-goes-back", runs, "committed_offsets_never_go_back", &[]);
+        assert_eq!(same(&[unfenced(), back(8)]), NONE);
+        assert_eq!(same(&[unfenced(), back(1)]), ["committed-offset-goes-back is commit-not-fenced"]);
     }
 
     #[test]
-    fn every_name_is_a_check() {
-        for (check, instead) in INSTEAD {
-            for name in [check].into_iter().chain(*instead) {
-                assert!(CATALOGUE.iter().any(|it| it.name == *name), "there is no check `{name}`");
-            }
-        }
+    fn a_cluster_that_does_not_recover_now_and_then_ends_in_another_state() {
+        let leaderless = || Kind("no-quorum-leader", 20, "quorum_elects_leader", &[]);
+        let unstable = |runs| Kind("left-group-unstable", runs, "groups_become_stable", &[]);
+        assert_eq!(same(&[leaderless(), unstable(1)]), ["left-group-unstable is no-quorum-leader"]);
+        assert_eq!(same(&[leaderless(), unstable(9)]), NONE);
+        // A group does not keep the controllers from electing a leader.
+        assert_eq!(same(&[Kind("no-quorum-leader", 1, "quorum_elects_leader", &[]), unstable(20)]), NONE);
     }
 
     #[test]
-    fn chance_is_less_likely_with_every_run() {
-        assert!(is_by_chance(100, 100, 50) && is_by_chance(90, 100, 5) && !is_by_chance(90, 100, 20));
-        assert!(!is_by_chance(30, 100, 1) && is_by_chance(50, 100, 1) && !is_by_chance(0, 0, 1));
+    fn a_kind_without_a_bucket_takes_no_other() {
+        let kinds = [
+            Kind("brokers-behind", 9, "metadata_converges", &[]),
+            Kind("left-fenced", 1, "brokers_are_unfenced", &[]),
+        ];
+        assert_eq!(same(&kinds), ["left-fenced is brokers-behind"]);
+        assert!(campaign(100, &kinds).same(|kind| kind != "brokers-behind").is_empty());
     }
 }

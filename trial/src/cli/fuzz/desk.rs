@@ -68,24 +68,22 @@ impl RunExecutor<'_> {
         let mut worker = self.worker();
         let mut worker_without_canary = self.worker_without_canary.clone().map(WorkerSlot::new);
         move |proposal| {
-            let mut tried = self.try_one(&mut worker, proposal)?;
-            if let (Some(tried), Some(worker_without_canary)) = (&mut tried, &mut worker_without_canary)
+            let Some((mut tried, findings)) = self.try_one(&mut worker, proposal)? else { return Ok(None) };
+            if let Some(worker_without_canary) = &mut worker_without_canary
                 && tried.failure.is_some()
-                && self.try_one(worker_without_canary, proposal)?.is_none_or(|other| other.failure.is_some())
+                && self.try_one(worker_without_canary, proposal)?.is_none_or(|(it, _)| it.failure.is_some())
             {
                 tried.failure = None;
             }
-            if let Some(tried) = &mut tried {
-                self.name_cause(&mut worker, tried);
-            }
-            Ok(tried)
+            self.name_cause(&mut worker, &mut tried, &findings);
+            Ok(Some(tried))
         }
     }
 
     /// Finds the cause of a run that broke a promise.
-    fn name_cause(&self, worker: &mut WorkerSlot, tried: &mut FinishedRun) {
+    fn name_cause(&self, worker: &mut WorkerSlot, tried: &mut FinishedRun, findings: &str) {
         let Some(Failure::Broken { signature, .. }) = &tried.failure else { return };
-        let named = self.causes.name(&signature.to_string(), || {
+        let named = self.causes.name(&format!("{signature} {findings}"), || {
             let explained = self.explain(worker, &tried.scenario, Seed(tried.seed))?;
             // Several checks may have noticed the same cause. But an explanation knows nothing of checks that are off.
             let is_it = self.campaign.without.is_empty() || explained.check == signature.check();
@@ -94,7 +92,7 @@ impl RunExecutor<'_> {
             is_it.then_some((explained.cause, later))
         });
         if let Some((cause, later)) = named {
-            (tried.cause, tried.later) = (Some(cause), later);
+            (tried.cause, tried.later) = (Some(cause), Some(later));
         }
     }
 
@@ -113,12 +111,13 @@ impl RunExecutor<'_> {
         run + (run / 10).max(Duration::from_millis(500))
     }
 
-    /// Runs a scenario of the campaign. Returns `None` after an interruption. Fails if no worker can be started.
+    /// Runs a scenario of the campaign. Returns the run and all that its checks have found, or `None` after an interruption.
+    /// Fails if no worker can be started.
     pub fn try_one(
         &self,
         worker: &mut WorkerSlot,
         proposal: &Proposal,
-    ) -> Result<Option<FinishedRun>, String> {
+    ) -> Result<Option<(FinishedRun, String)>, String> {
         let began = std::time::Instant::now();
         let ask = WorkerRequest::Try(
             Box::new(Scenario::clone(&proposal.scenario)),
@@ -127,7 +126,8 @@ impl RunExecutor<'_> {
         );
         let failure = match worker.ask(&ask, self.limit(), self.keeps_waiting) {
             WorkerReply::Response(WorkerResponse::Tried(outcome)) => {
-                return outcome.tried(proposal).map(Some);
+                let findings = outcome.findings.clone();
+                return Ok(Some((outcome.tried(proposal)?, findings)));
             }
             WorkerReply::Response(other) => return Err(unexpected(&other)),
             WorkerReply::Interrupted => return Ok(None),
@@ -136,7 +136,7 @@ impl RunExecutor<'_> {
             WorkerReply::Died(WorkerDeath::Other(why)) => Failure::Crashed(why),
             WorkerReply::Broken(why) => return Err(why),
         };
-        Ok(Some(FinishedRun {
+        let tried = FinishedRun {
             index: proposal.index,
             seed: proposal.seed,
             by: proposal.by,
@@ -152,7 +152,8 @@ impl RunExecutor<'_> {
             failure: Some(failure),
             cause: None,
             later: None,
-        }))
+        };
+        Ok(Some((tried, String::new())))
     }
 
     /// Runs a scenario with all reports. Returns its summary and the kind of its failure, if it fails.
@@ -281,7 +282,7 @@ impl RunExecutor<'_> {
                     watched: false,
                 };
                 let tried = self.try_one(&mut worker, &proposal).ok().flatten();
-                bucket.confirmed = tried.and_then(|it| it.failure).is_some_and(|it| it.kind() == kind);
+                bucket.confirmed = tried.and_then(|(it, _)| it.failure).is_some_and(|it| it.kind() == kind);
             }
         }
         let kept = findings.keep(kind, "repro.json", &text(&repro));

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use trial_model::{event::EventKind, time::Instant};
+use trial_sim::check::Finding;
 
 use crate::{
     cli::launch::EngineName,
@@ -94,6 +95,9 @@ pub struct RunOutcome {
     against: Vec<(String, String)>,
     /// Kind and headline of the failure, if a check found one.
     broken: Option<(String, String)>,
+    /// All that the checks have found, in the order in which they first found it. Runs with the same text mostly have the
+    /// same causes.
+    pub findings: String,
     /// The run exceeded its time limit.
     too_long: bool,
 }
@@ -124,7 +128,7 @@ pub struct ShrunkScenario {
 
 impl RunOutcome {
     /// Converts the result of a run in this process.
-    pub fn of(tried: &FinishedRun) -> RunOutcome {
+    pub fn of(tried: &FinishedRun, findings: &[Finding]) -> RunOutcome {
         let (broken, too_long) = match &tried.failure {
             Some(Failure::Broken { signature, headline }) => {
                 (Some((signature.to_string(), headline.clone())), false)
@@ -143,6 +147,7 @@ impl RunOutcome {
             coverage: tried.coverage.as_ref().map(RunCoverage::of),
             against: tried.against.clone(),
             broken,
+            findings: format!("{findings:?}"),
             too_long,
         }
     }

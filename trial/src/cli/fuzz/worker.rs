@@ -105,7 +105,8 @@ fn respond(campaign: &Campaign, ask: WorkerRequest) -> WorkerResponse {
         WorkerRequest::Try(scenario, seed, watched) => {
             let scenario: Arc<Scenario> = Arc::from(scenario);
             let proposal = Proposal { index: 0, nth: 0, by: "", seed: seed.0, scenario, watched };
-            WorkerResponse::Tried(Box::new(RunOutcome::of(&campaign.try_one(&proposal))))
+            let (tried, findings) = campaign.try_with_findings(&proposal);
+            WorkerResponse::Tried(Box::new(RunOutcome::of(&tried, &findings)))
         }
         WorkerRequest::Judge(scenario, seed, engine) => judge(campaign, &scenario, seed, engine),
         WorkerRequest::Explain(scenario, seed) => explain(campaign, *scenario, seed),
@@ -118,10 +119,10 @@ fn explain(campaign: &Campaign, mut scenario: Scenario, seed: Seed) -> WorkerRes
     let planted = campaign.museum.bugs().map(BugName);
     let missing: Vec<BugName> = planted.filter(|bug| !scenario.plant.contains(bug)).collect();
     scenario.plant.extend(missing);
-    let case = Case::with_later(&scenario, seed.0);
-    WorkerResponse::Explained(case.map(|(case, later)| Explanation {
+    let case = Case::with_causes(&scenario, seed.0);
+    WorkerResponse::Explained(case.map(|(case, cause, later)| Explanation {
         check: case.violation.check.into(),
-        cause: case.cause(),
+        cause,
         decision: case.decision().map(|(what, but)| Decision { what, but }),
         later,
     }))

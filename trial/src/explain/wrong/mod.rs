@@ -78,7 +78,7 @@ pub fn suspects(record: &CausalTrace, setup: &JudgeSetup, names: &RunNames) -> V
 }
 
 /// The first wrong decision that can have caused a violation; `anchor` is the event at which the check noticed it.
-pub(super) fn choose(
+fn choose(
     record: &CausalTrace,
     names: &RunNames,
     violation: &Violation,

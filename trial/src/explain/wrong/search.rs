@@ -19,7 +19,10 @@ use super::{
     replica, transactional,
 };
 use crate::{
-    explain::record::{CausalTrace, EventSource, StepId, TraceEntry, TracedStep},
+    explain::{
+        reach::{can_break, can_follow},
+        record::{CausalTrace, EventSource, StepId, TraceEntry, TracedStep},
+    },
     report::words::seconds,
 };
 
@@ -173,6 +176,33 @@ impl WrongSearch {
             self.decisions.iter().chain(self.judged.iter().filter(alone)).collect();
         found.sort_by_key(|(entry, _)| *entry);
         found.into_iter().map(|(_, wrong)| wrong.clone()).collect()
+    }
+
+    /// The wrong decision behind a violation; `anchor` is the event at which the check noticed it.
+    ///
+    /// A run can show several bugs. So a decision counts only if it can break this promise: by itself, or through
+    /// promises that were broken in between.
+    pub(in crate::explain) fn decision(
+        &self,
+        record: &CausalTrace,
+        violation: &Violation,
+        anchor: Option<usize>,
+    ) -> Option<Wrong> {
+        let mut leading = vec![violation.check];
+        for (_, earlier) in self.violations.iter().rev().filter(|(_, it)| it.at <= violation.at) {
+            if !leading.contains(&earlier.check) && leading.iter().any(|it| can_follow(earlier.check, it)) {
+                leading.push(earlier.check);
+            }
+        }
+        let mut found = self.found();
+        found.retain(|wrong| match wrong.mistake {
+            Mistake::Noticed => {
+                let mut there = self.violations.iter().filter(|(nth, _)| wrong.place == Place::Entry(*nth));
+                there.any(|(_, it)| leading.contains(&it.check))
+            }
+            mistake => leading.iter().any(|check| can_break(mistake, check)),
+        });
+        super::choose(record, &self.names, violation, anchor, &found)
     }
 
     /// Whether an event reports a committed metadata record, and `node` is the first controller to report that record.

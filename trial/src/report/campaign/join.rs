@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Bucket, CampaignSummary, ScenarioRuns, base_text};
+use crate::search::one_bug::KindsSeen;
 
 /// Why summaries cannot be joined, as a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -11,8 +12,8 @@ pub struct JoinError(pub String);
 /// Joins the summaries of shards. Each comes with the path that it was read from.
 ///
 /// Refuses shards of different campaigns, and a shard that occurs twice. Missing shards are allowed;
-/// [`CampaignSummary::missing`] names them. For each kind of failure the run that shows it best is kept. The second
-/// result says for each bucket which part that run is from.
+/// [`CampaignSummary::missing`] names them. For each kind of failure the run that shows it best is kept, and kinds
+/// that come from one bug are joined as in one campaign. The second result says for each bucket which part its run is from.
 pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec<usize>), JoinError> {
     let Some((first_place, first)) = parts.first() else {
         return Err(JoinError("there are no summaries to join".into()));
@@ -38,10 +39,12 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
     whole.events.clear();
     whole.regressions.clear();
     whole.scenarios.clear();
+    whole.kinds = KindsSeen::default();
     let mut unreached: Option<BTreeSet<String>> = None;
     let mut buckets: BTreeMap<String, (Bucket, usize)> = BTreeMap::new();
     for (nth, (_, part)) in parts.iter().enumerate() {
         whole.runs += part.runs;
+        whole.kinds.add_shard(&part.kinds, part.runs);
         whole.simulated_ms += part.simulated_ms;
         whole.took_ms = whole.took_ms.max(part.took_ms);
         whole.interrupted |= part.interrupted;
@@ -57,6 +60,7 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
             keep(&mut buckets, bucket, nth);
         }
     }
+    join_bugs(&mut buckets, &whole.kinds);
     whole.unreached = unreached.unwrap_or_default().into_iter().collect();
     whole.regressions.sort_by(|one, other| one.file.cmp(&other.file));
     let from: BTreeMap<String, usize> = buckets.iter().map(|(kind, (_, nth))| (kind.clone(), *nth)).collect();
@@ -135,25 +139,68 @@ fn keep(buckets: &mut BTreeMap<String, (Bucket, usize)>, bucket: &Bucket, nth: u
         buckets.insert(bucket.kind.clone(), (bucket.clone(), nth));
         return;
     };
-    let mut times = std::mem::take(&mut known.times);
-    for (scenario, count) in &bucket.times {
-        *times.entry(scenario.clone()).or_default() += count;
+    // Prefer a run that was not deterministic, because that is the more serious failure. Then one that shows this bug
+    // first.
+    let rank = |it: &Bucket| (it.parts.is_empty(), !it.behind.is_empty(), it.least_faults(), it.index);
+    let mut other = bucket.clone();
+    if rank(bucket) < rank(known) {
+        std::mem::swap(known, &mut other);
+        *from = nth;
     }
-    // Prefer a run that was not deterministic, because that is the more serious failure.
-    let noticed: BTreeSet<String> = known.noticed.drain(..).chain(bucket.noticed.iter().cloned()).collect();
-    let better = (bucket.parts.is_empty(), bucket.least_faults(), bucket.index)
-        < (known.parts.is_empty(), known.least_faults(), known.index);
-    if better {
-        (*known, *from) = (bucket.clone(), nth);
+    add_runs(known, other);
+}
+
+/// Counts the runs of `other` for `bucket`. Both show one bug.
+fn add_runs(bucket: &mut Bucket, other: Bucket) {
+    // Runs that show another bug first count for that one. As in one campaign, they count here only if no others do.
+    if other.behind.is_empty() || !bucket.behind.is_empty() {
+        if other.behind.is_empty() && !bucket.behind.is_empty() {
+            bucket.times.clear();
+            bucket.behind.clear();
+        }
+        for (scenario, count) in other.times {
+            *bucket.times.entry(scenario).or_default() += count;
+        }
+        bucket.behind = sorted(bucket.behind.drain(..).chain(other.behind));
     }
-    known.times = times;
-    known.noticed = noticed.into_iter().collect();
+    let name = (other.kind != bucket.kind).then_some(other.kind);
+    bucket.noticed = sorted(bucket.noticed.drain(..).chain(other.noticed).chain(name));
+    // A bug is known, or back, if one of its names is.
+    if other.new == Some(false) || bucket.new == Some(false) {
+        (bucket.new, bucket.back) = (Some(false), None);
+    } else {
+        bucket.back = bucket.back.take().or(other.back);
+    }
+}
+
+fn sorted(names: impl Iterator<Item = String>) -> Vec<String> {
+    names.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Joins the buckets that come from one bug, as the runs of all shards together show.
+fn join_bugs(buckets: &mut BTreeMap<String, (Bucket, usize)>, kinds: &KindsSeen) {
+    for (kind, into) in kinds.same(|kind| buckets.contains_key(kind)) {
+        // A run that was not deterministic keeps its bucket, with the digests.
+        if !buckets[&kind].0.parts.is_empty() {
+            continue;
+        }
+        if let (Some((other, _)), Some((bucket, _))) = (buckets.remove(&kind), buckets.get_mut(&into)) {
+            add_runs(bucket, other);
+        }
+        for (bucket, _) in buckets.values_mut() {
+            let renamed = bucket.behind.drain(..).map(|it| if it == kind { into.clone() } else { it });
+            bucket.behind = sorted(renamed.filter(|it| *it != bucket.kind));
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::{super::tests::one, *};
-    use crate::scenario::values::Seed;
+    use crate::{
+        scenario::values::Seed,
+        search::one_bug::tests::{Kind, campaign},
+    };
 
     fn parts(nths: &[u64]) -> Vec<(String, CampaignSummary)> {
         nths.iter().map(|nth| (format!("shard-{nth}"), one(*nth))).collect()
@@ -174,6 +221,30 @@ mod tests {
         assert_eq!((whole.scenarios.len(), whole.scenarios[0].runs), (1, 2_000));
         // Shard 3 has the smallest schedule and the lower index.
         assert_eq!((whole.buckets.len(), whole.buckets[0].index, from), (1, 7, vec![0]));
+    }
+
+    /// A shard whose failures all have one name.
+    fn shard(nth: u64, kind: &str, check: &str, runs: u64) -> (String, CampaignSummary) {
+        let mut it = one(nth);
+        it.kinds = campaign(it.runs, &[Kind(kind, runs, check, &[])]);
+        it.buckets[0].kind = kind.into();
+        it.buckets[0].times = [("leader-crash".into(), runs)].into();
+        (format!("shard-{nth}"), it)
+    }
+
+    #[test]
+    fn the_names_of_one_bug_are_joined_across_shards() {
+        let mut parts = [
+            shard(1, "broker-stays-fenced", "brokers_are_unfenced", 3),
+            shard(2, "brokers-behind", "metadata_converges", 5),
+            shard(3, "voted-twice", "single_controller_per_epoch", 1),
+        ];
+        (parts[0].1.buckets[0].new, parts[1].1.buckets[0].new) = (Some(false), Some(true));
+        let (whole, from) = join(&parts).expect("the shards belong to one campaign");
+        let kinds: Vec<(&str, u64)> = whole.buckets.iter().map(|it| (&*it.kind, it.seen())).collect();
+        assert_eq!((kinds, from), (vec![("voted-twice", 1), ("brokers-behind", 8)], vec![2, 1]));
+        assert_eq!(whole.buckets[1].other_names().collect::<Vec<_>>(), ["broker-stays-fenced"]);
+        assert_eq!(whole.buckets[1].new, Some(false), "one of its names is known");
     }
 
     #[test]

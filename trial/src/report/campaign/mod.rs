@@ -27,6 +27,7 @@ use super::{
 use crate::{
     json,
     scenario::values::{BugName, CheckName, Seed},
+    search::one_bug::KindsSeen,
     shown::ShowPath,
 };
 
@@ -87,6 +88,9 @@ pub struct CampaignSummary {
     pub unreached: Vec<String>,
     /// The kinds of failure, in the order of [`rank`](Self::rank).
     pub buckets: Vec<Bucket>,
+    /// What the runs say about which names belong to one bug. It lets `trial merge` join them across shards.
+    #[serde(default, skip_serializing_if = "KindsSeen::is_empty")]
+    pub kinds: KindsSeen,
     /// The exit code.
     pub exit: u8,
 }
@@ -580,6 +584,7 @@ pub(crate) mod tests {
             events: BTreeMap::from([("leader.elected".into(), 51_000)]),
             unreached: vec!["no broker is up".into()],
             buckets: vec![bucket],
+            kinds: KindsSeen::default(),
             exit: 1,
         }
     }

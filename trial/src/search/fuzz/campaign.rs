@@ -13,6 +13,7 @@ use std::{
 
 use trial_model::{museum::Museum, time::Instant};
 use trial_sim::{
+    check::Finding,
     run::{Engine, Options, Run},
     simulate,
 };
@@ -117,7 +118,7 @@ pub struct FinishedRun {
     pub failure: Option<Failure>,
     /// The name of the failure's cause, such as `truncated-committed`. `None` if the failure was not explained.
     pub cause: Option<String>,
-    /// What else went wrong in the run. `None` if the run itself was not explained: then `cause` is the usual one.
+    /// What else went wrong in the run. `None` if the failure was not explained.
     pub later: Option<Vec<LaterFailure>>,
 }
 
@@ -256,6 +257,11 @@ impl Campaign {
 
     /// Carries out one proposed run in this process.
     pub fn try_one(&self, proposal: &Proposal) -> FinishedRun {
+        self.try_with_findings(proposal).0
+    }
+
+    /// Like `try_one`, and also returns what the checks have found, in the order in which they first found it.
+    pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Vec<Finding>) {
         let (seed, scenario) = (proposal.seed, &proposal.scenario);
         let watcher = proposal.watched.then(|| Watcher::of(scenario));
         let began = RealTime::now();
@@ -264,7 +270,10 @@ impl Campaign {
             signature,
             headline: run.violations.first().map(|violation| violation.headline.clone()).unwrap_or_default(),
         });
-        FinishedRun {
+        let mut findings: Vec<Finding> = run.violations.iter().map(|violation| violation.finding).collect();
+        let mut seen = BTreeSet::new();
+        findings.retain(|finding| seen.insert(*finding));
+        let finished = FinishedRun {
             index: proposal.index,
             seed,
             by: proposal.by,
@@ -280,7 +289,8 @@ impl Campaign {
             failure: broken.or(too_long.then_some(Failure::TooLong)),
             cause: None,
             later: None,
-        }
+        };
+        (finished, findings)
     }
 
     /// Runs a scenario with the campaign's bugs and checks. The flag says whether it took too long.

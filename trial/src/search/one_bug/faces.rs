@@ -1,0 +1,175 @@
+//! The names under which one defect shows, mechanism by mechanism.
+//!
+//! Chance decides what a run shows of a defect. Suppose a coordinator forgets a part of its log: one run sees an old
+//! generation, another an old offset.
+
+/// The names of one mechanism.
+pub struct Faces {
+    /// Wrong decisions. Each is a bug of its own.
+    pub causes: &'static [&'static str],
+    /// What a run may show in their place. These names belong to a cause that the campaign has found, or else to each other.
+    pub effects: &'static [&'static str],
+}
+
+/// The decisions that end a transaction in another way than its producer believes.
+const ENDED_WRONGLY: &[&str] = &[
+    "aborted-without-fencing",
+    "accepted-old-marker",
+    "answered-new-as-duplicate",
+    "committed-incomplete",
+    "completed-open-transaction",
+    "decided-twice",
+    "ended-other-transaction",
+    "joined-ended-transaction",
+    "raised-epoch-in-transaction",
+];
+
+pub const FACES: &[Faces] = &[
+    // Voters have different metadata, so no majority has flushed the same records.
+    Faces {
+        causes: &[],
+        effects: &[
+            "committed-unflushed",
+            "metadata-log-differs",
+            "metadata-not-durable",
+            "quorum-leader-lacks-records",
+        ],
+    },
+    Faces { causes: &[], effects: &["no-active-controller", "no-quorum-leader"] },
+    // A broker does not get its metadata.
+    Faces {
+        causes: &[],
+        effects: &[
+            "broker-not-registered",
+            "broker-stays-fenced",
+            "brokers-behind",
+            "left-fenced",
+            "still-shutting-down",
+        ],
+    },
+    // A partition takes no writes.
+    Faces {
+        causes: &[],
+        effects: &[
+            "audit-cannot-write",
+            "audit-finds-no-leader",
+            "healthy-partition-unwritable",
+            "leader-does-not-lead",
+            "no-leader-elected",
+            "producer-stuck",
+            "write-unanswered",
+        ],
+    },
+    // A replica that has lost records can still be elected.
+    Faces {
+        causes: &["elected-outside-isr", "kept-leader-after-unclean-shutdown", "skipped-recovery"],
+        effects: &[
+            "added-lagging-broker",
+            "candidate-lacks-records",
+            "committed-on-no-replica",
+            "leader-has-other-records",
+            "leader-lacks-records",
+            "lossy-replica-elected",
+            "lossy-replica-joins-isr",
+            "lossy-replica-unfenced",
+            "two-records-in-one-epoch",
+        ],
+    },
+    // The high watermark passes a replica that counts.
+    Faces {
+        causes: &["committed-without-waiting", "counted-without-records"],
+        effects: &[
+            "commits-without-isr",
+            "isr-member-lacks-records",
+            "kept-other-records",
+            "proposed-lagging-replica",
+        ],
+    },
+    Faces {
+        causes: &["truncated-committed"],
+        effects: &["truncates-below-own-high-watermark", "truncates-committed"],
+    },
+    Faces { causes: &["reported-as-durable", "recovered-as-flushed"], effects: &["flushed-records-gone"] },
+    Faces { causes: &["snapshot-not-durable"], effects: &["snapshot-missing", "snapshot-unreadable"] },
+    // A retry is not recognised.
+    Faces {
+        causes: &["appended-twice", "renumbered-appended", "sent-without-sequence"],
+        effects: &["appended-out-of-order", "record-read-twice", "sent-in-other-order", "sequence-repeated"],
+    },
+    // A batch has other records than when it was first sent.
+    Faces {
+        causes: &["reused-sequence"],
+        effects: &["reads-failed-record", "reads-record-never-sent", "reads-record-of-other-partition"],
+    },
+    // A consumer passes over records, and its group commits offsets behind them.
+    Faces { causes: &[], effects: &["commits-too-early", "record-never-processed", "skipped-records"] },
+    Faces { causes: &[], effects: &["consumer-stands-still", "did-not-read", "reads-nothing"] },
+    // A member commits an offset that is not its position.
+    Faces { causes: &[], effects: &["commits-too-early", "committed-offset-goes-back"] },
+    // A coordinator forgets a part of its log.
+    Faces {
+        causes: &[],
+        effects: &[
+            "committed-offset-differs",
+            "committed-offset-forgotten",
+            "coordinator-differs-from-log",
+            "group-generation-goes-back",
+            "member-generation-goes-back",
+        ],
+    },
+    Faces { causes: &["did-not-coordinate"], effects: &["no-coordinator"] },
+    Faces { causes: &["assigned-wrongly"], effects: &["not-reconciled"] },
+    // A member does not get into its group.
+    Faces {
+        causes: &[],
+        effects: &[
+            "dead-member-kept",
+            "group-stands-still",
+            "group-unknown",
+            "left-group-unstable",
+            "member-left-out",
+        ],
+    },
+    Faces {
+        causes: ENDED_WRONGLY,
+        effects: &[
+            "reads-aborted-record",
+            "reads-uncommitted-record",
+            "record-fails-without-reason",
+            "refused-current-producer",
+            "transaction-ends-otherwise",
+            "transaction-fails-without-reason",
+            "transaction-torn",
+        ],
+    },
+    // A producer goes on after its transaction has ended.
+    Faces {
+        causes: &["aborted-without-fencing", "completed-open-transaction", "raised-epoch-in-transaction"],
+        effects: &["ended-other-transaction", "joined-ended-transaction"],
+    },
+    // An application reads what a transaction has not committed.
+    Faces {
+        causes: &["accepted-former-member", "served-open-transaction", "told-unstable-offset"],
+        effects: &["count-too-high", "count-too-low", "no-result", "processed-again", "two-results"],
+    },
+    Faces {
+        causes: &["served-open-transaction"],
+        effects: &["reads-aborted-record", "reads-uncommitted-record"],
+    },
+    // A coordinator does not go on with a transaction.
+    Faces { causes: &[], effects: &["left-transaction-open", "producer-stuck"] },
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_name_is_a_cause() {
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../snapshots/causes.txt");
+        let known = std::fs::read_to_string(path).expect("the list of causes can be read");
+        for name in FACES.iter().flat_map(|row| row.causes.iter().chain(row.effects)) {
+            assert!(known.lines().any(|line| line == *name), "there is no cause `{name}`");
+        }
+    }
+}
