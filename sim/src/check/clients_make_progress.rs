@@ -280,6 +280,9 @@ impl Application {
             return Patience::Lasts;
         }
         let Some(unread) = self.work(scene) else { return Patience::NotNeeded };
+        if self.clients.iter().any(|node| scene.waits_behind_overtaken(*node)) {
+            return Patience::NotNeeded;
+        }
         let since = since.max(unread.map_or(Instant::ZERO, |unread| unread.since));
         if scene.at < since + patience { Patience::Lasts } else { Patience::Over(Wait { since, unread }) }
     }

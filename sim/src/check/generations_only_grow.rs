@@ -6,6 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use crate::judge::mirror::Lookup;
 
 pub(super) const INFO: CheckInfo = safety(
     "generations_only_grow",
@@ -13,10 +14,19 @@ pub(super) const INFO: CheckInfo = safety(
     "A group's generation never goes back at one coordinator. A new coordinator never goes back behind an assigned generation, and no member gets partitions in an older one.",
 );
 
-/// The newest generation in which each member was assigned partitions.
 #[derive(Default)]
 struct GenerationsOnlyGrow {
-    assigned_in: Vec<((GroupId, MemberId), i32)>,
+    members: Lookup<(GroupId, MemberId), Member>,
+    /// How often each group was deleted.
+    deletions: Lookup<GroupId, u32>,
+}
+
+#[derive(Default)]
+struct Member {
+    /// The latest generation in which it was assigned partitions.
+    generation: i32,
+    /// How often it has gone on in a new group of the same name.
+    new_groups: u32,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -40,9 +50,8 @@ impl Check for GenerationsOnlyGrow {
                 let newer = group.coordinator.0 != *partition || group.coordinator.1 < *coordinator;
                 let settles = *state == GroupState::Stable || group.is_modern();
                 let counts = same || newer && settles;
-                // A later group with this name is a new group, also for a member that keeps its id.
                 if *state == GroupState::Dead && (same || newer) {
-                    self.assigned_in.retain(|((known, _), _)| known != id);
+                    *self.deletions.entry(id.clone()).or_default() += 1;
                 }
                 if counts && *generation < least && !scene.excuses_group(id) {
                     let node = scene.node;
@@ -64,22 +73,26 @@ impl Check for GenerationsOnlyGrow {
             // Only generations with assigned partitions count: they are in the log. A generation that a member has only
             // joined may never reach the log.
             Event::PartitionsOwned { group, member, generation, .. } => {
-                let key = (group.clone(), member.clone());
-                match self.assigned_in.iter_mut().find(|(known, _)| *known == key) {
-                    Some((_, newest)) if *generation < *newest && !scene.excuses_group(group) => {
-                        let newest = *newest;
-                        found.report(INFO.name, |_| {
-                            Violation::new(
-                                Finding::MemberGenerationGoesBack,
-                                format!("{member} of group {group} gets partitions in the old generation {generation}"),
-                            )
-                            .of_group(group)
-                            .detailed(member)
-                            .line(Label::Before, format!("generation {newest}"))
-                        });
-                    }
-                    Some((_, newest)) => *newest = *generation,
-                    None => self.assigned_in.push((key, *generation)),
+                let known = self.members.entry((group.clone(), member.clone())).or_default();
+                let newest = known.generation;
+                if *generation >= newest || scene.excuses_group(group) {
+                    known.generation = *generation;
+                } else if known.new_groups < self.deletions.get(group).copied().unwrap_or_default() {
+                    // A later group with this name is a new group, also for a member that keeps its id. The member may
+                    // report generations of the deleted group until it hears of that.
+                    *known = Member { generation: *generation, new_groups: known.new_groups + 1 };
+                } else {
+                    found.report(INFO.name, |_| {
+                        Violation::new(
+                            Finding::MemberGenerationGoesBack,
+                            format!(
+                                "{member} of group {group} gets partitions in the old generation {generation}"
+                            ),
+                        )
+                        .of_group(group)
+                        .detailed(member)
+                        .line(Label::Before, format!("generation {newest}"))
+                    });
                 }
             }
             _ => {}
@@ -129,6 +142,15 @@ mod tests {
             bench.owns(C1, 1, &[P]);
             assert_eq!(bench.fired(), fired);
         }
+    }
+
+    #[test]
+    fn a_member_may_hear_late_of_the_deletion_and_goes_back_only_once() {
+        let mut bench = Bench::of(INFO.name);
+        bench.coordinates(1, 4).group(1, 4, GroupState::Stable, 5, &[C1]).owns(C1, 5, &[P]);
+        bench.group(1, 4, GroupState::Dead, 6, &[]).owns(C1, 5, &[]).owns(C1, 2, &[P]);
+        assert_eq!(bench.fired(), 0);
+        assert_eq!(bench.owns(C1, 1, &[P]).fired(), 1);
     }
 
     #[test]

@@ -183,6 +183,7 @@ impl ProducersFailForAReason {
         let unreported = present.is_some_and(|present| present != known.coordinator);
         // With the old rules, a producer may be fenced before its coordinator has written so.
         self.coordinators.excuses(known, present, held.since)
+            || error == ErrorCode::ProducerFenced && scene.may_abort_unreported(known)
             || (unreported || scene.setup.old_transactions) && may_be_replaced(scene, latest)
     }
 

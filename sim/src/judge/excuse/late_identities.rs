@@ -6,7 +6,10 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::{
+    mirror::{CoordinatedTransaction, Partition},
+    promise::Scene,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a producer asks twice for an epoch, and the first request comes when it already writes with the second answer",
@@ -25,10 +28,21 @@ impl Scene<'_> {
                 last.began < known.decided && !last.asked.is_some_and(has_asked)
             })
     }
+
+    /// Whether a coordinator may be aborting an open transaction for such a request. By the old rules it raises the epoch
+    /// in its memory at once, and reports the abort only when the record is committed.
+    pub(crate) fn may_abort_unreported(&self, known: &CoordinatedTransaction) -> bool {
+        let is_writing =
+            |log: &Partition| log.replica(known.node).is_some_and(|it| it.end > log.high_watermark);
+        self.setup.old_transactions
+            && known.state == TransactionState::Ongoing
+            && self.cluster.partition(known.by).is_some_and(is_writing)
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_model::event::ReplicaRole::Leader;
     use trial_model::protocol::{
         ErrorCode::ProducerFenced,
         transactions::{
@@ -51,6 +65,20 @@ mod tests {
             fails_with(&mut bench, ProducerFenced);
             bench.phase(Phase::Settle).wait(1);
             assert_eq!(bench.unsettled().len(), unsettled, "it has asked first: {asks_first}");
+        }
+    }
+
+    #[test]
+    fn by_the_old_rules_it_is_fenced_before_the_abort_is_committed() {
+        for (old, writes, fired) in [(true, true, 0), (true, false, 1), (false, true, 1)] {
+            let mut bench =
+                Bench::with("producers_fail_for_a_reason", |setup| setup.old_transactions = old).begun();
+            bench.leads_transactions(1, 1).txn_state(1, 1, Ongoing, 7, 3);
+            holds(&mut bench, 7, 3).opens(P1, 1);
+            if writes {
+                bench.append_as(b(1), Leader, T, 0, 1, 5, None);
+            }
+            assert_eq!(fails_with(&mut bench, ProducerFenced), fired, "old: {old}, it writes: {writes}");
         }
     }
 }

@@ -29,6 +29,7 @@ mod lost_places;
 mod lost_replicas;
 mod lost_transaction_state;
 mod lowered_version;
+mod missing_snapshots;
 mod old_changelog_ends;
 mod old_timeouts;
 mod overtaken_batches;
@@ -98,6 +99,7 @@ excuses! {
     former_leaders
     forgotten_deletions
     forgotten_producers
+    missing_snapshots
     overtaken_batches
     deleted_topics
     same_names

@@ -16,7 +16,7 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "a leader refuses the first batch of an idempotent producer, because it lacks in-sync replicas or does not know yet that it leads, and accepts the second one a moment later",
+    happens: "a leader refuses the first batch of an idempotent producer, because the batch is too large or the leader lacks in-sync replicas or does not know yet that it leads, and accepts the second one a moment later",
     then: "the first batch is out of order: it waits for `delivery.timeout.ms`, and a transaction fails",
     ticket: "",
 };
@@ -67,6 +67,19 @@ impl Scene<'_> {
     pub(crate) fn excuses_overtaken(&self, sent: &SentRecord) -> bool {
         self.at.since(sent.at) < self.setup.patience.delivery && self.history.is_overtaken(sent)
     }
+
+    /// Whether a producer has such a record. Its later records for that partition wait behind it.
+    pub(crate) fn waits_behind_overtaken(&self, producer: NodeId) -> bool {
+        let is_open = |sent: &&SentRecord| sent.node == producer && sent.outcome == SendOutcome::InFlight;
+        let mut places = Vec::new();
+        self.history.records.iter().filter(is_open).any(|sent| {
+            // Only the oldest open record of each partition can be the one.
+            !places.contains(&sent.place) && {
+                places.push(sent.place);
+                self.excuses_overtaken(sent)
+            }
+        })
+    }
 }
 
 #[cfg(test)]
@@ -79,7 +92,7 @@ mod tests {
         },
     };
 
-    use crate::judge::testing::*;
+    use crate::{check::WorkResult, judge::testing::*};
 
     #[test]
     fn a_record_may_wait_for_its_timeout_once_a_later_one_is_acknowledged() {
@@ -88,6 +101,16 @@ mod tests {
         assert_eq!(bench.fired(), 0);
         bench.wait(60);
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn a_producer_may_stand_still_until_its_overtaken_record_times_out() {
+        for (acked, fired) in [(1, 0), (0, 1)] {
+            let mut bench = at_work(P1, WorkResult::Acknowledgement);
+            bench.send(P1, 0).send(P1, 1).ack(P1, acked, 0).send(P1, 2).wait(100);
+            assert_eq!(bench.fired(), fired, "record {acked} is acknowledged");
+            assert_eq!(bench.wait(200).fired(), 1);
+        }
     }
 
     #[test]

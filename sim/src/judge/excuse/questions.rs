@@ -26,11 +26,12 @@ impl Scene<'_> {
     /// Whether the committed record at `offset` may be gone: it was lost at `since` or later, by more failures than the
     /// configuration protects from, by an unclean election that the topic allows, or by a damaged file of a leader.
     pub(crate) fn excuses_loss_at(&self, partition: &Partition, offset: Offset, since: Instant) -> bool {
-        let is_excused = |loss: &CommittedLoss| {
-            loss.excused || partition.permits(loss) || self.setup.excuses(loss.lossy, partition.min_insync())
-        };
         partition.is_damaged_at(offset, since)
-            || partition.losses.iter().any(|loss| loss.covers(offset, since) && is_excused(loss))
+            || partition.losses.iter().any(|loss| loss.covers(offset, since) && self.excuses(partition, loss))
+    }
+
+    fn excuses(&self, partition: &Partition, loss: &CommittedLoss) -> bool {
+        loss.excused || partition.permits(loss) || self.setup.excuses(loss.lossy, partition.min_insync())
     }
 
     /// Whether an acknowledged record may be gone, or was never written. Never if the scenario expects `check` to fail.
@@ -60,11 +61,14 @@ impl Scene<'_> {
         isolated: bool,
     ) -> bool {
         // A transaction whose marker was lost is open again. With `isolation.level=read_committed` the partition then
-        // ends before that transaction, and not only before the lost records.
+        // ends before that transaction, and not only before the lost records. The marker may have been anywhere behind it,
+        // and a replica that has compacted the transaction away does not wait for it.
+        let may_be_marker = |loss: &CommittedLoss| loss.to > offset && self.excuses(partition, loss);
         let last = Offset(before.0.saturating_sub(1));
         self.excuses_losses_in(partition)
             || self.excuses_loss_at(partition, offset, Instant::ZERO)
             || (isolated && self.excuses_loss_at(partition, last, Instant::ZERO))
+            || (isolated && (partition.lacks_marker || partition.losses.iter().any(may_be_marker)))
             // A new leader may not know yet that an open transaction was deleted.
             || (isolated && partition.may_return_deleted(offset))
             // The chosen leader has not begun yet, but may still lead by an earlier election.

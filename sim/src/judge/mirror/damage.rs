@@ -102,6 +102,15 @@ impl Partition {
         replica.cut_by_damage = clean && (replica.cut_by_damage || explains);
     }
 
+    /// A broker has opened its log. After a clean shutdown it reads no segment if it finds no producer snapshot.
+    pub(super) fn opens_without_snapshot(&mut self, now: Instant, node: NodeId, clean: bool) {
+        if clean && self.lack_snapshot.contains(&node) {
+            self.forgetful_since.get_or_insert(now);
+            self.may_forget_transactions = true;
+        }
+        self.lack_snapshot.retain(|it| *it != node);
+    }
+
     /// Whether damage explains that a log which ended at `before` was recovered only up to `end`.
     pub fn is_cut_by_damage(&self, node: NodeId, clean: bool, end: Offset, before: Offset) -> bool {
         let mut own = self.damaged.iter().filter(|it| it.are_lacked_by(node) && it.to > end);

@@ -21,7 +21,7 @@ mod transactions;
 
 use rustc_hash::FxHashMap;
 use trial_model::{
-    disk::Dir,
+    disk::{Dir, FileKind},
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
     protocol::features::TRANSACTION_VERSION,
     time::Instant,
@@ -387,6 +387,7 @@ impl Cluster {
                 if !clean && *start > Offset::ZERO {
                     partition.forgetful_since.get_or_insert(now);
                 }
+                partition.opens_without_snapshot(now, node, *clean);
                 partition.log_event(now, node, event);
             }
             Event::Written { partition, .. }
@@ -622,6 +623,11 @@ impl Cluster {
                     let (node, since, replaced) = (*node, now, None);
                     let damaged = DamagedRecords { node, from, to, since, stops_readers, replaced };
                     self.partition_mut(id).damage(damaged);
+                }
+                if let (Dir::Log(id), FileKind::ProducerSnapshot(_), Damage::FileMissing) =
+                    (file.dir, file.kind, done.damage)
+                {
+                    self.partition_mut(id).lack_snapshot.push(*node);
                 }
             }
             WorldEvent::DiskDamaged { node, .. } => {

@@ -171,6 +171,10 @@ pub struct Partition {
     /// Whether a replica was away while compaction removed the marker of a transaction. There the transaction is still
     /// open, or its records belong to the next transaction of the producer.
     pub lacks_marker: bool,
+    /// The brokers from which a producer snapshot was removed since they last opened this log.
+    pub lack_snapshot: Vec<NodeId>,
+    /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
+    pub may_forget_transactions: bool,
     /// The records that damaged files have taken from replicas.
     pub damaged: Vec<DamagedRecords>,
 }
@@ -203,6 +207,8 @@ impl Partition {
             forgetful_since: None,
             transactions: LoggedTransactions::default(),
             lacks_marker: false,
+            lack_snapshot: Vec::new(),
+            may_forget_transactions: false,
             damaged: Vec::new(),
         }
     }
