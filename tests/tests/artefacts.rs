@@ -400,3 +400,18 @@ fn a_campaign_ends_at_the_first_of_its_limits() {
     let is_empty = stdout(&output).contains(" in 0 of ");
     assert_eq!(code(&output), if is_empty { 3 } else { 0 }, "{}", both(&output));
 }
+
+/// A trace has the names of clients where the model has numbers.
+#[test]
+fn the_trace_of_a_run_with_quotas_and_queues_can_be_read() {
+    let dir = scratch("quota-trace");
+    for (scenario, event) in
+        [("quotas/noisy-producer", "quota.throttle"), ("outages/busy-controller", "request.done")]
+    {
+        let file = root().join(format!("scenarios/{scenario}.scenario.json"));
+        trial(&dir, &["run", &file.to_string_lossy()]);
+        let output = trial(&dir, &["trace", "show", "-vv"]);
+        assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
+        assert!(stdout(&output).contains(event), "{scenario}");
+    }
+}

@@ -265,6 +265,10 @@ impl Application {
             }
             self.note_positions(scene);
         }
+        // The throttle time may be over, and so may the application's work, before its patience is.
+        if self.clients.iter().any(|node| scene.excuses_throttled(INFO.name, *node)) {
+            return self.rests(scene.at);
+        }
         match self.patience(scene) {
             Patience::Lasts => self.waits = None,
             Patience::NotNeeded => self.rests(scene.at),
@@ -448,7 +452,9 @@ impl Check for ClientsMakeProgress {
             let waits = application.waits.is_some_and(|waits| {
                 scene.cluster.faults.is_empty() && scene.at >= waits.since.max(recovered) + patience
             });
-            if waits || application.is_overdue(scene) {
+            // Its application ended before the cluster had recovered. `writes_are_available` looks after records that wait.
+            let has_ended = plan.result == WorkResult::Acknowledgement && plan.until < recovered;
+            if waits && !has_ended || application.is_overdue(scene) {
                 application.reported = true;
                 found.report(INFO.name, |_| application.violation(scene, self.disturbed));
             }
@@ -564,6 +570,18 @@ mod tests {
             let (nth, fatal, maybe_committed) = (1, false, false);
             bench.say(P1, Event::TransactionFailed { transactional_id, nth, error, fatal, maybe_committed });
             bench.ending(P1, 1, Abort).ended(P1, 1, Abort);
+            bench.world(WorldEvent::FaultEnded { id: "cut".into() }).wait(100);
+            assert_eq!(bench.fired(), fired, "it ends after {seconds} s");
+        }
+    }
+
+    #[test]
+    fn an_application_that_has_ended_during_a_fault_needs_no_acknowledgement_any_more() {
+        for (seconds, fired) in [(20, 0), (400, 1)] {
+            let mut bench =
+                at_work_until(P1, WorkResult::Acknowledgement, Instant(seconds * 1_000_000_000), false);
+            bench.world(WorldEvent::FaultBegan { id: "cut".into(), nodes: None }).send(P1, 1).wait(25);
+            bench.say(P1, failed(ErrorCode::RequestTimedOut));
             bench.world(WorldEvent::FaultEnded { id: "cut".into() }).wait(100);
             assert_eq!(bench.fired(), fired, "it ends after {seconds} s");
         }

@@ -112,6 +112,18 @@ mod tests {
         assert_eq!(bench.fired(), 1);
     }
 
+    /// The member has sent the same commit twice, and is moved back before the second answer comes.
+    #[test]
+    fn an_answer_to_a_commit_from_before_a_move_does_not_end_the_move() {
+        let mut bench = committed();
+        bench.commit_sent(C1, 10).commit_sent(C1, 10).commit_acked(C1, 10);
+        let (from, to, why) = (Some(Offset(11)), Offset(0), SeekReason::Reset);
+        bench.say(C1, Event::PositionMoved { partition: P, from, to, why }).commit_acked(C1, 10);
+        bench.read(C1, 3, P1, 0).commit_sent(C1, 4).accepts(1, 4, C1, 5, 4).commit_acked(C1, 4);
+        assert_eq!(bench.fired(), 0);
+        assert_eq!(bench.commit_sent(C1, 3).accepts(1, 4, C1, 5, 3).fired(), 1);
+    }
+
     /// The member commits the same offset several times and gets one answer before it closes the connection.
     #[test]
     fn every_copy_of_a_repeated_commit_may_arrive_late() {

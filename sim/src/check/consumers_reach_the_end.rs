@@ -91,7 +91,7 @@ impl Check for ConsumersReachTheEnd {
                     });
                 let is_hidden = client.read_committed && scene.excuses_outcome_in(INFO.name, partition.id);
                 if known.deleted
-                    || known.stops_readers(at)
+                    || known.stops_consumers(at)
                     || unread.is_none()
                     || is_hidden
                     || !is_led(scene, known)

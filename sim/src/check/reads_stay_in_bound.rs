@@ -30,7 +30,10 @@ impl Check for ReadsStayInBound {
             && !id.is_metadata()
             && end > from
             && scene.cluster.partition(id).is_some_and(|partition| {
-                !partition.deleted && partition.lawful(epoch) && end > partition.high_watermark
+                !partition.deleted
+                    && partition.lawful(epoch)
+                    && end > partition.high_watermark
+                    && !partition.serves_given_up(scene.node, epoch, end)
             });
         if !over && !early {
             return;

@@ -85,7 +85,7 @@ pub(crate) fn unread_by(scene: Scene<'_>, consumer: NodeId) -> Option<UnreadReco
 /// The first record of a partition from `next` on that can be read. Compaction may have removed the others.
 fn unread_in(scene: Scene<'_>, known: &Partition, next: Offset, isolated: bool) -> Option<UnreadRecord> {
     // A damaged batch stops readers also where the cleaner may have been.
-    if known.stops_readers(next) {
+    if known.stops_consumers(next) {
         return None;
     }
     let next = next.max(known.committed_log.start).max(known.committed_log.cleaned);

@@ -1,4 +1,4 @@
-//! A file of a leader's log is damaged.
+//! A file is damaged in a log that consumers read.
 
 use trial_model::units::{NodeId, Offset, TopicPartition};
 
@@ -10,7 +10,7 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "a file of a leader's log is damaged",
+    happens: "a file of a leader's log is damaged, or of a follower that consumers read from",
     then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch",
     ticket: "",
 };
@@ -38,7 +38,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::{
         disk::{FileKind, FileName},
-        event::GroupState,
+        event::{Event, GroupState},
     };
 
     use super::Offset;
@@ -49,9 +49,10 @@ mod tests {
 
     /// The record @1 is missing on a broker. The consumer reads the records around it.
     #[test]
-    fn a_consumer_skips_what_damage_has_taken_from_the_leader() {
-        for (damaged, fired) in [(1, 0), (2, 1)] {
+    fn a_consumer_skips_what_damage_has_taken_from_the_leader_or_its_follower() {
+        for (damaged, fired) in [(1, 0), (2, 1), (3, 0)] {
             let mut bench = Bench::of("no_skipped_records").begun();
+            bench.say(C1, Event::ReadReplicaChanged { partition: P, replica: Some(b(3)) });
             for nth in 0..3 {
                 bench.replicated(nth, 1, nth as u32, &[2, 3]).send(P1, nth).read(C9, nth, P1, nth);
             }

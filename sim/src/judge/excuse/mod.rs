@@ -47,6 +47,7 @@ mod shared_epochs;
 mod static_leaders;
 mod unclean_elections;
 mod unrestored_stores;
+mod untruncated_followers;
 mod unwritten_states;
 mod throttled_clients;
 mod wall_clocks;
@@ -90,6 +91,7 @@ macro_rules! excuses {
 
 excuses! {
     unclean_elections
+    untruncated_followers
     lost_replicas
     raised_min_insync
     damaged_files

@@ -58,7 +58,7 @@ impl Partition {
                 self.damaged.push(it);
                 continue;
             }
-            if self.has_led_since(node, it.since) {
+            if self.has_served_since(node, it.since) {
                 let (from, replaced) = (it.from.max(base), Some(now));
                 self.damaged.push(DamagedRecords { from, replaced, stops_readers: false, ..it });
             }
@@ -132,7 +132,7 @@ impl Partition {
     pub fn is_damaged_at(&self, offset: Offset, sent: Instant) -> bool {
         let is_lost = |it: &DamagedRecords| match it.replaced {
             Some(replaced) => sent <= replaced,
-            None => self.has_led_since(it.node, it.since),
+            None => self.has_served_since(it.node, it.since),
         };
         self.damaged.iter().any(|it| it.from <= offset && offset < it.to && is_lost(it))
     }
@@ -141,16 +141,32 @@ impl Partition {
     /// for ever, until another replica leads.
     pub fn stops_readers(&self, next: Offset) -> bool {
         let leader = self.truth.as_ref().and_then(|state| state.leader);
-        let Some(leader) = leader.and_then(|leader| self.replica(leader)) else { return false };
-        let mut next = next.max(leader.start);
+        leader.is_some_and(|leader| self.stops_readers_on(leader, next))
+    }
+
+    /// The same for a consumer, which may read from a follower.
+    pub fn stops_consumers(&self, next: Offset) -> bool {
+        self.stops_readers(next) || self.read_followers.iter().any(|node| self.stops_readers_on(*node, next))
+    }
+
+    /// A consumer begins to read from the follower on `node`.
+    pub(super) fn is_read_on(&mut self, node: NodeId) {
+        if !self.read_followers.contains(&node) {
+            self.read_followers.push(node);
+        }
+    }
+
+    fn stops_readers_on(&self, node: NodeId, next: Offset) -> bool {
+        let Some(replica) = self.replica(node) else { return false };
+        let mut next = next.max(replica.start);
         // Readers skip records that are missing, markers, and records of aborted transactions. The cleaner may have removed
         // those before the damaged batch.
-        while next < leader.end {
-            let readable = self.transactions.next_readable(next, leader.end, true).unwrap_or(leader.end);
+        while next < replica.end {
+            let readable = self.transactions.next_readable(next, replica.end, true).unwrap_or(replica.end);
             let is_next = |it: &DamagedRecords| {
                 it.from <= readable || it.stops_readers && it.from < self.committed_log.cleaned
             };
-            let here = |it: &&DamagedRecords| it.are_lacked_by(leader.node) && next < it.to && is_next(it);
+            let here = |it: &&DamagedRecords| it.are_lacked_by(node) && next < it.to && is_next(it);
             match self.damaged.iter().filter(here).max_by_key(|it| (it.stops_readers, it.to)) {
                 Some(damaged) if damaged.stops_readers => return true,
                 Some(damaged) => next = damaged.to,
@@ -162,13 +178,15 @@ impl Partition {
 
     /// Whether a replica has led since its files were damaged. What it has told may lack records.
     pub fn has_damaged_leader(&self) -> bool {
-        self.damaged.iter().any(|it| it.replaced.is_some() || self.has_led_since(it.node, it.since))
+        self.damaged.iter().any(|it| it.replaced.is_some() || self.has_served_since(it.node, it.since))
     }
 
-    fn has_led_since(&self, node: NodeId, since: Instant) -> bool {
+    /// Whether the replica on `node` has led since then, or consumers may have read from it as a follower.
+    fn has_served_since(&self, node: NodeId, since: Instant) -> bool {
         let ended = |nth: usize| self.leaderships.get(nth + 1).map(|next| next.at);
         let mut led = self.leaderships.iter().enumerate().filter(|(_, led)| led.node == node);
-        led.any(|(nth, _)| ended(nth).is_none_or(|ended| ended >= since))
+        self.read_followers.contains(&node)
+            || led.any(|(nth, _)| ended(nth).is_none_or(|ended| ended >= since))
     }
 }
 

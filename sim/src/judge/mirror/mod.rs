@@ -405,6 +405,9 @@ impl Cluster {
                     partition.committed_log.start = partition.committed_log.start.max(*to);
                 }
             }
+            Event::ReadReplicaChanged { partition, replica: Some(replica) } => {
+                self.partition_mut(*partition).is_read_on(*replica);
+            }
             Event::LogCleaning { partition, to, .. } => {
                 let partition = self.partition_mut(*partition);
                 partition.committed_log.cleaned = partition.committed_log.cleaned.max(*to);

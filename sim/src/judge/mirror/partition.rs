@@ -171,6 +171,8 @@ pub struct Partition {
     /// Whether a replica was away while compaction removed the marker of a transaction. There the transaction is still
     /// open, or its records belong to the next transaction of the producer.
     pub lacks_marker: bool,
+    /// The brokers that consumers have chosen to read from as followers (KIP-392).
+    pub read_followers: Vec<NodeId>,
     /// The brokers from which a producer snapshot was removed since they last opened this log.
     pub lack_snapshot: Vec<NodeId>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
@@ -207,6 +209,7 @@ impl Partition {
             forgetful_since: None,
             transactions: LoggedTransactions::default(),
             lacks_marker: false,
+            read_followers: Vec::new(),
             lack_snapshot: Vec::new(),
             may_forget_transactions: false,
             damaged: Vec::new(),

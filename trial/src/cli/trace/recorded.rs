@@ -145,7 +145,9 @@ fn numbered(value: Value, key: &str, names: &RunNames) -> Value {
                 "partition" | "changelog" | "partitions" | "by" | "assigned" | "revoking" => {
                     names.partition_named(&text).map(|partition| partition.to_string())
                 }
-                "reader" | "node" | "to" | "of" => names.node_named(&text).map(|node| node.to_string()),
+                "reader" | "node" | "to" | "of" | "client" => {
+                    names.node_named(&text).map(|node| node.to_string())
+                }
                 _ => None,
             };
             Value::String(number.unwrap_or(text))

@@ -86,8 +86,10 @@ impl PositionMove {
 pub struct SentCommit {
     node: NodeId,
     offset: Offset,
-    /// The number of the first commit of this offset that has not been acknowledged; 0 if there is none.
+    /// The number of the first commit of this offset that has not been acknowledged, or of a later one; 0 if there is none.
     nth: u64,
+    /// The number of the latest commit of this offset.
+    latest: u64,
     /// How many of these commits wait for a response.
     waits: u32,
     /// How many of these commits ended with a closed connection and without a response. They may still arrive, even
@@ -170,8 +172,9 @@ impl GroupProgress {
         self.count += 1;
         let before = self.moved.iter().find(|moved| moved.may_precede(node, offset));
         let nth = before.map_or(self.count, |moved| moved.sent);
+        let latest = self.count;
         if let Some(said) = self.said(node, offset) {
-            said.waits += 1;
+            (said.waits, said.latest) = (said.waits + 1, latest);
             if said.nth == 0 {
                 said.nth = nth;
             }
@@ -184,7 +187,7 @@ impl GroupProgress {
                 self.sent.remove(at);
             }
         }
-        self.sent.push(SentCommit { node, offset, nth, waits: 1, adrift: 0 });
+        self.sent.push(SentCommit { node, offset, nth, latest, waits: 1, adrift: 0 });
     }
 }
 
@@ -268,7 +271,7 @@ impl Groups {
                 let progress = self.of(group, *partition);
                 let nth = progress.said(node, *offset).map_or(0, |said| {
                     said.waits = said.waits.saturating_sub(1);
-                    core::mem::take(&mut said.nth)
+                    core::mem::replace(&mut said.nth, if said.waits > 0 { said.latest } else { 0 })
                 });
                 // An offset before the new position is from before the move, however often it was committed.
                 progress.moved.retain(|moved| {
