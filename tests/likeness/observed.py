@@ -18,6 +18,8 @@ SETTINGS = [
     "num.network.threads=1",
     "num.io.threads=1",
     "message.max.bytes=16777216",
+    # No segment is rolled: Trial's writes would wait for its flush, and Kafka's would not.
+    "log.segment.bytes=2147483647",
     "offsets.topic.replication.factor=1",
     "offsets.topic.num.partitions=1",
     "group.initial.rebalance.delay.ms=0",
