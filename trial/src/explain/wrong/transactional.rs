@@ -334,7 +334,9 @@ fn began(scene: &Scene<'_>, id: TopicPartition, producer: ProducerId, first: Off
     let known = scene.cluster.transactions.of_producer(producer)?;
     // A new coordinator reports only what it changes.
     let is_former = scene.cluster.groups.is_former(known.by, known.coordinator);
-    if known.partitions.contains(&id) || is_former || !leads(scene, id) {
+    // A coordinator knows partitions by name, so the partition of a deleted topic with this name counts, too.
+    let is_added = |it: &TopicPartition| scene.part(*it) == scene.part(id);
+    if known.partitions.iter().any(is_added) || is_former || !leads(scene, id) {
         return None;
     }
     let (by, name) = (scene.name(scene.node), scene.part(id));
