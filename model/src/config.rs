@@ -139,8 +139,9 @@ macro_rules! config {
 }
 
 mod mirror;
+mod zookeeper;
 
-pub use self::mirror::MirrorConfig;
+pub use self::{mirror::MirrorConfig, zookeeper::ZooKeeperConfig};
 
 const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -208,6 +209,10 @@ config! {
         broker_session_timeout_ms: Duration, "broker.session.timeout.ms", ms(9_000), 1, INT, "how long a broker without heartbeats counts as alive (only the controller's value has an effect)";
         initial_broker_registration_timeout_ms: Duration, "initial.broker.registration.timeout.ms", ms(60_000), 1, INT, "how long a broker tries to register before it gives up";
         controlled_shutdown_enable: bool, "controlled.shutdown.enable", true, 0, 0, "whether a broker moves its leaderships away before it stops";
+        zookeeper_session_timeout_ms: Duration, "zookeeper.session.timeout.ms", ms(18_000), 1, INT, "on ZooKeeper: how long a silent broker stays registered";
+        controller_socket_timeout_ms: Duration, "controller.socket.timeout.ms", ms(30_000), 1, INT, "on ZooKeeper: how long the controller waits for a broker's response";
+        controlled_shutdown_max_retries: u32, "controlled.shutdown.max.retries", 3, 1, INT, "on ZooKeeper: how often a broker asks the controller to move its leaderships before it stops anyway";
+        controlled_shutdown_retry_backoff_ms: Duration, "controlled.shutdown.retry.backoff.ms", ms(5_000), 0, LONG, "on ZooKeeper: how long it waits in between";
         request_timeout_ms: Duration, "request.timeout.ms", ms(30_000), 1, INT, "how long a request to another node waits for its response";
         controller_quorum_fetch_timeout_ms: Duration, "controller.quorum.fetch.timeout.ms", ms(2_000), 1, INT, "after how long without a successful fetch the broker looks for another leader";
         controller_quorum_request_timeout_ms: Duration, "controller.quorum.request.timeout.ms", ms(2_000), 1, INT, "how long a quorum request waits for its response";
@@ -286,7 +291,7 @@ config! {
         delete_topic_enable: bool, "delete.topic.enable", true, 0, 0, "whether topics can be deleted";
         auto_leader_rebalance_enable: bool, "auto.leader.rebalance.enable", true, 0, 0, "whether the controller moves leaderships back to the preferred replicas";
         leader_imbalance_check_interval_seconds: u64, "leader.imbalance.check.interval.seconds", 300, 1, LONG, "how often the controller checks for that";
-        leader_imbalance_per_broker_percentage: u32, "leader.imbalance.per.broker.percentage", 10, 0, INT, "no effect, as in Kafka since KRaft: all leaderships move back";
+        leader_imbalance_per_broker_percentage: u32, "leader.imbalance.per.broker.percentage", 10, 0, INT, "on ZooKeeper: which part of the partitions that prefer a broker may have another leader. No effect with KRaft";
         unclean_leader_election_interval_ms: Duration, "unclean.leader.election.interval.ms", ms(300_000), 1, LONG, "how often the controller looks for partitions without a leader that may get one by an unclean election";
         transaction_version: u32, "transaction.version", 2, 0, 2, "which level of the feature transaction.version a new cluster has; the same as on the brokers";
         eligible_leader_replicas_enable: bool, "eligible.leader.replicas.enable", true, 0, 0, "whether the controller keeps eligible leader replicas (Kafka: feature eligible.leader.replicas.version, KIP-966)";
@@ -403,6 +408,9 @@ config! {
         session_timeout_ms: Duration, "session.timeout.ms", ms(45_000), 1, INT, "how long a member without heartbeats stays in its group";
         heartbeat_interval_ms: Duration, "heartbeat.interval.ms", ms(3_000), 1, INT, "how often the member sends a heartbeat";
         max_poll_interval_ms: Duration, "max.poll.interval.ms", ms(300_000), 1, INT, "how long the application may take between two polls before the member leaves its group";
+        zookeeper_session_timeout_ms: Duration, "zookeeper.session.timeout.ms", ms(6_000), 1, INT, "with group.protocol=zookeeper: how long a silent member keeps its partitions";
+        rebalance_max_retries: u32, "rebalance.max.retries", 4, 1, INT, "with group.protocol=zookeeper: how often a member tries to claim its partitions";
+        rebalance_backoff_ms: Duration, "rebalance.backoff.ms", ms(2_000), 0, INT, "with group.protocol=zookeeper: how long it waits in between";
         enable_auto_commit: bool, "enable.auto.commit", true, 0, 0, "whether the consumer automatically commits what earlier polls returned";
         auto_commit_interval_ms: Duration, "auto.commit.interval.ms", ms(5_000), 0, INT, "how often it commits automatically";
         default_api_timeout_ms: Duration, "default.api.timeout.ms", ms(60_000), 0, INT, "how long commitSync tries";

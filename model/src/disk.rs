@@ -67,6 +67,14 @@ pub enum FileKind {
     CleanerOffsets,
     /// `00000000000000000042.txnindex`: the aborted transactions whose markers are in this segment
     TransactionIndex(Offset),
+    /// ZooKeeper's `acceptedEpoch`
+    AcceptedEpoch,
+    /// ZooKeeper's `currentEpoch`
+    CurrentEpoch,
+    /// `snapshot.10000002a`: ZooKeeper's znodes after this transaction
+    ZooKeeperSnapshot(u64),
+    /// `log.10000002b`: ZooKeeper's transactions from this one on
+    ZooKeeperLog(u64),
 }
 
 /// The suffix of a file name. It shows the state of the file, for example that it is still being written.
@@ -131,6 +139,10 @@ impl fmt::Display for FileName {
             FileKind::QuorumState => f.write_str("quorum-state"),
             FileKind::PartitionMetadata => f.write_str("partition.metadata"),
             FileKind::LeaderEpochs => f.write_str("leader-epoch-checkpoint"),
+            FileKind::AcceptedEpoch => f.write_str("acceptedEpoch"),
+            FileKind::CurrentEpoch => f.write_str("currentEpoch"),
+            FileKind::ZooKeeperSnapshot(zxid) => write!(f, "snapshot.{zxid:x}"),
+            FileKind::ZooKeeperLog(zxid) => write!(f, "log.{zxid:x}"),
             FileKind::Segment(base) => write!(f, "{:020}.log", base.0),
             FileKind::OffsetIndex(base) => write!(f, "{:020}.index", base.0),
             FileKind::TimeIndex(base) => write!(f, "{:020}.timeindex", base.0),

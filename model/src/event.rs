@@ -7,6 +7,7 @@
 mod data;
 mod kind;
 mod text;
+mod zookeeper;
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 use core::{
@@ -21,6 +22,7 @@ use crate::{
     disk::DiskError,
     protocol::{
         ApiKey, ErrorCode, TopicName,
+        api::zookeeper::{SessionId, WatchKind, ZnodeEvent, Zxid},
         produce::Acks,
         quotas::QuotaKind,
         transactions::{TransactionResult, TransactionState, TransactionVersion},
@@ -42,6 +44,7 @@ pub use self::{
     },
     kind::{EventKind, Reporter},
     text::EventText,
+    zookeeper::{AppliedTransaction, SessionState, SyncKind, ZooKeeperCall, ZooKeeperRole},
 };
 
 /// An earlier name of [`EventNames`], so that code that uses it still compiles.
@@ -1237,6 +1240,90 @@ pub enum Event {
         /// The throttle time.
         time: Duration,
     } = 112,
+    /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.
+    ZooKeeperRoleChanged {
+        /// Its role.
+        role: ZooKeeperRole,
+        /// Its `currentEpoch`.
+        epoch: u32,
+        /// Its leader.
+        leader: Option<NodeId>,
+    } = 104,
+    /// `zk.sync`: ZooKeeper's leader sends its history to a follower.
+    ZooKeeperSynced {
+        /// The follower.
+        follower: NodeId,
+        /// How.
+        how: SyncKind,
+        /// The last transaction in the follower's log.
+        from: Zxid,
+        /// The last one in the leader's.
+        to: Zxid,
+    } = 105,
+    /// `zk.propose`: ZooKeeper's leader orders a transaction.
+    ZooKeeperProposed {
+        /// The transaction.
+        zxid: Zxid,
+        /// The one before it.
+        previous: Zxid,
+    } = 106,
+    /// `zk.flush`: The disk of a ZooKeeper server holds its log up to a transaction.
+    ZooKeeperFlushed {
+        /// `currentEpoch` on the disk.
+        epoch: u32,
+        /// The last transaction on the disk.
+        last: Zxid,
+    } = 107,
+    /// `zk.commit`: A ZooKeeper server applies a committed transaction.
+    ZooKeeperApplied {
+        /// What it has done.
+        transaction: Box<AppliedTransaction>,
+    } = 108,
+    /// `zk.expire`: ZooKeeper's leader ends a silent session.
+    ZooKeeperSessionExpired {
+        /// The session.
+        session: SessionId,
+        /// Its owner.
+        client: NodeId,
+        /// Its timeout.
+        timeout: Duration,
+    } = 109,
+    /// `zk.session`: A client of ZooKeeper connects, loses its connection, or learns that its session has expired.
+    ZooKeeperSessionChanged {
+        /// The session.
+        session: SessionId,
+        /// What the client knows now.
+        state: SessionState,
+        /// The server.
+        server: NodeId,
+    } = 118,
+    /// `zk.answer`: A client of ZooKeeper gets the result of an operation.
+    ZooKeeperAnswered {
+        /// The operation and its result.
+        call: Box<ZooKeeperCall>,
+        /// The watch that it has set.
+        watch: Option<WatchKind>,
+    } = 119,
+    /// `zk.watch`: A client of ZooKeeper learns that a znode which it watches has changed.
+    ZooKeeperWatchFired {
+        /// What has happened.
+        what: ZnodeEvent,
+        /// The znode.
+        path: String,
+    } = 120,
+    /// `controller.request`: A broker on ZooKeeper carries out or refuses a request of a controller.
+    ControlRequestHandled {
+        /// LeaderAndIsr, UpdateMetadata or StopReplica.
+        api: ApiKey,
+        /// The sender.
+        controller: NodeId,
+        /// Its controller epoch.
+        epoch: LeaderEpoch,
+        /// The broker epoch that the request is meant for.
+        broker_epoch: BrokerEpoch,
+        /// The error, if it was refused.
+        error: Option<ErrorCode>,
+    } = 121,
     /// `admin.done`: An operator's request was answered.
     AdminDone {
         /// The request.

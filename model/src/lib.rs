@@ -44,6 +44,9 @@ pub mod quorum;
 pub mod replicated;
 pub mod controller;
 
+// What coordinated a cluster before the metadata quorum.
+pub mod zookeeper;
+
 // Consumer groups.
 pub mod offsets_topic;
 pub mod group;

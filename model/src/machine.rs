@@ -32,7 +32,7 @@ pub struct NodeSetup {
     pub seed: u64,
     /// The planted bugs that are switched on.
     pub museum: Museum,
-    /// The controllers: `controller.quorum.voters`.
+    /// The controllers: `controller.quorum.voters`. On ZooKeeper, the servers of the ensemble: `zookeeper.connect`.
     pub voters: NodeSet,
     /// The brokers that a client contacts first: `bootstrap.servers`.
     pub bootstrap: NodeSet,
@@ -76,6 +76,10 @@ impl Channel {
     pub const CHANGELOG: Channel = Channel(8);
     /// The connection of the admin client inside a processor, which creates the changelog.
     pub const ADMIN: Channel = Channel(9);
+    /// The connection of a session with ZooKeeper.
+    pub const ZOOKEEPER: Channel = Channel(10);
+    /// The connection of a controller on ZooKeeper to a broker.
+    pub const CONTROL: Channel = Channel(11);
 }
 
 /// A connection from the server's point of view. Unique for the whole run.

@@ -594,6 +594,48 @@ museum! {
     /// KAFKA-12468: MirrorMaker 2 adds the distance from the last offset sync to that sync's offset in the target.
     MirrorGuessesOffsets = "mirror-guesses-offsets", "KAFKA-12468", "mirror_skips_nothing",
         "a translated offset lies beyond the records that were copied";
+    /// ZOOKEEPER-335: a new leader takes the epoch after that of its last transaction, and followers accept an epoch twice.
+    EpochFromLastZxid = "epoch-from-last-zxid", "ZOOKEEPER-335", "zookeeper_has_one_history",
+        "two ZooKeeper leaders have the same epoch, and can give one zxid to two transactions";
+    /// ZOOKEEPER-1154: the leader sends a DIFF to a follower whose last transaction it does not have.
+    DiffWithoutTrunc = "diff-without-trunc", "ZOOKEEPER-1154", "zookeeper_has_one_history",
+        "a ZooKeeper server applies a transaction that was never committed";
+    /// ZOOKEEPER-3911: a follower acknowledges a DIFF before it has logged its transactions.
+    SyncAckedBeforeFlush = "sync-acked-before-flush", "ZOOKEEPER-3911", "zookeeper_commits_are_durable",
+        "ZooKeeper commits transactions that only its leader has on disk";
+    /// ZOOKEEPER-4785: a follower stores the new `currentEpoch` before the transactions of its new leader.
+    EpochStoredBeforeHistory = "epoch-stored-before-history", "ZOOKEEPER-4785", "zookeeper_commits_are_durable",
+        "a ZooKeeper server that lacks committed transactions can win an election";
+    /// ZOOKEEPER-2872: a follower does not flush the snapshot that it has got from its leader.
+    SyncedSnapshotNotFlushed = "synced-snapshot-not-flushed", "ZOOKEEPER-2872", "zookeeper_commits_are_durable",
+        "after a power loss a ZooKeeper server lacks what it has acknowledged";
+    /// ZOOKEEPER-1208: a request that is ordered after the end of its session is carried out.
+    EphemeralCreatedAfterClose = "ephemeral-created-after-close", "ZOOKEEPER-1208", "ephemerals_end_with_sessions",
+        "an ephemeral znode outlives its session, and stays for ever";
+    /// ZOOKEEPER-3145: the end of a session deletes its ephemeral znodes, but leaves `pzxid` of their parents.
+    WatchMissedByStalePzxid = "watch-missed-by-stale-pzxid", "ZOOKEEPER-3145", "watches_fire_before_new_data",
+        "a client that changes its server misses a watch, such as the controller the death of a broker";
+    /// ZOOKEEPER-417: the leader orders a request that has waited on a connection which its client has left.
+    StrayRequestOrdered = "stray-request-ordered", "ZOOKEEPER-417", "zookeeper_keeps_client_order",
+        "a write of a ZooKeeper client takes effect after its later ones";
+    /// KAFKA-1382: a conditional write that is repeated after a lost connection is refused, and counts as failed.
+    StaleZkVersion = "stale-zk-version", "KAFKA-1382", "controller_state_is_valid",
+        "the leader and the ISR of a partition never change again";
+    /// KAFKA-6082: the writes of a controller do not check the controller epoch in ZooKeeper.
+    DeposedControllerWrites = "deposed-controller-writes", "KAFKA-6082", "deposed_controllers_change_nothing",
+        "a controller that was replaced changes the metadata behind its successor";
+    /// KAFKA-1188: a broker carries out a request of a controller that was replaced.
+    StaleControllerObeyed = "stale-controller-obeyed", "KAFKA-1188", "brokers_obey_newest_controller",
+        "a broker goes back to the metadata of an old controller";
+    /// KAFKA-7235: the controller does not notice that a broker has left and registered again between two looks.
+    BouncedBrokerUnnoticed = "bounced-broker-unnoticed", "KAFKA-7235", "brokers_are_unfenced",
+        "a restarted broker is never told its partitions";
+    /// KAFKA-9839: a broker refuses a request with a broker epoch that it has not learnt yet.
+    NewerBrokerEpochRefused = "newer-broker-epoch-refused", "KAFKA-9839", "brokers_obey_newest_controller",
+        "a broker that has registered again misses its roles or its metadata";
+    /// KAFKA-992: a broker that finds its own znode takes it for its registration, although an old session owns it.
+    RegisteredByOldSession = "registered-by-old-session", "KAFKA-992", "brokers_are_unfenced",
+        "a running broker disappears from the cluster when its old session expires";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

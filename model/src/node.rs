@@ -6,7 +6,7 @@ pub use crate::machine::{NodeSetup, NodeSetup as Setup};
 use crate::{
     admin::Admin,
     broker::Broker,
-    config::{BrokerConfig, ConsumerConfig, ControllerConfig, ProducerConfig},
+    config::{BrokerConfig, ConsumerConfig, ControllerConfig, ProducerConfig, ZooKeeperConfig},
     consumer::Consumer,
     controller::Controller,
     machine::{Effects, Input, Machine},
@@ -16,6 +16,7 @@ use crate::{
     quota::QuotaSetup,
     threads::{self, RequestCosts, Server, ThreadCounts},
     time::{Instant, Now},
+    zookeeper::ZooKeeperServer,
 };
 
 /// The role of a process, with its configuration.
@@ -38,6 +39,10 @@ pub enum Role {
     Mirror(Box<MirrorSetup>),
     /// The end of MirrorMaker 2 in the cluster that it reads.
     Relay,
+    /// A server of ZooKeeper.
+    ZooKeeper(ZooKeeperConfig),
+    /// A broker in a cluster on ZooKeeper, with the settings for the time when it is the controller.
+    BrokerOnZooKeeper(BrokerConfig, Box<ControllerConfig>),
 }
 
 /// A process of any role.
@@ -59,6 +64,8 @@ pub enum Node {
     Mirror(Box<Mirror>),
     /// The end of MirrorMaker 2 in the cluster that it reads.
     Relay(Relay),
+    /// A server of ZooKeeper.
+    ZooKeeper(Box<ZooKeeperServer>),
 }
 
 impl Node {
@@ -74,6 +81,12 @@ impl Node {
             Role::Processor(config) => Node::Processor(Box::new(Processor::new(setup, config))),
             Role::Mirror(config) => Node::Mirror(Box::new(Mirror::new(setup, *config))),
             Role::Relay => Node::Relay(Relay),
+            Role::ZooKeeper(config) => Node::ZooKeeper(Box::new(ZooKeeperServer::new(setup, config))),
+            Role::BrokerOnZooKeeper(config, controller) => {
+                let mut broker = Box::new(Broker::new(setup, config));
+                broker.use_zookeeper(*controller);
+                Node::Broker(broker)
+            }
         }
     }
 
@@ -145,6 +158,7 @@ impl Machine for Node {
             Node::Processor(processor) => processor.step(now, input, effects),
             Node::Mirror(mirror) => mirror.step(now, input, effects),
             Node::Relay(relay) => relay.step(now, input, effects),
+            Node::ZooKeeper(server) => server.step(now, input, effects),
         }
     }
 
@@ -158,6 +172,7 @@ impl Machine for Node {
             Node::Processor(processor) => processor.deadline(),
             Node::Mirror(mirror) => mirror.deadline(),
             Node::Relay(relay) => relay.deadline(),
+            Node::ZooKeeper(server) => server.deadline(),
         }
     }
 }

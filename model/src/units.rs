@@ -180,6 +180,7 @@ impl<'de> Deserialize<'de> for NodeId {
         match (role, nth.parse()) {
             ("broker", Ok(nth)) => Ok(NodeId::broker(nth)),
             ("controller", Ok(nth)) => Ok(NodeId::controller(nth)),
+            ("zookeeper", Ok(nth)) => Ok(NodeId::zookeeper(nth)),
             ("client", Ok(nth)) => Ok(NodeId::client(nth)),
             _ => Err(serde::de::Error::custom("expected a node, such as \"broker-2\"")),
         }
@@ -192,7 +193,7 @@ impl<'de> Deserialize<'de> for NodeId {
 pub enum NodeRole {
     /// It stores and serves partitions.
     Broker,
-    /// It is a voter of the metadata quorum.
+    /// It is a voter of the metadata quorum, or a server of ZooKeeper.
     Controller,
     /// It is a producer, consumer or admin client.
     Client,
@@ -200,6 +201,7 @@ pub enum NodeRole {
 
 impl NodeId {
     const CONTROLLERS: u32 = 10_000;
+    const ZOOKEEPERS: u32 = 19_000;
     const CLIENTS: u32 = 20_000;
 
     /// The `nth` broker, counted from one.
@@ -210,6 +212,17 @@ impl NodeId {
     /// The `nth` controller, counted from one.
     pub const fn controller(nth: u32) -> NodeId {
         NodeId(Self::CONTROLLERS + nth)
+    }
+
+    /// The `nth` server of ZooKeeper, counted from one. It has the role of a controller: a cluster has either.
+    pub const fn zookeeper(nth: u32) -> NodeId {
+        NodeId(Self::ZOOKEEPERS + nth)
+    }
+
+    /// Whether this is a server of ZooKeeper.
+    #[inline]
+    pub const fn is_zookeeper(self) -> bool {
+        matches!(self.0, Self::ZOOKEEPERS..Self::CLIENTS)
     }
 
     /// The `nth` client, counted from one.
@@ -232,6 +245,7 @@ impl NodeId {
     pub const fn nth(self) -> u32 {
         match self.role() {
             NodeRole::Broker => self.0,
+            NodeRole::Controller if self.is_zookeeper() => self.0 - Self::ZOOKEEPERS,
             NodeRole::Controller => self.0 - Self::CONTROLLERS,
             NodeRole::Client => self.0 - Self::CLIENTS,
         }
@@ -242,6 +256,7 @@ impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.role() {
             NodeRole::Broker => write!(f, "broker-{}", self.nth()),
+            NodeRole::Controller if self.is_zookeeper() => write!(f, "zookeeper-{}", self.nth()),
             NodeRole::Controller => write!(f, "controller-{}", self.nth()),
             NodeRole::Client => write!(f, "client-{}", self.nth()),
         }

@@ -22,7 +22,7 @@ use trial_model::{
     protocol::features::TRANSACTION_VERSION,
     rng::Rng,
     time::Instant,
-    units::{NodeId, NodeSet},
+    units::{NodeId, NodeRole, NodeSet},
 };
 
 use crate::{
@@ -33,7 +33,7 @@ use crate::{
     run::{Engine, Goal, Options, Run},
     scenario::{
         Scenario,
-        file::{self, Actor, Client, Config, Start, apply},
+        file::{self, Actor, Client, Config, Coordination, Start, apply},
         min_insync,
         values::{CheckName, Selector, Spread},
     },
@@ -131,12 +131,10 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
         chaos: chaos_ends,
         settle: chaos_ends + scenario.phases.settle.0,
         overtime: overtime(scenario, &all_nodes),
-        // A session may begin right before the settle phase. Then come the registration, and the elections.
-        sessions: controller_config(&scenario.topology, NodeId::controller(1)).broker_session_timeout_ms * 2
-            + Duration::from_secs(10),
+        sessions: sessions(&scenario.topology),
     };
     let museum = scenario.plant.iter().fold(options.museum, |museum, bug| museum.with(bug.0));
-    let voters: NodeSet = (1..=scenario.topology.controllers).map(NodeId::controller).collect();
+    let voters: NodeSet = scenario.topology.voters().collect();
     let brokers: NodeSet = (1..=scenario.topology.brokers).map(NodeId::broker).collect();
     let setup =
         |id: NodeId| NodeSetup { id, seed, museum, voters: voters.clone(), bootstrap: brokers.clone() };
@@ -153,7 +151,12 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
         quotas: quotas.clone(),
     });
     let network = network_of(scenario, seed, &nodes);
-    let plan = Plan::new(scenario.faults.clone(), seed, chaos_ends).in_racks(scenario.topology.racks());
+    let mut faults = scenario.faults.clone();
+    faults
+        .iter_mut()
+        .filter(|_| scenario.topology.has_zookeeper())
+        .for_each(|it| it.act.adapt_to_zookeeper());
+    let plan = Plan::new(faults, seed, chaos_ends).in_racks(scenario.topology.racks());
     let workload = Workload::new(scenario, &all_nodes.clients, all_nodes.built_in, seed);
     let director =
         Director::new(plan, workload, all_nodes.built_in, &nodes, ends, options.until, options.stop_at_first);
@@ -185,6 +188,23 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
     world
 }
 
+/// How much longer than the settle phase the brokers may need to register. A session may begin right before that phase.
+/// Then come the registration, and the elections.
+fn sessions(topology: &file::Topology) -> Duration {
+    if !topology.has_zookeeper() {
+        return controller_config(topology, NodeId::controller(1)).broker_session_timeout_ms * 2
+            + Duration::from_secs(10);
+    }
+    // A leader without followers gives up, and a new one gives every session its whole timeout again.
+    let it = topology.zookeeper_settings(NodeId::zookeeper(1));
+    let session = it.session_timeout(topology.zookeeper_session(NodeId::broker(1)));
+    it.max_notification_interval
+        + it.init_timeout()
+        + it.sync_timeout()
+        + session * 2
+        + Duration::from_secs(10)
+}
+
 /// How long the clients of the audit wait for an answer. A broker that has not been unfenced takes connections, but answers
 /// nothing.
 const AUDIT_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -203,7 +223,7 @@ impl AllNodes {
         let clients = scenario.clients();
         let built_in = BuiltInClients::NODES;
         let brokers = (1..=scenario.topology.brokers).map(NodeId::broker);
-        let servers = brokers.chain((1..=scenario.topology.controllers).map(NodeId::controller)).collect();
+        let servers = brokers.chain(scenario.topology.voters()).collect();
         AllNodes { clients, built_in, servers, has_mirror: scenario.second_cluster.is_some() }
     }
 
@@ -231,11 +251,9 @@ impl AllNodes {
 
     /// What a node runs, with its configuration.
     pub fn role(&self, scenario: &Scenario, node: NodeId) -> Role {
-        let topology = &scenario.topology;
         match node.role() {
-            trial_model::units::NodeRole::Broker => Role::Broker(broker_config(topology, node)),
-            trial_model::units::NodeRole::Controller => Role::Controller(controller_config(topology, node)),
-            trial_model::units::NodeRole::Client => self.client_role(scenario, node),
+            NodeRole::Client => self.client_role(scenario, node),
+            NodeRole::Broker | NodeRole::Controller => server_role(&scenario.topology, node),
         }
     }
 
@@ -309,7 +327,21 @@ fn member_info(it: &file::Consumer) -> Option<MemberInfo> {
     let eager = config.partition_assignment_strategy.0.iter().any(|how| *how != Assignor::CooperativeSticky);
     let from_start = config.auto_offset_reset == AutoOffsetReset::Earliest;
     let modern = config.group_protocol == GroupProtocolChoice::Consumer;
-    Some(MemberInfo { group, commits_before, commits, eager, modern, topics, from_start })
+    let in_zookeeper = config.group_protocol == GroupProtocolChoice::ZooKeeper;
+    Some(MemberInfo { group, commits_before, commits, eager, modern, in_zookeeper, topics, from_start })
+}
+
+/// What a broker, a controller or a server of ZooKeeper runs, with its configuration.
+pub fn server_role(topology: &file::Topology, node: NodeId) -> Role {
+    match (node.role(), topology.coordination) {
+        (NodeRole::Broker, Coordination::KRaft) => Role::Broker(broker_config(topology, node)),
+        (NodeRole::Broker, Coordination::ZooKeeper) => {
+            let controller = controller_config(topology, NodeId::controller(1));
+            Role::BrokerOnZooKeeper(broker_config(topology, node), Box::new(controller))
+        }
+        (_, Coordination::KRaft) => Role::Controller(controller_config(topology, node)),
+        (_, Coordination::ZooKeeper) => Role::ZooKeeper(topology.zookeeper_settings(node)),
+    }
 }
 
 /// The configuration of a broker.
@@ -318,6 +350,9 @@ pub fn broker_config(topology: &file::Topology, node: NodeId) -> BrokerConfig {
     let own = topology.node_config.get(&node.to_string());
     apply(&topology.broker_config, own, |key, value| config.set(key, value).is_ok());
     config.broker_rack = TextSetting(topology.broker_rack(node).unwrap_or_default().into());
+    if topology.has_zookeeper() {
+        config.zookeeper_session_timeout_ms = topology.zookeeper_session(node);
+    }
     config
 }
 
@@ -442,7 +477,13 @@ fn clock_of(scenario: &Scenario, node: NodeId) -> NodeClock {
 fn is_named_by(scenario: &Scenario, node: NodeId, selector: &Selector) -> bool {
     match selector {
         Selector::Broker(nth) => node == NodeId::broker(*nth),
-        Selector::Controller(nth) => node == NodeId::controller(*nth),
+        Selector::Controller(nth) => node == scenario.topology.coordination.voter(*nth),
+        Selector::ZooKeeper(nth) => {
+            match scenario.clients().iter().find(|it| it.name == selector.to_string()) {
+                Some(client) => node == client.id,
+                None => node == scenario.topology.coordination.voter(*nth),
+            }
+        }
         Selector::All(group) => group.has(node) && (node != MIRROR || scenario.is_target()),
         Selector::Rack(rack) => scenario.topology.rack_of(node).as_ref() == Some(rack),
         Selector::Client(name) if node == MIRROR => name == trial_model::mirror::NAME,
@@ -480,6 +521,9 @@ fn longest_wait(topology: &file::Topology, client: &Role) -> Duration {
             .max(it.request_timeout_ms)
             .max(it.transaction_timeout_ms + aborts_every(topology)),
         Role::Producer(it) => it.delivery_timeout_ms.max(it.request_timeout_ms),
+        Role::Consumer(it) if it.group_protocol == GroupProtocolChoice::ZooKeeper => {
+            it.request_timeout_ms.max(it.zookeeper_session_timeout_ms * 2 + it.rebalance_backoff_ms)
+        }
         // A JoinGroup request waits 5 s longer than a member may take to rejoin.
         Role::Consumer(it) if !it.group_id.0.is_empty() => it
             .request_timeout_ms
@@ -572,7 +616,8 @@ pub fn looked_at(scenario: &Scenario, without: &BTreeSet<&'static str>) -> Vec<&
     let mut names: Vec<&str> = named.filter(|check| *check != CheckName::SOMETIMES).map(|it| it.0).collect();
     names.dedup();
     if names.is_empty() {
-        names = crate::check::CATALOGUE.iter().map(|check| check.name).collect();
+        let all = CATALOGUE.iter().filter(|check| check.applies_under(scenario.topology.coordination));
+        names = all.map(|check| check.name).collect();
     } else if !names.contains(&"no_panics") {
         names.push("no_panics");
     }

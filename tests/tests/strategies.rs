@@ -38,6 +38,7 @@ fn campaign(strategy: StrategyKind, runs: u64, jobs: usize) -> Campaign {
         costs: false,
         racks: false,
         quotas: false,
+        zookeeper: false,
         wire: false,
         museum: Museum::CLOSED,
         without: BTreeSet::new(),

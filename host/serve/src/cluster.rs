@@ -166,10 +166,20 @@ impl Cluster {
 
     /// The addresses of all brokers, for a client's `bootstrap.servers`.
     pub fn bootstrap(&self) -> String {
-        let brokers = self.shared.book.endpoints.iter().filter(|(id, _)| id.role() == NodeRole::Broker);
-        let addresses: Vec<String> =
-            brokers.map(|(_, endpoint)| format!("{}:{}", endpoint.host, endpoint.port)).collect();
-        addresses.join(",")
+        self.addresses(|id| id.role() == NodeRole::Broker)
+    }
+
+    /// The addresses of ZooKeeper's servers, for `zookeeper.connect`. Empty under KRaft.
+    pub fn zookeeper_connect(&self) -> String {
+        self.addresses(NodeId::is_zookeeper)
+    }
+
+    fn addresses(&self, is_meant: fn(NodeId) -> bool) -> String {
+        let nodes = self.shared.book.endpoints.iter().filter(|(id, _)| is_meant(**id));
+        nodes
+            .map(|(_, endpoint)| format!("{}:{}", endpoint.host, endpoint.port))
+            .collect::<Vec<_>>()
+            .join(",")
     }
 
     /// The address of the metrics server, if there is one.

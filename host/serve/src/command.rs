@@ -184,6 +184,9 @@ pub fn cluster(
                 Next::GoOn => {
                     cluster.admit_clients();
                     ready(&cluster.bootstrap());
+                    if let Some(servers) = Some(cluster.zookeeper_connect()).filter(|it| !it.is_empty()) {
+                        say(Said::Note(&format!("zookeeper.connect={servers}")));
+                    }
                     match carry_out_all(&mut cluster, typed, say).await {
                         Next::Stop => Stop::Asked,
                         Next::GoOn => carry_out_orders(&mut cluster, orders, say, &mut signals, until).await,

@@ -8,7 +8,7 @@ use std::{
 
 use tokio::net::TcpSocket;
 use trial_model::{
-    config::{BrokerConfig, ControllerConfig},
+    config::{BrokerConfig, ControllerConfig, ZooKeeperConfig},
     node::Role,
     protocol::topics::NewTopic,
     units::{NodeId, NodeSet},
@@ -32,6 +32,8 @@ pub struct Layout {
     pub brokers: BTreeMap<NodeId, BrokerConfig>,
     /// The controllers and their settings.
     pub controllers: BTreeMap<NodeId, ControllerConfig>,
+    /// ZooKeeper, in place of `controllers`. Its servers use their ports.
+    pub zookeeper: Option<Ensemble>,
     /// The model's own clients. They run in this process, start only when [`Act::Restart`](crate::Act::Restart) asks
     /// for it, and then wait for commands.
     pub clients: BTreeMap<NodeId, Role>,
@@ -41,6 +43,23 @@ pub struct Layout {
     pub limits: Limits,
     /// The address of the metrics server; port 0 is any free port. Without an address no metrics are collected.
     pub metrics: Option<SocketAddr>,
+}
+
+/// The ZooKeeper of a cluster. One of the brokers is the controller then.
+#[derive(Clone, Debug)]
+pub struct Ensemble {
+    /// The servers and their settings.
+    pub servers: BTreeMap<NodeId, ZooKeeperConfig>,
+    /// The settings of the broker that is the controller.
+    pub controller: ControllerConfig,
+}
+
+impl Ensemble {
+    /// Servers with ZooKeeper's default settings.
+    pub fn of(servers: u32) -> Ensemble {
+        let servers = (1..=servers).map(|nth| (NodeId::zookeeper(nth), ZooKeeperConfig::default()));
+        Ensemble { servers: servers.collect(), controller: ControllerConfig::default() }
+    }
 }
 
 impl Layout {
@@ -53,6 +72,7 @@ impl Layout {
             port: 0,
             brokers: (1..=brokers).map(|nth| (NodeId::broker(nth), BrokerConfig::default())).collect(),
             controllers: (1..=controllers).map(|nth| (NodeId::controller(nth), served())).collect(),
+            zookeeper: None,
             clients: BTreeMap::new(),
             topics: Vec::new(),
             limits: Limits::default(),
@@ -73,14 +93,21 @@ impl Layout {
         Ok(())
     }
 
-    /// All brokers, then all controllers.
+    /// All brokers, then all controllers or servers of ZooKeeper.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.brokers.keys().chain(self.controllers.keys()).copied()
+        let zookeepers = self.zookeeper.iter().flat_map(|it| it.servers.keys());
+        self.brokers.keys().chain(self.controllers.keys()).chain(zookeepers).copied()
     }
 
-    /// The voters of the metadata quorum.
+    /// The voters of the metadata quorum, or the servers of ZooKeeper.
     pub(crate) fn voters(&self) -> NodeSet {
-        self.controllers.keys().copied().collect()
+        self.nodes().skip(self.brokers.len()).collect()
+    }
+
+    /// The cluster as its data directories name it. Under the other way of coordination, a broker would take all its logs
+    /// for those of deleted topics.
+    pub(crate) fn owner_of_data(&self) -> String {
+        format!("{}{}", self.cluster, if self.zookeeper.is_some() { " on ZooKeeper" } else { "" })
     }
 
     /// The addresses of all nodes, which follow from a fixed `port`. The cluster's id is not known here: its name
@@ -121,7 +148,7 @@ impl Layout {
         let racks = self.brokers.iter().filter_map(|(id, config)| Some((*id, config.broker_rack.filled()?)));
         ClusterBook {
             cluster: self.cluster.clone(),
-            eligible_leader_replicas: self.controllers.values().all(keeps),
+            eligible_leader_replicas: self.zookeeper.is_none() && self.controllers.values().all(keeps),
             endpoints,
             racks: racks.collect(),
             ..ClusterBook::default()

@@ -7,7 +7,7 @@ use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 use lexopt::{Arg, Parser, ValueExt};
 use trial_model::{printable::printable, units::NodeId};
 use trial_serve::{
-    Layout, Watch,
+    Ensemble, Layout, Watch,
     command::{self, CommandContext, OrderSender},
     console::{self, Order},
     existing::ExistingCluster,
@@ -23,6 +23,7 @@ Options:
   --data DIR          the parent of the nodes' data directories; required
   --brokers N         number of brokers [default: 3]
   --controllers N     number of controllers [default: 3]
+  --zookeepers N      number of ZooKeeper servers, which then replace the controllers
   --listen HOST:PORT  address of the first broker; the other nodes use the ports after it [default: 127.0.0.1:9092]
   --node NAME         run only this node, such as broker-2, and the others in processes of their own
   --properties FILE   settings from a server.properties, a compose or .env file, or resources of Strimzi
@@ -34,10 +35,11 @@ Options:
 
 While it runs it reads commands such as `crash broker-1` from standard input. Type `help` for their list.";
 
-const OPTIONS: [&str; 11] = [
+const OPTIONS: [&str; 12] = [
     "--data",
     "--brokers",
     "--controllers",
+    "--zookeepers",
     "--listen",
     "--node",
     "--properties",
@@ -92,7 +94,7 @@ fn option_of(argument: Arg<'_>) -> Result<String, String> {
 /// Reads the command line without the program's name. The error is a sentence for the user.
 fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
     let (mut brokers, mut controllers, mut data, mut only, mut metrics) = (3, 3, None, None, None);
-    let (mut host, mut port) = ("127.0.0.1".to_owned(), 9092);
+    let (mut host, mut port, mut zookeeper) = ("127.0.0.1".to_owned(), 9092, None);
     let (mut settings, mut commands, mut properties) = (Vec::new(), Vec::new(), None);
     let mut parser = Parser::from_args(words);
     while let Some(argument) = parser.next().map_err(|error| error.to_string())? {
@@ -117,6 +119,7 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
         match option.as_str() {
             "--brokers" => brokers = number(&value).map_err(of_option)?,
             "--controllers" => controllers = number(&value).map_err(of_option)?,
+            "--zookeepers" => zookeeper = Some(Ensemble::of(number(&value).map_err(of_option)?)),
             "--node" => only = Some(value),
             "--do" => commands.push(value),
             "--metrics" => metrics = Some(metrics_address(&value).map_err(of_option)?),
@@ -128,7 +131,8 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
             }
         }
     }
-    let mut layout = Layout { host, port, metrics, ..Layout::of(brokers, controllers) };
+    controllers *= u32::from(zookeeper.is_none());
+    let mut layout = Layout { host, port, metrics, zookeeper, ..Layout::of(brokers, controllers) };
     if let Some(file) = properties {
         let wrong = |why: &dyn std::fmt::Display| {
             format!("--properties {}: {why}", printable(&file.to_string_lossy()))
@@ -148,10 +152,9 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
     let only = only.map(|name| {
         let found = layout.nodes().find(|node| node.to_string() == name);
         found.ok_or_else(|| {
-            format!(
-                "--node: there is no node `{name}`; there are broker-1 to broker-{brokers} and controller-1 to \
-                 controller-{controllers}"
-            )
+            let voters = layout.nodes().skip(layout.brokers.len()).map(|node| node.to_string()).collect::<Vec<_>>();
+            let (first, last) = (&voters[0], &voters[voters.len() - 1]);
+            format!("--node: there is no node `{name}`; there are broker-1 to broker-{brokers} and {first} to {last}")
         })
     });
     let only = only.transpose()?;

@@ -134,7 +134,8 @@ impl RunningNode {
     ) -> Result<RunningNode, StartError> {
         let (role, limits) = role(layout, id).ok_or_else(|| StartError::NoSuchNode(id.to_string()))?;
         let ProcessContext { book, data, watch, faults, metrics, alone, .. } = shared;
-        let directory = DataDirectory::open(data.join(id.to_string()), &layout.cluster, &book.cluster, id)?;
+        let directory =
+            DataDirectory::open(data.join(id.to_string()), &layout.owner_of_data(), &book.cluster, id)?;
         let listener = listener.map(|listener| prepare(listener, &role)).transpose();
         let listener = listener.map_err(|source| StartError::bind(&layout.host, layout.port, source))?;
         let (messages, receiver) = unbounded_channel();
@@ -280,6 +281,9 @@ impl RunningNode {
 /// larger part. Used where `log.cache.overhead.bytes` is 0.
 const CACHED_BATCH: u32 = 192;
 
+/// How many requests may wait for a server of ZooKeeper: the default of `globalOutstandingLimit`.
+const OUTSTANDING: u32 = 1_000;
+
 fn node_setup(layout: &Layout, id: NodeId) -> NodeSetup {
     NodeSetup {
         id,
@@ -291,14 +295,14 @@ fn node_setup(layout: &Layout, id: NodeId) -> NodeSetup {
     }
 }
 
-/// The threads of a node. A client has no `counts`, and gets no requests.
+/// The threads of a node. A client and a server of ZooKeeper have no `counts`.
 fn threads(
     id: NodeId,
     counts: Option<ThreadCounts>,
     metrics: Option<&Metrics>,
 ) -> (NetworkThreads, Handlers) {
     let metrics = metrics.filter(|_| counts.is_some());
-    let counts = counts.unwrap_or(ThreadCounts { network: 1, handlers: 1, queued: 1 });
+    let counts = counts.unwrap_or(ThreadCounts { network: 1, handlers: 1, queued: OUTSTANDING });
     let usage = |kind, count| metrics.map(|metrics| metrics.threads(id, kind, count));
     (
         NetworkThreads::new(counts, usage(ThreadKind::Network, counts.network)),
@@ -309,7 +313,7 @@ fn threads(
 /// Gives `socket.send.buffer.bytes` to a listener. Its connections inherit the size.
 fn prepare(listener: TcpListener, role: &Role) -> std::io::Result<tokio::net::TcpListener> {
     let bytes = match role {
-        Role::Broker(config) => config.socket_send_buffer_bytes,
+        Role::Broker(config) | Role::BrokerOnZooKeeper(config, _) => config.socket_send_buffer_bytes,
         Role::Controller(config) => config.socket_send_buffer_bytes,
         _ => None,
     };
@@ -340,7 +344,10 @@ fn role(layout: &Layout, id: NodeId) -> Option<(Role, Limits)> {
             config.log_cache_overhead_bytes = CACHED_BATCH;
         }
         let limits = layout.limits.within(&mut config);
-        (Role::Broker(config), limits)
+        match &layout.zookeeper {
+            Some(it) => (Role::BrokerOnZooKeeper(config, Box::new(it.controller.clone())), limits),
+            None => (Role::Broker(config), limits),
+        }
     });
     let controller = || {
         let mut config = layout.controllers.get(&id)?.clone();
@@ -348,7 +355,9 @@ fn role(layout: &Layout, id: NodeId) -> Option<(Role, Limits)> {
         Some((Role::Controller(config), limits))
     };
     let client = || Some((layout.clients.get(&id)?.clone(), layout.limits));
-    broker.or_else(controller).or_else(client)
+    let zookeeper =
+        || Some((Role::ZooKeeper(layout.zookeeper.as_ref()?.servers.get(&id)?.clone()), layout.limits));
+    broker.or_else(controller).or_else(zookeeper).or_else(client)
 }
 
 impl Drop for RunningNode {

@@ -18,8 +18,14 @@ impl Layout {
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), String> {
         let brokers = self.brokers.values_mut().map(|config| config.set(key, value));
         let controllers = self.controllers.values_mut().map(|config| config.set(key, value));
+        let on_zookeeper = self.zookeeper.iter_mut().flat_map(|it| {
+            it.servers
+                .values_mut()
+                .map(|config| config.set(key, value))
+                .chain([it.controller.set(key, value)])
+        });
         let mut known = false;
-        for outcome in brokers.chain(controllers) {
+        for outcome in brokers.chain(controllers).chain(on_zookeeper) {
             match outcome {
                 Ok(()) => known = true,
                 Err(ConfigError::UnknownKey) => {}
@@ -63,7 +69,8 @@ impl Layout {
                 BrokerConfig::set(config, key, value).expect(permitted);
             }
         }
-        for (nth, config) in self.controllers.values_mut().enumerate() {
+        let on_zookeeper = self.zookeeper.iter_mut().map(|it| &mut it.controller);
+        for (nth, config) in self.controllers.values_mut().chain(on_zookeeper).enumerate() {
             let own = settings.each_controller.get(nth).unwrap_or(&none);
             for (key, value) in merged(&settings.controllers, own) {
                 ControllerConfig::set(config, key, value).expect(permitted);

@@ -225,6 +225,16 @@ impl TcpWorld {
                 self.send(to, channel, correlation, request);
                 None
             }
+            GateMessage::SendResponse { connection, correlation, response }
+                if response.api().is_of_zookeeper() =>
+            {
+                let _ = self
+                    .connections
+                    .get(&connection)?
+                    .commands
+                    .send(ConnectionCommand::Push { correlation, response });
+                None
+            }
             GateMessage::SendResponse { connection, correlation, response } => {
                 let incoming = self.connections.get_mut(&connection)?;
                 let mut stopwatch = incoming.current.take_if(|it| it.correlation == correlation)?.stopwatch;
@@ -429,6 +439,7 @@ impl TcpWorld {
                 let task = tokio::spawn(peer::run(
                     self.node,
                     connection,
+                    request.api().is_of_zookeeper(),
                     Arc::clone(&self.book),
                     queue,
                     self.events.clone(),

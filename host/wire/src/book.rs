@@ -36,6 +36,16 @@ pub struct ClusterBook {
 }
 
 impl ClusterBook {
+    /// The servers of ZooKeeper. None under KRaft.
+    pub fn zookeepers(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.endpoints.range(NodeId::zookeeper(0)..NodeId::client(0)).map(|(node, _)| *node)
+    }
+
+    /// Whether ZooKeeper holds the cluster's metadata. One of the brokers is the controller then.
+    pub fn has_zookeeper(&self) -> bool {
+        self.zookeepers().next().is_some()
+    }
+
     /// The address of a node. An unknown node gets an empty host and port 0, so that no client can connect to it.
     pub(crate) fn endpoint(&self, node: NodeId) -> (&str, u16) {
         self.endpoints.get(&node).map_or(("", 0), |endpoint| (endpoint.host.as_str(), endpoint.port))

@@ -26,6 +26,9 @@ mod vocabulary;
 // A client that asks other clusters what they have.
 pub mod inventory;
 
+// ZooKeeper's protocol, and the frames of a cluster on it.
+pub mod zookeeper;
+
 // What the APIs share.
 mod frame;
 mod convert;

@@ -45,6 +45,11 @@ pub fn read_request(
 ) -> Result<ReceivedRequest, FrameError> {
     let (key, version, correlation) = frame::peek(&frame)?;
     let api = entry::find(key).ok_or(FrameError::UnknownApi { key })?;
+    // With ZooKeeper, brokers ask the controller on its broker's listener.
+    let is_inside =
+        book.has_zookeeper() && frame::client_id(&frame).is_some_and(|it| node_of_client_id(&it).is_some());
+    let listener =
+        if is_inside && api.supported(listener).is_none() { Listener::Controller } else { listener };
     let supported = api.supported(listener).ok_or(FrameError::UnknownApi { key })?;
     let mut call = Call::new(key, version, correlation).within(book);
     if version < supported.min || version > supported.max {
@@ -59,7 +64,7 @@ pub fn read_request(
     let caller = Caller { listener, client: client.as_deref(), session, book };
     match (api.read_request)(&mut frame, &mut call, caller) {
         Ok(request) => {
-            let request = match forwarded_for.filter(|_| listener == Listener::Controller) {
+            let request = match forwarded_for.filter(|_| listener == Listener::Controller || is_inside) {
                 Some(client) => Request::Forwarded(Box::new(Forwarded { client, request })),
                 None => request,
             };

@@ -62,6 +62,12 @@ impl Broker {
             return;
         }
         self.time_out_requests(now, effects);
+        if let Some(own) = &self.zookeeper {
+            return own
+                .active()
+                .into_iter()
+                .for_each(|controller| self.send_requests(now, controller, effects));
+        }
         if self.lifecycle.gives_up(now.monotonic) {
             return self.close_logs(effects);
         }
@@ -78,6 +84,11 @@ impl Broker {
             self.lifecycle.sent();
             effects.request(controller, Channel::HEARTBEAT, correlation, request);
         }
+        self.send_requests(now, controller, effects);
+    }
+
+    /// Sends the ISR proposals and the forwarded requests.
+    fn send_requests(&mut self, now: Now, controller: NodeId, effects: &mut Effects) {
         if self.proposals.is_due() && !self.controller_channel.proposals_back_off {
             self.send_proposals(now, controller, effects);
         }

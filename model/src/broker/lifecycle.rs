@@ -133,6 +133,16 @@ impl Lifecycle {
         }
     }
 
+    /// The broker has a znode in ZooKeeper, which gives it this broker epoch. Returns true if it begins to run with that.
+    pub fn registered_in_zookeeper(&mut self, epoch: BrokerEpoch) -> bool {
+        self.epoch = Some(epoch);
+        let begins = self.state == BrokerState::Starting;
+        if begins {
+            self.state = BrokerState::Running;
+        }
+        begins
+    }
+
     /// Begins a shutdown. Returns true if the broker may close its logs at once: it never served, or
     /// `controlled` (`controlled.shutdown.enable`) is off.
     pub fn begin_shutdown(&mut self, controlled: bool, now: Instant) -> bool {

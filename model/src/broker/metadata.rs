@@ -50,21 +50,21 @@ pub struct Metadata {
 
 /// What a range of metadata records has changed.
 #[derive(Default)]
-struct MetadataChanges {
-    partitions: FlatSet<TopicPartition>,
+pub(super) struct MetadataChanges {
+    pub partitions: FlatSet<TopicPartition>,
     /// Deleted topics.
-    deleted: Vec<(TopicId, TopicName)>,
+    pub deleted: Vec<(TopicId, TopicName)>,
     /// Topics with changed settings.
-    topics: FlatSet<TopicId>,
+    pub topics: FlatSet<TopicId>,
     /// Whether a setting of all brokers has changed, which any topic may inherit.
-    all_topics: bool,
-    brokers: FlatSet<NodeId>,
+    pub all_topics: bool,
+    pub brokers: FlatSet<NodeId>,
 }
 
 impl Broker {
     /// Applies committed metadata, once all logs are loaded.
     pub(super) fn apply_committed_metadata(&mut self, now: Now, effects: &mut Effects) {
-        if self.startup.is_some() || self.shutdown.is_some() {
+        if self.startup.is_some() || self.shutdown.is_some() || self.zookeeper.is_some() {
             return;
         }
         while let Some(committed) = self.quorum.poll() {
@@ -166,7 +166,7 @@ impl Broker {
     }
 
     /// Carries out metadata changes on the replicas of this broker.
-    fn apply_changes(&mut self, now: Now, mut changes: MetadataChanges, effects: &mut Effects) {
+    pub(super) fn apply_changes(&mut self, now: Now, mut changes: MetadataChanges, effects: &mut Effects) {
         self.find_hosted_topic::<Coordinator>();
         self.find_hosted_topic::<TransactionCoordinator>();
         if changes.all_topics {
@@ -241,6 +241,14 @@ impl Broker {
         }
     }
 
+    /// The state of a partition that decides the role of its replica here.
+    pub(super) fn assigned_state(&self, partition: TopicPartition) -> Option<&PartitionImage> {
+        match &self.zookeeper {
+            Some(own) => own.role(partition),
+            None => self.metadata.image.partition(partition),
+        }
+    }
+
     /// Brings one replica in line with the image: creates or deletes it, or makes it leader or follower.
     pub(super) fn reconcile(&mut self, now: Now, partition: TopicPartition, effects: &mut Effects) {
         let me = self.setup.id;
@@ -250,7 +258,7 @@ impl Broker {
         if leaving && self.museum().has(Bug::LeaderServesThroughShutdown) {
             return;
         }
-        let image = self.metadata.image.partition(partition).filter(|image| image.replicas.contains(&me));
+        let image = self.assigned_state(partition).filter(|image| image.replicas.contains(&me));
         let Some(image) = image.cloned() else { return self.delete_replica(now, partition, effects) };
         let slot = match self.replicas.find(partition) {
             Some(slot) => slot,
@@ -355,7 +363,7 @@ impl Broker {
     }
 
     /// Deletes a replica that is no longer assigned to this broker, or whose topic was deleted.
-    fn delete_replica(&mut self, now: Now, partition: TopicPartition, effects: &mut Effects) {
+    pub(super) fn delete_replica(&mut self, now: Now, partition: TopicPartition, effects: &mut Effects) {
         let Some(slot) = self.replicas.find(partition) else { return };
         self.fetchers.unfollow(partition);
         self.proposals.forget(partition);

@@ -23,6 +23,7 @@
 //! | `groups.rs` | the group coordinators that this broker hosts |
 //! | `transactions/` | the transaction coordinators that it hosts, markers, and the verification of transactions |
 //! | `startup.rs`, `checkpoints.rs`, `cleaning.rs`, `flushing.rs`, `shutdown.rs` | the disk, from start to stop |
+//! | `zookeeper/` | what takes the place of the metadata log and of heartbeats in a cluster on ZooKeeper |
 //!
 //! The rules for one partition (ISR, high watermark, truncation) are in [`partition`](crate::partition).
 
@@ -57,6 +58,7 @@ mod retention;
 mod cleaning;
 mod flushing;
 mod shutdown;
+mod zookeeper;
 #[cfg(test)]
 mod tests;
 
@@ -82,6 +84,7 @@ use self::{
     startup::Startup,
     throttling::Throttling,
     transactions::{LOOPBACK, Transactions},
+    zookeeper::OnZooKeeper,
 };
 use crate::{
     command::NodeCommand,
@@ -179,6 +182,7 @@ enum Timer {
 /// | `shutdown` | `shutdown.rs` | present once the logs are being closed |
 /// | `timers` | | each kind of `Timer` except `Fetcher`; some other fields have deadlines of their own |
 /// | `threads` | `threads/` | network threads, the request queue and request handlers, if they are simulated |
+/// | `zookeeper` | `zookeeper/` | present in a cluster on ZooKeeper, where `quorum` is never started |
 /// | `halted` | | the process has ended and ignores all inputs |
 #[derive(Clone, Debug)]
 pub struct Broker {
@@ -211,6 +215,7 @@ pub struct Broker {
     shutdown: Option<Box<ShutdownStage>>,
     timers: Deadlines<Timer>,
     threads: Option<Box<RequestThreads>>,
+    zookeeper: Option<Box<OnZooKeeper>>,
     halted: bool,
 }
 
@@ -254,6 +259,7 @@ impl Broker {
             shutdown: None,
             timers: Deadlines::new(),
             threads: None,
+            zookeeper: None,
             halted: false,
         }
     }
@@ -288,11 +294,14 @@ impl Broker {
 
     /// The leader epoch of a partition in the metadata that this broker has applied. For checks and tests.
     pub fn epoch_applied(&self, partition: TopicPartition) -> Option<crate::units::LeaderEpoch> {
-        self.metadata.image.partition(partition).map(|state| state.leader_epoch)
+        self.assigned_state(partition).map(|state| state.leader_epoch)
     }
 
     /// Tells the broker the users and client ids of simulated clients.
     pub(crate) fn know_clients(&mut self, setup: Arc<QuotaSetup>) {
+        if let Some(own) = &mut self.zookeeper {
+            own.know_quotas(Arc::clone(&setup));
+        }
         self.throttling.setup = Some(setup);
     }
 
@@ -312,7 +321,9 @@ impl Broker {
     fn start(&mut self, now: Now, effects: &mut Effects) {
         self.set_state(BrokerState::Recovery, effects);
         self.lifecycle.started(now.monotonic);
-        self.quorum.start(now, &mut QuorumContext { effects, correlation: &mut self.correlation });
+        if self.zookeeper.is_none() {
+            self.quorum.start(now, &mut QuorumContext { effects, correlation: &mut self.correlation });
+        }
         self.begin_startup(effects);
     }
 
@@ -389,7 +400,15 @@ impl Broker {
             | Request::AlterConfigs(_)
             | Request::IncrementalAlterConfigs(_)
             | Request::AlterClientQuotas(_)
-            | Request::UpdateFeatures(_) => self.forward(now, caller, request),
+            | Request::UpdateFeatures(_) => self.serve_for_controller(now, caller, request, effects),
+            Request::AlterPartition(_)
+            | Request::AllocateProducerIds(_)
+            | Request::ControlledShutdown(_)
+            | Request::Forwarded(_)
+                if self.zookeeper.is_some() && caller.node.role() == NodeRole::Broker =>
+            {
+                self.serve_for_controller(now, caller, request, effects);
+            }
             Request::ApiVersions(_) => {
                 let response = ApiVersionsResponse {
                     epoch: self.metadata.end.before(),
@@ -510,6 +529,26 @@ impl Broker {
         }
     }
 
+    #[inline]
+    fn handle_input(&mut self, now: Now, input: Input, effects: &mut Effects) {
+        match input {
+            Input::Start => self.start(now, effects),
+            Input::Request { from, connection, correlation, request } => {
+                self.on_request(now, Caller { node: from, connection, correlation }, request, effects);
+            }
+            Input::Response { from, channel, correlation, response } => {
+                self.on_response(now, from, channel, correlation, *response, effects);
+            }
+            Input::Disconnected { peer, channel, why } => {
+                self.on_disconnected(now, peer, channel, why, effects);
+            }
+            Input::Closed { connection } => self.on_closed(connection, effects),
+            Input::Disk(reply) => self.on_disk(now, reply, effects),
+            Input::Deadline => {}
+            Input::Told(command) => self.on_command(now, *command, effects),
+        }
+    }
+
     /// Takes out the next due timer. If a fetcher and another timer are due at the same time, the fetcher
     /// comes first.
     fn pop_due(&mut self, now: Instant) -> Option<Timer> {
@@ -588,22 +627,10 @@ impl Machine for Broker {
             return;
         }
         self.throttling.now = now.monotonic;
-        match input {
-            Input::Start => self.start(now, effects),
-            Input::Request { from, connection, correlation, request } => {
-                self.on_request(now, Caller { node: from, connection, correlation }, request, effects);
-            }
-            Input::Response { from, channel, correlation, response } => {
-                self.on_response(now, from, channel, correlation, *response, effects);
-            }
-            Input::Disconnected { peer, channel, why } => {
-                self.on_disconnected(now, peer, channel, why, effects);
-            }
-            Input::Closed { connection } => self.on_closed(connection, effects),
-            Input::Disk(reply) => self.on_disk(now, reply, effects),
-            Input::Deadline => {}
-            Input::Told(command) => self.on_command(now, *command, effects),
+        if self.zookeeper.is_some() {
+            return self.step_on_zookeeper(now, input, effects);
         }
+        self.handle_input(now, input, effects);
         self.run_due(now, effects);
         self.run_ready(now, effects);
     }
@@ -615,6 +642,9 @@ impl Machine for Broker {
         let waiting = earliest(self.purgatory.deadline(), self.sessions.deadline());
         let timers = earliest(self.timers.next(), self.fetchers.deadline());
         let own = earliest(waiting, earliest(timers, self.controller_channel.deadline()));
+        if let Some(zookeeper) = &self.zookeeper {
+            return earliest(own, zookeeper.deadline());
+        }
         let lifecycle = self.lifecycle.deadline(self.quorum.leader().is_some());
         earliest(own, earliest(lifecycle, self.quorum.deadline()))
     }

@@ -259,7 +259,9 @@ impl Broker {
 
     /// The next fetch: all partitions that have changed. `None` if the leader's session would be empty.
     fn next_fetch(&mut self, leader: NodeId) -> Option<Request> {
-        let replica = ReplicaState { replica: self.setup.id, broker_epoch: self.lifecycle.epoch() };
+        // Leaders on ZooKeeper know no broker epochs of followers.
+        let broker_epoch = self.lifecycle.epoch().filter(|_| self.zookeeper.is_none());
+        let replica = ReplicaState { replica: self.setup.id, broker_epoch };
         let max_bytes = self.config.replica_fetch_max_bytes;
         let fetcher = self.fetchers.by_leader.get_mut(&leader)?;
         let incremental = fetcher.connected;

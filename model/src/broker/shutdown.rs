@@ -46,6 +46,7 @@ impl Broker {
         self.lifecycle.shutting_down();
         self.set_state(BrokerState::ShuttingDown, effects);
         self.connections.stop();
+        self.zookeeper.iter_mut().for_each(|own| own.stop(effects));
         self.fetchers.stop();
         self.timers = Default::default();
         self.purgatory = Default::default();
@@ -77,7 +78,11 @@ impl Broker {
                 self.checkpoints.marker.save(encode_marker(self.lifecycle.epoch()), &mut effects.disk);
                 self.shutdown = Some(Box::new(ShutdownStage::Marker));
             }
-            ShutdownStage::Marker if self.checkpoints.are_idle() => self.halt(HaltReason::Shutdown, effects),
+            ShutdownStage::Marker
+                if self.checkpoints.are_idle() && self.zookeeper.as_mut().is_none_or(|own| own.close()) =>
+            {
+                self.halt(HaltReason::Shutdown, effects);
+            }
             _ => {}
         }
     }

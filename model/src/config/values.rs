@@ -455,6 +455,8 @@ choices! {
         Classic = "classic",
         /// ConsumerGroupHeartbeat: the coordinator assigns the partitions (KIP-848).
         Consumer = "consumer",
+        /// No coordinator: each member claims its partitions in ZooKeeper, as in Kafka 0.8. The value is Trial's own.
+        ZooKeeper = "zookeeper",
     }
 }
 choices! {

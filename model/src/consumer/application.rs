@@ -281,7 +281,10 @@ impl Consumer {
         }
         let Some(group) = &mut self.group else { return };
         group.topics = None;
-        let waits = group.coordinator.is_some_and(|coordinator| group.net.count(coordinator) > 0);
+        let mut waits = group.coordinator.is_some_and(|coordinator| group.net.count(coordinator) > 0);
+        if let Some(own) = group.zookeeper() {
+            waits = !own.close();
+        }
         if !waits {
             halt(effects);
         }

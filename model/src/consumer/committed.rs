@@ -31,6 +31,9 @@ impl Consumer {
         if group.without_committed_offset.is_empty() {
             return;
         }
+        if group.is_in_zookeeper() {
+            return self.start_at_stored_offsets(now, effects);
+        }
         if group.offset_fetch_retry_at > now.monotonic {
             return group.wait(group.offset_fetch_retry_at);
         }
@@ -120,7 +123,7 @@ impl Consumer {
     }
 
     /// Sets the position to the committed offset. Without one, `auto.offset.reset` decides.
-    fn start_at_committed(
+    pub(super) fn start_at_committed(
         &mut self,
         now: Now,
         at: PartitionIndex,

@@ -51,6 +51,11 @@ pub(super) struct PendingCommit {
 }
 
 impl PendingCommit {
+    /// The partitions of the commit, in order.
+    pub(super) fn partitions(&self) -> impl Iterator<Item = NamedPartition> {
+        self.offsets.iter().map(|(named, ..)| named.clone())
+    }
+
     /// True if the application waits for this commit.
     pub(super) fn is_awaited(&self) -> bool {
         self.why == CommitReason::Sync
@@ -126,7 +131,8 @@ impl Consumer {
         // A member that is about to join again commits anyway.
         let joins =
             group.topics.is_some() && (group.rejoin || group.preparation == JoinPreparation::Committing);
-        if !self.config.enable_auto_commit || !stable || joins || group.coordinator.is_none() {
+        let has_store = group.coordinator.is_some() || group.is_in_zookeeper();
+        if !self.config.enable_auto_commit || !stable || joins || !has_store {
             return;
         }
         if group.auto_commit_at <= now.monotonic {
@@ -176,13 +182,13 @@ impl Consumer {
         let anew = commit.why == CommitReason::Revoked && commit.failures > 0;
         let waits = resting || (anew && !group.poll_loop.is_polling());
         let coordinator = if waits { None } else { group.ready(now.monotonic) };
-        let Some(coordinator) = coordinator else {
+        if coordinator.is_none() && (waits || !group.zookeeper().is_some_and(|own| own.is_free())) {
             if let Some(at) = commit.gives_up_at {
                 group.wait(at);
             }
             group.commits.push_back(commit);
             return;
-        };
+        }
         if group.topics.is_some() && !matches!(group.stage, MembershipStage::Stable) {
             let rebalances = group.is_rebalancing();
             let error = if rebalances { ErrorCode::RebalanceInProgress } else { ErrorCode::UnknownMemberId };
@@ -207,6 +213,13 @@ impl Consumer {
                 why: commit.why,
             });
         }
+        let Some(coordinator) = coordinator else {
+            let offsets = commit.offsets.iter().map(|(named, _, at)| (named.clone(), at.offset)).collect();
+            if let Some(own) = group.zookeeper() {
+                own.commit(offsets, commit);
+            }
+            return;
+        };
         let offsets = commit.offsets.iter().map(|(named, _, at)| (named.clone(), at.clone()));
         let request = Request::OffsetCommit(OffsetCommitRequest {
             group: group.id.clone(),

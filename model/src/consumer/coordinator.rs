@@ -38,12 +38,14 @@ impl Consumer {
                 effects,
             );
         }
+        self.hear_zookeeper(now, effects);
         self.finish_processing(now, effects);
         self.poll_group(now, effects);
         self.continue_closing(now, effects);
         self.send_heartbeat(now, effects);
         self.send_commits(now, effects);
         self.find_coordinator(now, effects);
+        self.tell_zookeeper(now, effects);
         // The application may have to poll again now, because a commit has failed at once.
         if let Some(group) = &mut self.group
             && let Some(at) = group.poll_loop.wakes_at(now)
@@ -62,7 +64,12 @@ impl Consumer {
             || sends_heartbeats
             || !group.commits.is_empty()
             || !group.without_committed_offset.is_empty();
-        if group.coordinator.is_some() || group.search.asked || group.dead || !wanted {
+        if group.coordinator.is_some()
+            || group.search.asked
+            || group.dead
+            || !wanted
+            || group.is_in_zookeeper()
+        {
             return;
         }
         if group.search.retry_at > now.monotonic {

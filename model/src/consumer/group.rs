@@ -10,6 +10,7 @@ use bytes::Bytes;
 
 use super::{
     application::PollLoop, committing::PendingCommit, modern::ModernMembership, positions::PartitionIndex,
+    zookeeper::ZooKeeperMembership,
 };
 use crate::{
     client::{backoff::Backoff, in_flight::InFlight},
@@ -100,6 +101,8 @@ pub(super) enum Membership {
     Classic(ClassicMembership),
     /// `group.protocol=consumer` (KIP-848).
     Modern(ModernMembership),
+    /// `group.protocol=zookeeper`.
+    ZooKeeper(Box<ZooKeeperMembership>),
 }
 
 /// A member of a classic group.
@@ -234,7 +237,7 @@ impl Group {
         let reconnect =
             Backoff::new(config.reconnect_backoff_ms, config.reconnect_backoff_max_ms, stream("reconnect"));
         Some(Group {
-            id,
+            id: id.clone(),
             instance: Some(InstanceId(config.group_instance_id.0.clone())).filter(|it| !it.is_empty()),
             client: match config.client_id.0.is_empty() {
                 true => format!("{}", setup.id).into(),
@@ -248,6 +251,9 @@ impl Group {
             membership: match config.group_protocol {
                 GroupProtocolChoice::Classic => Membership::Classic(ClassicMembership::new()),
                 GroupProtocolChoice::Consumer => Membership::Modern(ModernMembership::of(setup)),
+                GroupProtocolChoice::ZooKeeper => {
+                    Membership::ZooKeeper(Box::new(ZooKeeperMembership::new(setup, config, &id)))
+                }
             },
             topics: None,
             member: MemberId::default(),
@@ -287,23 +293,23 @@ impl Group {
     pub fn classic(&self) -> Option<&ClassicMembership> {
         match &self.membership {
             Membership::Classic(classic) => Some(classic),
-            Membership::Modern(_) => None,
+            _ => None,
         }
     }
 
     /// The state of a member with the modern protocol.
     pub fn modern(&self) -> Option<&ModernMembership> {
         match &self.membership {
-            Membership::Classic(_) => None,
             Membership::Modern(modern) => Some(modern),
+            _ => None,
         }
     }
 
     /// The state of a member with the modern protocol, to change it.
     pub fn modern_mut(&mut self) -> Option<&mut ModernMembership> {
         match &mut self.membership {
-            Membership::Classic(_) => None,
             Membership::Modern(modern) => Some(modern),
+            _ => None,
         }
     }
 
@@ -349,5 +355,7 @@ impl Group {
 /// (KIP-429).
 pub(super) fn is_cooperative(config: &ConsumerConfig) -> bool {
     let known = &config.partition_assignment_strategy.0;
-    !known.is_empty() && known.iter().all(|it| *it == Assignor::CooperativeSticky)
+    config.group_protocol != GroupProtocolChoice::ZooKeeper
+        && !known.is_empty()
+        && known.iter().all(|it| *it == Assignor::CooperativeSticky)
 }

@@ -17,6 +17,7 @@
 //! - `ownership`: which partitions a member owns, and when it revokes them.
 //! - `classic`: members with the classic protocol, the encoding of their subscriptions, and the assignors.
 //! - `modern`: members with the modern protocol (KIP-848, `group.protocol=consumer`).
+//! - `zookeeper`: members without a coordinator, as in Kafka 0.8 (`group.protocol=zookeeper`).
 //! - `committing` and `committed`: OffsetCommit and OffsetFetch.
 //! - `processing`: for applications that commit their offsets together with their output.
 
@@ -35,6 +36,7 @@ mod committed;
 mod processing;
 pub mod classic;
 mod modern;
+mod zookeeper;
 
 pub use self::classic::{assignor, protocol};
 pub(crate) use self::processing::EndAnswer;
@@ -483,6 +485,18 @@ impl Machine for Consumer {
             }
             Input::Disconnected { peer, channel: Channel::GROUP, .. } => {
                 self.group_disconnected(now, peer, effects);
+            }
+            Input::Response { from, channel: Channel::ZOOKEEPER, correlation, response } => {
+                if let (Some(own), Response::ZooKeeper(it)) =
+                    (self.group.as_mut().and_then(|it| it.zookeeper()), *response)
+                {
+                    own.client.on_response(now.monotonic, from, correlation, it, effects);
+                }
+            }
+            Input::Disconnected { peer, channel: Channel::ZOOKEEPER, .. } => {
+                if let Some(own) = self.group.as_mut().and_then(|it| it.zookeeper()) {
+                    own.client.on_disconnected(now.monotonic, peer, effects);
+                }
             }
             _ => {}
         }

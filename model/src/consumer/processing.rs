@@ -50,6 +50,7 @@ impl Group {
                 classic.held_response.is_some() || (self.rejoin && !self.is_rebalancing())
             }
             Membership::Modern(modern) => modern.gives_up_partitions(),
+            Membership::ZooKeeper(_) => false,
         };
         self.waits_for_commit = self.has_results && changes && self.generation != NO_GENERATION;
         // A cooperative member gives up partitions when it has joined, and commits as a member of the new generation.

@@ -219,7 +219,7 @@ fn records_before_the_position_and_control_batches_are_skipped() {
     script.tell(NodeCommand::Seek(named(0), Offset(3)));
     let (_, stale) = next_fetch(&mut script);
     fetched(&mut script, &stale, Ok(vec![batch(0, 5, 5, false)]));
-    assert_eq!(delivered(&mut script), [], "the fetch was for another offset");
+    assert_eq!(delivered(&mut script), [0; 0], "the fetch was for another offset");
     let (shown, question) = next_fetch(&mut script);
     assert_eq!(shown, "2: 0@3");
     let batches = vec![batch(0, 5, 5, false), batch(5, 1, 6, true), batch(6, 2, 6, false)];
@@ -328,7 +328,7 @@ fn a_seek_past_the_last_timestamp_goes_to_the_end() {
     script.tell(NodeCommand::SeekTo(named(0), time));
     let (_, stale) = next_fetch(&mut script);
     fetched(&mut script, &stale, Ok(vec![batch(0, 5, 5, false)]));
-    assert_eq!(delivered(&mut script), []);
+    assert_eq!(delivered(&mut script), [0; 0]);
     assert_eq!(offset(&mut script, Ok(None)), time);
     assert_eq!(offset(&mut script, Ok(Some((20, 5)))), OffsetSpec::Latest);
     assert_eq!(next_fetch(&mut script).0, "2: 0@20");
@@ -362,7 +362,7 @@ fn records_of_a_paused_partition_are_kept_until_a_seek() {
     fetched(&mut script, &question, Ok(vec![batch(5, 5, 5, false)]));
     script.tell(NodeCommand::Seek(named(0), Offset(3)));
     script.tell(NodeCommand::Resume(vec![named(0)]));
-    assert_eq!(delivered(&mut script), []);
+    assert_eq!(delivered(&mut script), [0; 0]);
     assert_eq!(next_fetch(&mut script).0, "2: 0@3");
 }
 
@@ -408,7 +408,7 @@ fn records_that_wait_for_a_poll_are_dropped_by_a_seek() {
     fetched(&mut script, &question, Ok(vec![batch(0, 5, 5, false)]));
     assert_eq!(delivered(&mut script), [0, 1, 2]);
     script.tell(NodeCommand::Seek(named(0), Offset(2)));
-    assert_eq!(next_poll(&mut script), []);
+    assert_eq!(next_poll(&mut script), [0; 0]);
     assert_eq!(next_fetch(&mut script).0, "2: 0@2");
 }
 

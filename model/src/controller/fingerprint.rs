@@ -3,7 +3,7 @@
 use core::hash::{Hash, Hasher};
 
 /// The hash of one part of a metadata image. The image's fingerprint is the sum of these hashes.
-pub(super) fn stable_hash<T: Hash>(thing: &T) -> u64 {
+pub(crate) fn stable_hash<T: Hash>(thing: &T) -> u64 {
     let mut hasher = StableHasher(0x9e37_79b9_7f4a_7c15);
     thing.hash(&mut hasher);
     hasher.finish()

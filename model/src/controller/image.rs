@@ -3,6 +3,8 @@
 //! Controllers and brokers build the same image from the same records. The cost to apply a record depends on
 //! what the record changes, not on the size of the cluster.
 
+mod replacing;
+
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use core::hash::{Hash, Hasher};
 

@@ -11,7 +11,7 @@
 // The data: records, and the image that they build.
 pub mod record;
 pub mod image;
-mod fingerprint;
+pub(crate) mod fingerprint;
 mod snapshot;
 mod announce;
 
@@ -40,6 +40,9 @@ mod tests;
 
 // The machine.
 mod connections;
+
+// The controller of a cluster on ZooKeeper.
+pub(crate) mod zookeeper;
 
 use alloc::{boxed::Box, format, string::ToString, sync::Arc};
 use core::time::Duration;

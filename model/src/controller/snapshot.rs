@@ -22,15 +22,28 @@ use crate::{
 const CRC: usize = 4;
 
 impl Image {
-    /// The records that build this image from an empty one, in order.
-    pub fn records(&self) -> Vec<Record> {
+    /// The records of the cluster's settings and features.
+    fn cluster_records(&self) -> Vec<Record> {
         let rule = self.group_partitions().map(GroupPartitions::record);
         let feature = |(feature, level): (&String, u16)| {
             Record::FeatureLevel(FeatureLevelRecord { feature: feature.clone(), level })
         };
         let features = self.features().map(feature);
-        let mut records: Vec<Record> =
-            self.min_insync().record().into_iter().chain(rule).chain(features).collect();
+        self.min_insync().record().into_iter().chain(rule).chain(features).collect()
+    }
+
+    /// The records of the cluster's settings, features and quotas.
+    pub(crate) fn settings(&self) -> Vec<Record> {
+        let mut records = self.cluster_records();
+        for (entity, limits) in self.quotas().entities() {
+            records.extend(quotas::records(entity, &limits));
+        }
+        records
+    }
+
+    /// The records that build this image from an empty one, in order.
+    pub fn records(&self) -> Vec<Record> {
+        let mut records = self.cluster_records();
         records.extend(self.brokers().map(|(broker, image)| image.record(broker)));
         for (topic, image) in self.topics() {
             records.push(Record::Topic(TopicRecord { name: image.name.clone(), topic }));

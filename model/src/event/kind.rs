@@ -204,6 +204,16 @@ kinds! {
     QuotaChanged = "quota.change" by Server, "A committed metadata record sets or removes a quota.";
     QuotaUsed = "quota.use" by Server, "A broker counts a request of a client with a quota.";
     ClientThrottled = "quota.throttle" by Server, "A broker tells a client above its quota to wait, and reads nothing from its connection meanwhile.";
+    ZooKeeperRoleChanged = "zk.role" by Server, "A ZooKeeper server begins to look for a leader, or to serve clients.";
+    ZooKeeperSynced = "zk.sync" by Server, "ZooKeeper's leader sends its history to a follower: DIFF, TRUNC or SNAP.";
+    ZooKeeperProposed = "zk.propose" by Server, "ZooKeeper's leader orders a transaction.";
+    ZooKeeperFlushed = "zk.flush" by Server, "The disk of a ZooKeeper server holds its log up to a transaction.";
+    ZooKeeperApplied = "zk.commit" by Server, "A ZooKeeper server applies a committed transaction.";
+    ZooKeeperSessionExpired = "zk.expire" by Server, "ZooKeeper's leader ends a silent session.";
+    ZooKeeperSessionChanged = "zk.session" by Server, "A client of ZooKeeper connects, loses its connection, or learns that its session has expired.";
+    ZooKeeperAnswered = "zk.answer" by Server, "A client of ZooKeeper gets the result of an operation.";
+    ZooKeeperWatchFired = "zk.watch" by Server, "A client of ZooKeeper learns that a znode which it watches has changed.";
+    ControlRequestHandled = "controller.request" by Server, "A broker on ZooKeeper carries out or refuses a LeaderAndIsr, UpdateMetadata or StopReplica.";
     AdminDone = "admin.done" by Client, "An operator's request was answered.";
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
     Halted = "node.halt" by Server, "A process ends itself.";

@@ -227,6 +227,8 @@ impl fmt::Display for EventText<'_> {
                 write!(f, "to {end}{}", if *from_snapshot { " from a snapshot" } else { "" })
             }
             Event::ProducerIdGiven { id, epoch, to } => write!(f, "{id} epoch {epoch} to {}", Named(n, to)),
+            // With ZooKeeper `end` is made from a zxid, and nothing was replayed. No metadata log is that long.
+            Event::ControllerActivated { epoch, end } if end.0 >> 40 > 0 => write!(f, "epoch {epoch}"),
             Event::ControllerActivated { epoch, end } => write!(f, "epoch {epoch}, replayed to {end}"),
             Event::ControllerResigned { epoch } => write!(f, "epoch {epoch}"),
             Event::TopicCreated { name, .. } => write!(f, "{name}"),
@@ -488,6 +490,16 @@ impl fmt::Display for EventText<'_> {
             Event::PendingOffsetsEnded { group, producer, result } => {
                 write!(f, "{group} producer {producer}: {result}")
             }
+            Event::ZooKeeperRoleChanged { .. }
+            | Event::ZooKeeperSynced { .. }
+            | Event::ZooKeeperProposed { .. }
+            | Event::ZooKeeperFlushed { .. }
+            | Event::ZooKeeperApplied { .. }
+            | Event::ZooKeeperSessionExpired { .. }
+            | Event::ZooKeeperSessionChanged { .. }
+            | Event::ZooKeeperAnswered { .. }
+            | Event::ZooKeeperWatchFired { .. }
+            | Event::ControlRequestHandled { .. } => super::zookeeper::write(self.event, n, f),
             Event::FeatureLevelChanged { feature, level, .. } => write!(f, "{feature} {level}"),
             Event::TransactionCallTimedOut { transactional_id, nth, call, repeats } => {
                 write!(f, "{transactional_id} {nth} {call}: TimeoutException")?;

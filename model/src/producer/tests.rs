@@ -425,7 +425,7 @@ fn after_a_delivery_timeout_the_next_batch_uses_a_new_epoch() {
     answer(&mut script, &first, Ok(0));
     assert_eq!(
         acked(&mut script),
-        [],
+        [0; 0],
         "a record that was reported as failed must not be reported as acknowledged"
     );
 }

@@ -51,10 +51,14 @@ codes! {
     NotLeaderOrFollower = 6 "NOT_LEADER_OR_FOLLOWER" true,
     /// Not enough replicas answered in time.
     RequestTimedOut = 7 "REQUEST_TIMED_OUT" true,
+    /// The controller does not count this broker as live.
+    BrokerNotAvailable = 8 "BROKER_NOT_AVAILABLE" false,
     /// The replica is not available.
     ReplicaNotAvailable = 9 "REPLICA_NOT_AVAILABLE" true,
     /// A batch is larger than `max.message.bytes`.
     MessageTooLarge = 10 "MESSAGE_TOO_LARGE" false,
+    /// The broker has heard of a newer controller.
+    StaleControllerEpoch = 11 "STALE_CONTROLLER_EPOCH" false,
     /// The metadata of a committed offset is longer than `offset.metadata.max.bytes`.
     OffsetMetadataTooLarge = 12 "OFFSET_METADATA_TOO_LARGE" false,
     /// The connection closed before a response came. This error never appears on the wire: only the client

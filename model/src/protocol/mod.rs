@@ -32,6 +32,7 @@ pub mod group_admin {
 pub mod transactions;
 pub mod features;
 pub mod quotas;
+pub mod control;
 
 /// Where producer ids come from.
 pub mod producer_ids {

@@ -2,13 +2,13 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 
 pub(super) const INFO: CheckInfo = safety(
     "committed_metadata_is_durable",
     "WB-Raft-Durability",
     "Metadata that the quorum leader commits is flushed to disk by a majority of the voters, and stays there.",
-);
+).only_under(Coordination::KRaft);
 
 struct CommittedMetadataIsDurable {
     look: bool,

@@ -4,8 +4,11 @@ use super::{
     Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness, quorum_elects_leader::can_elect,
 };
 
-pub(super) const INFO: CheckInfo =
-    liveness("controller_is_active", "L-controller", "The quorum leader becomes the active controller.");
+pub(super) const INFO: CheckInfo = liveness(
+    "controller_is_active",
+    "L-controller",
+    "The quorum leader becomes the active controller. With ZooKeeper, a broker does.",
+);
 
 struct ControllerIsActive;
 
@@ -19,6 +22,9 @@ impl Check for ControllerIsActive {
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
+        if scene.setup.has_zookeeper() {
+            return on_zookeeper(scene);
+        }
         let leader = scene.cluster.quorum.leader();
         if !can_elect(scene) || leader.is_some_and(|leader| leader.active == Some(leader.epoch)) {
             return None;
@@ -31,6 +37,22 @@ impl Check for ControllerIsActive {
                 .line(Label::Quorum, who),
         )
     }
+}
+
+/// A controller whose session is closed can decide nothing, whether it knows that or not.
+fn on_zookeeper(scene: Scene<'_>) -> Option<Violation> {
+    let ensemble = &scene.cluster.ensemble;
+    let controller = ensemble.controller.map(|(node, _)| node);
+    let has_candidate = scene.cluster.brokers().any(|(_, broker)| broker.process.is_running());
+    if !can_elect(scene) || !has_candidate || controller.is_some_and(|node| ensemble.has_session(node)) {
+        return None;
+    }
+    let who = controller.map_or("no broker acts as it".into(), |node| format!("{node} has lost its session"));
+    Some(
+        Violation::new(Finding::NoActiveController, "no controller is active")
+            .naming(controller)
+            .line(Label::Controller, who),
+    )
 }
 
 #[cfg(test)]

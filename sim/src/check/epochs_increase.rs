@@ -90,7 +90,10 @@ fn partition(scene: Scene<'_>, event: &Event, state: &PartitionState, at: Offset
 
 fn registered(scene: Scene<'_>, broker: NodeId, epoch: BrokerEpoch, at: Offset, found: &mut Found) {
     let before = scene.cluster.broker(broker).and_then(|broker| broker.registered);
-    let Some(before) = before.filter(|before| is_next(scene, at) && *before >= epoch) else { return };
+    // Each controller on ZooKeeper reports the registrations that it finds.
+    let is_wrong =
+        |before: &BrokerEpoch| *before > epoch || (*before == epoch && !scene.setup.has_zookeeper());
+    let Some(before) = before.filter(|before| is_next(scene, at) && is_wrong(before)) else { return };
     found.report(INFO.name, |n| {
         Violation::new(
             Finding::ControllerRepeatsBrokerEpoch,

@@ -42,12 +42,17 @@ impl Check for GenerationsOnlyGrow {
         match event {
             Event::GroupStateChanged { group: id, partition, coordinator, state, generation, .. } => {
                 let Some(group) = scene.cluster.groups.group(id) else { return };
-                let same = group.coordinator == (*partition, *coordinator, scene.node);
+                let same_epoch = group.coordinator == (*partition, *coordinator, scene.node);
+                // With ZooKeeper a broker may keep its leader epoch over a restart.
+                let restarted =
+                    same_epoch && scene.cluster.groups.was_restarted(*partition, *coordinator, group.since);
+                let same = same_epoch && !restarted;
                 // A new coordinator knows only the generations in the log: those that were assigned.
                 let least = if same { group.generation } else { group.settled };
                 // A coordinator that was replaced and does not know it yet may still report old generations. Only its
                 // successor counts.
-                let newer = group.coordinator.0 != *partition || group.coordinator.1 < *coordinator;
+                let newer =
+                    restarted || group.coordinator.0 != *partition || group.coordinator.1 < *coordinator;
                 let settles = *state == GroupState::Stable || group.is_modern();
                 let counts = same || newer && settles;
                 if *state == GroupState::Dead && (same || newer) {

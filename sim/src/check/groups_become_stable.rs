@@ -53,6 +53,9 @@ fn look(scene: Scene<'_>, id: &GroupId) -> Option<Violation> {
     if running.is_empty() || running.iter().any(|client| scene.excuses_waiting(INFO.name, client.node)) {
         return None;
     }
+    if scene.setup.is_member_in_zookeeper(running[0].node) {
+        return in_zookeeper(scene, id, &running);
+    }
     let Some(group) = groups.group(id) else {
         // A consumer whose pattern matches no topic does not join its group.
         let has_topics = |client: &&ClientInfo| {
@@ -105,6 +108,41 @@ fn look(scene: Scene<'_>, id: &GroupId) -> Option<Violation> {
         )));
     }
     orphan(scene, group, &running).map(told)
+}
+
+/// A group in ZooKeeper has no generations. Every member needs a session, and every partition an owner.
+fn in_zookeeper(scene: Scene<'_>, id: &GroupId, running: &[&ClientInfo]) -> Option<Violation> {
+    let cluster = scene.cluster;
+    if let Some(client) = running.iter().find(|client| !cluster.ensemble.has_session(client.node)) {
+        let what = format!("{} of group {id} has no session in ZooKeeper", client.name);
+        return Some(Violation::new(Finding::MemberLeftOut, what).by(client.node).of_group(id));
+    }
+    let is_read = |topic: &str| {
+        running.iter().flat_map(|it| &it.member).any(|it| it.topics.iter().any(|it| it == topic))
+    };
+    let orphan = cluster.partitions.iter().find(|it| {
+        !it.deleted
+            && cluster.topic_name(it.id.topic).is_some_and(is_read)
+            && cluster.groups.holders(id, it.id).next().is_none()
+    })?;
+    let what = format!("{} has no owner in group {id}", cluster.called(orphan.id));
+    let left = scene
+        .setup
+        .clients
+        .iter()
+        .filter(|it| cluster.groups.left.contains(&it.node))
+        .map(|it| it.name.as_str());
+    let members = format!(
+        "{} running; left or gave up: {}",
+        running.len(),
+        left.reduce(|_, last| last).unwrap_or("none")
+    );
+    Some(
+        Violation::new(Finding::PartitionWithoutOwner, what)
+            .in_partition(orphan.id)
+            .of_group(id)
+            .line(Label::Members, members),
+    )
 }
 
 /// A partition that the running members should read, but that no member owns.

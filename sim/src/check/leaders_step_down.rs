@@ -53,7 +53,10 @@ fn late(
     applied: impl Fn(TopicPartition) -> Option<LeaderEpoch>,
 ) -> Option<(TopicPartition, LeaderEpoch, LeaderEpoch)> {
     // Metadata applied in the same step may have come after the append.
-    if events.iter().any(|event| matches!(event, Event::MetadataApplied { .. })) {
+    if events
+        .iter()
+        .any(|event| matches!(event, Event::MetadataApplied { .. } | Event::ControlRequestHandled { .. }))
+    {
         return None;
     }
     events.iter().find_map(|event| {

@@ -2,14 +2,15 @@
 
 use trial_model::units::{NodeId, Offset};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Scene, Violation, liveness};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Violation, liveness};
 use crate::judge::lag::Lag;
 
 pub(super) const INFO: CheckInfo = liveness(
     "metadata_converges",
     "L-meta",
     "Every running broker applies all committed metadata in the end.",
-);
+)
+.only_under(Coordination::KRaft);
 
 /// The offset of the newest metadata record as it was `patience.lag` ago.
 #[derive(Default)]

@@ -2,13 +2,14 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 
 pub(super) const INFO: CheckInfo = safety(
     "metadata_log_agrees",
     "WB-Raft-LM",
     "Any two copies of the metadata log have the same records below both their high watermarks.",
-);
+)
+.only_under(Coordination::KRaft);
 
 struct MetadataLogAgrees;
 

@@ -94,6 +94,14 @@ mod unclean_replica_is_excluded;
 mod voters_catch_up;
 mod writes_are_available;
 mod writes_complete;
+mod zookeeper_has_one_history;
+mod zookeeper_commits_are_durable;
+mod zookeeper_keeps_client_order;
+mod ephemerals_end_with_sessions;
+mod watches_fire_before_new_data;
+mod deposed_controllers_change_nothing;
+mod brokers_obey_newest_controller;
+mod zookeeper_elects_leader;
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
@@ -108,9 +116,12 @@ pub use crate::judge::{
         WorkPlan, WorkResult,
     },
 };
-use crate::judge::{
-    promise::{Watch, liveness, safety},
-    require::REQUIREMENTS,
+use crate::{
+    judge::{
+        promise::{Watch, liveness, safety},
+        require::REQUIREMENTS,
+    },
+    scenario::file::Coordination,
 };
 
 impl Judge {
@@ -197,6 +208,13 @@ checks! {
     quorum_roles_are_valid
     quorum_leader_has_majority
     snapshot_covers_log_start
+    zookeeper_has_one_history
+    zookeeper_commits_are_durable
+    zookeeper_keeps_client_order
+    ephemerals_end_with_sessions
+    watches_fire_before_new_data
+    deposed_controllers_change_nothing
+    brokers_obey_newest_controller
     acked_records_are_readable
     one_value_per_offset
     no_duplicates
@@ -233,6 +251,7 @@ checks! {
     quotas_are_kept
     nodes_stay_up
     quorum_elects_leader
+    zookeeper_elects_leader
     controller_is_active
     voters_catch_up
     brokers_are_unfenced

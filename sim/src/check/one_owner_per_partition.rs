@@ -8,11 +8,12 @@ use trial_model::{
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use crate::judge::mirror::groups::OwnedPartitions;
 
 pub(super) const INFO: CheckInfo = safety(
     "one_owner_per_partition",
     "WB-TwoOwners",
-    "No two members of one generation of a group own a partition at the same time.",
+    "No two members of one generation of a group own a partition at the same time. In a group in ZooKeeper, no two members whose sessions live.",
 );
 
 struct OneOwnerPerPartition;
@@ -41,13 +42,7 @@ impl Check for OneOwnerPerPartition {
             return;
         }
         for (other, both) in groups.owners.iter().filter_map(|it| Some((it, *others.get(&it.node)?))) {
-            if other.generation != mine.generation {
-                continue;
-            }
-            // Until a former coordinator learns that it was replaced, it starts generations of its own. Its successor
-            // may use the same numbers. So equal numbers prove nothing: one generation must have had both members.
-            let known = groups.group(group);
-            if !known.is_some_and(|it| it.had(mine.generation, &mine.member, &other.member)) {
+            if !must_differ(scene, mine, other) {
                 continue;
             }
             // After its log was lost, a group counts its generations from the start.
@@ -55,7 +50,7 @@ impl Check for OneOwnerPerPartition {
                 return;
             }
             found.report(INFO.name, |n| {
-                let owner = |it: &crate::judge::mirror::groups::OwnedPartitions| {
+                let owner = |it: &OwnedPartitions| {
                     format!(
                         "{} since {}s, in generation {}, as {}",
                         Name(n, it.node),
@@ -75,6 +70,20 @@ impl Check for OneOwnerPerPartition {
             });
         }
     }
+}
+
+/// Whether two members of a group are promised different partitions.
+fn must_differ(scene: Scene<'_>, mine: &OwnedPartitions, other: &OwnedPartitions) -> bool {
+    if scene.setup.is_member_in_zookeeper(mine.node) {
+        // Nothing tells a member that its session has expired, until it reaches ZooKeeper again.
+        let lives = |it: &OwnedPartitions| scene.cluster.ensemble.has_session(it.node);
+        return scene.setup.demands(INFO.name) || (lives(mine) && lives(other));
+    }
+    // Until a former coordinator learns that it was replaced, it starts generations of its own. Its successor may use the
+    // same numbers. So equal numbers prove nothing: one generation must have had both members.
+    let known = scene.cluster.groups.group(&mine.group);
+    other.generation == mine.generation
+        && known.is_some_and(|it| it.had(mine.generation, &mine.member, &other.member))
 }
 
 #[cfg(test)]

@@ -1,12 +1,13 @@
 //! Do the voters agree on a leader again? (`L-raft-leader`)
 
-use super::{Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness};
+use super::{Check, CheckInfo, Coordination, Finding, Hears, Label, Scene, Violation, liveness};
 
 pub(super) const INFO: CheckInfo = liveness(
     "quorum_elects_leader",
     "L-raft-leader",
     "While a majority of the voters is running, they elect a leader that a majority follows.",
-);
+)
+.only_under(Coordination::KRaft);
 
 struct QuorumElectsLeader;
 

@@ -2,13 +2,13 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_high_watermark_is_monotone",
     "WB-Raft-HW",
     "A member's high watermark never goes back. A leader commits nothing before it commits a record of its own epoch, and never less than former leaders.",
-);
+).only_under(Coordination::KRaft);
 
 struct QuorumHighWatermarkIsMonotone;
 

@@ -2,13 +2,14 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_leader_has_all_committed",
     "WB-Raft-LC",
     "A newly elected quorum leader has all committed metadata records, as long as no voter lost its disk.",
-);
+)
+.only_under(Coordination::KRaft);
 
 struct QuorumLeaderHasAllCommitted;
 

@@ -5,13 +5,14 @@ use trial_model::{
     units::{LeaderEpoch, NodeId},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_leader_has_majority",
     "WB-Raft-Lease",
     "A quorum leader steps down when no majority has fetched from it for the check-quorum time.",
-);
+)
+.only_under(Coordination::KRaft);
 
 /// The leaders without a majority, and since when.
 #[derive(Default)]

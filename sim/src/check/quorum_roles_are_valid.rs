@@ -5,13 +5,13 @@ use trial_model::{
     units::{NodeRole, NodeSet},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_roles_are_valid",
     "WB-Raft-Roles",
     "Only voters become candidates, only candidates with a majority of votes become leader, and no member goes back to an older epoch.",
-);
+).only_under(Coordination::KRaft);
 
 struct QuorumRolesAreValid;
 

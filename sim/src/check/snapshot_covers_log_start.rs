@@ -9,7 +9,7 @@ use trial_model::{
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 use crate::trace::world_event::WorldEvent;
 
 /// The directory of the metadata log.
@@ -21,7 +21,7 @@ pub(super) const INFO: CheckInfo = safety(
     "snapshot_covers_log_start",
     "WB-RaftSnapshot",
     "A node whose metadata log does not start at 0 has a readable snapshot that reaches at least to the log start.",
-);
+).only_under(Coordination::KRaft);
 
 #[derive(Default)]
 struct SnapshotCoversLogStart {

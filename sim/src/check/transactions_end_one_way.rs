@@ -49,7 +49,11 @@ impl Check for TransactionsEndOneWay {
         };
         let known = scene.cluster.transactions.of_producer(producer);
         let (decided, by) = match known {
-            Some(known) if known.coordinator == coordinator => {
+            // With ZooKeeper a broker may keep its epoch over a restart. It is a new coordinator then.
+            Some(known)
+                if known.coordinator == coordinator
+                    && !scene.cluster.groups.was_restarted(known.by, coordinator, known.at) =>
+            {
                 (decision(known.state), format!("{} is {}", known.id, known.state))
             }
             // The coordinator has changed. The old one and the new one follow the same record of their log.

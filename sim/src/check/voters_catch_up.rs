@@ -3,7 +3,7 @@
 use trial_model::units::Offset;
 
 use super::{
-    Check, CheckInfo, Finding, Found, Hears, Label, Scene, Violation, liveness,
+    Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Violation, liveness,
     quorum_elects_leader::can_elect,
 };
 use crate::judge::lag::Lag;
@@ -12,7 +12,8 @@ pub(super) const INFO: CheckInfo = liveness(
     "voters_catch_up",
     "L-raft-voter",
     "Every running voter gets all committed metadata and learns that it is committed.",
-);
+)
+.only_under(Coordination::KRaft);
 
 /// The high watermark of the metadata log a while ago.
 #[derive(Default)]

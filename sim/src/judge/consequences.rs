@@ -82,6 +82,24 @@ const CONSEQUENCES: &[(&str, &[&str])] = &[
     ),
     ("quorum_high_watermark_is_monotone", &["metadata_log_agrees", "metadata_images_agree"]),
     ("metadata_log_agrees", &["metadata_images_agree"]),
+    // ZooKeeper.
+    ("zookeeper_commits_are_durable", &["zookeeper_has_one_history", "nodes_stay_up"]),
+    (
+        "zookeeper_has_one_history",
+        &[
+            "zookeeper_keeps_client_order",
+            "watches_fire_before_new_data",
+            "deposed_controllers_change_nothing",
+        ],
+    ),
+    ("zookeeper_keeps_client_order", &["watches_fire_before_new_data", "controller_state_is_valid"]),
+    ("ephemerals_end_with_sessions", &["controller_is_active"]),
+    ("watches_fire_before_new_data", &["controller_is_active"]),
+    (
+        "deposed_controllers_change_nothing",
+        &["epochs_increase", "single_leader_per_epoch", "partitions_have_leaders"],
+    ),
+    ("brokers_obey_newest_controller", &["metadata_never_goes_back", "partitions_have_leaders"]),
     // Consumer groups.
     ("one_coordinator_per_group", &["coordinator_state_matches_log", "one_owner_per_partition"]),
     ("coordinator_state_matches_log", &["committed_offsets_are_kept", "generations_only_grow"]),

@@ -256,6 +256,34 @@ findings! {
         SnapshotUnreadable "the metadata snapshot of {node} to cannot be read" ["snapshot" "file"]
         SnapshotMissing "the metadata log of {node} begins at and no snapshot reaches there" ["log start" "snapshot"]
     }
+    zookeeper_has_one_history {
+        TwoZooKeeperLeaders "an epoch of ZooKeeper begins twice" []
+        ZooKeeperHistoryForks "{node} applies another transaction than others" []
+        ZooKeeperTreesDiffer "{node} has other znodes than others" []
+    }
+    zookeeper_commits_are_durable {
+        ZooKeeperCommitsUnflushed "{node} commits before a majority has flushed" []
+        ZooKeeperEpochWithoutHistory "{node} has an epoch without committed transactions" []
+        ZooKeeperFileIncomplete "{node} cannot read what it has acknowledged" []
+    }
+    zookeeper_keeps_client_order {
+        ZooKeeperReadGoesBack "{node} reads older data than it has seen" []
+        ZooKeeperWriteOvertaken "a write of {node} takes effect after a later one" []
+    }
+    ephemerals_end_with_sessions {
+        EphemeralOutlivesSession "{node} keeps an ephemeral znode of a closed session" []
+    }
+    watches_fire_before_new_data {
+        WatchMissed "{node} misses a change that it watches" []
+    }
+    deposed_controllers_change_nothing {
+        DeposedControllerWrites "{node} changes metadata although it is no longer the controller" []
+    }
+    brokers_obey_newest_controller {
+        ObeysFormerController "{node} obeys a controller that was replaced" []
+        ObeysFormerRegistration "{node} obeys a request for its earlier registration" []
+        RefusesNewestController "{node} refuses a request of the newest controller" []
+    }
     acked_records_are_readable {
         AckedRecordGone "an acknowledged record is gone" ["lost" "acked" "gone" "seen"]
     }
@@ -382,6 +410,10 @@ findings! {
     }
     quorum_elects_leader {
         NoQuorumLeader "no voter leads with a majority" ["voters" "since"]
+    }
+    zookeeper_elects_leader {
+        NoZooKeeperLeader "ZooKeeper has no leader that a majority follows" []
+        ZooKeeperServerOutside "{node} does not follow ZooKeeper's leader" []
     }
     controller_is_active {
         NoActiveController "no controller is active" ["quorum"]

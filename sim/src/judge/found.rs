@@ -255,6 +255,9 @@ pub struct Found {
     counts: Vec<(&'static str, u64)>,
     aside: Option<NodeId>,
     asides: Vec<EarlyViolation>,
+    /// Partitions for which only the `demanded` checks still report.
+    given_up: Vec<TopicPartition>,
+    demanded: Vec<String>,
 }
 
 /// A violation that was reported at a node's step, before the order of the nodes in that instant was known.
@@ -270,12 +273,27 @@ impl Found {
             counts: Vec::new(),
             aside: None,
             asides: Vec::new(),
+            given_up: Vec::new(),
+            demanded: Vec::new(),
         }
     }
 
     pub(super) fn now(&mut self, at: Instant) {
         self.at = at;
         self.aside = None;
+    }
+
+    /// Kafka promises nothing more about the records of these partitions. The checks in `demanded` go on.
+    pub(super) fn give_up(&mut self, partitions: Vec<TopicPartition>, demanded: &[String]) {
+        if !partitions.is_empty() {
+            self.given_up.extend(partitions);
+            self.demanded = demanded.to_vec();
+        }
+    }
+
+    fn is_given_up(&self, violation: &Violation) -> bool {
+        violation.partition.is_some_and(|it| self.given_up.contains(&it))
+            && self.demanded.iter().all(|it| it != violation.check)
     }
 
     /// The next reports come from a node's step, before the order of the nodes in this instant is known.
@@ -306,7 +324,7 @@ impl Found {
         self.asides = later;
         // The sort is stable: violations of one node keep their order.
         asides.sort_by_key(|(node, violation)| (violation.at, *node));
-        asides.retain(|(_, violation)| !is_excused(violation));
+        asides.retain(|(_, violation)| !is_excused(violation) && !self.is_given_up(violation));
         for (_, violation) in asides {
             if self.count(violation.check) {
                 self.violations.push(violation);
@@ -345,6 +363,9 @@ impl Found {
                 let violation = self.told(tell);
                 self.asides.push((node, violation));
             }
+        } else if !self.given_up.is_empty() {
+            let violation = self.told(tell);
+            self.report_found((!self.is_given_up(&violation)).then_some(violation));
         } else if self.count(check) {
             let violation = self.told(tell);
             self.violations.push(violation);

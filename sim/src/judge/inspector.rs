@@ -34,7 +34,7 @@ impl Inspector {
         let mut of_kind = vec![0; EventKind::ALL.len()];
         for (info, watch) in all {
             let Watch::Inside(check) = watch else { continue };
-            if setup.enables(info.name) {
+            if setup.enables(info.name) && info.applies_under(setup.coordination) {
                 check.inspects().iter().for_each(|kind| of_kind[*kind as usize] |= 1 << checks.len());
                 checks.push(check);
                 assert!(checks.len() <= 64, "the set of checks of a step has 64 bits");

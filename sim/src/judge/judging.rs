@@ -80,7 +80,9 @@ impl Judge {
         setup: JudgeSetup,
         names: Box<dyn EventNames>,
     ) -> Judge {
-        let checks = checks.into_iter().filter(|(info, _)| setup.enables(info.name));
+        let checks = checks
+            .into_iter()
+            .filter(|(info, _)| setup.enables(info.name) && info.applies_under(setup.coordination));
         let checks: Vec<(CheckInfo, Box<dyn Check>)> = checks
             .filter_map(|(info, watch)| match watch {
                 Watch::Stated(check) => Some((info, check)),
@@ -151,6 +153,10 @@ impl Judge {
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
         self.cluster.apply(at, node, event);
+        if self.setup.has_zookeeper() {
+            let given_up = self.cluster.newly_trusting(node, event);
+            self.found.give_up(given_up, &self.setup.demanded);
+        }
         if is_clients(event) {
             self.history.apply(at, node, event);
         }
@@ -250,7 +256,9 @@ impl Judge {
             // Throttled clients still work, so a follower may lag for a moment.
             Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             // All else that is missing can follow from this.
-            Some("brokers_are_unfenced") => Recovery::WaitsForSessions,
+            Some("brokers_are_unfenced" | "zookeeper_elects_leader") => Recovery::WaitsForSessions,
+            // The session of the last controller has to expire first.
+            Some("controller_is_active") if self.setup.has_zookeeper() => Recovery::WaitsForSessions,
             Some(first) if HELD_UP_BY_CLIENTS.contains(&first) => {
                 let all = missing.all(|name| HELD_UP_BY_CLIENTS.contains(&name));
                 if all { Recovery::WaitsForClients } else { Recovery::Unsettled }

@@ -13,7 +13,7 @@ use super::{
     mirror::{Cluster, Partition},
     setup::JudgeSetup,
 };
-use crate::{trace::world_event::WorldEvent, world::disk::Disk};
+use crate::{scenario::file::Coordination, trace::world_event::WorldEvent, world::disk::Disk};
 
 /// Whether a check promises that something bad never happens, or that something good happens in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +36,20 @@ pub struct CheckInfo {
     pub kind: Kind,
     /// The promise, in a sentence or two.
     pub about: &'static str,
+    /// The way of coordination that the promise is about. `None` if it holds under both.
+    pub under: Option<Coordination>,
+}
+
+impl CheckInfo {
+    /// The same promise, made only under one way of coordination.
+    pub(crate) const fn only_under(self, coordination: Coordination) -> CheckInfo {
+        CheckInfo { under: Some(coordination), ..self }
+    }
+
+    /// Whether a cluster with this way of coordination makes the promise.
+    pub fn applies_under(&self, coordination: Coordination) -> bool {
+        self.under.is_none_or(|own| own == coordination)
+    }
 }
 
 /// What a check listens to.
@@ -175,9 +189,9 @@ impl Watch {
 pub type Unsettled = Violation;
 
 pub(crate) const fn safety(name: &'static str, code: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code, kind: Kind::Safety, about }
+    CheckInfo { name, code, kind: Kind::Safety, about, under: None }
 }
 
 pub(crate) const fn liveness(name: &'static str, code: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code, kind: Kind::Liveness, about }
+    CheckInfo { name, code, kind: Kind::Liveness, about, under: None }
 }

@@ -10,7 +10,7 @@ use trial_model::{
     units::{GroupId, NodeId},
 };
 
-use crate::judge::require::Requirement;
+use crate::{judge::require::Requirement, scenario::file::Coordination};
 
 /// The kind of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -153,6 +153,8 @@ pub struct MemberInfo {
     pub eager: bool,
     /// Whether it follows KIP-848 (`group.protocol=consumer`).
     pub modern: bool,
+    /// Whether its group lives in ZooKeeper, without a coordinator (`group.protocol=zookeeper`).
+    pub in_zookeeper: bool,
     /// The topics that it subscribes to; empty if it subscribes to a pattern.
     pub topics: Vec<String>,
     /// Whether the group begins at the start of the log if it has no committed offset (`auto.offset.reset=earliest`).
@@ -257,7 +259,9 @@ pub struct RackInfo {
 /// What a judge is told before a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JudgeSetup {
-    /// The quorum's voters.
+    /// Who holds the metadata.
+    pub coordination: Coordination,
+    /// The quorum's voters, or the servers of ZooKeeper.
     pub controllers: Vec<NodeId>,
     /// The brokers.
     pub brokers: Vec<NodeId>,
@@ -319,6 +323,17 @@ impl JudgeSetup {
     /// Whether a check also judges clients whose settings give no such promise.
     pub fn demands(&self, check: &str) -> bool {
         self.demanded.iter().any(|demanded| demanded == check)
+    }
+
+    /// Whether ZooKeeper holds the metadata.
+    pub fn has_zookeeper(&self) -> bool {
+        self.coordination == Coordination::ZooKeeper
+    }
+
+    /// Whether a client is a member of a group in ZooKeeper.
+    pub fn is_member_in_zookeeper(&self, node: NodeId) -> bool {
+        self.has_zookeeper()
+            && self.client(node).and_then(|it| it.member.as_ref()).is_some_and(|it| it.in_zookeeper)
     }
 
     /// Whether a check is to be run.

@@ -3,6 +3,7 @@
 
 mod clients;
 mod transactions;
+mod zookeeper;
 
 use bytes::Bytes;
 use trial_model::{
@@ -24,7 +25,7 @@ use crate::{
     trace::world_event::{Phase, Stop, WorldEvent},
 };
 
-pub use self::clients::*;
+pub use self::{clients::*, zookeeper::*};
 
 /// The partition of the test histories.
 pub const P: TopicPartition = TopicPartition::new(TopicId(2), 0);
@@ -89,6 +90,7 @@ fn setup(check: &'static str) -> JudgeSetup {
             commits: true,
             eager: true,
             modern: false,
+            in_zookeeper: false,
             topics: vec!["orders".into()],
             from_start: true,
         }),

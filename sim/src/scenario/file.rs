@@ -12,6 +12,7 @@ use trial_model::units::NodeId;
 
 pub use super::racks::{RackLinks, Racks};
 pub use super::{
+    coordination::Coordination,
     expect::{CheckNames, Expect},
     faults::{
         Action, BetweenNodes, BitRot, Crash, Cut, DelayMessages, DiskErrorKind, Disturbed, DriftClock,
@@ -120,8 +121,15 @@ pub struct Scenario {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Topology {
-    /// Number of controllers. They are called controller-1, controller-2 …
+    /// Who holds the metadata: `"kraft"`, or `"zookeeper"` as up to Kafka 3.9. Default: `"kraft"`.
+    #[serde(default, skip_serializing_if = "Coordination::is_default")]
+    pub coordination: Coordination,
+    /// Number of controllers. They are called controller-1, controller-2 … Needed unless the cluster has ZooKeeper.
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub controllers: u32,
+    /// Number of ZooKeeper's servers. They are called zookeeper-1, zookeeper-2 … Default: as `controllers`, or 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zookeepers: Option<u32>,
     /// Number of brokers. They are called broker-1, broker-2 …
     pub brokers: u32,
     /// The racks of the brokers (`broker.rack`): their number, such as `3`, or the rack of each broker, such as
@@ -132,9 +140,12 @@ pub struct Topology {
     /// Kafka configuration for all brokers, such as `"replica.lag.time.max.ms": 500`.
     #[serde(default)]
     pub broker_config: Config,
-    /// Kafka configuration for all controllers.
+    /// Kafka configuration for all controllers. With ZooKeeper, for the broker that is the controller.
     #[serde(default)]
     pub controller_config: Config,
+    /// The `zoo.cfg` of ZooKeeper's servers, such as `"tickTime": 200`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub zookeeper_config: Config,
     /// Kafka configuration for single nodes, by name: `{ "broker-2": { … } }`. Overrides the configuration for all.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_config: BTreeMap<String, Config>,
@@ -389,6 +400,10 @@ pub(super) fn one() -> u32 {
     1
 }
 
+fn is_zero(count: &u32) -> bool {
+    *count == 0
+}
+
 fn ten_seconds() -> Span {
     Span::millis(10_000)
 }
@@ -484,9 +499,9 @@ impl Scenario {
         altered
     }
 
-    /// All nodes with their names: controllers, then brokers, then clients.
+    /// All nodes with their names: controllers or ZooKeeper's servers, then brokers, then clients.
     pub fn nodes(&self) -> Vec<(NodeId, String)> {
-        let controllers = (1..=self.topology.controllers).map(NodeId::controller);
+        let controllers = self.topology.voters();
         let brokers = (1..=self.topology.brokers).map(NodeId::broker);
         let servers = controllers.chain(brokers).map(|node| (node, node.to_string()));
         servers.chain(self.clients().into_iter().map(|client| (client.id, client.name))).collect()

@@ -56,8 +56,10 @@ pub fn note(topology: &Topology) -> Option<String> {
     Some(format!("`{KEY}={ignored}` of brokers has no effect: {decided}"))
 }
 
-fn has_elr(topology: &Topology) -> bool {
-    topology.controller_config.get(ELR).is_none_or(|setting| setting.0 != "false")
+/// Whether the cluster has eligible leader replicas. They need KRaft.
+pub fn has_elr(topology: &Topology) -> bool {
+    !topology.has_zookeeper()
+        && topology.controller_config.get(ELR).is_none_or(|setting| setting.0 != "false")
 }
 
 fn set_for_brokers(topology: &Topology) -> BTreeSet<Option<u32>> {
@@ -66,7 +68,7 @@ fn set_for_brokers(topology: &Topology) -> BTreeSet<Option<u32>> {
 }
 
 fn set_for_controllers(topology: &Topology) -> BTreeSet<Option<u32>> {
-    let nodes = (1..=topology.controllers).map(NodeId::controller);
+    let nodes = (1..=topology.voter_count()).map(NodeId::controller);
     nodes.map(|node| set_for(topology, &topology.controller_config, node)).collect()
 }
 

@@ -10,6 +10,7 @@
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
 //! - `adding`: faults that tests add in code.
 //! - `racks`: the racks of the brokers.
+//! - `coordination`: KRaft or ZooKeeper.
 //! - `second_cluster`, `failover`: a second cluster with a mirror, and the clients that move there.
 //! - `min_insync`: which `min.insync.replicas` applies.
 
@@ -26,6 +27,7 @@ pub mod values;
 pub mod names;
 mod adding;
 pub mod racks;
+mod coordination;
 pub mod second_cluster;
 mod failover;
 pub mod min_insync;

@@ -63,7 +63,7 @@ in_a_string!(PartitionName, "^[a-zA-Z0-9._-]+-[0-9]+$", "a partition: \"orders-0
 pub enum NodeKind {
     /// Brokers.
     Brokers,
-    /// Controllers.
+    /// Controllers. With ZooKeeper, its servers.
     Controllers,
     /// Clients.
     Clients,
@@ -71,6 +71,8 @@ pub enum NodeKind {
     Servers,
     /// All nodes.
     Nodes,
+    /// Servers of ZooKeeper. Under KRaft, the controllers.
+    ZooKeepers,
 }
 
 impl From<Party> for NodeKind {
@@ -86,9 +88,10 @@ impl From<Party> for NodeKind {
 
 impl NodeKind {
     /// Each kind with its name in the singular (`any:broker`) and in the plural (`all:brokers`).
-    const NAMES: [(NodeKind, &str, &str); 5] = [
+    const NAMES: [(NodeKind, &str, &str); 6] = [
         (NodeKind::Brokers, "broker", "brokers"),
         (NodeKind::Controllers, "controller", "controllers"),
+        (NodeKind::ZooKeepers, "zookeeper", "zookeepers"),
         (NodeKind::Clients, "client", "clients"),
         (NodeKind::Servers, "server", "servers"),
         (NodeKind::Nodes, "node", "nodes"),
@@ -99,7 +102,7 @@ impl NodeKind {
         match self {
             NodeKind::Nodes => true,
             NodeKind::Brokers => node.role() == NodeRole::Broker,
-            NodeKind::Controllers => node.role() == NodeRole::Controller,
+            NodeKind::Controllers | NodeKind::ZooKeepers => node.role() == NodeRole::Controller,
             NodeKind::Clients => node.role() == NodeRole::Client,
             NodeKind::Servers => node.role() != NodeRole::Client,
         }
@@ -112,7 +115,7 @@ impl NodeKind {
 pub enum Selector {
     /// `broker-2`: a broker by its number.
     Broker(u32),
-    /// `controller-1`: a controller by its number.
+    /// `controller-1`: a controller by its number. With ZooKeeper, that server of ZooKeeper.
     Controller(u32),
     /// `p1`: a client by its name.
     Client(String),
@@ -142,6 +145,12 @@ pub enum Selector {
     Victim(String),
     /// `rest`: in a cut, all nodes that no other side names.
     Rest,
+    /// `zookeeper-1`: a server of ZooKeeper by its number. Under KRaft, that controller. A client of this name wins.
+    ZooKeeper(u32),
+    /// `zookeeper:leader`: the leader of ZooKeeper. Under KRaft, the active controller.
+    ZooKeeperLeader,
+    /// `zookeeper:follower`: another server of ZooKeeper, drawn.
+    ZooKeeperFollower,
 }
 
 impl Selector {
@@ -149,21 +158,39 @@ impl Selector {
     pub const FORMS: &'static [(&'static str, &'static str)] = &[
         ("broker-2", "a broker by its number"),
         ("controller-1", "a controller by its number"),
+        ("zookeeper-1", "a server of ZooKeeper by its number"),
         ("p1", "a client by its name; p1-2 is the second where count is more than one"),
         ("leader:orders-0", "the leader of a partition"),
         ("follower:orders-0", "one follower of a partition, drawn at random"),
         ("followers:orders-0", "all followers of a partition"),
         ("isr:orders-0", "all in-sync replicas of a partition"),
-        ("controller:active", "the active controller"),
+        ("controller:active", "the active controller; with ZooKeeper it is a broker"),
         ("controller:standby", "a controller that is not active, drawn at random"),
+        ("zookeeper:leader", "the leader of ZooKeeper"),
+        ("zookeeper:follower", "another server of ZooKeeper, drawn at random"),
         ("coordinator:GROUP", "the coordinator of a consumer group"),
-        ("any:broker", "one broker, drawn at random; also any:controller, any:client, any:server, any:node"),
-        ("all:brokers", "all brokers; also all:controllers, all:clients, all:servers, all:nodes"),
+        (
+            "any:broker",
+            "one broker, drawn at random; also any:controller, any:zookeeper, any:client, any:server, any:node",
+        ),
+        (
+            "all:brokers",
+            "all brokers; also all:controllers, all:zookeepers, all:clients, all:servers, all:nodes",
+        ),
         ("rack:a", "all brokers of a rack (broker.rack)"),
         ("all:rack-of:leader:orders-0", "all brokers in the rack of a broker, here of a leader"),
         ("victim:ID", "the nodes that the fault ID hit last"),
         ("rest", "in a cut, all nodes that no other side names"),
     ];
+
+    /// The selector that names a broker, a controller or a server of ZooKeeper.
+    pub fn of_server(node: NodeId) -> Selector {
+        match node.role() {
+            NodeRole::Controller if node.is_zookeeper() => Selector::ZooKeeper(node.nth()),
+            NodeRole::Controller => Selector::Controller(node.nth()),
+            _ => Selector::Broker(node.nth()),
+        }
+    }
 
     /// The partition whose replicas it selects, if it does.
     pub fn partition(&self) -> Option<&PartitionName> {
@@ -219,6 +246,11 @@ impl FromStr for Selector {
                     "standby" => Ok(Selector::StandbyController),
                     _ => Err(unknown("selector", text, &["controller:active", "controller:standby"])),
                 },
+                "zookeeper" => match tail {
+                    "leader" => Ok(Selector::ZooKeeperLeader),
+                    "follower" => Ok(Selector::ZooKeeperFollower),
+                    _ => Err(unknown("selector", text, &["zookeeper:leader", "zookeeper:follower"])),
+                },
                 "any" => match NodeKind::NAMES.iter().find(|(_, one, _)| *one == tail) {
                     Some((group, ..)) => Ok(Selector::Any(*group)),
                     None => Err(unknown(
@@ -240,19 +272,12 @@ impl FromStr for Selector {
                     }
                 },
                 _ => {
-                    let heads = [
-                        "leader",
-                        "follower",
-                        "followers",
-                        "isr",
-                        "controller",
-                        "coordinator",
-                        "any",
-                        "all",
-                        "rack",
-                        "victim",
-                    ];
-                    Err(unknown("selector", text, &heads.map(|head| format!("{head}:{tail}"))))
+                    let heads = Selector::FORMS.iter().filter_map(|(form, _)| form.split_once(':'));
+                    let mut forms: Vec<String> = Vec::new();
+                    for form in heads.map(|(head, _)| format!("{head}:{tail}")) {
+                        forms.extend((!forms.contains(&form)).then_some(form));
+                    }
+                    Err(unknown("selector", text, &forms))
                 }
             };
         }
@@ -264,6 +289,9 @@ impl FromStr for Selector {
         }
         if let Some(nth) = numbered("controller-") {
             return Ok(Selector::Controller(nth));
+        }
+        if let Some(nth) = numbered("zookeeper-").filter(|nth| text.ends_with(&format!("-{nth}"))) {
+            return Ok(Selector::ZooKeeper(nth));
         }
         let plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         if text.is_empty() || !text.chars().all(plain) {
@@ -297,6 +325,9 @@ impl fmt::Display for Selector {
             Selector::RackOf(of) => write!(f, "all:{RACK_OF}{of}"),
             Selector::Victim(id) => write!(f, "victim:{id}"),
             Selector::Rest => f.write_str("rest"),
+            Selector::ZooKeeper(nth) => write!(f, "zookeeper-{nth}"),
+            Selector::ZooKeeperLeader => f.write_str("zookeeper:leader"),
+            Selector::ZooKeeperFollower => f.write_str("zookeeper:follower"),
         }
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn judge_setup(
         except.extend(two_clusters::NOT_OF_SOURCE.map(String::from));
     }
     let topology = &scenario.topology;
-    let controllers: Vec<NodeId> = (1..=topology.controllers).map(NodeId::controller).collect();
+    let controllers: Vec<NodeId> = topology.voters().collect();
     let (mut broker, mut controller) = (BrokerConfig::default(), ControllerConfig::default());
     apply(&topology.broker_config, None, |key, value| broker.set(key, value).is_ok());
     apply(&topology.controller_config, None, |key, value| controller.set(key, value).is_ok());
@@ -63,6 +63,7 @@ pub(super) fn judge_setup(
         .map(|p| p.check.0.into())
         .collect();
     JudgeSetup {
+        coordination: topology.coordination,
         controllers,
         brokers: (1..=topology.brokers).map(NodeId::broker).collect(),
         racks: racks(topology),
@@ -74,7 +75,7 @@ pub(super) fn judge_setup(
             .collect(),
         topics,
         topic_defaults: defaults,
-        elr: controller.eligible_leader_replicas_enable,
+        elr: controller.eligible_leader_replicas_enable && !topology.has_zookeeper(),
         old_transactions: has_old_transactions(scenario, all_nodes),
         only: (!named.is_empty()).then_some(named),
         demanded: scenario.expect.violated().iter().map(|check| check.0.into()).collect(),
@@ -110,7 +111,7 @@ fn threads(topology: &file::Topology) -> Vec<(NodeId, ThreadCounts)> {
         return Vec::new();
     }
     let counts = |network, handlers, queued| ThreadCounts { network, handlers, queued };
-    let controllers = (1..=topology.controllers).map(NodeId::controller).map(|node| {
+    let controllers = topology.voters().filter(|node| !node.is_zookeeper()).map(|node| {
         let it = controller_config(topology, node);
         (node, counts(it.num_network_threads, it.num_io_threads, it.queued_max_requests))
     });

@@ -2,7 +2,12 @@
 
 use std::time::Duration;
 
-use trial_model::{config::ConsumerConfig, node::Role, time::Instant, units::NodeId};
+use trial_model::{
+    config::{ConsumerConfig, GroupProtocolChoice},
+    node::Role,
+    time::Instant,
+    units::NodeId,
+};
 
 use super::{AllNodes, longest_wait};
 use crate::{
@@ -79,7 +84,9 @@ fn of_consumer(it: &file::Consumer, config: &ConsumerConfig, recovery: Duration)
     let polls = time_of_polls(it, config);
     let commits_itself =
         matches!(it.commits, Some(CommitPolicy::Before | CommitPolicy::After | CommitPolicy::AfterAsync));
-    match it.group.is_some() && (config.enable_auto_commit || commits_itself) {
+    // No coordinator reports the commits of a group in ZooKeeper.
+    let has_coordinator = it.group.is_some() && config.group_protocol != GroupProtocolChoice::ZooKeeper;
+    match has_coordinator && (config.enable_auto_commit || commits_itself) {
         false => WorkPlan::endless(WorkResult::NewRecord, polls, recovery),
         true if commits_itself => WorkPlan {
             commits_once: it.commits == Some(CommitPolicy::AfterAsync),

@@ -77,6 +77,10 @@ pub fn is_chatter(event: &Event) -> bool {
             | EventKind::RecordCounted
             | EventKind::RecordMirrored
             | EventKind::QuotaUsed
+            | EventKind::ZooKeeperProposed
+            | EventKind::ZooKeeperFlushed
+            | EventKind::ZooKeeperApplied
+            | EventKind::ZooKeeperAnswered
     )
 }
 

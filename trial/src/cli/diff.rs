@@ -14,11 +14,16 @@ use super::{
 };
 use crate::{
     explain::diff::{self, Difference, Moment, Side, compare},
-    report::test_report::{TestCase, TestReport},
+    report::{
+        failure::COLUMNS,
+        test_report::{TestCase, TestReport},
+    },
     scenario::{Change, values::Seed},
 };
 
 /// Compare two runs: the first event that differs, and the state of the nodes at a given time.
+///
+/// If one run has ZooKeeper and the other KRaft, shows how each replaces a leader, unless --only or --state-at is given.
 #[derive(Args)]
 pub struct Diff {
     /// First run: a run directory, a repro, or a scenario, optionally as FILE@SEED or FILE@SEED+BUG.
@@ -70,8 +75,20 @@ fn carry_out(it: &Diff, common: &Common, output: &mut Output) -> Result<Exit, Ex
     }
     let difference = compare(&a, &b, it.state_at, it.only);
     let inputs = difference.parting.as_ref().map(|_| input_differences(&one, &other, seed_a, seed_b));
-    let text = inputs.unwrap_or_default() + &diff::show(&a, &b, &difference, it.most);
-    let document = as_json(&a, &b, &difference);
+    let mut document = as_json(&a, &b, &difference);
+    let ways = [&one, &other].map(|it| it.topology.coordination);
+    let heads = [format!("A: {}", ways[0]), format!("B: {}", ways[1])];
+    let failovers = (ways[0] != ways[1]).then(|| diff::failovers([&a, &b], heads)).flatten();
+    if let Some(sheet) = &failovers {
+        let step =
+            |(step, values): &(String, Vec<_>)| json!({ "step": step, "a": values[0], "b": values[1] });
+        document["failover"] = sheet.rows.iter().map(step).collect();
+    }
+    let text = inputs.unwrap_or_default()
+        + &match failovers.filter(|_| it.only.is_none() && it.state_at.is_none()) {
+            Some(sheet) => format!("a leader is replaced\n{}{}", sheet.text(COLUMNS), diff::verdicts(&a, &b)),
+            None => diff::show(&a, &b, &difference, it.most),
+        };
     match common.format {
         Format::Human => output.say(&text),
         format => output.document(format, &document),

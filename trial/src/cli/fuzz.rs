@@ -99,6 +99,9 @@ pub struct Fuzz {
     /// quotas.
     #[arg(long, conflicts_with = "files")]
     quotas: bool,
+    /// Put every random cluster on ZooKeeper, instead of one in eight. On by itself if --plant names a bug of ZooKeeper.
+    #[arg(long, conflicts_with = "files")]
+    zookeeper: bool,
     /// Encode each message in Kafka's wire format and decode it again. A run fails if this changes a message.
     #[arg(long)]
     wire: bool,
@@ -519,6 +522,7 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
                 (campaign.costs, "costs"),
                 (campaign.racks, "racks"),
                 (campaign.quotas, "quotas"),
+                (campaign.zookeeper, "ZooKeeper"),
             ];
             let parts: Vec<&str> = parts.into_iter().filter(|(has, _)| *has).map(|(_, part)| part).collect();
             let with = match parts.as_slice() {

@@ -49,11 +49,12 @@ pub fn put(scenario: &mut Scenario, file: &Path, output: &mut Output) -> Result<
 
 /// Replaces the settings of all nodes.
 fn take(topology: &mut Topology, settings: &ClusterSettings) {
+    let controllers = topology.voter_count();
     let kinds = [
         ("broker", topology.brokers, &mut topology.broker_config, &settings.brokers, &settings.each_broker),
         (
             "controller",
-            topology.controllers,
+            controllers,
             &mut topology.controller_config,
             &settings.controllers,
             &settings.each_controller,

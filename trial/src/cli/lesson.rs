@@ -27,7 +27,7 @@ use crate::{
 
 const COLUMNS: usize = 100;
 
-/// Learn Kafka by watching a cluster: twenty lessons, each with a run, a question and something to try.
+/// Learn Kafka by watching a cluster: 22 lessons, each with a run, a question and something to try.
 #[derive(Args)]
 pub struct TellLesson {
     /// The number or the name of a lesson. Without it, all lessons are listed.

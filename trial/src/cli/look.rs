@@ -205,8 +205,9 @@ impl Places<'_> {
                 truth.map_or_else(Vec::new, |truth| truth.isr.iter().collect())
             }
             Selector::Coordinator(group) => self.coordinator(&group).into_iter().collect(),
-            Selector::ActiveController => self.controllers(true),
-            Selector::StandbyController => self.controllers(false),
+            Selector::ActiveController => self.active_controllers(),
+            Selector::ZooKeeperLeader => self.voters(true),
+            Selector::StandbyController | Selector::ZooKeeperFollower => self.voters(false),
             Selector::Any(kind) | Selector::All(kind) => {
                 known.iter().map(|(node, _)| *node).filter(|node| kind.has(*node)).collect()
             }
@@ -219,7 +220,9 @@ impl Places<'_> {
             Selector::Victim(_) | Selector::Rest => {
                 return Err(format!("`{text}` has a meaning only within a fault"));
             }
-            Selector::Broker(_) | Selector::Controller(_) | Selector::Client(_) => return Ok(None),
+            Selector::Broker(_) | Selector::Controller(_) | Selector::ZooKeeper(_) | Selector::Client(_) => {
+                return Ok(None);
+            }
         };
         if nodes.is_empty() { Err(format!("`{text}` means no node at this moment")) } else { Ok(Some(nodes)) }
     }
@@ -275,11 +278,19 @@ impl Places<'_> {
         self.leader(TopicPartition::new(topic, at))
     }
 
-    fn controllers(&self, active: bool) -> Vec<NodeId> {
-        let facts = self.state.facts();
+    fn active_controllers(&self) -> Vec<NodeId> {
         let nodes = self.scenario.nodes().into_iter().map(|(node, _)| node);
-        let is_active = |node: &NodeId| facts.contains_key(&(*node, None, "controller"));
-        nodes.filter(|node| node.role() == NodeRole::Controller && is_active(node) == active).collect()
+        nodes.filter(|node| self.state.facts().contains_key(&(*node, None, "controller"))).collect()
+    }
+
+    /// The controllers or servers of ZooKeeper that lead, or the others.
+    fn voters(&self, lead: bool) -> Vec<NodeId> {
+        let (active, leader) = (self.active_controllers(), self.cluster.ensemble.leader(1));
+        self.scenario
+            .topology
+            .voters()
+            .filter(|node| (active.contains(node) || leader == Some(*node)) == lead)
+            .collect()
     }
 
     fn node_names(&self) -> Vec<String> {

@@ -20,8 +20,7 @@ use crate::{
 pub fn judge(dir: &Path, common: &Common, checked: &mut Checked, output: &mut Output) -> Exit {
     let mut readers: Vec<Box<dyn Reader>> = Vec::new();
     if common.verbose > 0 && common.format == Format::Human {
-        let (controllers, brokers) = shape(dir);
-        readers.push(Box::new(Verbose::new(controllers, brokers, common.verbose > 1)));
+        readers.push(Box::new(Verbose::new(topology(dir).as_ref(), common.verbose > 1)));
     }
     let (scenario, judged) = match judged(dir, &mut readers) {
         Ok(judged) => judged,
@@ -43,11 +42,10 @@ pub fn judge(dir: &Path, common: &Common, checked: &mut Checked, output: &mut Ou
     if judged.violations.is_empty() { Exit::Ok } else { Exit::Failed }
 }
 
-/// The numbers of controllers and brokers in the recorded cluster; zeros if its scenario cannot be read.
-fn shape(dir: &Path) -> (u32, u32) {
-    let source = Source::read(&dir.join("scenario.json")).ok();
-    let scenario = source.and_then(|source| scenario::load(&source.text, &[]).ok());
-    scenario.map_or((0, 0), |scenario| (scenario.topology.controllers, scenario.topology.brokers))
+/// The recorded cluster, if its scenario can be read.
+fn topology(dir: &Path) -> Option<scenario::file::Topology> {
+    let source = Source::read(&dir.join("scenario.json")).ok()?;
+    Some(scenario::load(&source.text, &[]).ok()?.topology)
 }
 
 fn result_text(scenario: &Scenario, judged: &RecordingResult, quiet: bool) -> String {

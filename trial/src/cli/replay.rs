@@ -272,7 +272,7 @@ fn run_again(
     }
     if common.verbose > 0 && common.format == Format::Human {
         let topology = &recording.scenario.topology;
-        readers.push(Box::new(Verbose::new(topology.controllers, topology.brokers, common.verbose > 1)));
+        readers.push(Box::new(Verbose::new(Some(topology), common.verbose > 1)));
     }
     let before = recording.saved.as_ref().map(|saved| &saved.summary);
     let launch = Launch {

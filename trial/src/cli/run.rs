@@ -231,7 +231,7 @@ fn verbose(it: &Run, common: &Common, scenario: &Scenario) -> Result<Option<Verb
     }
     let wanted = chosen || (common.verbose > 0 && common.format == Format::Human);
     let topology = &scenario.topology;
-    let verbose = || Verbose::new(topology.controllers, topology.brokers, common.verbose > 1);
+    let verbose = || Verbose::new(Some(topology), common.verbose > 1);
     Ok(wanted.then(|| verbose().choosing(filter)))
 }
 

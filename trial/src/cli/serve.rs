@@ -14,7 +14,7 @@ use clap::Args;
 use serde_json::json;
 use trial_model::{printable::printable, protocol::quotas::AlterClientQuotasRequest, units::NodeId};
 use trial_serve::{
-    Layout, SERVED, Watch,
+    Ensemble, Layout, SERVED, Watch,
     command::{self, CommandContext, OrderSender},
     console, metrics_address,
 };
@@ -253,7 +253,8 @@ fn head<'a>(scenario: &'a Scenario, data: &'a Path, not_done: &'a [String]) -> i
     move |bootstrap| {
         let first = bootstrap.split(',').next().unwrap_or(bootstrap);
         let brokers = counted(scenario.topology.brokers as usize, "broker");
-        let controllers = counted(scenario.topology.controllers as usize, "controller");
+        let controllers =
+            counted(scenario.topology.voter_count() as usize, scenario.topology.coordination.voter_kind());
         let mut text = format!(
             "real time and real sockets: this run cannot be replayed\n{}   {controllers}, \
              {brokers}   bootstrap.servers={bootstrap}\n  data  {}\n  try   kcat -b {first} -L   or type help\n",
@@ -329,13 +330,18 @@ fn layout(scenario: &Scenario, place: &ServerArgs, output: &mut Output) -> Resul
     let metrics = metrics.map_err(|why| output.fail(Exit::Usage, &format!("--metrics {why}")))?;
     let topology = &scenario.topology;
     let brokers = (1..=topology.brokers).map(NodeId::broker);
-    let controllers = (1..=topology.controllers).map(NodeId::controller);
+    let controllers = topology.voters().filter(|id| !id.is_zookeeper());
+    let zookeeper = topology.has_zookeeper().then(|| Ensemble {
+        servers: topology.voters().map(|id| (id, topology.zookeeper_settings(id))).collect(),
+        controller: simulate::controller_config(topology, NodeId::controller(1)),
+    });
     Ok(Layout {
         cluster: scenario.name.clone(),
         host,
         port,
         brokers: brokers.map(|id| (id, simulate::broker_config(topology, id))).collect(),
         controllers: controllers.map(|id| (id, simulate::controller_config(topology, id))).collect(),
+        zookeeper,
         topics: topology.topics.iter().map(new_topic).collect(),
         metrics,
         ..Layout::of(0, 0)

@@ -238,7 +238,7 @@ fn document(shrunk: &Shrunk, path: Option<&Path>) -> serde_json::Value {
     let figures = |scenario: &Scenario, strength: usize, seeds: usize| {
         json!({
             "faults": scenario.faults.len(),
-            "controllers": scenario.topology.controllers,
+            "controllers": scenario.topology.voter_count(),
             "brokers": scenario.topology.brokers,
             "clients": scenario.clients().len(),
             "length": Span(scenario.ends().1),
@@ -266,7 +266,7 @@ fn human(shrunk: &Shrunk, path: Option<&Path>) -> String {
     let cost = format!("{}, {:.1} s", counted(shrunk.runs as usize, "run"), shrunk.took.as_secs_f64());
     let mut out = format!("{head:<70}  {cost}\n");
     let change = |from: String, to: String| if from == to { to } else { format!("{from} → {to}") };
-    let nodes = |it: &Scenario| format!("{}+{}", it.topology.controllers, it.topology.brokers);
+    let nodes = |it: &Scenario| format!("{}+{}", it.topology.voter_count(), it.topology.brokers);
     let length =
         |it: &Scenario| format!("{} s", seconds(Span(it.ends().1).nanos(), 1).trim_end_matches(".0"));
     let figures = [

@@ -84,8 +84,7 @@ fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let mut trace = RecordedTrace::open(&dir, &scenario).map_err(|why| failed(why, output))?;
     let shown = match common.format {
         Format::Human => {
-            let (controllers, brokers) = (scenario.topology.controllers, scenario.topology.brokers);
-            let verbose = Verbose::new(controllers, brokers, common.verbose > 1);
+            let verbose = Verbose::new(Some(&scenario.topology), common.verbose > 1);
             print(&mut trace, verbose.choosing(filter))
         }
         Format::Json | Format::Jsonl => {

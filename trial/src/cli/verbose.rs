@@ -20,7 +20,10 @@ use super::{
     output::{printed, stream},
     world_line::{WorldLine, node_called},
 };
-use crate::report::words::{counted, grouped, seconds};
+use crate::{
+    report::words::{counted, grouped, seconds},
+    scenario::file::{Coordination, Topology},
+};
 
 /// Clusters with more servers than this have no columns: each line has the name of its node.
 const COLUMNS: u32 = 15;
@@ -30,8 +33,7 @@ const COLUMNS: u32 = 15;
 /// Unless everything is wanted, frequent events and the start of the cluster are left out, and commits are counted.
 /// With a filter, the start is not left out, and all events of a kind that the filter names are printed.
 pub struct Verbose {
-    controllers: u32,
-    brokers: u32,
+    servers: ServerColumns,
     chosen: ChosenEvents,
     /// Which option prints the start of the cluster.
     start_option: &'static str,
@@ -45,11 +47,15 @@ pub struct Verbose {
 }
 
 impl Verbose {
-    /// For a cluster of this size. With `everything`, frequent events are printed, too.
-    pub fn new(controllers: u32, brokers: u32, everything: bool) -> Verbose {
+    /// For this cluster, if it is known. With `everything`, frequent events are printed, too.
+    pub fn new(topology: Option<&Topology>, everything: bool) -> Verbose {
+        let columns = |it: &Topology| ServerColumns {
+            coordination: it.coordination,
+            voters: it.voter_count(),
+            brokers: it.brokers,
+        };
         Verbose {
-            controllers,
-            brokers,
+            servers: topology.map(columns).unwrap_or_default(),
             chosen: ChosenEvents::new(EventFilter::default(), everything),
             start_option: "-vv",
             start: if everything { StartOfCluster::Over } else { StartOfCluster::default() },
@@ -121,7 +127,7 @@ impl Verbose {
     }
 
     fn has_columns(&self) -> bool {
-        self.controllers + self.brokers <= COLUMNS
+        self.servers.voters + self.servers.brokers <= COLUMNS
     }
 
     /// Marks the node's column, as in `c·· ···` for controller 1 of three. Clients, and nodes of large clusters, are
@@ -130,9 +136,9 @@ impl Verbose {
         if !self.has_columns() {
             return format!("{name:<14}");
         }
-        let width = usize::try_from(self.controllers + self.brokers + 1).unwrap_or(usize::MAX);
+        let width = usize::try_from(self.servers.voters + self.servers.brokers + 1).unwrap_or(usize::MAX);
         match node.filter(|node| node.role() != NodeRole::Client) {
-            Some(node) => columns(self.controllers, self.brokers, node),
+            Some(node) => self.servers.mark(node),
             None => format!("{name:<width$}"),
         }
     }
@@ -182,7 +188,7 @@ impl Verbose {
 
     fn print(&mut self, line: &str) {
         if !std::mem::replace(&mut self.has_printed, true) && self.has_columns() {
-            self.write(&legend(self.controllers, self.brokers));
+            self.write(&self.servers.legend());
         }
         self.print_counts();
         self.write(line);
@@ -234,22 +240,38 @@ impl Drop for Verbose {
     }
 }
 
-/// `c·· ···` for the first of three controllers.
-fn columns(controllers: u32, brokers: u32, node: NodeId) -> String {
-    let place = |many: u32, role: NodeRole, letter: char| -> String {
-        (1..=many).map(|nth| if node.role() == role && node.nth() == nth { letter } else { '·' }).collect()
-    };
-    format!("{} {}", place(controllers, NodeRole::Controller, 'c'), place(brokers, NodeRole::Broker, 'b'))
+/// A column for each server.
+#[derive(Clone, Copy, Default)]
+struct ServerColumns {
+    coordination: Coordination,
+    voters: u32,
+    brokers: u32,
 }
 
-/// Explains the columns of a cluster of this size.
-fn legend(controllers: u32, brokers: u32) -> String {
-    let example = |node: NodeId| format!("{} is {node}", columns(controllers, brokers, node));
-    let examples: Vec<String> =
-        [(controllers, NodeId::controller(controllers)), (brokers, NodeId::broker(1))]
-            .into_iter()
-            .filter(|(many, _)| *many > 0)
-            .map(|(_, node)| example(node))
-            .collect();
-    format!("{:>8}  columns: {}; clients have their names", "", examples.join(", "))
+impl ServerColumns {
+    /// `c·· ···` for the first of three controllers, `z·· ···` for a server of ZooKeeper.
+    fn mark(self, node: NodeId) -> String {
+        let place = |many: u32, role: NodeRole, letter: char| -> String {
+            (1..=many)
+                .map(|nth| if node.role() == role && node.nth() == nth { letter } else { '·' })
+                .collect()
+        };
+        let voter = if node.is_zookeeper() { 'z' } else { 'c' };
+        format!(
+            "{} {}",
+            place(self.voters, NodeRole::Controller, voter),
+            place(self.brokers, NodeRole::Broker, 'b')
+        )
+    }
+
+    /// Explains the columns.
+    fn legend(self) -> String {
+        let examples: Vec<String> =
+            [(self.voters, self.coordination.voter(self.voters)), (self.brokers, NodeId::broker(1))]
+                .into_iter()
+                .filter(|(many, _)| *many > 0)
+                .map(|(_, node)| format!("{} is {node}", self.mark(node)))
+                .collect();
+        format!("{:>8}  columns: {}; clients have their names", "", examples.join(", "))
+    }
 }

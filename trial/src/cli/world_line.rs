@@ -64,6 +64,7 @@ pub fn node_called(name: &str, names: &RunNames) -> Option<NodeId> {
         match role {
             "broker" => Some(NodeId::broker(number)),
             "controller" => Some(NodeId::controller(number)),
+            "zookeeper" => Some(NodeId::zookeeper(number)),
             "client" => Some(NodeId::client(number)),
             _ => None,
         }

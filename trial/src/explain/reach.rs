@@ -106,6 +106,13 @@ const DAMAGE: Checks = &[
     "metadata_images_agree",
     "quorum_leader_has_all_committed",
     "snapshot_covers_log_start",
+    "zookeeper_has_one_history",
+    "zookeeper_commits_are_durable",
+    "zookeeper_keeps_client_order",
+    "ephemerals_end_with_sessions",
+    "watches_fire_before_new_data",
+    "deposed_controllers_change_nothing",
+    "brokers_obey_newest_controller",
 ];
 
 /// Whether a check asks for something to happen once the faults are over.

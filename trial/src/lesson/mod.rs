@@ -100,6 +100,8 @@ lessons! {
     "18-two-producers-one-transactional-id"
     "19-requests-wait-in-a-queue"
     "20-a-rack-fails"
+    "21-a-leader-dies-on-zookeeper"
+    "22-zookeeper-is-down"
 }
 
 /// All lessons, each with its name.

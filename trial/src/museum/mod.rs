@@ -9,6 +9,7 @@ pub mod gate;
 
 use serde::Deserialize;
 use trial_model::museum::{Bug, Museum};
+use trial_sim::{check, scenario::file::Coordination};
 
 use crate::{explain::Mistake, scenario::values::BugName};
 
@@ -56,6 +57,15 @@ pub fn need_transactions(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "transactions" && bugs.has(it.bug.0))
 }
 
+/// Whether only clusters on ZooKeeper can have one of these bugs, according to their area or their check.
+pub fn need_zookeeper(bugs: Museum) -> bool {
+    let is_there =
+        |bug: Bug| check::info(bug.caught_by()).is_some_and(|it| !it.applies_under(Coordination::KRaft));
+    bugs != Museum::CLOSED
+        && (bugs.bugs().any(is_there)
+            || stories().iter().any(|it| it.area == "ZooKeeper" && bugs.has(it.bug.0)))
+}
+
 /// Whether only quotas show one of these bugs.
 pub fn need_quotas(bugs: Museum) -> bool {
     bugs.bugs().any(|bug| bug.caught_by() == "quotas_are_kept")
@@ -82,7 +92,7 @@ mod tests {
 
     use super::*;
 
-    const AREAS: [&str; 9] = [
+    const AREAS: [&str; 10] = [
         "replication",
         "in-sync replicas",
         "log",
@@ -92,6 +102,7 @@ mod tests {
         "consumer",
         "consumer groups",
         "transactions",
+        "ZooKeeper",
     ];
 
     #[test]

@@ -28,7 +28,8 @@ const COLUMNS: usize = 120;
 /// The first line, printed before the run: scenario, seed, size of the cluster and planted bugs.
 pub fn head(scenario: &Scenario, seed: Seed) -> String {
     let topology = &scenario.topology;
-    let servers = [(topology.controllers, "controller"), (topology.brokers, "broker")];
+    let servers =
+        [(topology.voter_count(), topology.coordination.voter_kind()), (topology.brokers, "broker")];
     let mut nodes: Vec<String> = servers.iter().map(|(n, what)| counted(*n as usize, what)).collect();
     nodes.push(counted(scenario.clients().len(), "client"));
     let mut line = format!("{}   seed {seed}   {}", scenario.name, nodes.join(", "));

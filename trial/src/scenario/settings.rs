@@ -3,6 +3,7 @@
 use trial_model::{
     config::{
         BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, TopicConfig,
+        ZooKeeperConfig,
     },
     node::Role,
 };
@@ -26,7 +27,7 @@ const PLAIN: &str = r#"{
 }"#;
 
 /// The order of the list.
-const ORDER: [&str; 6] = ["broker", "controller", "topic", "producer", "consumer", "mirror"];
+const ORDER: [&str; 7] = ["broker", "controller", "topic", "producer", "consumer", "mirror", "zookeeper"];
 
 /// A line for each key. The defaults are those of nodes whose scenario sets nothing.
 pub fn rows() -> Vec<Row> {
@@ -34,6 +35,8 @@ pub fn rows() -> Vec<Row> {
     let mut rows: Vec<Row> = roles(&scenario).iter().flat_map(rows_of).collect();
     let mirror = MirrorConfig::default();
     rows.extend(of("mirror", MirrorConfig::KEYS, |key| [mirror.get(key), mirror.get(key)]));
+    let zookeeper = ZooKeeperConfig::default();
+    rows.extend(of("zookeeper", ZooKeeperConfig::KEYS, |key| [zookeeper.get(key), zookeeper.get(key)]));
     rows.sort_by_key(|row| ORDER.iter().position(|of| *of == row[0].1));
     rows
 }
@@ -68,7 +71,7 @@ fn rows_of(role: &Role) -> Vec<Row> {
             let kafka = ConsumerConfig::default();
             of("consumer", ConsumerConfig::KEYS, |key| [it.get(key), kafka.get(key)])
         }
-        Role::Admin | Role::Processor(_) | Role::Mirror(_) | Role::Relay => Vec::new(),
+        _ => Vec::new(),
     }
 }
 
@@ -105,6 +108,7 @@ mod tests {
             ProducerConfig::KEYS,
             ConsumerConfig::KEYS,
             MirrorConfig::KEYS,
+            ZooKeeperConfig::KEYS,
         ];
         assert_eq!(ORDER.map(of), keys.map(<[ConfigKey]>::len));
     }

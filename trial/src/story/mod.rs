@@ -13,6 +13,7 @@ mod sentences;
 mod teller;
 mod transactions;
 mod waiting;
+mod zookeeper;
 
 use std::{
     collections::BTreeMap,

@@ -16,7 +16,10 @@ use trial_sim::trace::{
     world_event::{Phase, Stop, WorldEvent},
 };
 
-use super::{moment::Moment, queues::Queues, sentences, transactions::Transactions, waiting::Waiting};
+use super::{
+    moment::Moment, queues::Queues, sentences, transactions::Transactions, waiting::Waiting,
+    zookeeper::ZooKeeper,
+};
 use crate::report::words::seconds;
 
 /// Clients that the simulation itself adds to every run. A story does not mention them.
@@ -61,6 +64,7 @@ pub(super) struct Teller {
     transactions: Transactions,
     waiting: Waiting,
     queues: Queues,
+    zookeeper: ZooKeeper,
 }
 
 impl Teller {
@@ -101,7 +105,9 @@ impl Teller {
         self.queues.event(at, node, event, names, |broker| !self.silent.contains_key(&broker));
         self.waiting.event(at, node, event, names, &self.transactions);
         self.learn(at, node, event);
-        if let Some(moment) = sentences::moment(self, at, node, event, names) {
+        let on_zookeeper = self.zookeeper.event(at, node, event, names);
+        if let Some(moment) = on_zookeeper.unwrap_or_else(|| sentences::moment(self, at, node, event, names))
+        {
             self.tell(moment);
         }
     }
@@ -160,6 +166,7 @@ impl Teller {
     fn stopped(&mut self, at: Instant, node: NodeId, how: Stop, names: &RunNames) -> Option<Moment> {
         self.silent.insert(node, at);
         self.transactions.stopped(node);
+        self.zookeeper.stopped(node);
         self.had_stopped.push(node);
         let name = names.node_name(node);
         match (how, self.gives_up.remove(&node)) {

@@ -225,6 +225,7 @@ impl Collector {
             | Event::BrokerUnfenced { broker, .. }
             | Event::BrokerLeaving { broker, .. } => self.node(at, *broker, names),
             Event::QuorumRoleChanged { .. }
+            | Event::ZooKeeperRoleChanged { .. }
             | Event::ControllerActivated { .. }
             | Event::ControllerResigned { .. }
             | Event::GroupJoined { .. }
@@ -345,7 +346,14 @@ impl Collector {
             }
         }
         let fenced = self.cluster.broker(node).is_some_and(|it| it.fenced && it.registered.is_some());
-        let fenced = if fenced { ", fenced" } else { "" };
+        let controls = self.cluster.ensemble.controller.is_some_and(|(controller, _)| controller == node);
+        let fenced = if fenced {
+            ", fenced"
+        } else if controls {
+            ", controller"
+        } else {
+            ""
+        };
         match (&leads[..], &behind[..]) {
             ([], []) if follows == 0 => (BandKind::Plain, fenced.trim_start_matches(", ").into(), None),
             ([], []) => (BandKind::Follower, format!("follower{fenced}"), None),
@@ -358,6 +366,10 @@ impl Collector {
     }
 
     fn controller(&self, node: NodeId) -> State {
+        if let Some(server) = self.cluster.ensemble.servers.get(&node) {
+            let kind = [BandKind::Behind, BandKind::Follower, BandKind::Leader][server.role as usize];
+            return (kind, server.role.to_string(), None);
+        }
         let Some(voter) = self.cluster.quorum.voter(node) else {
             return (BandKind::Plain, String::new(), None);
         };

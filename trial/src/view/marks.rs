@@ -1,7 +1,7 @@
 //! Which events are landmarks, and which node an event from outside, such as a crash, happens to.
 
 use trial_model::{
-    event::{Event, GroupState},
+    event::{Event, GroupState, ZooKeeperRole},
     time::Instant,
     units::NodeId,
 };
@@ -17,6 +17,8 @@ pub fn is_landmark(event: &Event) -> bool {
             | Event::IsrExpanded { .. }
             | Event::Truncated { .. }
             | Event::ControllerActivated { .. }
+            | Event::ZooKeeperSessionExpired { .. }
+            | Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Leading, .. }
             | Event::BrokerFenced { .. }
             | Event::BrokerUnfenced { .. }
             | Event::RebalanceStarted { .. }

@@ -249,6 +249,19 @@ impl States {
             | Event::BrokerFenced { broker, .. }
             | Event::BrokerUnfenced { broker, .. }
             | Event::BrokerLeaving { broker, .. } => self.registration(*broker),
+            Event::ZooKeeperRoleChanged { role, epoch, leader } => {
+                let role = ["looking", "follower", "leader"][*role as usize];
+                self.vote(node, Some(role), *epoch, *leader);
+            }
+            Event::ControllerActivated { epoch, .. } if node.role() == NodeRole::Broker => {
+                self.vote(node, Some("active"), epoch.0, None)
+            }
+            Event::ControllerResigned { epoch } if node.role() == NodeRole::Broker => {
+                self.vote(node, None, epoch.0, None);
+                for partition in self.cluster.partitions.iter().map(|it| it.id).collect::<Vec<_>>() {
+                    self.text("committed_isr", Some(node), Some(partition), None);
+                }
+            }
             Event::QuorumRoleChanged { .. }
             | Event::ControllerActivated { .. }
             | Event::ControllerResigned { .. }
@@ -438,13 +451,17 @@ impl States {
             && let Some(voter) = self.cluster.quorum.voter(node)
         {
             let role = if voter.active.is_some() { "active".into() } else { voter.role.to_string() };
-            let (epoch, leader) = (u64::from(voter.epoch.0), voter.leader);
-            let leader = leader.map(|leader| self.names.node_name(leader));
-            self.text("quorum_role", Some(node), None, Some(&role));
-            self.number("quorum_epoch", Some(node), None, None, Some(epoch));
-            self.text("quorum_leader", Some(node), None, leader.as_deref());
+            self.vote(node, Some(&role), voter.epoch.0, voter.leader);
         }
         self.replica(node, TopicPartition::METADATA);
+    }
+
+    /// The role of a controller, of a server of ZooKeeper, or of the broker that is the controller.
+    fn vote(&mut self, node: NodeId, role: Option<&str>, epoch: u32, leader: Option<NodeId>) {
+        let leader = leader.map(|leader| self.names.node_name(leader));
+        self.text("quorum_role", Some(node), None, role);
+        self.number("quorum_epoch", Some(node), None, None, Some(epoch.into()));
+        self.text("quorum_leader", Some(node), None, leader.as_deref());
     }
 
     fn group(&mut self, id: &GroupId) {

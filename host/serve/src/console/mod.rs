@@ -5,6 +5,7 @@ pub mod next;
 pub mod roles;
 pub mod said;
 pub mod status;
+mod zookeeper;
 
 use std::{io::BufRead, net::IpAddr};
 
@@ -231,7 +232,7 @@ fn ends(text: &str, nodes: &[NodeId]) -> Result<Ends, String> {
         match word {
             "clients" => ends.clients = true,
             "brokers" => add(&mut ends, of(NodeRole::Broker)),
-            "controllers" => add(&mut ends, of(NodeRole::Controller)),
+            "controllers" | "zookeepers" => add(&mut ends, of(NodeRole::Controller)),
             "nodes" => add(&mut ends, nodes.to_vec()),
             _ => match word.parse::<IpAddr>() {
                 Ok(address) => ends.addresses.push(address),

@@ -13,20 +13,27 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 
-use crate::{Cluster, console::nearest, setup};
+use crate::{
+    Cluster,
+    console::{nearest, zookeeper},
+    setup,
+};
 
 /// How each role is written, and what it means.
-const FORMS: [(&str, &str); 10] = [
+const FORMS: [(&str, &str); 13] = [
     ("leader:orders-0", "the leader of a partition"),
     ("follower:orders-0", "one of its followers, drawn"),
     ("followers:orders-0", "all its followers"),
     ("isr:orders-0", "its in-sync replicas"),
     ("controller:active", "the active controller"),
     ("controller:standby", "another controller, drawn"),
+    ("zookeeper:leader", "the leader of ZooKeeper"),
+    ("zookeeper:follower", "another of its servers, drawn"),
     ("coordinator:billing", "the coordinator of a consumer group"),
     ("any:broker", "one broker, drawn; also any:controller"),
     ("all:brokers", "all brokers"),
     ("all:controllers", "all controllers"),
+    ("all:zookeepers", "all servers of ZooKeeper"),
 ];
 
 /// A role that a node has at some moment.
@@ -38,6 +45,7 @@ pub(crate) enum Role {
     Isr(String),
     ActiveController,
     StandbyController,
+    LeadingVoter,
     Coordinator(String),
     Any(NodeRole),
     All(NodeRole),
@@ -56,12 +64,13 @@ impl Role {
             ("followers", _) => Role::Followers(partition(what)?),
             ("isr", _) => Role::Isr(partition(what)?),
             ("controller", "active") => Role::ActiveController,
-            ("controller", "standby") => Role::StandbyController,
+            ("controller", "standby") | ("zookeeper", "follower") => Role::StandbyController,
+            ("zookeeper", "leader") => Role::LeadingVoter,
             ("coordinator", _) => Role::Coordinator(what.to_owned()),
             ("any", "broker") => Role::Any(NodeRole::Broker),
-            ("any", "controller") => Role::Any(NodeRole::Controller),
+            ("any", "controller" | "zookeeper") => Role::Any(NodeRole::Controller),
             ("all", "brokers") => Role::All(NodeRole::Broker),
-            ("all", "controllers") => Role::All(NodeRole::Controller),
+            ("all", "controllers" | "zookeepers") => Role::All(NodeRole::Controller),
             _ => {
                 let near = nearest(word, FORMS.map(|(form, _)| form)).or_else(|| {
                     let kinds = FORMS.map(|(form, _)| form.split(':').next().unwrap_or(form));
@@ -87,8 +96,9 @@ impl Role {
             Role::Any(role) => drawn(&of(*role)),
             Role::All(role) => of(*role),
             Role::ActiveController => active_controller(cluster).await.into_iter().collect(),
+            Role::LeadingVoter => leading_voter(cluster).await.into_iter().collect(),
             Role::StandbyController => {
-                let active = active_controller(cluster).await;
+                let active = leading_voter(cluster).await;
                 let mut others = of(NodeRole::Controller);
                 others.retain(|id| Some(*id) != active);
                 drawn(&others)
@@ -109,6 +119,7 @@ impl Role {
             Role::Follower(_) | Role::Followers(_) => "the partition has no followers",
             Role::Isr(_) => "the partition has no in-sync replica",
             Role::ActiveController => "there is no active controller now",
+            Role::LeadingVoter => "ZooKeeper has no leader now",
             Role::StandbyController => "there is no other controller that runs",
             Role::Coordinator(_) => "the group has no coordinator now",
             Role::Any(_) | Role::All(_) => "no such node runs",
@@ -210,7 +221,16 @@ async fn find(cluster: &Cluster, name: &str) -> Result<PartitionMetadata, String
     })
 }
 
+/// The leader of ZooKeeper, or else the active controller.
+async fn leading_voter(cluster: &Cluster) -> Option<NodeId> {
+    let book = &cluster.shared.book;
+    if book.has_zookeeper() { zookeeper::leader(book).await } else { active_controller(cluster).await }
+}
+
 async fn active_controller(cluster: &Cluster) -> Option<NodeId> {
+    if cluster.shared.book.has_zookeeper() {
+        return zookeeper::controller(&cluster.shared.book).await;
+    }
     let request = Request::DescribeQuorum(DescribeQuorumRequest {});
     match setup::ask_any(&cluster.shared.book, &cluster.awake_brokers(), &request).await? {
         Response::DescribeQuorum(response) => response.leader,

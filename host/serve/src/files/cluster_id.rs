@@ -14,7 +14,8 @@ use crate::{files::home, layout::Layout};
 /// such a node.
 pub(crate) fn find(layout: &Layout, data: &Path, only: Option<NodeId>) -> String {
     let own_first = only.into_iter().chain(layout.nodes());
-    let known = own_first.filter_map(|node| home::cluster_id(&data.join(node.to_string()), &layout.cluster));
+    let known =
+        own_first.filter_map(|node| home::cluster_id(&data.join(node.to_string()), &layout.owner_of_data()));
     known.into_iter().next().unwrap_or_else(|| match only {
         None => random_cluster_id(),
         Some(_) => cluster_id_of(&format!("{} {}:{}", layout.cluster, layout.host, layout.port)),

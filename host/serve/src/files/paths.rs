@@ -52,6 +52,8 @@ pub(crate) fn file_named(dir: Dir, name: &str) -> Option<FileName> {
         "quorum-state" => FileKind::QuorumState,
         "partition.metadata" => FileKind::PartitionMetadata,
         "leader-epoch-checkpoint" => FileKind::LeaderEpochs,
+        "acceptedEpoch" => FileKind::AcceptedEpoch,
+        "currentEpoch" => FileKind::CurrentEpoch,
         _ => numbered(stem)?,
     };
     let file = FileName { dir, kind, suffix };
@@ -61,6 +63,11 @@ pub(crate) fn file_named(dir: Dir, name: &str) -> Option<FileName> {
 
 fn numbered(stem: &str) -> Option<FileKind> {
     let (number, kind) = stem.rsplit_once('.')?;
+    match (number, u64::from_str_radix(kind, 16)) {
+        ("snapshot", Ok(zxid)) => return Some(FileKind::ZooKeeperSnapshot(zxid)),
+        ("log", Ok(zxid)) => return Some(FileKind::ZooKeeperLog(zxid)),
+        _ => {}
+    }
     if kind == "checkpoint" {
         let (end, epoch) = number.split_once('-')?;
         return Some(FileKind::MetadataSnapshot(Offset(end.parse().ok()?), LeaderEpoch(epoch.parse().ok()?)));
@@ -98,6 +105,10 @@ mod tests {
             FileKind::TransactionIndex(Offset(7)),
             FileKind::ProducerSnapshot(Offset(9)),
             FileKind::MetadataSnapshot(Offset(42), LeaderEpoch(7)),
+            FileKind::AcceptedEpoch,
+            FileKind::CurrentEpoch,
+            FileKind::ZooKeeperSnapshot(0x2_0000_00af),
+            FileKind::ZooKeeperLog(1),
         ];
         let suffixes = [Suffix::None, Suffix::Tmp, Suffix::Cleaned, Suffix::Swap, Suffix::Deleted];
         let orders = TopicPartition::new(TopicId(3), 12);

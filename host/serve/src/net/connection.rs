@@ -35,6 +35,7 @@ use crate::{
     metrics::{Queued, RequestNames, Traffic},
     net::{
         admission::Admission,
+        duplex::{Duplex, Speaker},
         frames::{self, FrameReader, StreamError},
         member_host,
         network_threads::{NetworkThread, ThreadShare},
@@ -70,6 +71,20 @@ impl Server {
         if let Some(traffic) = &self.traffic {
             traffic.request_done(names, bytes, stopwatch.stop());
         }
+    }
+
+    /// Puts a request into the queue, when that has room.
+    pub(crate) async fn enqueue(
+        &self,
+        thread: &mut ThreadShare<'_>,
+        stopwatch: Stopwatch,
+        request: impl FnOnce(Stopwatch, QueuePlace) -> IncomingEvent,
+    ) -> Result<(), String> {
+        let (permit, worked) = thread.place_in_queue().await;
+        let counted = self.traffic.as_ref().map(Traffic::request_queued);
+        let request =
+            request(stopwatch.with_network_thread(worked), QueuePlace { _counted: counted, _permit: permit });
+        self.requests.send(request).map_err(|_| "the node has stopped".to_owned())
     }
 
     /// Reports a client that is disconnected because of what it sent.
@@ -124,6 +139,8 @@ pub(crate) enum ConnectionCommand {
         /// Set if metrics are collected.
         queued: Option<Queued>,
     },
+    /// Send a message on a [`Duplex`] connection. It need not answer a request.
+    Push { correlation: CorrelationId, response: Response },
     /// Go on: a request handler is done with a request that the node does not answer.
     Handled(Stopwatch),
     /// Hold the network thread until the next command: the records of a fetch are read from the disk.
@@ -199,6 +216,7 @@ async fn serve_requests(
     let mut frames = FrameReader::new(server.limits.socket_request_max_bytes);
     let mut responses = Responses { writer, server, thread: ThreadShare::of(thread), is_muted: false };
     let mut state = ConnectionState::Reading;
+    let mut is_first = true;
     loop {
         let idle = tokio::time::sleep(server.limits.connections_max_idle);
         if responses.is_muted {
@@ -219,6 +237,10 @@ async fn serve_requests(
                 continue;
             }
             frame = responses.thread.work(frames.next(&mut reader)), if is_free => {
+                if let Some(speaker) = std::mem::take(&mut is_first).then(|| Speaker::of(&frame, server)).flatten() {
+                    let Responses { writer, thread, .. } = responses;
+                    return Duplex { id: requests.id, server, thread, reader, writer }.serve(speaker, frames, commands).await;
+                }
                 frame.map_err(|broken| requests.explain(broken))?
             }
             () = idle, if is_free => return Err("it was idle for longer than connections.max.idle.ms".into()),
@@ -301,12 +323,13 @@ impl Requests<'_> {
                 self.until_served(None).await;
                 let (delay, frame) = interference::of_answer(server, self.client.as_deref(), &frame, answer);
                 let connection = self.id;
-                self.enqueue(thread, stopwatch, |stopwatch, place| IncomingEvent::OwnRequest {
-                    connection,
-                    stopwatch,
-                    place,
-                })
-                .await?;
+                server
+                    .enqueue(thread, stopwatch, |stopwatch, place| IncomingEvent::OwnRequest {
+                        connection,
+                        stopwatch,
+                        place,
+                    })
+                    .await?;
                 Ok(Received::Waits(ConnectionState::Answered(ReadyResponse { frame, delay, names })))
             }
             Ok(ReceivedRequest::Node { call, from, mut request }) => {
@@ -327,20 +350,6 @@ impl Requests<'_> {
                 Err(refused.to_string())
             }
         }
-    }
-
-    /// Puts a request into the queue, when that has room.
-    async fn enqueue(
-        &self,
-        thread: &mut ThreadShare<'_>,
-        stopwatch: Stopwatch,
-        request: impl FnOnce(Stopwatch, QueuePlace) -> IncomingEvent,
-    ) -> Result<(), String> {
-        let (permit, worked) = thread.place_in_queue().await;
-        let counted = self.server.traffic.as_ref().map(Traffic::request_queued);
-        let request =
-            request(stopwatch.with_network_thread(worked), QueuePlace { _counted: counted, _permit: permit });
-        self.server.requests.send(request).map_err(|_| "the node has stopped".to_owned())
     }
 
     /// Waits until the node serves the sender of a request. `from` is the sender, if it is a node of this cluster.
@@ -378,19 +387,18 @@ impl Requests<'_> {
         let has_fault = interference.is_some();
         let pending = PendingRequest { call, correlation, names, interference };
         let Some(request) = request else { return Ok(Received::Ready(pending.respond(None, server)?)) };
-        // Clients have no node id. Each client gets one that is valid as long as its connection.
-        let client = || NodeId::client(u32::try_from(self.id.0 % 1_000_000_000).unwrap_or(0));
-        let from = from.unwrap_or_else(client);
+        let from = from.unwrap_or_else(|| client_of(self.id));
         let connection = self.id;
-        self.enqueue(thread, stopwatch, |stopwatch, place| IncomingEvent::Request {
-            connection,
-            from,
-            correlation,
-            request,
-            stopwatch,
-            place,
-        })
-        .await?;
+        server
+            .enqueue(thread, stopwatch, |stopwatch, place| IncomingEvent::Request {
+                connection,
+                from,
+                correlation,
+                request,
+                stopwatch,
+                place,
+            })
+            .await?;
         Ok(match (is_silent, has_fault) {
             (false, _) => Received::Waits(ConnectionState::Pending(pending)),
             // A request without a response can have only one kind of fault: the connection is closed.
@@ -407,6 +415,11 @@ impl Requests<'_> {
         }
         broken.to_string()
     }
+}
+
+/// Clients have no node id. Each client gets one that is valid as long as its connection.
+pub(crate) fn client_of(connection: ConnectionId) -> NodeId {
+    NodeId::client(u32::try_from(connection.0 % 1_000_000_000).unwrap_or(0))
 }
 
 /// Whether a request asks for no response.

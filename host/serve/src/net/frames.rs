@@ -77,6 +77,11 @@ impl FrameReader {
         FrameReader { buffer: Vec::new(), taken: 0, long: None, largest }
     }
 
+    /// From now on no frame may be larger than this.
+    pub(crate) fn limit_to(&mut self, largest: usize) {
+        self.largest = largest;
+    }
+
     /// The next frame without its size, in a buffer of its own.
     ///
     /// Cancel safe: if the future is dropped, no byte is lost, and `next` can be called again.

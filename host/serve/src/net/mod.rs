@@ -11,4 +11,5 @@ pub mod network_threads;
 pub mod handlers;
 pub mod acceptor;
 pub mod connection;
+pub mod duplex;
 pub mod peer;

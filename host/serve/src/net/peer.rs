@@ -8,10 +8,13 @@ use trial_model::{
     protocol::{Request, Response},
     units::{CorrelationId, NodeId},
 };
-use trial_wire::{Call, ClusterBook, FetchSession, read_response, write_request};
+use trial_wire::{Call, ClusterBook, FetchSession, read_response, write_request, zookeeper::between_nodes};
 
 use crate::{
-    net::frames::{self, FrameReader, StreamError},
+    net::{
+        duplex::LARGEST_FRAME,
+        frames::{self, FrameReader, StreamError},
+    },
     runtime::{TcpStream, split},
 };
 
@@ -37,34 +40,83 @@ pub(crate) enum OutgoingEvent {
 
 /// Connects, sends the requests from `outgoing`, and reports the responses to `events`, until either side closes the
 /// connection. Reports the end of the connection, too, unless this node ended it by closing `outgoing`.
+///
+/// A connection that `is_duplex` carries only messages that Kafka 4 does not have.
 pub(crate) async fn run<T>(
     own: NodeId,
     connection: OutgoingConnection,
+    is_duplex: bool,
     book: Arc<ClusterBook>,
     outgoing: UnboundedReceiver<(CorrelationId, Request)>,
     events: UnboundedSender<T>,
 ) where
     T: From<OutgoingEvent>,
 {
-    if let Err(why) = exchange(own, connection, &book, outgoing, &events).await {
+    let ended = match connect(connection.peer, &book).await {
+        Ok(stream) if is_duplex => exchange_duplex(own, connection, stream, outgoing, &events).await,
+        Ok(stream) => exchange(own, connection, stream, &book, outgoing, &events).await,
+        Err(why) => Err(why),
+    };
+    if let Err(why) = ended {
         let _ = events.send(OutgoingEvent::Disconnected { connection, why }.into());
+    }
+}
+
+async fn connect(peer: NodeId, book: &ClusterBook) -> Result<TcpStream, DisconnectReason> {
+    let endpoint = book.endpoints.get(&peer).ok_or(DisconnectReason::Refused)?;
+    let connect = TcpStream::connect((endpoint.host.as_str(), endpoint.port));
+    let stream = match tokio::time::timeout(CONNECT_TIMEOUT, connect).await {
+        Ok(connected) => connected.map_err(|error| disconnect_of(&error))?,
+        Err(_) => return Err(DisconnectReason::TimedOut),
+    };
+    stream.set_nodelay(true).map_err(|error| disconnect_of(&error))?;
+    Ok(stream)
+}
+
+async fn exchange_duplex<T: From<OutgoingEvent>>(
+    own: NodeId,
+    connection: OutgoingConnection,
+    mut stream: TcpStream,
+    mut outgoing: UnboundedReceiver<(CorrelationId, Request)>,
+    events: &UnboundedSender<T>,
+) -> Result<(), DisconnectReason> {
+    let (mut reader, mut writer) = split(&mut stream);
+    let receiving = async {
+        let mut frames = FrameReader::new(LARGEST_FRAME);
+        loop {
+            let frame = frames.next(&mut reader).await.map_err(disconnect_of_stream)?;
+            let (correlation, response) =
+                between_nodes::read_response(&frame).map_err(|_| DisconnectReason::Closed)?;
+            if events.send(OutgoingEvent::Response { connection, correlation, response }.into()).is_err() {
+                return Ok(());
+            }
+        }
+    };
+    let sending = async {
+        let mut frame = between_nodes::greeting(own);
+        loop {
+            frames::send(&mut writer, &frame).await.map_err(|error| disconnect_of(&error))?;
+            let Some((correlation, request)) = outgoing.recv().await else { return Ok(()) };
+            frame =
+                between_nodes::write_request(correlation, &request).map_err(|_| DisconnectReason::Closed)?;
+        }
+    };
+    // Both at once. Otherwise two nodes that write much could each wait for the other to read.
+    tokio::select! {
+        biased;
+        ended = receiving => ended,
+        ended = sending => ended,
     }
 }
 
 async fn exchange<T: From<OutgoingEvent>>(
     own: NodeId,
     connection: OutgoingConnection,
+    mut stream: TcpStream,
     book: &ClusterBook,
     mut outgoing: UnboundedReceiver<(CorrelationId, Request)>,
     events: &UnboundedSender<T>,
 ) -> Result<(), DisconnectReason> {
-    let endpoint = book.endpoints.get(&connection.peer).ok_or(DisconnectReason::Refused)?;
-    let connect = TcpStream::connect((endpoint.host.as_str(), endpoint.port));
-    let mut stream = match tokio::time::timeout(CONNECT_TIMEOUT, connect).await {
-        Ok(connected) => connected.map_err(|error| disconnect_of(&error))?,
-        Err(_) => return Err(DisconnectReason::TimedOut),
-    };
-    stream.set_nodelay(true).map_err(|error| disconnect_of(&error))?;
     let (mut reader, mut writer) = split(&mut stream);
     let mut frames = FrameReader::new(MAX_RESPONSE);
     let mut session = FetchSession::default();
@@ -74,10 +126,7 @@ async fn exchange<T: From<OutgoingEvent>>(
         tokio::select! {
             biased;
             frame = frames.next(&mut reader) => {
-                let frame = frame.map_err(|broken| match broken {
-                    StreamError::Closed | StreamError::InvalidSize(_) => DisconnectReason::Closed,
-                    StreamError::Io(error) => disconnect_of(&error),
-                })?;
+                let frame = frame.map_err(disconnect_of_stream)?;
                 let (mut call, correlation) = unanswered.pop_front().ok_or(DisconnectReason::Closed)?;
                 let size = frame.len();
                 let mut response = read_response(&mut call, frame, &mut session).map_err(|refused| {
@@ -102,6 +151,13 @@ async fn exchange<T: From<OutgoingEvent>>(
                 frames::send(&mut writer, &frame).await.map_err(|error| disconnect_of(&error))?;
             }
         }
+    }
+}
+
+fn disconnect_of_stream(broken: StreamError) -> DisconnectReason {
+    match broken {
+        StreamError::Closed | StreamError::InvalidSize(_) => DisconnectReason::Closed,
+        StreamError::Io(error) => disconnect_of(&error),
     }
 }
 

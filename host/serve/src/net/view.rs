@@ -69,13 +69,15 @@ impl MetadataView {
                     let mut registrations = self.registrations.lock().unwrap_or_else(PoisonError::into_inner);
                     registrations.insert(self.node, *epoch);
                 }
-                Event::MetadataApplied { .. } => self.update(node),
+                Event::MetadataApplied { .. } => self.update(node, true),
+                // UpdateMetadata does not name the epochs of brokers.
+                Event::ControlRequestHandled { .. } => self.update(node, false),
                 _ => {}
             }
         }
     }
 
-    fn update(&self, node: &Node) {
+    fn update(&self, node: &Node, has_epochs: bool) {
         let Node::Broker(broker) = node else { return };
         let image = broker.image();
         if !*self.complete.borrow() {
@@ -83,7 +85,7 @@ impl MetadataView {
             // The metadata may still list a restarted broker with its previous epoch.
             let listed = |id| {
                 let listed = image.broker(id).filter(|listed| !listed.fenced);
-                listed.is_some_and(|listed| registrations.get(&id) == Some(&listed.epoch))
+                listed.is_some_and(|listed| !has_epochs || registrations.get(&id) == Some(&listed.epoch))
             };
             if self.expected.iter().all(listed) {
                 self.complete.send_replace(true);

@@ -333,7 +333,7 @@ mod tests {
     #[test]
     fn the_list_has_every_api_of_the_model_once_and_in_order() {
         assert!(APIS.is_sorted_by(|one, next| one.key < next.key), "the list is in the order of the keys");
-        for api in ApiKey::ALL {
+        for api in ApiKey::ALL.iter().filter(|api| !api.is_of_zookeeper()) {
             assert!(APIS.iter().any(|entry| entry.key == api.code()), "{} is missing", api.name());
         }
     }

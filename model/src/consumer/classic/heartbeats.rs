@@ -131,6 +131,9 @@ impl Consumer {
             return self.leave_modern(now, why, gives_up, effects);
         }
         let Some(group) = &mut self.group else { return };
+        if group.is_in_zookeeper() {
+            return self.leave_zookeeper(now, why, effects);
+        }
         if gives_up {
             let lost = group.generation == NO_GENERATION || group.member.is_empty() || group.is_rebalancing();
             self.revoke_all(now, lost, effects);

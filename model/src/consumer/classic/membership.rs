@@ -54,6 +54,7 @@ impl Consumer {
         }
         match &mut group.membership {
             Membership::Modern(_) => self.poll_modern(now, effects),
+            Membership::ZooKeeper(_) => self.poll_zookeeper(now, effects),
             Membership::Classic(classic) => {
                 match classic.held_response.take() {
                     Some(HeldResponse::JoinGroup(response)) => {

@@ -119,7 +119,7 @@ fn without_a_group_a_stall_delays_the_next_poll() {
     let mut play = reading(AutoOffsetReset::Earliest, Museum::CLOSED);
     play.tell(NodeCommand::Stall(Duration::from_secs(2)));
     records(&mut play, 0, 2);
-    assert_eq!(delivered(&mut play), []);
+    assert_eq!(delivered(&mut play), [0; 0]);
     play.pass(2_000);
     assert_eq!(delivered(&mut play), [0, 1]);
 }

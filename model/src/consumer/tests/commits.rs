@@ -142,7 +142,7 @@ fn a_commit_before_a_rebalance_is_tried_within_the_rebalance_timeout() {
     assert_eq!(play.unanswered(ApiKey::JoinGroup), 0);
     // Records that arrive now must not be returned, or the position would get ahead of the commit.
     records(&mut play, 5, 2);
-    assert_eq!(delivered(&mut play), []);
+    assert_eq!(delivered(&mut play), [0; 0]);
     for _ in 0..30 {
         if play.unanswered(ApiKey::OffsetCommit) > 0 {
             commit(&mut play, Some(ErrorCode::CoordinatorLoadInProgress));

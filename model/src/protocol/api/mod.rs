@@ -7,6 +7,10 @@ pub mod produce;
 pub mod fetch;
 pub mod list_offsets;
 pub mod metadata;
+pub mod leader_and_isr;
+pub mod stop_replica;
+pub mod update_metadata;
+pub mod controlled_shutdown;
 pub mod offset_commit;
 pub mod offset_fetch;
 pub mod find_coordinator;
@@ -53,6 +57,8 @@ pub mod allocate_producer_ids;
 pub mod consumer_group_heartbeat;
 pub mod consumer_group_describe;
 pub mod describe_topic_partitions;
+pub mod zookeeper;
+pub mod zab;
 
 use alloc::boxed::Box;
 
@@ -105,6 +111,9 @@ pub trait Exchange {
 
     /// Who sends the request to whom.
     const ROUTES: &'static [Route] = &[(Party::Clients, Party::Brokers)];
+
+    /// Whether only clusters on ZooKeeper have it. Kafka 4 has no frames for such messages.
+    const IS_OF_ZOOKEEPER: bool = false;
 
     /// The response if everything that the request asks for fails with `error`.
     fn refused(request: &Self::Request, error: ErrorCode) -> Self::Response;
@@ -173,6 +182,11 @@ macro_rules! apis {
             /// Who sends the request to whom.
             pub const fn routes(self) -> &'static [Route] {
                 match self { $(ApiKey::$name => <$name as Exchange>::ROUTES,)* }
+            }
+
+            /// Whether only clusters on ZooKeeper have it.
+            pub const fn is_of_zookeeper(self) -> bool {
+                match self { $(ApiKey::$name => <$name as Exchange>::IS_OF_ZOOKEEPER,)* }
             }
 
             /// Kafka's name: `ALTER_PARTITION`.
@@ -293,6 +307,14 @@ apis! {
     ListOffsets = 2 "LIST_OFFSETS",
     /// Returns topics with the leaders of their partitions.
     Metadata = 3 "METADATA",
+    /// On ZooKeeper: tells a broker which of its replicas lead.
+    LeaderAndIsr = 4 "LEADER_AND_ISR",
+    /// On ZooKeeper: tells a broker to stop or delete replicas.
+    StopReplica = 5 "STOP_REPLICA",
+    /// On ZooKeeper: tells a broker the live brokers and the leaders.
+    UpdateMetadata = 6 "UPDATE_METADATA",
+    /// On ZooKeeper: asks the controller to move the leaderships of a broker away.
+    ControlledShutdown = 7 "CONTROLLED_SHUTDOWN",
     /// Commits offsets of a group.
     OffsetCommit = 8 "OFFSET_COMMIT",
     /// Returns the committed offsets of groups.
@@ -385,4 +407,8 @@ apis! {
     ConsumerGroupDescribe = 69 "CONSUMER_GROUP_DESCRIBE",
     /// Describes topics and their partitions.
     DescribeTopicPartitions = 75 "DESCRIBE_TOPIC_PARTITIONS",
+    /// All messages between a client of ZooKeeper and its server. The key is Trial's own.
+    ZooKeeper = 1000 "ZOOKEEPER",
+    /// All messages between ZooKeeper's servers. The key is Trial's own.
+    Zab = 1001 "ZAB",
 }

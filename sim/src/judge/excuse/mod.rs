@@ -45,6 +45,7 @@ mod returning_copies;
 mod same_names;
 mod shared_epochs;
 mod static_leaders;
+mod trusted_restarts;
 mod unclean_elections;
 mod unrestored_stores;
 mod untruncated_followers;
@@ -93,6 +94,7 @@ excuses! {
     unclean_elections
     untruncated_followers
     lost_replicas
+    trusted_restarts
     raised_min_insync
     damaged_files
     close_elections

@@ -15,7 +15,7 @@ use crate::judge::{
 impl Scene<'_> {
     /// Whether replicas of a partition may lack committed records.
     pub(crate) fn excuses_losses_in(&self, partition: &Partition) -> bool {
-        partition.has_old_minimum || self.has_lost_too_many_replicas(partition)
+        partition.has_old_minimum || partition.trusts_restarted || self.has_lost_too_many_replicas(partition)
     }
 
     /// The same for one replica, which may also be shorter because a file of its log was damaged.
@@ -26,7 +26,8 @@ impl Scene<'_> {
     /// Whether the committed record at `offset` may be gone: it was lost at `since` or later, by more failures than the
     /// configuration protects from, by an unclean election that the topic allows, or by a damaged file of a leader.
     pub(crate) fn excuses_loss_at(&self, partition: &Partition, offset: Offset, since: Instant) -> bool {
-        partition.is_damaged_at(offset, since)
+        partition.trusts_restarted
+            || partition.is_damaged_at(offset, since)
             || partition.losses.iter().any(|loss| loss.covers(offset, since) && self.excuses(partition, loss))
     }
 

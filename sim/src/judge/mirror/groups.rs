@@ -173,6 +173,11 @@ impl Groups {
         self.hosted.iter().any(|it| it.partition == by && it.epoch > epoch)
     }
 
+    /// Whether a coordinator of this epoch has ended since `since`.
+    pub fn was_restarted(&self, by: TopicPartition, epoch: LeaderEpoch, since: Instant) -> bool {
+        self.hosted.iter().any(|it| (it.partition, it.epoch) == (by, epoch) && it.until >= Some(since))
+    }
+
     /// The partitions that a client owns.
     pub fn owner(&self, node: NodeId) -> Option<&OwnedPartitions> {
         self.owners.iter().find(|owner| owner.node == node)

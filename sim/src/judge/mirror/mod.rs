@@ -7,11 +7,13 @@
 //! - `log`: the logs of the replicas, and the committed log.
 //! - `damage`: the records that damaged files have taken from replicas.
 //! - `quorum`: the controllers and their metadata log.
+//! - `ensemble`: ZooKeeper, and the controller on it.
 //! - `groups`: the consumer groups.
 //! - `transactions`: the transactions in the logs and at their coordinators.
 //! - `topic_names`: the names of all topics, also of deleted ones.
 
 mod damage;
+mod ensemble;
 pub mod groups;
 mod log;
 mod partition;
@@ -25,11 +27,14 @@ use trial_model::{
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
     protocol::features::TRANSACTION_VERSION,
     time::Instant,
-    units::{BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeRole, Offset, TopicId, TopicPartition},
+    units::{
+        BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition,
+    },
 };
 
 pub use self::{
     damage::DamagedRecords,
+    ensemble::{Ensemble, EnsembleServer},
     groups::Groups,
     log::{CommittedLog, Compared, DiskLoss, LoggedBatch, Replica},
     partition::{CommittedLoss, HighWatermarkAdvance, LeaderElection, Leadership, LossyReplicas, Partition},
@@ -162,6 +167,8 @@ pub struct Cluster {
     names: TopicNames,
     /// The controllers and their log.
     pub quorum: Quorum,
+    /// ZooKeeper. The processes of its servers are in `quorum`.
+    pub ensemble: Ensemble,
     /// The consumer groups.
     pub groups: Groups,
     /// The transactional ids, according to their coordinators.
@@ -195,6 +202,7 @@ impl Cluster {
             index: Lookup::default(),
             names: TopicNames::default(),
             quorum: Quorum::new(&setup.controllers),
+            ensemble: Ensemble::default(),
             groups: Groups::default(),
             transactions: CoordinatedTransactions::default(),
             truth: (Offset::ZERO, NodeId(0)),
@@ -341,7 +349,7 @@ impl Cluster {
 
     /// Whether a controller is the first to report the committed metadata record at `at`.
     pub fn is_news(&self, node: NodeId, at: Offset) -> bool {
-        node.role() == NodeRole::Controller
+        (node.role() == NodeRole::Controller || self.setup.has_zookeeper())
             && (at > self.truth.0
                 || (self.truth.1 == node && at == self.truth.0)
                 || self.truth.1 == NodeId(0))
@@ -492,6 +500,23 @@ impl Cluster {
                     process.applied = *end;
                 }
             }
+            Event::ZooKeeperRoleChanged { .. }
+            | Event::ZooKeeperFlushed { .. }
+            | Event::ZooKeeperApplied { .. }
+            | Event::ZooKeeperSessionChanged { .. }
+            | Event::ControllerActivated { .. }
+            | Event::ControllerResigned { .. }
+                if self.setup.has_zookeeper() =>
+            {
+                if let Some((by, (group, partition, offset))) = self.ensemble.apply(node, event) {
+                    self.groups.stored_in_zookeeper(now, by, &group, partition, offset);
+                }
+            }
+            Event::CommitSent { group, partition, offset, .. } if self.setup.is_member_in_zookeeper(node) => {
+                let topic = self.names.name(partition.topic).unwrap_or_default();
+                self.ensemble.commits(node, topic, (group.clone(), *partition, *offset));
+                self.groups.apply(now, node, event);
+            }
             Event::ControllerActivated { .. }
             | Event::ControllerResigned { .. }
             | Event::QuorumRoleChanged { .. }
@@ -532,6 +557,19 @@ impl Cluster {
             }
             _ => {}
         }
+    }
+
+    /// After an event in a cluster on ZooKeeper: the partitions that now count on a broker which has lost records.
+    pub(super) fn newly_trusting(&mut self, node: NodeId, event: &Event) -> Vec<TopicPartition> {
+        let (brokers, only): (NodeSet, _) = match event {
+            Event::BrokerUnfenced { broker, .. } => ([*broker].into_iter().collect(), None),
+            Event::BrokerEpochReceived { .. } => ([node].into_iter().collect(), None),
+            Event::IsrExpanded { partition, state, from, .. } => (state.isr.minus(from), Some(*partition)),
+            _ => return Vec::new(),
+        };
+        let serving: NodeSet = brokers.iter().filter(|broker| self.serves(*broker)).collect();
+        let partitions = self.partitions.iter_mut().filter(|it| only.is_none_or(|id| id == it.id));
+        partitions.filter_map(|it| serving.iter().any(|broker| it.trusts(broker)).then_some(it.id)).collect()
     }
 
     /// The high watermark of a partition has moved. Most clusters have no transactions.
@@ -634,6 +672,7 @@ impl Cluster {
                 }
             }
             WorldEvent::DiskDamaged { node, .. } => {
+                self.ensemble.damaged(*node);
                 let logs = self.partitions.iter_mut().chain([&mut self.quorum.log]);
                 logs.filter(|log| log.replica(*node).is_some()).for_each(|log| log.deceived(*node));
             }
@@ -658,6 +697,7 @@ impl Cluster {
             partition.stopped(node, end);
         }
         self.quorum.stopped(node, end);
+        self.ensemble.stopped(node, lost_disk);
         self.groups.stopped(now, node);
     }
 }

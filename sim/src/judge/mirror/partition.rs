@@ -177,6 +177,8 @@ pub struct Partition {
     pub lack_snapshot: Vec<NodeId>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
     pub may_forget_transactions: bool,
+    /// Whether a broker on ZooKeeper has stayed in the ISR although it lost records in a restart.
+    pub trusts_restarted: bool,
     /// The records that damaged files have taken from replicas.
     pub damaged: Vec<DamagedRecords>,
 }
@@ -212,6 +214,7 @@ impl Partition {
             read_followers: Vec::new(),
             lack_snapshot: Vec::new(),
             may_forget_transactions: false,
+            trusts_restarted: false,
             damaged: Vec::new(),
         }
     }

@@ -45,7 +45,7 @@ pub(crate) struct Outcome<'a> {
 
 /// A requirement, as lists show it.
 const fn info(name: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code: "REQ", kind: Kind::Safety, about }
+    CheckInfo { name, code: "REQ", kind: Kind::Safety, about, under: None }
 }
 
 macro_rules! requirements {

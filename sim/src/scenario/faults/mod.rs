@@ -34,6 +34,7 @@ pub mod clock_offset;
 pub mod clock_drift;
 pub mod fields;
 pub mod nemesis;
+mod on_zookeeper;
 pub mod when;
 
 use schemars::JsonSchema;

@@ -95,6 +95,17 @@ const REQUESTS: [ApiKey; 7] = [
     ApiKey::BeginQuorumEpoch,
 ];
 
+/// The same with ZooKeeper.
+const REQUESTS_ON_ZOOKEEPER: [ApiKey; 7] = [
+    ApiKey::Produce,
+    ApiKey::Fetch,
+    ApiKey::LeaderAndIsr,
+    ApiKey::UpdateMetadata,
+    ApiKey::ControlledShutdown,
+    ApiKey::ZooKeeper,
+    ApiKey::Zab,
+];
+
 struct NemesisDraw<'a> {
     scenario: &'a Scenario,
     /// How many nodes must stay unharmed.
@@ -184,16 +195,13 @@ impl NemesisDraw<'_> {
         };
         self.damaged = Some(broker);
         let (damage, file, place) = (None, None, None);
-        let node = selector(broker);
+        let node = Selector::of_server(broker);
         Some(Action::DamageFile(DamageFile { node, damage, file, place, topic: None, partition: None }))
     }
 
     fn servers(&self) -> (Vec<NodeId>, Vec<NodeId>) {
         let topology = &self.scenario.topology;
-        (
-            (1..=topology.controllers).map(NodeId::controller).collect(),
-            (1..=topology.brokers).map(NodeId::broker).collect(),
-        )
+        (topology.voters().collect(), (1..=topology.brokers).map(NodeId::broker).collect())
     }
 
     /// How many more of these nodes may be harmed.
@@ -222,7 +230,7 @@ impl NemesisDraw<'_> {
         candidates.retain(|node| self.harmed.iter().all(|(harmed, _)| harmed != node));
         let node = *self.rng.pick(&candidates)?;
         self.harmed.push((node, ends));
-        Some(selector(node))
+        Some(Selector::of_server(node))
     }
 
     /// Cuts one or more servers off from all other nodes, as far as `keep` allows.
@@ -242,7 +250,8 @@ impl NemesisDraw<'_> {
 
     /// Some requests of one kind, or some of their responses.
     fn messages(&mut self) -> Option<Messages> {
-        let requests: Vec<_> = api::routes(&REQUESTS).collect();
+        let kinds = if self.scenario.topology.has_zookeeper() { &REQUESTS_ON_ZOOKEEPER } else { &REQUESTS };
+        let requests: Vec<_> = api::routes(kinds).collect();
         let (api, from, to) = *self.rng.pick(&requests)?;
         let (api, from, to) = (Some(Api(api)), Selector::All(from.into()), Selector::All(to.into()));
         let response = self.rng.below(2) == 0;
@@ -260,7 +269,7 @@ impl NemesisDraw<'_> {
         let others: Vec<NodeId> = all.into_iter().filter(|node| *node != from).collect();
         let to = *self.rng.pick(&others)?;
         self.harmed.push((from, ends));
-        Some((selector(from), selector(to)))
+        Some((Selector::of_server(from), Selector::of_server(to)))
     }
 }
 
@@ -271,13 +280,6 @@ struct Messages {
     api: Option<Api>,
     response: bool,
     chance: Chance,
-}
-
-fn selector(node: NodeId) -> Selector {
-    match node.role() {
-        trial_model::units::NodeRole::Controller => Selector::Controller(node.nth()),
-        _ => Selector::Broker(node.nth()),
-    }
 }
 
 /// The scenario with the faults that `seed` draws, and without `nemesis`.

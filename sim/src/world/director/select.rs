@@ -33,12 +33,17 @@ pub struct SelectorContext<'a> {
 pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[NodeId]) -> Vec<NodeId> {
     let view = context.view;
     let known = |node: NodeId| if view.all().contains(&node) { vec![node] } else { Vec::new() };
+    let voter = |nth: u32| view.of_role(NodeRole::Controller).find(|node| node.nth() == nth);
     let of_kind = |kind: &NodeKind| -> Vec<NodeId> {
         view.all().iter().copied().filter(|node| kind.has(*node) && Some(*node) != view.visitor).collect()
     };
     match selector {
         Selector::Broker(nth) => known(NodeId::broker(*nth)),
-        Selector::Controller(nth) => known(NodeId::controller(*nth)),
+        Selector::Controller(nth) => voter(*nth).into_iter().collect(),
+        Selector::ZooKeeper(nth) => {
+            context.names.node_named(&selector.to_string()).or_else(|| voter(*nth)).into_iter().collect()
+        }
+        Selector::ZooKeeperLeader => view.leading_voter().into_iter().collect(),
         Selector::Client(name) => context.names.node_named(name).into_iter().collect(),
         Selector::Leader(partition) => {
             state(partition, context).and_then(|state| state.leader).into_iter().collect()
@@ -53,8 +58,8 @@ pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[
         }
         Selector::Coordinator(group) => coordinator(group, context).into_iter().collect(),
         Selector::ActiveController => view.controller().into_iter().collect(),
-        Selector::StandbyController => {
-            let active = view.controller();
+        Selector::StandbyController | Selector::ZooKeeperFollower => {
+            let active = view.leading_voter();
             let standby = view.of_role(NodeRole::Controller).filter(|node| Some(*node) != active).collect();
             draw(standby, context, taken)
         }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use trial_model::{
-    event::{Event, PartitionState},
+    event::{Event, PartitionState, ZooKeeperRole},
     units::{LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition},
 };
 
@@ -14,6 +14,7 @@ use trial_model::{
 pub struct ClusterView {
     partitions: BTreeMap<TopicPartition, (Offset, PartitionState)>,
     controller: Option<(LeaderEpoch, NodeId)>,
+    zookeeper_leader: Option<(u32, NodeId)>,
     alive: NodeSet,
     all: Vec<NodeId>,
     /// A node of another cluster that reaches into this one. `all:` and `any:` do not mean it.
@@ -44,6 +45,9 @@ impl ClusterView {
                 if self.controller.is_none_or(|(known, _)| known < *epoch) =>
             {
                 self.controller = Some((*epoch, node));
+            }
+            Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Leading, epoch, .. } => {
+                self.zookeeper_leader = self.zookeeper_leader.max(Some((*epoch, node)));
             }
             _ => {}
         }
@@ -77,6 +81,11 @@ impl ClusterView {
     /// The controller that became active last.
     pub fn controller(&self) -> Option<NodeId> {
         self.controller.map(|(_, node)| node)
+    }
+
+    /// The server that became ZooKeeper's leader last. Under KRaft, the controller that became active last.
+    pub fn leading_voter(&self) -> Option<NodeId> {
+        self.zookeeper_leader.map(|(_, node)| node).or(self.controller())
     }
 
     /// All nodes with this role, in order.

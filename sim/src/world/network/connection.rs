@@ -139,7 +139,8 @@ impl Link {
             }
             return self.break_off(wire, at, DisconnectReason::Closed);
         }
-        let message = match wire.codec {
+        // Kafka 4 has no frames for the messages of a cluster on ZooKeeper.
+        let message = match wire.codec.filter(|_| !request.api().is_of_zookeeper()) {
             None => Message::Request(request),
             Some(codec) => {
                 let connection = &mut self.connections[at];
@@ -159,7 +160,7 @@ impl Link {
         response: Box<Response>,
     ) {
         let Some(at) = self.find(connection, true) else { return };
-        let message = match wire.codec {
+        let message = match wire.codec.filter(|_| !response.api().is_of_zookeeper()) {
             None => Message::Response(response),
             Some(codec) => {
                 self.connections[at].end.get_or_insert_default().encode_response(codec, correlation, response)

@@ -98,8 +98,9 @@ impl Key {
 
 /// A node as 16 bits, which sort like the nodes themselves.
 pub(super) fn pack(node: NodeId) -> u64 {
-    assert!(node.nth() < 1 << 14, "there are fewer than 2^14 nodes of one role");
-    (node.role() as u64) << 14 | u64::from(node.nth())
+    let nth = if node.is_zookeeper() { node.0 - NodeId::controller(0).0 } else { node.nth() };
+    assert!(nth < 1 << 14, "there are fewer than 2^14 nodes of one role");
+    (node.role() as u64) << 14 | u64::from(nth)
 }
 
 pub(super) fn unpack(packed: u64) -> NodeId {
@@ -165,7 +166,13 @@ mod tests {
 
     #[test]
     fn a_key_keeps_its_parts_and_sorts_like_them() {
-        let nodes = [NodeId::broker(1), NodeId::broker(9_999), NodeId::controller(1), NodeId::client(16_383)];
+        let nodes = [
+            NodeId::broker(1),
+            NodeId::broker(9_999),
+            NodeId::controller(1),
+            NodeId::zookeeper(1),
+            NodeId::client(16_383),
+        ];
         let mut keys = Vec::new();
         for at in [0, 1_000, 3_600_000_000_000] {
             for owner in nodes {

@@ -168,9 +168,11 @@ impl KnownNames {
                 if *most == 1 { "only partition 0".into() } else { format!("partitions 0 to {}", most - 1) };
             return format!("there is no partition `{text}`; `{topic}` has {range}");
         }
-        for (role, of_role) in
-            [("broker", NodeId::broker as fn(u32) -> NodeId), ("controller", NodeId::controller)]
-        {
+        for (role, of_role) in [
+            ("broker", NodeId::broker as fn(u32) -> NodeId),
+            ("controller", NodeId::controller),
+            ("zookeeper", NodeId::zookeeper),
+        ] {
             let numbered = text.strip_prefix(role).and_then(|rest| rest.strip_prefix('-'));
             if has("node") && numbered.is_some_and(|number| number.parse::<u32>().is_ok()) {
                 let there = self.nodes.values().flat_map(NodeSet::iter);

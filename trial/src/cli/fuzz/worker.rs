@@ -61,6 +61,7 @@ pub fn main(it: &FuzzWorker, output: &mut Output) -> Exit {
         costs: false,
         racks: false,
         quotas: false,
+        zookeeper: false,
         wire: false,
         without: it.without_check.iter().map(|check| check.0).collect(),
         museum: it.plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0)),

@@ -1,4 +1,4 @@
-//! Compares what the lessons on queues and racks say with what their runs do.
+//! Compares what the lessons on queues, racks and ZooKeeper say with what their runs do.
 
 use trial_sim::{Options, Run, simulate};
 
@@ -115,4 +115,21 @@ fn three_replicas_need_three_racks_to_go_on_writing() {
         two.story
     );
     assert!(!three.story.contains("Too few") && three.longest("shop") < 3 * SECOND, "{}", three.story);
+}
+
+#[test]
+fn the_shop_waits_for_zookeeper_only_if_a_broker_fails_too() {
+    const DOWN: &str = "22-zookeeper-is-down";
+    for calm in [as_it_is(DOWN), tried(DOWN, 1)] {
+        assert!(calm.longest("shop") < SECOND / 20 && calm.run.elections.is_empty(), "{}", calm.story);
+    }
+    assert!(!as_it_is(DOWN).run.events.contains_key("zk.expire"));
+    assert!(tried(DOWN, 0).longest("shop") > 5 * SECOND);
+}
+
+#[test]
+fn a_dead_controller_is_replaced_after_its_session() {
+    let story = tried("21-a-leader-dies-on-zookeeper", 1).story;
+    let order = ["ends its session", "creates /controller"].map(|part| story.find(part));
+    assert!(order[0].is_some() && order.is_sorted(), "{story}");
 }

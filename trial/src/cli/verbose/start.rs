@@ -52,6 +52,11 @@ pub fn is_of_start(node: NodeId, event: &Event) -> bool {
         | Event::QuorumVoted { .. }
         | Event::QuorumLeaderElected { .. }
         | Event::ControllerActivated { .. }
+        | Event::ZooKeeperRoleChanged { .. }
+        | Event::ZooKeeperSynced { .. }
+        | Event::ZooKeeperSessionChanged { .. }
+        | Event::ZooKeeperWatchFired { .. }
+        | Event::ControlRequestHandled { .. }
         | Event::TopicCreated { .. }
         | Event::PartitionChanged { .. }
         | Event::LeaderStarted { .. }

@@ -1,5 +1,6 @@
 //! Compares two runs: the first event that differs, and the differences that follow from it.
 
+mod failover;
 mod settings;
 mod state;
 
@@ -13,6 +14,7 @@ use trial_sim::{
 };
 
 pub use self::{
+    failover::failovers,
     settings::{SettingDifference, settings_apart},
     state::{Key, Moment, State, title},
 };
@@ -309,12 +311,16 @@ pub fn show(a: &Side, b: &Side, difference: &Difference, most: usize) -> String 
             ));
         }
     }
+    out + &verdicts(a, b)
+}
+
+/// The line that says whether each run passes.
+pub fn verdicts(a: &Side, b: &Side) -> String {
     let ended = |name: &str, side: &Side| match &side.violation {
         Some(violation) => format!("{name} fails {} at {} s.", violation.check, seconds(violation.at.0, 3)),
         None => format!("{name} passes."),
     };
-    out.push_str(&format!("{}  {}\n", ended("A", a), ended("B", b)));
-    out
+    format!("{}  {}\n", ended("A", a), ended("B", b))
 }
 
 fn states(difference: &Difference) -> String {

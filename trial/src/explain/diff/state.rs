@@ -185,6 +185,16 @@ impl State {
             Event::ControllerActivated { epoch, .. } => {
                 self.set(node, None, "controller", format!("active, epoch {epoch}"));
             }
+            Event::ZooKeeperRoleChanged { role, epoch, .. } => {
+                self.set(node, None, "ZooKeeper role", format!("{role}, epoch {epoch}"))
+            }
+            Event::ZooKeeperFlushed { last, .. } => self.set(node, None, "zxid flushed", last.to_string()),
+            Event::ZooKeeperApplied { transaction } => {
+                self.set(node, None, "zxid applied", transaction.call.zxid.to_string())
+            }
+            Event::ZooKeeperSessionChanged { .. } => {
+                self.set(node, None, "ZooKeeper session", event.show(names).to_string())
+            }
             Event::ControllerResigned { .. } => self.drop(node, None, "controller"),
             Event::LeaderElected { partition, state, .. }
             | Event::IsrShrunk { partition, state, .. }

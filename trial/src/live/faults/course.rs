@@ -143,6 +143,7 @@ fn interesting(faults: &[Fault]) -> BTreeSet<EventKind> {
         K::IsrExpanded,
         K::PartitionChanged,
         K::ControllerActivated,
+        K::ZooKeeperRoleChanged,
     ];
     let awaited = faults.iter().filter_map(|fault| match fault.when.trigger() {
         Some(Trigger::Event(pattern)) => match pattern.kind {

@@ -127,6 +127,9 @@ pub struct CampaignSettings {
     /// True if every random cluster has quotas.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub quotas: bool,
+    /// True if every random cluster has ZooKeeper.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub zookeeper: bool,
     /// True if messages are encoded in Kafka's wire format.
     #[serde(default)]
     pub wire: bool,
@@ -564,6 +567,7 @@ pub(crate) mod tests {
                 costs: false,
                 racks: false,
                 quotas: false,
+                zookeeper: false,
                 wire: false,
                 without: Vec::new(),
                 canary: false,

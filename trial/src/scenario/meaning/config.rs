@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use trial_model::config::{
     BrokerConfig, ConfigError, ConfigKey, ConsumerConfig, ControllerConfig, KeyOwner, KeySupport,
-    ProducerConfig, TopicConfig,
+    ProducerConfig, TopicConfig, ZooKeeperConfig,
 };
 
 use super::{Checker, Problem};
@@ -47,6 +47,7 @@ configured! {
     TopicConfig = "a topic", Topic;
     ProducerConfig = "a producer", Producer;
     ConsumerConfig = "a consumer", Consumer;
+    ZooKeeperConfig = "a server of ZooKeeper", Server;
 }
 
 /// Reports every unknown key and every invalid value of `config`. Returns `onto` with the valid values set.
@@ -73,6 +74,7 @@ pub fn check<C: Configured>(it: &mut Checker<'_>, config: &Config, at: JsonLocat
 /// The problem of a key that this configuration does not have here. It says whether Kafka has it.
 fn unknown_key<C: Configured>(it: &Checker<'_>, key: &str, at: JsonLocation<'_>) -> Problem {
     match C::OWNER.support(key) {
+        _ if C::WHAT == ZooKeeperConfig::WHAT => {}
         KeySupport::NotSimulated => {
             let title = format!("Trial does not simulate `{key}`");
             return Problem::new(title, at.name(), "Kafka has this key; leave it out here");
@@ -135,6 +137,8 @@ fn elsewhere(key: &str) -> Option<String> {
         "a producer's `config`"
     } else if has(ConsumerConfig::KEYS) {
         "a consumer's `config`"
+    } else if has(ZooKeeperConfig::KEYS) {
+        "`zookeeper_config`"
     } else {
         return None;
     };
@@ -158,14 +162,17 @@ pub fn servers(it: &mut Checker<'_>, topology: &Topology, at: JsonLocation<'_>) 
     let broker = check(it, &topology.broker_config, at.key("broker_config"), BrokerConfig::default());
     broker_times(it, at.key("broker_config"), &broker);
     check(it, &topology.controller_config, at.key("controller_config"), ControllerConfig::default());
+    check(it, &topology.zookeeper_config, at.key("zookeeper_config"), ZooKeeperConfig::default());
     for (node, config) in &topology.node_config {
         let here = at.key("node_config").key(node);
         let number = |prefix: &str| node.strip_prefix(prefix).and_then(|nth| nth.parse::<u32>().ok());
         if number("broker-").is_some_and(|nth| (1..=topology.brokers).contains(&nth)) {
             let own = check(it, config, here, broker.clone());
             broker_times(it, here, &own);
-        } else if number("controller-").is_some_and(|nth| (1..=topology.controllers).contains(&nth)) {
+        } else if number("controller-").is_some_and(|nth| (1..=topology.voter_count()).contains(&nth)) {
             check(it, config, here, ControllerConfig::default());
+        } else if number("zookeeper-").is_some_and(|nth| (1..=topology.voter_count()).contains(&nth)) {
+            check(it, config, here, ZooKeeperConfig::default());
         } else {
             let help = it.suggest(node, it.index.nodes());
             let problem = Problem::new(

@@ -199,8 +199,13 @@ fn check_sides(it: &mut Checker<'_>, fault: &Fault, all: &[Vec<Selector>], sides
                 node(it, fault, selector, here);
             }
             // These selectors may be listed twice: each of them picks a node that the fault has not picked yet.
-            let drawn =
-                matches!(selector, Selector::Any(_) | Selector::Follower(_) | Selector::StandbyController);
+            let drawn = matches!(
+                selector,
+                Selector::Any(_)
+                    | Selector::Follower(_)
+                    | Selector::StandbyController
+                    | Selector::ZooKeeperFollower
+            );
             if let Some((_, before)) = seen.iter().find(|(known, _)| *known == selector && !drawn) {
                 let problem = Problem::new(
                     format!("`{selector}` is listed twice in `{}`", fault.id),

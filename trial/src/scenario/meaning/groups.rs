@@ -148,6 +148,9 @@ fn sessions(it: &mut Checker<'_>, consumer: &Consumer, at: JsonLocation<'_>) {
     set(&it.scenario.topology.broker_config, |key, text| drop(broker.set(key, text)));
     let mut own = ConsumerConfig::default();
     set(&consumer.config, |key, text| drop(own.set(key, text)));
+    if own.group_protocol == GroupProtocolChoice::ZooKeeper {
+        return super::zookeeper::member(it, consumer, at);
+    }
     if own.group_protocol == GroupProtocolChoice::Consumer {
         for key in CLASSIC_KEYS {
             let here = at.key("config").key(key);

@@ -46,8 +46,9 @@ impl<'a> Index<'a> {
             has_transactions: false,
             of_clients: scenario.topics_of_clients(),
         };
+        let topology = &scenario.topology;
         for (kind, many) in
-            [("controller", scenario.topology.controllers), ("broker", scenario.topology.brokers)]
+            [(topology.coordination.voter_kind(), topology.voter_count()), ("broker", topology.brokers)]
         {
             it.servers.extend((1..=many.min(SERVERS)).map(|nth| format!("{kind}-{nth}")));
         }

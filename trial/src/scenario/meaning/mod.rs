@@ -6,6 +6,7 @@ mod index;
 mod topology;
 mod config;
 mod workload;
+mod zookeeper;
 mod operations;
 mod groups;
 mod transactions;
@@ -195,12 +196,19 @@ impl<'a> Checker<'a> {
     /// Reports a selector that can never match a node. `title` is the start of the sentence.
     fn needs_node(&mut self, selector: &Selector, at: JsonLocation<'_>, title: &str) {
         let topology = &self.scenario.topology;
-        let (brokers, controllers) = (topology.brokers, topology.controllers);
+        let (brokers, controllers) = (topology.brokers, topology.voter_count());
         let (kind, nth, most, key) = match selector {
             Selector::Broker(nth) => ("broker", *nth, brokers, "brokers"),
-            Selector::Controller(nth) => ("controller", *nth, controllers, "controllers"),
+            Selector::ZooKeeper(_) if self.index.clients.contains_key(&selector.to_string()) => return,
+            Selector::Controller(nth) | Selector::ZooKeeper(nth) => {
+                (topology.coordination.voter_kind(), *nth, controllers, zookeeper::key_of_voters(topology))
+            }
             Selector::Client(name) => return self.needs_client(name, at, title),
             Selector::Coordinator(group) => return self.needs_group(group, at, title),
+            Selector::ZooKeeperFollower if controllers == 1 => {
+                let title = format!("{title}ZooKeeper's only server always leads, so there is no follower");
+                return self.report_at(at, title, "selects no node");
+            }
             Selector::StandbyController if controllers == 1 => {
                 let title = format!("{title}the only controller is always active, so there is no standby");
                 return self.report_at(at, title, "selects no node");

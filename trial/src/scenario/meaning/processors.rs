@@ -34,7 +34,9 @@ pub fn check(it: &mut Checker<'_>, processor: &Processor, at: JsonLocation<'_>) 
     if processor.commit_every.is_some_and(|every| every.0.is_zero()) {
         it.report_at(at.key("commit_every"), format!("`{name}` would only commit"), "must be longer than 0s");
     }
-    config::check(it, &processor.consumer_config, at.key("consumer_config"), ConsumerConfig::default());
+    let consumer =
+        config::check(it, &processor.consumer_config, at.key("consumer_config"), ConsumerConfig::default());
+    super::zookeeper::processor(it, &consumer, at.key("consumer_config"));
     let set =
         config::check(it, &processor.producer_config, at.key("producer_config"), ProducerConfig::default());
     let is_idempotent = set.enable_idempotence && set.retries > 0 && set.acks == AcksSetting::All;

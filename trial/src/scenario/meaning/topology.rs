@@ -26,10 +26,10 @@ const RECORDS_OF_TOPIC: usize = 10_000;
 pub fn check(it: &mut Checker<'_>) {
     let topology = &it.scenario.topology;
     let at = it.root.key("topology");
-    for (key, count) in [("controllers", topology.controllers), ("brokers", topology.brokers)] {
-        if !(1..=SERVERS).contains(&count) {
-            it.report_at(at.key(key), format!("a cluster has 1 to {SERVERS} {key}"), format!("not {count}"));
-        }
+    super::zookeeper::voters(it, at);
+    if !(1..=SERVERS).contains(&topology.brokers) {
+        let title = format!("a cluster has 1 to {SERVERS} brokers");
+        it.report_at(at.key("brokers"), title, format!("not {}", topology.brokers));
     }
     racks(it, at);
     super::quotas::check(it);
@@ -310,6 +310,7 @@ fn needs_fixed_node(it: &mut Checker<'_>, selector: &Selector, at: JsonLocation<
     match selector {
         Selector::Broker(_)
         | Selector::Controller(_)
+        | Selector::ZooKeeper(_)
         | Selector::Client(_)
         | Selector::All(_)
         | Selector::Rack(_) => {

@@ -101,6 +101,7 @@ fn about_partitions(kind: TriggerKind) -> bool {
         "broker",
         "controller",
         "quorum",
+        "zk",
         "snapshot",
         "topic",
         "producer",

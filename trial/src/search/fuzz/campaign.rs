@@ -60,6 +60,8 @@ pub struct Campaign {
     pub racks: bool,
     /// Whether the clients of every drawn cluster have quotas; otherwise those of some.
     pub quotas: bool,
+    /// Whether every drawn cluster has ZooKeeper; otherwise some have.
+    pub zookeeper: bool,
     /// Whether drawn clusters encode every message in Kafka's wire format.
     pub wire: bool,
     /// Planted bugs, in addition to those that the scenarios plant.
@@ -233,7 +235,9 @@ impl Campaign {
     /// The proposals for this shard, from the first run on.
     pub fn search(&self) -> Search {
         let series = Series { base: self.base, shard: self.shard, runs: self.limits.runs };
-        let Campaign { unlimited, groups, transactions, damage, costs, racks, quotas, wire, .. } = *self;
+        let Campaign {
+            unlimited, groups, transactions, damage, costs, racks, quotas, zookeeper, wire, ..
+        } = *self;
         let wanted = DrawOptions {
             unlimited,
             groups,
@@ -242,6 +246,7 @@ impl Campaign {
             costs,
             racks,
             quotas,
+            zookeeper,
             wire,
             ..DrawOptions::default()
         };
@@ -432,6 +437,7 @@ mod tests {
             costs: false,
             racks: false,
             quotas: false,
+            zookeeper: false,
             wire: false,
             museum: Museum::default(),
             without: BTreeSet::new(),

@@ -93,6 +93,7 @@ impl Corpus {
                 && (!options.costs || it.scenario.topology.request_costs.is_some())
                 && (!options.racks || it.scenario.topology.racks.is_some())
                 && (!options.quotas || !it.scenario.topology.quotas.is_empty())
+                && (!options.zookeeper || it.scenario.topology.has_zookeeper())
         };
         let changed = |it: &KeptScenario| {
             let mut it = it.clone();

@@ -17,7 +17,7 @@ use trial_sim::{
 use super::{
     altering, cleaning, damaging, defaults, dice::Dice, faults::FaultTargets, forgetting, impatient,
     kinds::FaultKind, members, older_clients, processors, quotas, racks, sprint::Corner, tempo::Tempo,
-    threads, transactions, upgrading, workload::workload,
+    threads, transactions, upgrading, workload::workload, zookeeper,
 };
 use crate::scenario::{
     self, Scenario,
@@ -53,6 +53,8 @@ pub struct DrawOptions {
     pub racks: bool,
     /// Whether the clients of every cluster have quotas; otherwise those of some.
     pub quotas: bool,
+    /// Whether every cluster has ZooKeeper; otherwise some have.
+    pub zookeeper: bool,
     /// Whether every message is encoded in Kafka's wire format.
     pub wire: bool,
 }
@@ -132,6 +134,9 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
     if may_have(options.quotas) {
         quotas::add_quotas(&mut scenario, options.quotas, times, &mut Dice::new(seed, "quotas"));
     }
+    if may_have(options.zookeeper) {
+        zookeeper::add_zookeeper(&mut scenario, options.zookeeper, times, &mut Dice::new(seed, "zookeeper"));
+    }
     let text = scenario.to_string();
     let mut scenario = scenario::load(&text, &[])
         .unwrap_or_else(|problems| panic!("the drawn scenario is invalid: {text}\n{problems:#?}"));
@@ -143,7 +148,8 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
 /// Adds those of `faults` that are valid in the scenario, and drops the others. For example, a fault may name
 /// the follower of a partition with one replica, or a link from a node to itself.
 pub fn with(mut scenario: Scenario, faults: impl IntoIterator<Item = Fault>) -> Scenario {
-    for fault in faults {
+    for mut fault in faults {
+        zookeeper::adapt(&mut fault, &scenario);
         scenario.faults.push(fault);
         if !is_sound(&scenario) {
             scenario.faults.pop();
@@ -461,6 +467,7 @@ mod tests {
                     transactions: index % 9 < 2,
                     damage: index % 7 == 0,
                     costs: index % 11 == 0,
+                    zookeeper: index % 17 == 0,
                     racks: index % 11 == 0,
                     quotas: index % 11 == 0,
                     wire: index % 11 == 0,

@@ -124,7 +124,7 @@ impl FaultTargets {
             members,
             modern: are_modern(scenario),
             brokers: scenario.topology.brokers,
-            controllers: scenario.topology.controllers,
+            controllers: scenario.topology.voter_count(),
             clients: scenario.clients().into_iter().map(|client| client.name).collect(),
             chaos: u64::try_from(scenario.phases.chaos.0.as_millis()).unwrap_or(u64::MAX),
         }

@@ -74,6 +74,7 @@ pub fn hunt(
         costs: false,
         racks: false,
         quotas: museum::need_quotas(Museum::CLOSED.with(bug)),
+        zookeeper: museum::need_zookeeper(Museum::CLOSED.with(bug)),
         wire: false,
         museum,
         without: BTreeSet::new(),

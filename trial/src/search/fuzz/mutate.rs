@@ -119,6 +119,9 @@ fn can_be_awaited(kind: EventKind) -> bool {
             | EventKind::RecordSent
             | EventKind::RecordAcked
             | EventKind::MetadataApplied
+            | EventKind::ZooKeeperFlushed
+            | EventKind::ZooKeeperApplied
+            | EventKind::ZooKeeperAnswered
     )
 }
 

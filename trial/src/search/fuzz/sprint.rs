@@ -197,7 +197,7 @@ mod tests {
                 .collect();
             assert!(drawn.len() as u64 * 15 > many, "{corner:?}: {} of {many}", drawn.len());
             assert!(drawn.iter().all(is_sound));
-            assert!(drawn.iter().all(|it| it.topology.brokers + it.topology.controllers <= 6));
+            assert!(drawn.iter().all(|it| it.topology.brokers + it.topology.voter_count() <= 6));
             let still = drawn.iter().filter(|it| it.faults.is_empty()).count();
             assert!(still * 20 <= drawn.len(), "{corner:?}: {still} of {} are calm", drawn.len());
         }

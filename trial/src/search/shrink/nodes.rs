@@ -14,11 +14,11 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
     // Tries a single controller first, since it is by far the simplest quorum. Removing one controller at a time would
     // pass through a quorum of two, which has no majority once one of them fails.
     let mut alone = now.clone();
-    while alone.topology.controllers > 1 {
-        alone = without_controller(&alone, alone.topology.controllers);
+    while alone.topology.voter_count() > 1 {
+        alone = without_controller(&alone, alone.topology.voter_count());
     }
     lab.adopt(now, alone);
-    fewer(lab, now, |it| it.topology.controllers, without_controller);
+    fewer(lab, now, |it| it.topology.voter_count(), without_controller);
     fewer(lab, now, |it| it.topology.brokers, without_broker);
 }
 
@@ -50,9 +50,10 @@ fn renumbered(nth: u32, gone: u32) -> Option<u32> {
 
 fn without_controller(scenario: &Scenario, gone: u32) -> Scenario {
     let mut candidate = scenario.clone();
-    candidate.topology.controllers -= 1;
+    candidate.topology.set_voter_count(scenario.topology.voter_count() - 1);
     mend::rename_nodes(&mut candidate, |selector| match selector {
         Selector::Controller(nth) => renumbered(*nth, gone).map(Selector::Controller),
+        Selector::ZooKeeper(nth) => renumbered(*nth, gone).map(Selector::ZooKeeper),
         other => Some(other.clone()),
     });
     candidate

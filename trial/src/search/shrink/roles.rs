@@ -53,6 +53,7 @@ fn roles_of(scenario: &Scenario, own: &Selector) -> Vec<Selector> {
             names.flat_map(|name| [Selector::Leader(name.clone()), Selector::Follower(name)]).collect()
         }
         Selector::Controller(_) => vec![Selector::ActiveController, Selector::StandbyController],
+        Selector::ZooKeeper(_) => vec![Selector::ZooKeeperLeader, Selector::ZooKeeperFollower],
         _ => Vec::new(),
     }
 }

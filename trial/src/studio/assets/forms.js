@@ -15,7 +15,7 @@ const EXAMPLES = /** @type {Record<string, any>} */ ({
 });
 
 /** The fields that come first, where a part has them. The others follow in the order of the schema. */
-const FIRST = ['id', 'name', 'do', 'node', 'when', 'at', 'event', 'for', 'topic', 'rate', 'acks', 'brokers', 'controllers', 'topics'];
+const FIRST = ['id', 'name', 'do', 'node', 'when', 'at', 'event', 'for', 'topic', 'rate', 'acks', 'brokers', 'controllers', 'coordination', 'zookeepers', 'topics'];
 
 /** Optional fields that are shown even if the scenario leaves them out, because they change most. */
 const PROMINENT = ['acks', 'lose_unsynced', 'for'];
@@ -155,10 +155,13 @@ class Forms {
     const clients = (this.content.workload ?? []).flatMap((/** @type {any} */ actor) =>
       Object.values(actor ?? {}).map((/** @type {any} */ client) => client?.name ?? []));
     const roles = ['leader', 'follower', 'followers', 'isr'].flatMap(role => partitions.map((/** @type {string} */ it) => `${role}:${it}`));
-    const others = this.catalogue.selectors.map(([form]) => form).filter(form => /^(any|all|controller):[a-z]+$|^rest$/.test(form));
+    const others = this.catalogue.selectors.map(([form]) => form).filter(form => /^(any|all|controller|zookeeper):[a-z]+$|^rest$/.test(form));
     const racks = Array.isArray(topology.racks) ? topology.racks : [...'abcdefgh'].slice(0, topology.racks ?? 0);
+    const voters = topology.coordination === 'zookeeper'
+      ? numbered('zookeeper', topology.zookeepers ?? topology.controllers ?? 3)
+      : numbered('controller', topology.controllers ?? topology.zookeepers);
     const ofRacks = [...new Set(racks)].filter(rack => rack).map(rack => `rack:${rack}`);
-    return [...numbered('broker', topology.brokers), ...numbered('controller', topology.controllers), ...ofRacks, ...clients.flat(), ...roles, ...others];
+    return [...numbered('broker', topology.brokers), ...voters, ...ofRacks, ...clients.flat(), ...roles, ...others];
   }
 
   /** A list of proposals. Returns its id. @param {string[]} options */

@@ -36,6 +36,7 @@ function bandsOf(run, states, partition) {
       role: states.history('role', there),
       epoch: states.history('epoch', there),
       registration: states.history('registration', of),
+      controls: states.history('quorum_role', of),
     });
   });
 }
@@ -63,15 +64,15 @@ function bandsFrom(run, facts) {
 }
 
 /** @param {Run} run @param {Record<string, any>} now @returns {[BandKind, string]} */
-function stateOf(run, { process, role, epoch, registration, owns, transaction, phase }) {
+function stateOf(run, { process, role, epoch, registration, controls, owns, transaction, phase }) {
   if (process === 'down') return ['down', 'down'];
   if (process === 'paused') return ['paused', 'paused'];
-  const fenced = registration === 'fenced' ? ', fenced' : '';
+  const remarks = (registration === 'fenced' ? ', fenced' : '') + (controls ? ', controller' : '');
   if (role === 'leader' || role === 'active') {
-    return ['leader', `${role === 'active' ? 'active controller' : 'leader'}, epoch ${epoch ?? 0}${fenced}`];
+    return ['leader', `${role === 'active' ? 'active controller' : 'leader'}, epoch ${epoch ?? 0}${remarks}`];
   }
-  if (role === 'candidate' || role === 'prospective') return ['candidate', `${role}, epoch ${epoch ?? 0}`];
-  if (role) return ['follower', `${role}${fenced}`];
+  if (role === 'candidate' || role === 'prospective' || role === 'looking') return ['candidate', `${role}, epoch ${epoch ?? 0}`];
+  if (role) return ['follower', `${role}${remarks}`];
   if (owns) {
     const names = String(owns)
       .split(' ')

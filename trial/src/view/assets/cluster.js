@@ -1,5 +1,5 @@
 'use strict';
-// Shows the controllers' quorum, the brokers and their threads at a moment.
+// Shows the controllers' quorum or ZooKeeper, the brokers and their threads at a moment.
 
 /** @param {Run} run @param {States} states @param {View} view */
 function clusterAt(run, states, { moment }) {
@@ -43,12 +43,13 @@ function ofController(at) {
 
 /** @param {(fact: string) => Known<any> | null} at */
 function ofBroker(at) {
-  const [state, registration] = ['broker_state', 'registration'].map(at);
+  const [state, registration, role] = ['broker_state', 'registration', 'quorum_role'].map(at);
   const fenced = registration?.value === 'fenced';
   return [
     linkTo(state?.value ?? 'starting', state?.event ?? -1),
     ', ',
     linkTo(registration?.value ?? 'not registered', registration?.event ?? -1, fenced ? 'strong' : ''),
+    ...(role?.value ? [', ', linkTo('controller', role.event, 'strong')] : []),
   ];
 }
 

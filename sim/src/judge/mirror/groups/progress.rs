@@ -355,6 +355,20 @@ impl Groups {
         }
     }
 
+    /// ZooKeeper has committed the offset that the member `by` has written.
+    pub(in crate::judge::mirror) fn stored_in_zookeeper(
+        &mut self,
+        at: Instant,
+        by: NodeId,
+        group: &GroupId,
+        partition: TopicPartition,
+        offset: Offset,
+    ) {
+        let (by, coordinator) = (Some(by), LeaderEpoch::default());
+        let commit = Commit { offset, by, at, coordinator, forgotten: false, doubtful: false, told: false };
+        self.of(group, partition).commits.push(commit);
+    }
+
     fn of(&mut self, group: &GroupId, partition: TopicPartition) -> &mut GroupProgress {
         let at = self.all.iter().position(|it| it.id == *group).unwrap_or_else(|| {
             self.all.push(new_group(group.clone(), Instant::ZERO));

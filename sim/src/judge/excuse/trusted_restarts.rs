@@ -1,0 +1,44 @@
+//! On ZooKeeper, a broker that has lost records in a restart is taken for the broker that it was.
+
+use trial_model::units::NodeId;
+
+use super::Excuse;
+use crate::judge::mirror::Partition;
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "with ZooKeeper, a broker loses records in a restart and stays in the ISR: there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart",
+    then: "nothing says that its shutdown was unclean. It may lead without committed records, even in its old leader epoch, and its followers then keep other records at the same offsets, or stop fetching. No check judges this partition any more",
+    ticket: "KIP-903, KIP-966",
+};
+
+impl Partition {
+    /// A broker on ZooKeeper serves. Returns whether it is the first of this partition to be trusted without reason.
+    ///
+    /// The last member of an ISR stays in it in any case. If it has lost its leadership, `lost_replicas.rs` applies.
+    pub(in crate::judge) fn trusts(&mut self, node: NodeId) -> bool {
+        let (Some(state), Some(replica)) = (&self.truth, self.replica(node)) else { return false };
+        let has_lost = replica.lossy || replica.lost_to.is_some_and(|to| to > replica.end);
+        let counts = state.isr.contains(node) && (state.isr.len() > 1 || state.leader == Some(node));
+        has_lost && counts && !std::mem::replace(&mut self.trusts_restarted, true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{judge::testing::*, trace::world_event::Stop};
+
+    /// The leader loses a record, registers again, and writes another one in the same epoch.
+    fn writes_offset_again(mut bench: Bench) -> u64 {
+        bench = bench.begun();
+        bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
+        bench.stop(b(1), Stop::PowerLoss).join(1).recovered(1, 0, None).receives_broker_epoch(1);
+        bench.leads(1, 1).replicated(0, 1, 8, &[]).fired()
+    }
+
+    #[test]
+    fn a_leader_that_keeps_its_epoch_after_a_loss_is_excused_only_on_zookeeper() {
+        const CHECK: &str = "epoch_and_offset_name_one_record";
+        assert_eq!(writes_offset_again(Bench::on_zookeeper(CHECK)), 0);
+        assert_eq!(writes_offset_again(Bench::of(CHECK)), 1);
+    }
+}
