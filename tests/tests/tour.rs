@@ -91,6 +91,7 @@ fn each_command_of_the_readme_does_what_it_says() {
             "story" => (0, "Fault: crash"),
             "view" => (0, "view.html"),
             "explain" => (0, "log.truncate"),
+            "diff" => (0, "who noticed"),
             "shrink" => (0, ".repro.json"),
             "new" => (0, ".scenario.json"),
             "fuzz" => (0, "no failures"),

@@ -87,7 +87,7 @@ fn of_finding(finding: Finding) -> String {
 /// The name of a variant: `TruncatedCommitted` becomes `truncated-committed`.
 fn kebab(variant: &impl Debug) -> String {
     let mut name = String::new();
-    for letter in format!("{variant:?}").chars() {
+    for letter in format!("{variant:?}").replace("ZooKeeper", "Zookeeper").chars() {
         if letter.is_ascii_uppercase() && !name.is_empty() {
             name.push('-');
         }

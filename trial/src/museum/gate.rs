@@ -85,6 +85,13 @@ const WITNESSED: &[Bug] = &[
     Bug::TxnCompletionNeverTried,
     Bug::ThrottledChannelNotMuted,
     Bug::MirrorGuessesOffsets,
+    Bug::DiffWithoutTrunc,
+    Bug::SyncAckedBeforeFlush,
+    Bug::StrayRequestOrdered,
+    Bug::EphemeralCreatedAfterClose,
+    Bug::WatchMissedByStalePzxid,
+    Bug::DeposedControllerWrites,
+    Bug::StaleControllerObeyed,
 ];
 
 /// The path of the witness that shows a planted bug, if there is one.

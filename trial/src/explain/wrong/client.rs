@@ -387,7 +387,10 @@ impl Memory {
         }
         let known = self.ends.insert((scene.node, id), (offset, scene.entry));
         let (before, entry) = known.filter(|(before, _)| *before > offset)?;
-        if partition.high_watermark < before || partition.deleted {
+        // The last stable offset goes back if a new leader lacks the marker of a transaction.
+        let isolated = scene.setup.client(scene.node).is_some_and(|client| client.read_committed);
+        let may_lack_marker = isolated && (partition.lacks_marker || !partition.losses.is_empty());
+        if partition.high_watermark < before || partition.deleted || may_lack_marker {
             return None;
         }
         let answered = scene.record.steps[scene.step].cause?;

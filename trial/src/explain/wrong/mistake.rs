@@ -93,6 +93,10 @@ mistakes! {
     GaveProducerIdsTwice,
     /// A controller did not unfence a broker that had caught up.
     LeftFenced,
+    /// A controller on ZooKeeper did not notice that a broker had registered again.
+    MissedRestart,
+    /// A broker took the znode of its former session for its registration.
+    KeptOldRegistration,
     /// A controller held up the shutdown of a broker that led no partition.
     HeldUpShutdown,
     /// An observer, which is not a voter, became a candidate.

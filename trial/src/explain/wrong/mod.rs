@@ -14,6 +14,7 @@ mod controller;
 mod client;
 mod omitted;
 mod records;
+mod registration;
 pub(super) mod outcome;
 mod group;
 mod coordinator;

@@ -15,7 +15,7 @@ use trial_sim::{
 
 use super::{
     super::record::{CausalTrace, EventSource, MessageContent},
-    Mistake, Place, Wrong, records,
+    Mistake, Place, Wrong, records, registration,
 };
 use crate::report::words::seconds;
 
@@ -27,7 +27,7 @@ pub(super) fn omitted(record: &CausalTrace, names: &RunNames, violation: &Violat
                 .or_else(|| out_of_range(record, names, id))
                 .or_else(|| records::dropped(record, names, id))
         }
-        "brokers_are_unfenced" => heartbeat(record, names),
+        "brokers_are_unfenced" => registration::unknown(record, names).or_else(|| heartbeat(record, names)),
         "recovery_keeps_flushed" => lost(record, names, violation),
         "shutdown_completes" => leave(record, names),
         "snapshot_covers_log_start" => snapshot(record, names, violation),

@@ -15,6 +15,8 @@ use trial_sim::{
     trace::{InputKind, names::RunNames, world_event::WorldEvent},
 };
 
+use trial_sim::judge::mirror::Partition;
+
 use super::{
     super::record::{CausalTrace, EventSource},
     Mistake, Place, Wrong,
@@ -367,7 +369,9 @@ fn served(
         return None;
     }
     // After an election that lost records, the leader may still have a marker that the committed log lacks.
-    let partition = scene.cluster.partition(id).filter(|partition| partition.losses.is_empty())?;
+    // Without a producer snapshot it does not know the transaction.
+    let is_whole = |it: &&Partition| it.losses.is_empty() && !it.may_forget_transactions;
+    let partition = scene.cluster.partition(id).filter(is_whole)?;
     let (producer, first, since) = partition.transactions.first_open()?;
     let known = scene.cluster.transactions.of_producer(producer);
     let of = known.map_or(format!("producer {producer}"), |known| known.id.to_string());

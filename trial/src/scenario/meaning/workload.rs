@@ -38,6 +38,8 @@ fn name(it: &mut Checker<'_>, actor: &Actor, at: JsonLocation<'_>, nth: usize) {
     }
     match name.parse() {
         Ok(Selector::Client(_)) if name.len() <= 60 => {}
+        // Without ZooKeeper the name is free.
+        Ok(Selector::ZooKeeper(_)) if !it.scenario.topology.has_zookeeper() => {}
         Ok(Selector::Client(_)) => {
             return it.report_at(at.key("name"), "this client name is too long", "at most 60 characters");
         }

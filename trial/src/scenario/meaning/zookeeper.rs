@@ -50,7 +50,8 @@ pub fn member(it: &mut Checker<'_>, consumer: &Consumer, at: JsonLocation<'_>) {
         );
         it.report(problem.with_context(chosen.bytes(), "set here"));
     }
-    for field in ["instance", "pattern"].into_iter().filter(|field| at.key(field).exists()) {
+    let fields = [("instance", &consumer.instance), ("pattern", &consumer.pattern)];
+    for (field, _) in fields.into_iter().filter(|(_, value)| value.is_some()) {
         let problem =
             Problem::new(format!("a group in ZooKeeper has no `{field}`"), at.key(field).name(), "remove it");
         it.report(problem.with_context(chosen.bytes(), "set here"));
