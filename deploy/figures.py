@@ -71,6 +71,10 @@ def github():
     line = f"{len(release['strategy']['matrix']['include'])} machines, for {release['timeout-minutes']} min each"
     assert line in (DEPLOY / "github/release.yml").read_text("utf-8"), f"github/release.yml: {line}"
 
+    longest = sum(job["timeout-minutes"] for job in read("github/pages.yml")["jobs"].values())
+    line = f"1 machine, for {longest} min at most"
+    assert line in (DEPLOY / "github/pages.yml").read_text("utf-8"), f"github/pages.yml: {line}"
+
 
 def gitlab():
     pipeline = read("gitlab/scenarios.yml")

@@ -1321,6 +1321,9 @@ pub enum Event {
         epoch: LeaderEpoch,
         /// The broker epoch that the request is meant for.
         broker_epoch: BrokerEpoch,
+        /// Whether this controller has used a newer connection since. A broker does not act on that.
+        #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+        is_late: bool,
         /// The error, if it was refused.
         error: Option<ErrorCode>,
     } = 121,

@@ -120,6 +120,8 @@ pub struct FaultRecord {
     pub what: String,
     /// Whether it hit a node or a link. A fault on `leader:orders-0` hits nothing while the partition has no leader.
     pub hit: bool,
+    /// The groups of nodes that a cut parts. Empty for other faults.
+    pub sides: Vec<trial_model::units::NodeSet>,
 }
 
 /// The result of a run.

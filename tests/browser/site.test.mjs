@@ -1,25 +1,22 @@
-// What the site of the lessons promises, opened from a disk.
-//
-// SIMULATOR names the simulator for browsers. tests/browser/run says how to build it.
+// What the site of the lessons promises without the simulator, opened from a disk.
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 
+import { findings, missing } from './axe.mjs';
 import { Chromium } from './chromium.mjs';
 import { Results, root } from './pages.mjs';
-import { READY, changed, digest, drag, fill, placeOf } from './studio.mjs';
+import { READY } from './studio.mjs';
 
-const simulator = process.env.SIMULATOR ?? '';
 const results = new Results();
 const site = join(results.path, 'site');
 let browser;
 
 before(async () => {
   browser = await Chromium.start();
-  const words = simulator ? ['--simulator', simulator] : [];
-  const { status, stderr } = results.trial('lessons', '--site', site, ...words);
+  const { status, stderr } = results.trial('lessons', '--site', site, '--recorded');
   assert.equal(status, 0, stderr);
 });
 after(async () => {
@@ -31,7 +28,7 @@ const pages = () => readdirSync(site).filter(name => /^\d\d-.*\.html$/.test(name
 const onlyFiles = tab => assert.deepEqual(tab.requests.filter(url => !/^(file|blob):/.test(url)), []);
 
 /** Goes through a lesson in its page. Returns what was seen at each step, and the digest of each run. */
-const walk = `(() => {
+const walk = `(async () => {
   const next = () => document.getElementById('next').click();
   const digest = () => document.getElementById('digest').textContent;
   const steps = studio.setup.lesson.steps.map(() => {
@@ -39,28 +36,34 @@ const walk = `(() => {
     const event = document.querySelector('#step .event');
     return { at: studio.scale.moment, event: event.textContent, missing: event.matches('.bad') };
   });
+  const own = digest();
+  next();
+  const asked = document.getElementById('words').textContent;
+  document.querySelector('.guess').click();
+  await new Promise(resume => setTimeout(resume));
+  const decided = document.getElementById('decided').textContent;
   next();
   const answer = document.getElementById('answer').open;
   next();
-  const own = digest();
   const variants = [...document.querySelectorAll('.variant')].map((_, nth) => {
     document.querySelectorAll('.variant')[nth].click();
     return digest();
   });
-  return { steps, answer, isEnd: document.getElementById('next').disabled, own, variants };
+  return { steps, asked, decided, answer, isEnd: document.getElementById('next').disabled, own, variants };
 })()`;
 
 test('each lesson goes through its steps to the end, each at its moment', async () => {
-  assert.equal(pages().length, 20);
+  assert.equal(pages().length, 23);
   for (const name of pages()) {
     const tab = await browser.open(join(site, name), { ready: READY });
-    const { steps, answer, isEnd, own, variants } = await tab.value(walk);
+    const { steps, asked, decided, answer, isEnd, own, variants } = await tab.value(walk);
     let last = 1;
     for (const { at, event, missing } of steps) {
       assert.ok(!missing && at >= last, `${name}: ${event}`);
       last = at;
     }
     assert.ok(steps.length > 2 && isEnd, name);
+    assert.ok(!asked.includes('The run says') && /^(You were right|Not quite)\. The run says: /.test(decided), `${name}: ${decided}`);
     assert.equal(answer, false, `${name} hides the answer at first`);
     assert.ok(variants.length > 1 && !variants.includes(own), `${name}: ${own} ${variants}`);
     assert.deepEqual(tab.complaints, [], name);
@@ -74,40 +77,92 @@ test('the recorded run is the one of trial run', async () => {
   assert.match(stdout, new RegExp(`trace ${await tab.value('studio.versions.run.digest')}`));
 });
 
-test('the reader changes the run, and the cluster runs in the browser', { skip: !simulator && 'SIMULATOR is not set' }, async () => {
-  const tab = await browser.open(join(site, '04-a-leader-dies.html'), { ready: READY });
-  const first = await tab.value('studio.versions.run.digest');
-  await tab.value('studio.steps.go(studio.steps.count - 1)');
-  await tab.until('Boolean(studio.change.forms)');
-  await changed(tab, async () => drag(tab, await placeOf(tab, '[data-fault="crash"]', 0.3), 60));
-  const text = await tab.value('studio.versions.current.answer.text');
-  const file = join(results.path, 'changed.scenario.json');
-  writeFileSync(file, text);
-  const { stdout } = results.trial('run', file, '--no-progress');
-  assert.notEqual(await digest(tab), first);
-  assert.match(stdout, new RegExp(`trace ${await digest(tab)}`), 'trial run has the same trace');
-  await tab.value('studio.change.choose("crash")');
-  await changed(tab, () => fill(tab, 'faults/0/for', 'long'));
-  assert.match(await tab.value('document.getElementById("problems").textContent'), /long/);
-  await changed(tab, () => tab.press('u'));
-  await changed(tab, () => tab.press('u'));
-  assert.equal(await digest(tab), first);
+const open = (name, look = {}) => browser.open(join(site, pages().find(it => it.startsWith(name))), { ready: READY, ...look });
+const text = (tab, selector) => tab.value(`document.querySelector(${JSON.stringify(selector)}).textContent`);
+/** Goes to a step, and waits until the picture is there. */
+async function step(tab, nth) {
+  await tab.value(`studio.steps.go(${nth})`);
+  await tab.until('studio.picture.drawn === studio.picture.time');
+}
+
+test('without the simulator the pages say how to change the run, and list no keys for it', async () => {
+  const tab = await open('04');
+  await tab.value('studio.steps.go(studio.steps.count - 1); document.querySelectorAll(".variant")[1].click()');
+  assert.match(await text(tab, '#change'), /trial studio lessons\/04-/);
+  assert.equal(await tab.value('studio.scale.moment'), await tab.value('studio.versions.run.violations[0].at'));
+  assert.match(await text(tab, '#result'), /none lost.*because other replicas kept them/s);
+  await tab.press('?');
+  assert.doesNotMatch(await text(tab, '#keys'), /A click on a row|Save/);
   assert.deepEqual(tab.complaints, []);
-  onlyFiles(tab);
 });
 
-test('without the simulator the pages say how to change the run', async () => {
-  const ships = existsSync(join(site, 'simulator.js'));
-  // The program also brings a simulator that was built before it.
-  if (simulator || ships) return assert.ok(ships);
-  const tab = await browser.open(join(site, '01-topics-and-partitions.html'), { ready: READY });
-  await tab.value('studio.steps.go(studio.steps.count - 1)');
-  assert.match(await tab.value('document.getElementById("change").textContent'), /trial studio lessons\/01-/);
-  assert.deepEqual(tab.complaints, []);
+test('the picture shows the log of each step', async () => {
+  const tab = await open('03');
+  const ends = () => tab.value('(({ reel, time }) => [...reel.brokers.map(node => reel.at(time).replica(node).end), reel.at(time).safe])(studio.picture)');
+  await step(tab, 2);
+  const [leader, ...others] = await ends();
+  assert.deepEqual(others, [leader - 1, leader - 1, leader - 1], 'only the leader has the record');
+  await step(tab, 4);
+  assert.deepEqual((await ends()).slice(1), [leader, leader, leader], 'the followers have it, and it is safe');
+  assert.match(await tab.value('document.querySelector(".stage canvas").ariaLabel'), /^orders-0\. broker-1: leader/);
+});
+
+test('an eager member is seen to stand still, and one of KIP-848 to go on', async () => {
+  const card = 'document.querySelectorAll(".member")[2].textContent';
+  const eager = await open('12');
+  await step(eager, 7);
+  await eager.value('studio.picture.move(studio.picture.time + 800_000)');
+  assert.match(await eager.value(card), /^worker-3 stands still: 0.8 s− orders-3− orders-4− orders-5$/);
+  const modern = await open('23');
+  const cards = await modern.value(`Array.from({ length: 100 }, (_, nth) => (studio.picture.move(3e6 + nth * 1e5), ${card}))`);
+  assert.deepEqual(cards.filter(it => !it.startsWith('worker-3 reads')), []);
+  assert.ok(cards.some(it => it.includes('− orders-')));
+});
+
+test('transactions are open, committed or aborted', async () => {
+  const tab = await open('17');
+  await step(tab, 2);
+  assert.match(await text(tab, '.transactions'), /1: open$/);
+  await tab.value('studio.picture.move(4e6)');
+  assert.match(await text(tab, '.transactions'), /1: committed2: aborted3: open$/);
+  const markers = await tab.value('studio.picture.reel.at(4e6).replica(studio.picture.reel.brokers[1]).batches.flatMap(it => it.marker ?? [])');
+  assert.deepEqual(markers, ['COMMIT', 'ABORT']);
+});
+
+test('the address keeps the step and the offered run', async () => {
+  const tab = await open('06');
+  await tab.value('studio.steps.go(studio.steps.count - 1); document.querySelector(".variant").click()');
+  await tab.until('location.hash.includes("run=")');
+  const [fragment, was] = [await tab.value('location.hash'), await text(tab, '#digest')];
+  const again = await open('06', { fragment });
+  assert.equal(await text(again, '#digest'), was);
+  assert.match(await text(again, '.caption'), /^Records 51, 52, 53 and 6 more are lost/);
+  assert.match(await text(again, '.outcome'), /beforenone lost.*this run9 lost/);
+  const cut = await open('06', { fragment: '#step=2&s=AAAA' });
+  assert.match(await text(cut, '#problems'), /link is damaged/);
+  assert.match(await text(cut, '.where'), /Step 2 of/);
+});
+
+test('a lesson prints as a handout with all steps and no answers', async () => {
+  const tab = await open('04');
+  await tab.ask('Page.printToPDF');
+  assert.equal(await tab.value('document.querySelectorAll("#handout canvas").length'), 7);
+  assert.doesNotMatch(await text(tab, '#handout'), /For about 1.6 seconds/);
+});
+
+test('axe-core finds nothing in a lesson', { skip: missing }, async () => {
+  for (const look of [{ width: 390, height: 844 }, { dark: true }]) {
+    const tab = await open('12', look);
+    await step(tab, 7);
+    assert.deepEqual(await findings(tab), []);
+    await tab.value('studio.steps.go(studio.steps.count - 3); document.querySelector(".guess").click()');
+    await tab.value('studio.steps.go(studio.steps.count - 1)');
+    assert.deepEqual(await findings(tab), []);
+  }
 });
 
 test('the list of lessons leads to every page', async () => {
-  const tab = await browser.open(join(site, 'index.html'));
+  const tab = await browser.open(join(site, 'index.html'), { ready: READY });
   const links = await tab.value('[...document.links].map(link => link.getAttribute("href"))');
   assert.deepEqual(links, pages());
   assert.ok(await tab.value('getComputedStyle(document.body).margin === "0px"'), 'the style is there');

@@ -94,7 +94,7 @@ fn an_argument_stays_in_its_line() {
         &["diff", ODD, small],
         &["diff", small, small, "--only", ODD],
         &["lesson", ODD],
-        &["lessons", "--site", &below_file],
+        &["lessons", "--recorded", "--site", &below_file],
         &["view", ODD, "--no-open"],
         &["view", small, "--no-open", "-o", ODD],
         &["fuzz", ODD, "--seeds", "1"],

@@ -9,6 +9,7 @@
 //! - `story` tells a run in plain sentences.
 //! - `lesson` teaches Kafka with runs.
 //! - `export` writes runs in the formats of other tools.
+//! - `picture` draws a cluster at any moment of a run.
 //! - `view` makes a page to look at a run.
 //! - `studio` makes a page that changes a scenario and runs it again; `site` makes such pages of the lessons.
 //! - `museum` tells the stories of planted bugs, and shows that every check can fail.
@@ -25,6 +26,7 @@ pub mod explain;
 pub mod story;
 pub mod lesson;
 pub mod export;
+pub mod picture;
 pub mod view;
 pub mod studio;
 #[cfg(not(target_family = "wasm"))]

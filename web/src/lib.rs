@@ -1,7 +1,7 @@
 //! The engine of the studio for browsers: changes scenarios and runs them.
 //!
 //! A page writes a request as JSON to the memory that `input` returns, calls `run`, and reads the answer at the address
-//! that `output` returns. `trial::studio` describes requests and answers. The digest of a run is the one that
+//! that `output` returns. `trial::studio` describes requests and answers; only `run` is answered here. The digest of a run is the one that
 //! `trial run` prints.
 
 use std::cell::RefCell;

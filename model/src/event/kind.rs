@@ -102,7 +102,7 @@ kinds! {
     Appended(partition) = "log.append" by Server, "A replica adds a batch to its log, in memory.";
     Written(partition) = "log.write" by Server, "A log is written to the page cache up to an offset: these records survive a crash of the process.";
     Flushed(partition) = "log.flush" by Server, "A log is flushed up to an offset: these records survive a power failure.";
-    Truncated(partition) = "log.truncate" by Server, "A replica truncates its log.";
+    Truncated(partition) = "log.truncate" by Server, "A replica truncates its log. The reason is the one that the replica believes in.";
     SegmentRolled(partition) = "log.roll" by Server, "A log begins a new segment.";
     LogStartMoved(partition) = "log.start" by Server, "The start of a log moves: earlier records can no longer be read.";
     Recovered(partition) = "log.recover" by Server, "A log was recovered from the disk after a start.";

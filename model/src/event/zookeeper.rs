@@ -143,8 +143,9 @@ pub(super) fn write(event: &Event, names: &dyn EventNames, f: &mut Formatter<'_>
             f.write_str(if watch.is_some() { ", watched" } else { "" })
         }
         Event::ZooKeeperWatchFired { what, path } => write!(f, "{what:?} {}", printable(path)),
-        Event::ControlRequestHandled { api, controller, epoch, error, .. } => {
+        Event::ControlRequestHandled { api, controller, epoch, is_late, error, .. } => {
             write!(f, "{} of {controller}, controller epoch {epoch}", api.name())?;
+            f.write_str(if *is_late { ", from a former connection" } else { "" })?;
             error.map_or(Ok(()), |error| write!(f, " {error}"))
         }
         _ => Ok(()),

@@ -38,7 +38,7 @@ impl Check for BrokersObeyNewestController {
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
-        let Event::ControlRequestHandled { api, controller, epoch, broker_epoch, error } = *event else {
+        let Event::ControlRequestHandled { api, controller, epoch, broker_epoch, error, .. } = *event else {
             return;
         };
         let node = scene.node;
@@ -89,7 +89,7 @@ mod tests {
 
     fn handled(epoch: u32, error: Option<ErrorCode>) -> Event {
         let (api, epoch, broker_epoch) = (ApiKey::LeaderAndIsr, LeaderEpoch(epoch), BrokerEpoch(99));
-        Event::ControlRequestHandled { api, controller: b(2), epoch, broker_epoch, error }
+        Event::ControlRequestHandled { api, controller: b(2), epoch, broker_epoch, is_late: false, error }
     }
 
     #[test]

@@ -130,7 +130,7 @@ impl Check for NoTruncationBelowHighWatermark {
                 || partition.may_be_lacked_in(replica.epoch, first_gone);
         let cuts_committed = !replica.opaque && first_gone < committed && !given_up && !earlier;
         let cuts_own = !given_up && partition.regime.is_none() && first_gone < high_watermark.min(from);
-        if !cuts_committed && !cuts_own {
+        if (!cuts_committed && !cuts_own) || partition.may_misread_epochs(scene.node) {
             return;
         }
         let node = scene.node;
@@ -145,7 +145,7 @@ impl Check for NoTruncationBelowHighWatermark {
                 .in_partition(id)
                 .by(node)
                 .of_record(first_gone)
-                .line(Label::Cut, format!("{} {from} → {to} ({why})", Name(n, node)))
+                .line(Label::Cut, format!("{} {from} → {to} ({why}, as it believes)", Name(n, node)))
                 .line(
                     Label::Committed,
                     format!("up to {}, matches up to {}", partition.high_watermark, replica.agreed),

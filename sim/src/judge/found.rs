@@ -257,6 +257,8 @@ pub struct Found {
     asides: Vec<EarlyViolation>,
     /// Partitions for which only the `demanded` checks still report.
     given_up: Vec<TopicPartition>,
+    /// The checks whose violations do not count.
+    excused: &'static [&'static str],
     demanded: Vec<String>,
 }
 
@@ -274,6 +276,7 @@ impl Found {
             aside: None,
             asides: Vec::new(),
             given_up: Vec::new(),
+            excused: &[],
             demanded: Vec::new(),
         }
     }
@@ -291,8 +294,14 @@ impl Found {
         }
     }
 
+    /// Kafka does not promise what these checks ask for any more. Those in `demanded` go on.
+    pub(super) fn excuse(&mut self, checks: &'static [&'static str], demanded: &[String]) {
+        (self.excused, self.demanded) = (checks, demanded.to_vec());
+    }
+
     fn is_given_up(&self, violation: &Violation) -> bool {
-        violation.partition.is_some_and(|it| self.given_up.contains(&it))
+        (self.excused.contains(&violation.check)
+            || violation.partition.is_some_and(|it| self.given_up.contains(&it)))
             && self.demanded.iter().all(|it| it != violation.check)
     }
 
@@ -363,7 +372,7 @@ impl Found {
                 let violation = self.told(tell);
                 self.asides.push((node, violation));
             }
-        } else if !self.given_up.is_empty() {
+        } else if !self.given_up.is_empty() || !self.excused.is_empty() {
             let violation = self.told(tell);
             self.report_found((!self.is_given_up(&violation)).then_some(violation));
         } else if self.count(check) {

@@ -156,6 +156,9 @@ impl Judge {
         if self.setup.has_zookeeper() {
             let given_up = self.cluster.newly_trusting(node, event);
             self.found.give_up(given_up, &self.setup.demanded);
+            if super::excuse::takes_late_metadata(event) {
+                self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
+            }
         }
         if is_clients(event) {
             self.history.apply(at, node, event);

@@ -15,7 +15,10 @@ use trial_model::{
     units::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
-pub use self::recorder::{CauseRecorder, Selection};
+pub use self::{
+    notes::fingerprint,
+    recorder::{CauseRecorder, Selection},
+};
 use crate::trace::{InputKind, world_event::WorldEvent};
 
 /// The number of a step among all steps of the run.
@@ -98,6 +101,10 @@ pub enum MessageContent {
         stamp: Option<ProducerStamp>,
         /// A hash of the records, without producer, epoch and sequence. Retries have the same.
         content: u64,
+        /// The CRC of the batch.
+        crc: u32,
+        /// The [`fingerprint`] of its first record.
+        first: u64,
         /// The number of records.
         count: u32,
         /// Whether the records belong to a transaction.

@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::Args;
 use serde_json::json;
 use trial_model::printable::printable;
-use trial_sim::trace::Reader;
+use trial_sim::{Options, Run, simulate, trace::Reader};
 
 use super::{
     Common, Exit, Format, Output, input,
@@ -13,7 +13,7 @@ use super::{
     named,
 };
 use crate::{
-    lesson::{Lesson, Seen, Wrong, follow, lessons},
+    lesson::{Follower, Lesson, Seen, Wrong, follow, lessons},
     report::{
         Summary,
         commands::quoted,
@@ -27,11 +27,17 @@ use crate::{
 
 const COLUMNS: usize = 100;
 
-/// Learn Kafka by watching a cluster: 22 lessons, each with a run, a question and something to try.
+/// Learn Kafka by watching a cluster: 23 lessons, each with a run, a guess and something to try.
 #[derive(Args)]
 pub struct TellLesson {
-    /// The number or the name of a lesson. Without it, all lessons are listed.
+    /// The number of a lesson, its name, or a word of its title. Without it, all lessons are listed.
     lesson: Option<String>,
+    /// Your guess, by its number. A run decides it, and the second half of the lesson follows.
+    #[arg(long, value_name = "N", requires = "lesson")]
+    guess: Option<usize>,
+    /// The second half of the lesson, without a guess: the answers, and changes to try.
+    #[arg(long, requires = "lesson", conflicts_with = "guess")]
+    answer: bool,
 }
 
 pub fn main(it: &TellLesson, common: &Common, output: &mut Output) -> Exit {
@@ -47,13 +53,27 @@ pub fn main(it: &TellLesson, common: &Common, output: &mut Output) -> Exit {
     let of_number = wanted.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
     let of_name =
         || all.iter().position(|(name, _)| name == wanted || name.get(3..) == Some(wanted.as_str()));
-    let Some(at) = of_number.filter(|at| *at < all.len()).or_else(of_name) else {
+    let word = wanted.to_lowercase();
+    let has_word =
+        |(name, lesson): &(&str, Lesson)| name.contains(&word) || lesson.title.to_lowercase().contains(&word);
+    let of_word =
+        || all.iter().position(has_word).filter(|_| word.contains(char::is_alphabetic) && word.len() > 2);
+    let Some(at) = of_number.filter(|at| *at < all.len()).or_else(of_name).or_else(of_word) else {
         let nearest = diagnostic::suggest(wanted, all.iter().map(|(name, _)| &name[3..]));
         let instead = nearest.unwrap_or_else(|| format!("there are lessons 1 to {}", all.len()));
         let why = format!("there is no lesson `{}`: {instead}", printable(wanted));
         return output.fail(Exit::Usage, &why);
     };
-    match tell(&all, at) {
+    let choices = all[at].1.guess.choices.len();
+    if it.guess.is_some_and(|guess| !(1..=choices).contains(&guess)) {
+        return output.fail(Exit::Usage, &format!("--guess takes 1 to {choices} in this lesson"));
+    }
+    let told = match common.format {
+        Format::Human if it.guess.is_some() || it.answer => answers(&all, at, it.guess),
+        Format::Human => tell(&all, at),
+        _ => tell(&all, at).and_then(|first| Ok(format!("{first}\n{}", answers(&all, at, it.guess)?))),
+    };
+    match told {
         Ok(text) => {
             let (name, lesson) = &all[at];
             match common.format {
@@ -93,19 +113,53 @@ fn tell(all: &[(&str, Lesson)], at: usize) -> Result<String, String> {
     }
     out.push_str("\nQuestion\n");
     paragraph(&mut out, 2, &lesson.question);
+    out.push_str("\nGuess\n");
+    paragraph(&mut out, 2, &lesson.guess.ask);
+    for (nth, choice) in lesson.guess.choices.iter().enumerate() {
+        out.push_str(&format!("    trial lesson {} --guess {}   {}\n", at + 1, nth + 1, choice.text));
+    }
+    Ok(out)
+}
+
+/// The second half of a lesson. `guess` is counted from 1.
+fn answers(all: &[(&str, Lesson)], at: usize, guess: Option<usize>) -> Result<String, String> {
+    let (name, lesson) = &all[at];
+    let own = format!("lessons/{name}");
+    let (follower, changed) = measured(&own, lesson, &lesson.guess.set)?;
+    let right = lesson.guess.right(follower.measured(&lesson.guess.figure, &changed));
+    let mut out = String::new();
+    paragraph(&mut out, 0, &lesson.guess.ask);
+    let verdict =
+        guess.map_or("", |guess| if guess == right + 1 { "You are right. " } else { "Not quite. " });
+    let says = &lesson.guess.choices[right].text;
+    paragraph(&mut out, 2, &format!("{verdict}The run says: {says}. {}", lesson.guess.why));
+    out.push_str(&format!("  {} --story\n\n", command(&own, &lesson.guess.set, None)));
+    paragraph(&mut out, 0, &lesson.question);
+    paragraph(&mut out, 2, &lesson.answer);
     out.push_str("\nTry it\n");
     for change in &lesson.r#try {
-        out.push_str(&format!("  {} --story\n", command(&own, &change.set, None)));
+        let show = change.show.as_deref().unwrap_or("--story");
+        out.push_str(&format!("  {} {show}\n", command(&own, &change.set, None)));
         paragraph(&mut out, 6, &change.look);
+    }
+    if let Some(task) = &lesson.task {
+        out.push_str("\nTask\n");
+        paragraph(&mut out, 2, &task.text);
+        out.push_str(&format!("  trial studio {own}\n"));
     }
     out.push_str("\nWhat can go wrong\n");
     out.push_str(&wrong(&own, &lesson.wrong)?);
-    out.push_str("\nAnswer\n");
-    paragraph(&mut out, 2, &lesson.answer);
     if let Some((_, next)) = all.get(at + 1) {
         out.push_str(&format!("\nNext: {}   trial lesson {}\n", next.title, at + 2));
     }
     Ok(out)
+}
+
+/// Runs a lesson's scenario with changes, and measures the lesson's figures.
+fn measured(own: &str, lesson: &Lesson, set: &[String]) -> Result<(Follower, Run), String> {
+    let (scenario, (follower, reader)) = (variant(own, set, None)?, follow(lesson));
+    let options = Options { readers: vec![reader], ..Options::default() };
+    Ok((follower, simulate(&scenario, scenario.seed.unwrap_or(Seed(1)).0, options)))
 }
 
 /// Runs the variant that fails. Returns the text about what goes wrong, and the check that fails.
@@ -180,7 +234,8 @@ mod claims;
 mod tests {
     use super::*;
 
-    /// Each step of a lesson is an event of its run, each change can be made, and each wrong variant fails.
+    /// Each step of a lesson is an event of its run, each claim is true of its run, each task can be done, and each wrong
+    /// variant fails.
     #[test]
     fn every_lesson_tells_what_happens() {
         let mistakes: Vec<String> =
@@ -190,26 +245,49 @@ mod tests {
 
     fn mistakes(name: &str, lesson: &Lesson) -> Vec<String> {
         let own = format!("lessons/{name}");
-        let (follower, reader) = follow(lesson);
-        let summary = run(&variant(&own, &[], None).expect(name), vec![reader]).expect(name);
+        let (follower, first) = measured(&own, lesson, &[]).expect(name);
         let mut mistakes = Vec::new();
-        if !summary.violations.is_empty() {
-            mistakes.push(format!("{name} fails: {:?}", summary.violations));
+        if !first.violations.is_empty() {
+            mistakes.push(format!("{name} fails: {:?}", first.violations));
         }
         if let Some(missed) = lesson.steps.get(follower.seen().len()) {
             let after = follower.seen().last().cloned();
             mistakes.push(format!("{name}: {} does not happen after {after:?}", missed.see));
         }
-        for change in &lesson.r#try {
-            let changed = run(&variant(&own, &change.set, None).expect(name), Vec::new()).expect(name);
-            if changed.digest == summary.digest {
-                mistakes.push(format!("{name}: {:?} changes nothing", change.set));
+        if lesson.task.as_ref().is_some_and(|task| task.goal.iter().all(|it| follower.holds(it, &first))) {
+            mistakes.push(format!("{name}: the task is done without any change"));
+        }
+        let tries = lesson.r#try.iter().map(|it| (&it.set[..], &it.claims));
+        let task = lesson.task.iter().map(|it| (&it.solution[..], &it.goal));
+        let own_and_guess = [(&[][..], &lesson.claims), (&lesson.guess.set[..], &lesson.guess.claims)];
+        for (set, claims) in own_and_guess.into_iter().chain(tries).chain(task) {
+            let (follower, run) = measured(&own, lesson, set).unwrap_or_else(|why| panic!("{name}: {why}"));
+            if !set.is_empty() && run.digest == first.digest {
+                mistakes.push(format!("{name}: {set:?} changes nothing"));
             }
+            for claim in claims.iter().filter(|claim| !follower.holds(claim, &run)) {
+                let value = follower.measured(&claim.figure, &run);
+                mistakes.push(format!("{name} with {set:?}: `{}`, but it is {value:?}", claim.text));
+            }
+        }
+        if lesson.guess.claims.iter().all(|claim| claim.figure != lesson.guess.figure) {
+            mistakes.push(format!("{name}: no claim says how the guess ends"));
         }
         let said = wrong(&own, &lesson.wrong).expect(name);
         if !said.lines().any(|line| line.starts_with("      ") && line.contains(": ")) {
             mistakes.push(format!("{name} has no wrong variant:\n{said}"));
         }
         mistakes
+    }
+
+    #[test]
+    fn the_first_half_asks_and_only_the_second_answers() {
+        let all = lessons();
+        let first = tell(&all, 5).expect("it runs");
+        assert!(first.ends_with("trial lesson 6 --guess 2   Yes, some\n"), "{first}");
+        assert!(!first.contains("a few lost records"), "{first}");
+        let second = |guess| answers(&all, 5, guess).expect("it runs");
+        assert!(second(Some(2)).contains("You are right. The run says: Yes, some."));
+        assert!(second(Some(1)).contains("Not quite.") && second(None).contains("a few lost records"));
     }
 }

@@ -1,7 +1,9 @@
 //! `trial lessons`: writes the lessons as a web site.
 
+mod simulator;
+
 use std::{
-    env, fs,
+    fs,
     path::{Path, PathBuf},
     sync::{
         Mutex,
@@ -20,20 +22,18 @@ use crate::{
         words::{counted, size},
     },
     shown::ShowPath,
-    site::{self, MARK, RecordedLesson, SiteFile, Variant},
-    studio::{self, Limits, RunAnswer, RunRequest, edit::Edit},
+    site::{self, MARK, RecordedLesson, RecordedStart, SiteFile, Variant},
+    studio::{
+        self, Limits, RunAnswer, RunRequest,
+        edit::{Edit, edited},
+    },
 };
-
-/// The name of the simulator beside an installed program, as in the archives of a release.
-const INSTALLED: &str = "trial-simulator.wasm";
-/// The simulator of a checkout, below its `target` folder.
-const BUILT: &str = "wasm32-unknown-unknown/browser/trial_web.wasm";
 
 /// Write the lessons as a web site, whose pages run a cluster in the browser.
 ///
 /// The site works from a disk and from any web server. Readers can change the runs if the simulator is built for
-/// browsers. It is found beside the program and in the target folder of a checkout. Without it, the pages have recorded
-/// runs only. Without --site, the lessons are listed.
+/// browsers. A release has it beside the program. In a checkout it is built first, which takes some minutes. Without it,
+/// the pages have recorded runs only. Without --site, the lessons are listed.
 #[derive(Args)]
 pub struct Lessons {
     /// The directory to write: a new one, an empty one, or one that an earlier call has written.
@@ -42,6 +42,9 @@ pub struct Lessons {
     /// The simulator for browsers, a WebAssembly file.
     #[arg(long, value_name = "FILE.wasm", requires = "site")]
     simulator: Option<PathBuf>,
+    /// Leave the simulator out: the pages have recorded runs only.
+    #[arg(long, requires = "site", conflicts_with = "simulator")]
+    recorded: bool,
 }
 
 pub fn main(it: &Lessons, common: &Common, output: &mut Output) -> Exit {
@@ -75,13 +78,11 @@ pub fn main(it: &Lessons, common: &Common, output: &mut Output) -> Exit {
 /// Writes the site. `None` if ctrl-c has ended the work before anything was written.
 fn write(it: &Lessons, dir: &Path, output: &mut Output) -> Result<Option<Vec<SiteFile>>, String> {
     may_write(dir)?;
-    let simulator = simulator(it)?;
-    if simulator.is_none() {
-        output.note(&format!("the pages have recorded runs only. {}\n", how_to_build()));
-    }
+    let simulator = if it.recorded { None } else { simulator::find(it.simulator.as_deref(), output)? };
     interrupt::listen();
-    let Some(recorded) = recorded()? else { return Ok(None) };
-    let files = site::files(&recorded, simulator.as_deref());
+    let is_live = simulator.is_some();
+    let Some(recorded) = recorded(is_live)? else { return Ok(None) };
+    let files = site::files(&start(is_live)?, &recorded, simulator.as_deref());
     let failed = |path: &Path, error| format!("{} cannot be written: {error}", path.shown());
     fs::create_dir_all(dir).map_err(|error| failed(dir, error))?;
     for SiteFile { name, text } in &files {
@@ -105,35 +106,8 @@ fn may_write(dir: &Path) -> Result<(), String> {
     Err(format!("{shown} has other files; name a new directory or an empty one"))
 }
 
-/// The simulator for browsers: the given file, else the one beside the program, else the one of a checkout.
-fn simulator(it: &Lessons) -> Result<Option<Vec<u8>>, String> {
-    let beside = env::current_exe().ok().and_then(|program| Some(program.parent()?.to_path_buf()));
-    let places = beside.into_iter().flat_map(|dir| [dir.join(INSTALLED), dir.join("..").join(BUILT)]);
-    let found = places.chain([Path::new("target").join(BUILT)]).find(|place| place.is_file());
-    let Some(place) = it.simulator.clone().or(found) else { return Ok(None) };
-    let shown = path(&place);
-    let bytes = fs::read(&place).map_err(|error| format!("{shown} cannot be read: {error}"))?;
-    if !bytes.starts_with(b"\0asm") {
-        return Err(format!("{shown} is not a WebAssembly file. {}", how_to_build()));
-    }
-    Ok(Some(bytes))
-}
-
-/// How to get the simulator.
-fn how_to_build() -> String {
-    if Path::new("web/Cargo.toml").is_file() {
-        return "To let readers change the runs, build the simulator for browsers, and repeat the command:\n  \
-                rustup target add wasm32-unknown-unknown\n  \
-                cargo build --profile browser --target wasm32-unknown-unknown -p trial-web"
-            .into();
-    }
-    format!(
-        "To let readers change the runs, put {INSTALLED} of the same release beside the program, or name it with --simulator"
-    )
-}
-
-/// Runs all lessons and their variants. `None` after ctrl-c.
-fn recorded() -> Result<Option<Vec<RecordedLesson>>, String> {
+/// Runs all lessons, and their variants unless the pages can do that. `None` after ctrl-c.
+fn recorded(is_live: bool) -> Result<Option<Vec<RecordedLesson>>, String> {
     let all = lessons();
     let (next, done) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
@@ -143,7 +117,7 @@ fn recorded() -> Result<Option<Vec<RecordedLesson>>, String> {
                     if interrupt::interrupted() {
                         break;
                     }
-                    let one = record(name, lesson);
+                    let one = record(name, lesson, is_live);
                     done.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(one);
                 }
             });
@@ -158,42 +132,57 @@ fn recorded() -> Result<Option<Vec<RecordedLesson>>, String> {
     Ok(Some(recorded))
 }
 
-fn record(name: &'static str, lesson: &Lesson) -> Result<RecordedLesson, String> {
-    let own = format!("lessons/{name}");
-    let run = |scenario: &str, edits, steps: bool| -> Result<RunAnswer, String> {
-        let text = named::read(Path::new(scenario))?.text;
-        let request = RunRequest { text, edits, lesson: steps.then(|| name.to_string()) };
-        let answer = studio::run(&request, Limits::default())?;
-        if answer.run.is_none() { Err(format!("{scenario}:\n{}", answer.explained)) } else { Ok(answer) }
-    };
-    let mut variants = Vec::new();
-    for change in &lesson.r#try {
-        let edits = edits(&change.set)?;
-        variants.push(Variant {
-            what: in_words(&edits),
-            look: change.look.clone(),
-            command: lesson::command(&own, &change.set, None),
-            origin: String::new(),
-            run: run(&own, edits, true)?,
-        });
+/// A scenario with changes. Without `runs`, the answer has only the changed text.
+fn changed(scenario: &str, edits: Vec<Edit>, lesson: Option<&str>, runs: bool) -> Result<RunAnswer, String> {
+    let text = named::read(Path::new(scenario))?.text;
+    if !runs {
+        let text = edited(&text, &edits).map_err(|why| format!("{scenario}: {why:?}"))?;
+        return Ok(RunAnswer { text, ..RunAnswer::default() });
     }
+    let answer =
+        studio::run(&RunRequest { text, edits, lesson: lesson.map(String::from) }, Limits::default())?;
+    if answer.run.is_none() { Err(format!("{scenario}:\n{}", answer.explained)) } else { Ok(answer) }
+}
+
+fn start(is_live: bool) -> Result<RecordedStart, String> {
+    let variant = |(what, look, set): &(&str, &str, &[&str])| {
+        let set: Vec<String> = set.iter().map(|it| (*it).into()).collect();
+        let (command, run) =
+            (lesson::command(site::START, &set, None), changed(site::START, edits(&set)?, None, !is_live)?);
+        Ok(Variant { what: (*what).into(), look: (*look).into(), command, origin: String::new(), run })
+    };
+    let variants = site::START_VARIANTS.iter().map(variant).collect::<Result<_, String>>()?;
+    Ok(RecordedStart { run: changed(site::START, Vec::new(), None, true)?, variants })
+}
+
+fn record(name: &'static str, lesson: &Lesson, is_live: bool) -> Result<RecordedLesson, String> {
+    let own = format!("lessons/{name}");
+    let variant = |set: &[String], look: &str| -> Result<Variant, String> {
+        let edits = edits(set)?;
+        Ok(Variant {
+            what: in_words(&edits),
+            look: look.into(),
+            command: lesson::command(&own, set, None),
+            origin: String::new(),
+            run: changed(&own, edits, Some(name), !is_live)?,
+        })
+    };
+    let mut variants =
+        lesson.r#try.iter().map(|it| variant(&it.set, &it.look)).collect::<Result<Vec<_>, _>>()?;
     let wrong = &lesson.wrong;
     let scenario = wrong.scenario.as_deref().unwrap_or(&own);
     let mut changes = edits(&wrong.set)?;
-    changes.extend(
-        wrong.plant.map(|bug| Edit {
-            path: vec!["plant".into()],
-            value: Some(json!([bug.to_string()]).to_string()),
-        }),
-    );
+    let plant = |bug| Edit { path: vec!["plant".into()], value: Some(json!([format!("{bug}")]).to_string()) };
+    changes.extend(wrong.plant.map(plant));
     variants.push(Variant {
         what: "What can go wrong".into(),
         look: wrong.text.clone(),
         command: lesson::command(scenario, &wrong.set, wrong.plant),
         origin: wrong.scenario.clone().unwrap_or_default(),
-        run: run(scenario, changes, false)?,
+        run: changed(scenario, changes, None, !is_live)?,
     });
-    Ok(RecordedLesson { name, lesson: lesson.clone(), run: run(&own, Vec::new(), true)?, variants })
+    let (run, guessed) = (changed(&own, Vec::new(), Some(name), true)?, variant(&lesson.guess.set, "")?);
+    Ok(RecordedLesson { name, lesson: lesson.clone(), run, guessed, variants })
 }
 
 /// Changes of `--set` as edits of the text.
@@ -210,7 +199,8 @@ fn in_words(edits: &[Edit]) -> String {
     let one = |edit: &Edit| {
         let (key, value) =
             (edit.path.last().cloned().unwrap_or_default(), edit.value.clone().unwrap_or_default());
-        format!("{key} = {}", value.trim_matches('"'))
+        // A list or an object is too long for a title.
+        if value.len() > 40 { format!("other {key}") } else { format!("{key} = {}", value.trim_matches('"')) }
     };
     edits.iter().map(one).collect::<Vec<_>>().join(", ")
 }

@@ -1,15 +1,26 @@
-//! Follows a run and finds the event of each step of a lesson.
+//! Follows a run: finds the event of each step of a lesson, and measures the lesson's figures.
 
-use std::sync::{Arc, Mutex, PoisonError};
-
-use trial_model::{event::Event, time::Instant, units::NodeId};
-use trial_sim::trace::{
-    Reader, Step,
-    names::RunNames,
-    world_event::{Stop, WorldEvent},
+use std::{
+    cell::OnceCell,
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use super::{Lesson, LessonStep};
+use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_sim::{
+    Run,
+    trace::{
+        Reader, Step,
+        names::{RunNames, is_internal},
+        world_event::{Phase, Stop, WorldEvent},
+    },
+    world::director::workload::BuiltInClients,
+};
+
+use super::{
+    Lesson, LessonStep,
+    figure::{Claim, Figure, Meter},
+};
 
 /// The event of a lesson's step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,7 +31,7 @@ pub struct Seen {
     pub event: String,
 }
 
-/// The steps that a run has shown so far.
+/// The steps and figures that a run has shown so far.
 #[derive(Clone, Default)]
 pub struct Follower(Arc<Mutex<Progress>>);
 
@@ -30,60 +41,111 @@ struct Progress {
     seen: Vec<Seen>,
     /// How many events have matched the next step.
     matches: u32,
+    meters: BTreeMap<Figure, Meter>,
+    /// The audit is no part of a lesson.
+    is_over: bool,
 }
 
 /// A follower of a lesson, and the reader that it needs during the run.
 pub fn follow(lesson: &Lesson) -> (Follower, Box<dyn Reader>) {
-    let progress = Progress { steps: lesson.steps.clone(), ..Progress::default() };
+    let meters = lesson.figures().map(|figure| (figure.clone(), Meter::default())).collect();
+    let progress = Progress { steps: lesson.steps.clone(), meters, ..Progress::default() };
     let follower = Follower(Arc::new(Mutex::new(progress)));
     (follower.clone(), Box::new(follower))
 }
 
 impl Follower {
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The events of the steps, in order. A step that did not happen ends the list.
     pub fn seen(&self) -> Vec<Seen> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).seen.clone()
+        self.progress().seen.clone()
+    }
+
+    /// A figure of the lesson, at the end of the run. `None` if the run has nothing to measure.
+    pub fn measured(&self, figure: &Figure, run: &Run) -> Option<u64> {
+        self.progress().meters.get(figure)?.value(figure, run)
+    }
+
+    /// Whether a claim of the lesson is true of the run.
+    pub fn holds(&self, claim: &Claim, run: &Run) -> bool {
+        claim.holds(self.measured(&claim.figure, run))
     }
 }
 
-/// An event as a step describes it.
-struct Shown<'a> {
-    at: Instant,
-    node: String,
-    kind: &'a str,
-    partition: Option<String>,
-    text: String,
+/// An event as steps and figures describe it.
+pub(super) struct ShownEvent<'a> {
+    pub at: Instant,
+    pub node: String,
+    pub kind: &'a str,
+    /// `None` for an event from outside.
+    pub stated: Option<(NodeId, &'a Event)>,
+    names: &'a RunNames,
+    /// Most events are of another kind: their text is not needed.
+    text: OnceCell<String>,
+}
+
+impl ShownEvent<'_> {
+    pub fn text(&self) -> &str {
+        self.text.get_or_init(|| self.stated.map_or(String::new(), |(_, it)| it.show(self.names).to_string()))
+    }
+
+    pub fn partition(&self) -> Option<String> {
+        Some(self.names.partition_name(self.stated?.1.partition()?))
+    }
+
+    /// Whether it is about the metadata log or about one of Kafka's own topics.
+    fn is_internal(&self) -> bool {
+        let id = self.stated.and_then(|(_, event)| event.partition());
+        id.is_some_and(|id| {
+            id.is_metadata() || self.names.topic(id.topic).is_some_and(|it| is_internal(it.as_str()))
+        })
+    }
 }
 
 impl Progress {
-    fn show(&mut self, event: &Shown<'_>) {
-        let Some(step) = self.steps.get(self.seen.len()) else { return };
-        let fits = step.see == event.kind
-            && step.partition.as_ref().is_none_or(|it| Some(it) == event.partition.as_ref())
+    fn show(&mut self, event: &ShownEvent<'_>) {
+        if self.is_over {
+            return;
+        }
+        self.meters.iter_mut().for_each(|(figure, meter)| meter.show(figure, event));
+        let Some(step) = self.steps.get(self.seen.len()).filter(|step| step.see == event.kind) else {
+            return;
+        };
+        // Coordinators name the partition in which they keep their state.
+        let is_of_log = !["group.", "txn.state"].iter().any(|it| event.kind.starts_with(it));
+        let fits = step
+            .partition
+            .as_ref()
+            .map_or(!(is_of_log && event.is_internal()), |it| Some(it) == event.partition().as_ref())
             && step.node.as_ref().is_none_or(|it| *it == event.node)
-            && step.with.as_ref().is_none_or(|it| event.text.contains(it.as_str()));
+            && step.with.as_ref().is_none_or(|it| event.text().contains(it.as_str()));
         if !fits {
             return;
         }
         self.matches += 1;
         if self.matches == step.nth.unwrap_or(1) {
             self.matches = 0;
-            let event =
-                Seen { at: event.at, event: format!("{}  {}  {}", event.node, event.kind, event.text) };
-            self.seen.push(event);
+            self.seen.push(Seen {
+                at: event.at,
+                event: format!("{}  {}  {}", event.node, event.kind, event.text()),
+            });
         }
     }
 }
 
 impl Reader for Follower {
     fn step(&mut self, step: Step<'_>, names: &RunNames) {
-        let mut progress = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if BuiltInClients::include(step.node) {
+            return;
+        }
+        let mut progress = self.progress();
         for event in step.events {
-            // Most events are of another kind: their text is not needed.
-            let next = progress.steps.get(progress.seen.len());
-            if next.is_some_and(|next| next.see == event.kind().name()) {
-                progress.show(&shown(step.at, step.node, event, names));
-            }
+            let (node, kind, stated) =
+                (names.node_name(step.node), event.kind().name(), Some((step.node, event)));
+            progress.show(&ShownEvent { at: step.at, node, kind, stated, names, text: OnceCell::new() });
         }
     }
 
@@ -96,19 +158,9 @@ impl Reader for Follower {
             WorldEvent::Paused { node } => ("node.pause", names.node_name(*node)),
             WorldEvent::Resumed { node } => ("node.resume", names.node_name(*node)),
             WorldEvent::FaultBegan { id, .. } => (id.as_str(), "fault".into()),
+            WorldEvent::PhaseBegan(Phase::Audit) => return self.progress().is_over = true,
             _ => return,
         };
-        let shown = Shown { at, node, kind, partition: None, text: String::new() };
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).show(&shown);
-    }
-}
-
-fn shown(at: Instant, node: NodeId, event: &Event, names: &RunNames) -> Shown<'static> {
-    Shown {
-        at,
-        node: names.node_name(node),
-        kind: event.kind().name(),
-        partition: event.partition().map(|id| names.partition_name(id)),
-        text: event.show(names).to_string(),
+        self.progress().show(&ShownEvent { at, node, kind, stated: None, names, text: OnceCell::new() });
     }
 }

@@ -1,12 +1,16 @@
-//! Lessons: each tells a run step by step, asks a question, and shows what can go wrong.
+//! Lessons: each tells a run step by step, asks for a guess and a thought, and shows what can go wrong.
 //!
 //! The texts are in `texts`, the scenarios in `scenarios/lessons`.
 
+mod figure;
 mod follow;
 
 use serde::Deserialize;
 
-pub use self::follow::{Follower, Seen, follow};
+pub use self::{
+    figure::{Claim, Figure},
+    follow::{Follower, Seen, follow},
+};
 use crate::scenario::values::BugName;
 
 /// A lesson's text. Its scenario has the same name.
@@ -19,14 +23,80 @@ pub struct Lesson {
     pub intro: String,
     /// The steps of the run, in the order in which they happen.
     pub steps: Vec<LessonStep>,
+    /// What the steps and the answer say of the run, in figures.
+    pub claims: Vec<Claim>,
+    /// What the reader guesses before a changed run decides it.
+    pub guess: Guess,
     /// A question to the reader.
     pub question: String,
     /// The answer to it.
     pub answer: String,
     /// Changes to try.
     pub r#try: Vec<Try>,
+    /// Something to bring about.
+    pub task: Option<Task>,
     /// A variant that goes wrong on purpose.
     pub wrong: Wrong,
+}
+
+impl Lesson {
+    /// All figures that the lesson names.
+    fn figures(&self) -> impl Iterator<Item = &Figure> {
+        let of_changes =
+            self.r#try.iter().flat_map(|it| &it.claims).chain(self.task.iter().flat_map(|it| &it.goal));
+        let claims = self.claims.iter().chain(&self.guess.claims).chain(of_changes);
+        claims.map(|claim| &claim.figure).chain([&self.guess.figure])
+    }
+}
+
+/// A question that a run decides.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Guess {
+    /// The question.
+    pub ask: String,
+    /// The changes of the scenario that it is about, as `--set` takes them.
+    pub set: Vec<String>,
+    /// The figure that decides.
+    pub figure: Figure,
+    /// The answers, from the smallest figure to the largest.
+    pub choices: Vec<Choice>,
+    /// Why the run ends as it does, in one sentence.
+    pub why: String,
+    /// What that sentence says, in figures.
+    pub claims: Vec<Claim>,
+}
+
+impl Guess {
+    /// The number of the choice that a value of the figure makes right. Without a value, the last one is.
+    pub fn right(&self, value: Option<u64>) -> usize {
+        let fits = |it: &Choice| it.up_to.zip(value).is_some_and(|(most, value)| value <= most);
+        self.choices.iter().position(fits).unwrap_or(self.choices.len().saturating_sub(1))
+    }
+}
+
+/// An answer to a [`Guess`].
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Choice {
+    /// The answer.
+    pub text: String,
+    /// The largest figure for which it is right. The last choice has no limit.
+    pub up_to: Option<u64>,
+}
+
+/// Something for the reader to bring about, by faults and settings of his own.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Task {
+    /// The task.
+    pub text: String,
+    /// It is done if all of these are true.
+    pub goal: Vec<Claim>,
+    /// One way, in a sentence.
+    pub hint: String,
+    /// That way, as `--set` takes it.
+    pub solution: Vec<String>,
 }
 
 /// A step of a lesson: an event of the run, and what it means.
@@ -35,7 +105,7 @@ pub struct Lesson {
 pub struct LessonStep {
     /// The kind of the event, such as `leader.elected` or `node.crash`, or the id of a fault that begins.
     pub see: String,
-    /// Only an event of this partition.
+    /// Only an event of this partition. Default: of any but the metadata log and Kafka's own topics.
     pub partition: Option<String>,
     /// Only an event at this node.
     pub node: Option<String>,
@@ -55,6 +125,10 @@ pub struct Try {
     pub set: Vec<String>,
     /// What to look for.
     pub look: String,
+    /// The options of `trial run` that show it. Default: `--story`.
+    pub show: Option<String>,
+    /// What `look` says, in figures.
+    pub claims: Vec<Claim>,
 }
 
 /// A run that violates a promise on purpose.
@@ -102,6 +176,7 @@ lessons! {
     "20-a-rack-fails"
     "21-a-leader-dies-on-zookeeper"
     "22-zookeeper-is-down"
+    "23-the-coordinator-assigns"
 }
 
 /// All lessons, each with its name.
@@ -120,6 +195,11 @@ mod tests {
             assert!(lesson.steps.len() >= 4, "{name}");
             assert!(lesson.question.ends_with(['?', '.']) && lesson.answer.ends_with('.'), "{name}");
             assert!(!lesson.r#try.is_empty() && lesson.wrong.text.ends_with('.'), "{name}");
+            let claims =
+                lesson.r#try.iter().map(|it| &it.claims).chain([&lesson.claims, &lesson.guess.claims]);
+            assert!(claims.into_iter().all(|claims| !claims.is_empty()), "{name}");
+            let limits: Vec<u64> = lesson.guess.choices.iter().filter_map(|it| it.up_to).collect();
+            assert!(limits.len() + 1 == lesson.guess.choices.len() && limits.is_sorted(), "{name}");
         }
     }
 }

@@ -1,15 +1,19 @@
 //! The lessons as a web site: static files that work from a disk and from any web server.
 //!
-//! Every page has its recorded runs. With the simulator beside them, the pages also run what the reader changes.
+//! Every page has its first run recorded. With the simulator beside them, the pages run all others themselves, and
+//! what the reader changes. Without it, the changes that a page offers are recorded, too.
+
+use std::io::Write;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
+use lzma_rust2::{LzmaOptions, LzmaWriter};
 use serde_json::{Value, json};
 
 use crate::{
     escape::html::text as escaped,
     lesson::Lesson,
     studio::{
-        RunAnswer,
+        self, Limits, RunAnswer,
         page::{self, Source},
     },
 };
@@ -31,6 +35,8 @@ pub struct RecordedLesson {
     pub lesson: Lesson,
     /// The run of its scenario.
     pub run: RunAnswer,
+    /// The run that decides the guess.
+    pub guessed: Variant,
     /// The runs of the changes to try, and last the run that goes wrong.
     pub variants: Vec<Variant>,
 }
@@ -45,35 +51,87 @@ pub struct Variant {
     pub command: String,
     /// The name of its scenario. Empty if it is the lesson's own.
     pub origin: String,
-    /// The run.
+    /// The run. Only its text is needed if the site has the simulator.
     pub run: RunAnswer,
 }
+
+impl Variant {
+    fn data(&self) -> Value {
+        let Variant { what, look, command, origin, run } = self;
+        let answer = run.run.is_some().then_some(run);
+        json!({ "what": what, "text": look, "command": command, "origin": origin, "scenario": run.text, "answer": answer })
+    }
+}
+
+/// The runs of the start page.
+pub struct RecordedStart {
+    /// The run that it opens with.
+    pub run: RunAnswer,
+    /// The changes that it offers. `look` is the question before each.
+    pub variants: Vec<Variant>,
+}
+
+/// The scenario of the start page.
+pub const START: &str = "lessons/living-cluster";
+
+/// The changes that the start page offers: the button, what the question says before it, and what `--set` would take.
+pub const START_VARIANTS: [(&str, &str, &[&str]); 3] = [
+    (
+        "The same crash, but shop does not wait for copies (acks=1)",
+        "This time shop is told “stored” as soon as the leader alone has a record. The leader crashes.",
+        &["workload.0.producer.acks=\"1\""],
+    ),
+    (
+        "Cut the leader off, and shop does not wait for copies",
+        "The leader lives, and shop can reach it. But the other brokers and the controller cannot.",
+        &[
+            "workload.0.producer.acks=\"1\"",
+            r#"faults=[{"id":"cut","when":{"at":"4300ms"},"do":{"cut":{"sides":[["broker-1"],["broker-2","broker-3","controller-1"]]}},"for":"4s"}]"#,
+        ],
+    ),
+    (
+        "Crash both followers",
+        "The leader lives on, and shop waits for copies. Both followers crash.",
+        &[
+            r#"faults=[{"id":"crash","when":{"at":"4300ms"},"do":{"crash":{"node":"followers:orders-0"}},"for":"4s"}]"#,
+        ],
+    ),
+];
 
 /// The mark of a folder that this module has written.
 pub const MARK: &str = "<meta name=\"generator\" content=\"trial lessons\">";
 
 /// All files of the site. `simulator` is the simulator as WebAssembly.
-pub fn files(lessons: &[RecordedLesson], simulator: Option<&[u8]>) -> Vec<SiteFile> {
+pub fn files(start: &RecordedStart, lessons: &[RecordedLesson], simulator: Option<&[u8]>) -> Vec<SiteFile> {
     let file = |name: &str, text| SiteFile { name: name.into(), text };
     let mut files = vec![
-        file("index.html", index(lessons)),
+        file("index.html", index(start, lessons, simulator.is_some())),
         file("studio.css", page::style()),
         file("studio.js", page::programs()),
     ];
-    files.extend(simulator.map(|simulator| file("simulator.js", packed(simulator))));
+    if let Some(simulator) = simulator {
+        files.push(file("simulator.js", packed(simulator)));
+        let forms = studio::answer(r#"{ "catalogue": {} }"#, Limits::default());
+        files.push(file("forms.js", format!("globalThis.trialForms = {forms};\n")));
+    }
     files.extend((0..lessons.len()).map(|nth| lesson_page(lessons, nth, simulator.is_some())));
     files
 }
 
-/// The simulator as a script. A page that was opened from a disk can load scripts, but no other files.
+/// The simulator as a script. A page that was opened from a disk can load scripts, but no other files. `lzma.js` of the
+/// studio unpacks it.
 fn packed(simulator: &[u8]) -> String {
-    const LEVEL: u8 = 9;
-    let text = STANDARD.encode(miniz_oxide::deflate::compress_to_vec_zlib(simulator, LEVEL));
-    format!("globalThis.trialSimulator = '{text}';\n")
+    let pack = || {
+        let options = LzmaOptions { dict_size: 1 << 23, pb: 0, nice_len: 273, ..LzmaOptions::with_preset(9) };
+        let mut writer = LzmaWriter::new_use_header(Vec::new(), &options, Some(simulator.len() as u64))?;
+        writer.write_all(simulator)?;
+        writer.finish()
+    };
+    format!("globalThis.trialSimulator = '{}';\n", STANDARD.encode(pack().expect("memory can be written")))
 }
 
 fn lesson_page(lessons: &[RecordedLesson], nth: usize, simulator: bool) -> SiteFile {
-    let RecordedLesson { name, lesson, run, variants } = &lessons[nth];
+    let RecordedLesson { name, lesson, run, guessed, variants } = &lessons[nth];
     let address = |name: &str| format!("{name}.html");
     let place = |(at, text): (Option<usize>, &str)| {
         at.and_then(|at| lessons.get(at)).map(|it| json!([address(it.name), text, false]))
@@ -81,9 +139,7 @@ fn lesson_page(lessons: &[RecordedLesson], nth: usize, simulator: bool) -> SiteF
     let places = [(nth.checked_sub(1), "◀ Lesson before"), (Some(nth + 1), "Next lesson ▶")];
     let all = json!(["index.html", "All lessons", false]);
     let places: Vec<Value> = std::iter::once(all).chain(places.into_iter().filter_map(place)).collect();
-    let variants = variants
-        .iter()
-        .map(|it| json!({ "what": it.what, "text": it.look, "command": it.command, "origin": it.origin, "answer": it.run }));
+    let choices: Vec<&str> = lesson.guess.choices.iter().map(|it| it.text.as_str()).collect();
     let about = run.content.as_ref().and_then(|content| content["about"].as_str()).unwrap_or_default();
     let note = format!(
         "The runs of this page are recorded. To change the scenario yourself, install Trial and type: \
@@ -100,9 +156,11 @@ fn lesson_page(lessons: &[RecordedLesson], nth: usize, simulator: bool) -> SiteF
             "intro": lesson.intro,
             "about": about,
             "steps": lesson.steps.iter().map(|step| step.text.as_str()).collect::<Vec<_>>(),
+            "guess": { "ask": lesson.guess.ask, "choices": choices, "why": lesson.guess.why, "variant": guessed.data() },
+            "task": lesson.task.as_ref().map(|task| json!({ "text": task.text, "hint": task.hint })),
             "question": lesson.question,
             "answer": lesson.answer,
-            "variants": variants.collect::<Vec<_>>(),
+            "variants": variants.iter().map(Variant::data).collect::<Vec<_>>(),
             "next": lessons.get(nth + 1).map(|next| json!([address(next.name), next.lesson.title])),
         },
         "places": places,
@@ -113,12 +171,17 @@ fn lesson_page(lessons: &[RecordedLesson], nth: usize, simulator: bool) -> SiteF
     SiteFile { name: address(name), text: page::page(&title, &data, Source::Folder { simulator }).html }
 }
 
-/// The list of the lessons. It needs no programs.
-fn index(lessons: &[RecordedLesson]) -> String {
+/// The start page: a living cluster, and the list of the lessons.
+fn index(start: &RecordedStart, lessons: &[RecordedLesson], simulator: bool) -> String {
     let entry = |it: &RecordedLesson| {
         let (title, intro) = (escaped(&it.lesson.title), escaped(&it.lesson.intro));
         format!("<li><a href=\"{}.html\">{title}</a><p>{intro}</p></li>\n", it.name)
     };
     let entries: String = lessons.iter().map(entry).collect();
-    include_str!("index.html").replace("{{mark}}", MARK).replace("{{lessons}}", &entries)
+    let frame = include_str!("index.html").replace("{{mark}}", MARK).replace("{{lessons}}", &entries);
+    let data = json!({
+        "start": { "first": start.run, "variants": start.variants.iter().map(Variant::data).collect::<Vec<_>>() },
+        "engine": simulator.then_some("browser"),
+    });
+    page::framed(&frame, "Kafka by watching", &data, Source::Folder { simulator }).html
 }

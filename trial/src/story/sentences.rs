@@ -66,8 +66,9 @@ impl Words<'_> {
                     Some(since) => {
                         let silent =
                             seconds(u64::try_from(self.at.since(since).as_nanos()).unwrap_or(u64::MAX), 1);
-                        let text =
-                            format!("{name} has been silent for {silent} s: the controller fences it.");
+                        let text = format!(
+                            "{name} stopped {silent} s ago, and sends no heartbeats: the controller fences it."
+                        );
                         self.sentence(92, text)
                     }
                     None => self.sentence(92, format!("The controller fences {name}.")),
@@ -135,7 +136,7 @@ impl Words<'_> {
                 if from > to && !partition.is_metadata() =>
             {
                 let before = format!(
-                    "{} removes the records {to} to {} that the leader does not have, in ",
+                    "{} cuts the records {to} to {} off its log, to follow the leader of ",
                     self.me(),
                     from.0 - 1
                 );

@@ -158,13 +158,14 @@ impl Teller {
         if lost == 0 {
             return None;
         }
-        let before = format!("{} has lost {lost} records {why}, in ", names.node_name(node));
+        let before = format!("{} has lost its copy of {lost} records {why}, in ", names.node_name(node));
         Some(Moment::new(at, 80, &before, names.partition_name(*partition), "."))
     }
 
     /// A process has ended. Faults that end one are told already.
     fn stopped(&mut self, at: Instant, node: NodeId, how: Stop, names: &RunNames) -> Option<Moment> {
-        self.silent.insert(node, at);
+        // A process that was paused has been silent since then.
+        self.silent.entry(node).or_insert(at);
         self.transactions.stopped(node);
         self.zookeeper.stopped(node);
         self.had_stopped.push(node);

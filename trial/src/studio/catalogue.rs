@@ -16,11 +16,17 @@ pub fn all() -> Value {
         row.into_iter().map(|(name, value)| (name.to_string(), Value::from(value))).collect::<Map<_, _>>()
     });
     let at_once = Action::ALL.iter().filter(|(_, about, _)| about.length == Length::AtOnce);
+    let mut scenarios: Vec<&str> = shipped().iter().map(|it| it.name).collect();
+    // Lessons first, and last what serves Trial's own tests.
+    let is_in = |name: &str, folders: &[&str]| folders.iter().any(|folder| name.starts_with(folder));
+    scenarios.sort_by_key(|name| {
+        (!is_in(name, &["lessons/"]), is_in(name, &["bench/", "gate/", "regressions/", "soak/"]))
+    });
     json!({
         "schema": schemars::schema_for!(Scenario),
         "settings": settings.collect::<Vec<_>>(),
         "at_once": at_once.map(|(name, ..)| name).collect::<Vec<_>>(),
         "selectors": Selector::FORMS,
-        "scenarios": shipped().iter().map(|it| it.name).collect::<Vec<_>>(),
+        "scenarios": scenarios,
     })
 }

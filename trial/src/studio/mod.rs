@@ -97,6 +97,10 @@ pub fn answer(request: &str, limits: Limits) -> String {
             Ok(answer) => written(serde_json::to_string(&answer)),
             Err(why) => error(why),
         },
+        // A browser must load every byte of the simulator, so its pages bring all else with them.
+        Ok(_) if cfg!(target_family = "wasm") => {
+            error("the simulator for browsers only runs scenarios".into())
+        }
         Ok(Request::View { text, took_ms }) => match whole::page(&text, took_ms, limits) {
             Ok(html) => json!({ "html": html }).to_string(),
             Err(why) => error(why),

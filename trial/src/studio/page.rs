@@ -5,18 +5,20 @@
 
 use serde_json::Value;
 
-use crate::escape::html::text as escaped;
+use crate::{escape::html::text as escaped, picture};
 
 /// The frame of every page.
 const PAGE: &str = include_str!("assets/page.html");
 
 /// The style. The colours, the letters and the tables are those of `trial view`.
-const STYLES: [&str; 2] = [include_str!("../view/assets/style.css"), include_str!("assets/studio.css")];
+const STYLES: [&str; 3] =
+    [include_str!("../view/assets/style.css"), picture::STYLE, include_str!("assets/studio.css")];
 
 /// The programs, in the order in which the browser runs them. They share one scope; each file has one job.
-const PROGRAMS: [&str; 19] = [
+const PROGRAMS: [&str; 24] = [
     include_str!("../view/assets/text.js"),
     include_str!("../view/assets/theme.js"),
+    include_str!("assets/lzma.js"),
     include_str!("assets/engines.js"),
     include_str!("assets/spans.js"),
     include_str!("assets/versions.js"),
@@ -30,7 +32,11 @@ const PROGRAMS: [&str; 19] = [
     include_str!("assets/edit.js"),
     include_str!("assets/file.js"),
     include_str!("assets/telling.js"),
+    include_str!("assets/link.js"),
+    include_str!("assets/taps.js"),
     include_str!("assets/lesson.js"),
+    include_str!("assets/handout.js"),
+    include_str!("assets/start.js"),
     include_str!("assets/whole.js"),
     include_str!("assets/keys.js"),
     include_str!("assets/main.js"),
@@ -44,7 +50,7 @@ pub fn style() -> String {
 /// The programs of all pages as one.
 pub fn programs() -> String {
     // `'use strict'` must come first, and each file begins with it.
-    PROGRAMS.iter().map(|program| format!("{program}\n")).collect()
+    picture::PROGRAMS.iter().chain(&PROGRAMS).map(|program| format!("{program}\n")).collect()
 }
 
 /// How a page gets its style, its programs and its engine.
@@ -72,6 +78,11 @@ pub struct StudioPage {
 /// The browser runs only scripts that carry the page's own key. The key is a hash of the data, so no name in the data
 /// can contain it.
 pub fn page(title: &str, data: &Value, source: Source) -> StudioPage {
+    framed(PAGE, title, data, source)
+}
+
+/// Makes a page with the studio's programs in another frame. The frame names its parts as `page.html` does.
+pub(crate) fn framed(frame: &str, title: &str, data: &Value, source: Source) -> StudioPage {
     // Inside a script element, only `<` can end the element.
     let data = data.to_string().replace('<', "\\u003c");
     let key = blake3::hash(data.as_bytes()).to_hex().to_string();
@@ -96,8 +107,8 @@ pub fn page(title: &str, data: &Value, source: Source) -> StudioPage {
     let title = escaped(title);
     let parts =
         [("title", &title), ("policy", &policy), ("style", &style), ("data", &data), ("programs", &programs)];
-    let mut html = String::with_capacity(PAGE.len() + style.len() + data.len() + programs.len());
-    for (nth, piece) in PAGE.split("{{").enumerate() {
+    let mut html = String::with_capacity(frame.len() + style.len() + data.len() + programs.len());
+    for (nth, piece) in frame.split("{{").enumerate() {
         match piece.split_once("}}") {
             Some((name, rest)) if nth > 0 => {
                 let part = parts.iter().find(|(known, _)| *known == name);
@@ -126,6 +137,11 @@ mod tests {
     /// A script that contained one of these strings would end its own element.
     #[test]
     fn no_program_ends_its_element() {
-        assert!(PROGRAMS.iter().all(|it| !it.contains("</script") && !it.contains("<!--")));
+        assert!(
+            picture::PROGRAMS
+                .iter()
+                .chain(&PROGRAMS)
+                .all(|it| !it.contains("</script") && !it.contains("<!--"))
+        );
     }
 }

@@ -11,11 +11,12 @@ use std::{
 
 use serde::Serialize;
 use trial_model::{printable::printable, time::Instant};
-use trial_sim::{Options, Run, Scenario, judge::losses::LostRecords, simulate};
+use trial_sim::{Options, Run, Scenario, judge::losses::LostRecords, simulate, trace::causes::CauseRecorder};
 
 use super::tracks::{Track, Tracks};
 use crate::{
-    lesson::{Lesson, follow},
+    lesson::{Follower, Lesson, follow},
+    picture::{Film, FilmedRun},
     report::{
         Summary, clients,
         summary::{Broken, Circumstances},
@@ -24,6 +25,9 @@ use crate::{
     scenario::{file::Length, values::Seed},
     story::{Ending, LINES, Story},
 };
+
+/// The picture of the cluster ends after this many events. Each needs memory for its cause.
+const FILMED_EVENTS: usize = 400_000;
 
 /// What a run may take. A page has to answer soon, and a mistake in a scenario must not stop the machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,6 +143,8 @@ pub struct ShownRun {
     pub acked: u64,
     /// The number of records that consumers read.
     pub delivered: u64,
+    /// The longest wait of a producer for an acknowledgement.
+    pub longest_wait: u64,
     /// Acknowledged records that are gone at the end.
     pub lost: Vec<LostRecords>,
     /// Records that producers gave up, by the error that the application got.
@@ -151,6 +157,12 @@ pub struct ShownRun {
     pub story: Vec<(u64, String)>,
     /// For each step of the lesson that happened, its time and its event.
     pub steps: Vec<(u64, String)>,
+    /// Which answer to the lesson's guess is right for this run.
+    pub right_choice: Option<usize>,
+    /// Whether the run does the lesson's task.
+    pub is_task_done: bool,
+    /// What the picture of the cluster shows.
+    pub film: Film,
     /// See [`Tracks::prints`].
     pub prints: Vec<u32>,
     /// The number of events.
@@ -193,15 +205,17 @@ pub fn run(scenario: &Scenario, lesson: Option<&Lesson>, limits: Limits) -> Show
     let (story, story_reader) = Story::new();
     let (mut options, exceeded) = limits.options(tracks.counter());
     options.readers = vec![Box::new(tracks_reader), Box::new(story_reader)];
-    let follower = lesson.map(|lesson| {
+    let taught = lesson.map(|lesson| {
         let (follower, reader) = follow(lesson);
         options.readers.push(reader);
-        follower
+        (lesson, follower)
     });
+    let recorder = CauseRecorder::up_to(FILMED_EVENTS);
+    options.scribe = Some(recorder.clone());
     let run = simulate(scenario, scenario.seed.unwrap_or(Seed(1)).0, options);
     let summary = Summary::of(scenario, &run, &limits.circumstances(&exceeded, 0));
-    let steps = follower.map_or(Vec::new(), |follower| follower.seen());
-    shown(&run, &summary, &tracks, &story, steps.into_iter().map(|seen| (seen.at, seen.event)))
+    let film = Film::of(&FilmedRun::whole(&run, &recorder.take()));
+    shown(&run, &summary, &tracks, &story, film, taught.as_ref())
 }
 
 fn shown(
@@ -209,7 +223,8 @@ fn shown(
     summary: &Summary,
     tracks: &Tracks,
     story: &Story,
-    steps: impl Iterator<Item = (Instant, String)>,
+    film: Film,
+    taught: Option<&(&Lesson, Follower)>,
 ) -> ShownRun {
     let micros = |at: Instant| at.0 / 1_000;
     let clean = |text: &str| printable(text).into_owned();
@@ -226,6 +241,8 @@ fn shown(
         ended: it.ended.map(micros),
         what: clean(&it.what),
     };
+    let steps = taught.map_or(Vec::new(), |(_, follower)| follower.seen());
+    let waits = run.clients.producers.iter().flat_map(|it| it.waits.into_iter().chain(it.waits_in_faults));
     let moments = story.moments(&Ending::from(run), LINES);
     ShownRun {
         digest: summary.short_digest().into(),
@@ -237,12 +254,18 @@ fn shown(
         clients: clients::lines(&run.clients).iter().map(|line| clean(line)).collect(),
         acked: summary.records().0,
         delivered: summary.records().1,
+        longest_wait: waits.map(|it| it.longest / 1_000).max().unwrap_or(0),
         lost: run.lost.clone(),
         given_up: run.given_up.iter().map(|(error, records)| (error.name(), *records)).collect(),
         faults: run.faults.iter().map(fault).collect(),
         tracks: tracks.all(),
         story: moments.iter().map(|moment| (micros(moment.at), clean(&moment.to_string()))).collect(),
-        steps: steps.map(|(at, event)| (micros(at), clean(&event))).collect(),
+        steps: steps.iter().map(|seen| (micros(seen.at), clean(&seen.event))).collect(),
+        right_choice: taught.map(|(lesson, it)| lesson.guess.right(it.measured(&lesson.guess.figure, run))),
+        is_task_done: taught.is_some_and(|(lesson, it)| {
+            lesson.task.as_ref().is_some_and(|task| task.goal.iter().all(|claim| it.holds(claim, run)))
+        }),
+        film,
         prints: tracks.prints(),
         events: summary.event_count(),
         settle_began: run.settle_began.map(micros),

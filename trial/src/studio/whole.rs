@@ -60,6 +60,8 @@ pub fn page(text: &str, took_ms: u64, limits: Limits) -> Result<String, String> 
         partition: case.as_ref().and_then(|case| case.focus.partition),
         chain: &chain,
         decision,
+        lost: &summary.lost,
+        lesson: &[],
     };
     Ok(view::page(&viewed, Window::ALL, EVENTS)?.html)
 }

@@ -20,12 +20,13 @@ use super::{
     marks, messages,
     parallel::both,
     part::EarlierPart,
-    requests,
+    remarks, requests,
     text::visible,
     texts,
 };
 use crate::{
     explain::Line,
+    picture::{Film, FilmedRun},
     report::words::{grouped, seconds},
 };
 
@@ -41,8 +42,14 @@ pub struct RunData {
 
 impl RunData {
     /// The data of a run within a window. If the window has more than `most` events, those around the violation or the
-    /// first fault are taken. Refuses a window without events, with the reason.
-    pub fn of(run: &ViewedRun<'_>, window: Window, most: usize) -> Result<RunData, String> {
+    /// first fault are taken. Refuses a window without events, with the reason. Only a page of one run
+    /// has room for the picture of the cluster.
+    pub fn of(
+        run: &ViewedRun<'_>,
+        window: Window,
+        most: usize,
+        has_picture: bool,
+    ) -> Result<RunData, String> {
         let record = run.record;
         let range = shown(run, window, most);
         if range.is_empty() {
@@ -69,6 +76,15 @@ impl RunData {
         let events = events.finish(&mut columns);
         columns.append(of_messages);
         let requests = requests::add(&mut columns, record, &lanes, range.clone());
+        let film = Film::of(&FilmedRun {
+            record,
+            range: range.clone(),
+            names: run.names,
+            faults: run.faults,
+            lost: run.lost,
+            partition: run.partition,
+            around: run.violations.first().map(|it| it.at),
+        });
         let description = json!({
             "name": visible(run.name),
             "about": visible(&run.about),
@@ -83,6 +99,8 @@ impl RunData {
             "events": events,
             "messages": messages,
             "requests": requests,
+            "remarks": remarks::of(run, &film, range.clone()),
+            "film": has_picture.then_some(&film),
             "state": state.description,
             "initial": state.initial,
             "partition": state.partition,

@@ -1,6 +1,6 @@
 //! Puts the page together: one HTML file with its style, its programs, the report as text, and the data.
 
-use crate::escape::html::text as escaped;
+use crate::{escape::html::text as escaped, picture};
 
 /// The page of one run or of two.
 const PAGE: &str = include_str!("assets/page.html");
@@ -13,7 +13,7 @@ const CAMPAIGN: &str = include_str!("assets/campaign.html");
 const STYLE: &str = include_str!("assets/style.css");
 
 /// The programs, in the order in which the browser runs them. They share one scope; each file has one job.
-const PROGRAMS: [&str; 31] = [
+const PROGRAMS: [&str; 32] = [
     include_str!("assets/data.js"),
     include_str!("assets/text.js"),
     include_str!("assets/requests.js"),
@@ -41,6 +41,7 @@ const PROGRAMS: [&str; 31] = [
     include_str!("assets/keys.js"),
     include_str!("assets/pointer.js"),
     include_str!("assets/side.js"),
+    include_str!("assets/beside.js"),
     include_str!("assets/pair.js"),
     include_str!("assets/difference.js"),
     include_str!("assets/page.js"),
@@ -94,13 +95,13 @@ pub fn page(title: &str, report: &str, data: &PageData<'_>) -> String {
     let parts = [
         ("title", &*escaped(title)),
         ("key", &key),
-        ("style", STYLE),
+        ("style", &[STYLE, picture::STYLE].concat()),
         ("report", &escaped(report)),
         ("difference", difference),
         ("canvases", &each(CANVASES)),
         ("panels", &each(PANELS)),
         ("data", &data),
-        ("programs", &programs(&PROGRAMS, &key)),
+        ("programs", &programs(&[&picture::PROGRAMS[..], &PROGRAMS].concat(), &key)),
     ];
     filled(PAGE, &parts)
 }

@@ -8,6 +8,7 @@
 //! - `state`: what an event changes, so that the page can show the state at any moment. `changes` finds this out for a
 //!   whole run.
 //! - `marks`: which events matter at every zoom.
+//! - `remarks`: sentences about single events, such as the loss of records.
 //! - `text`, `columns`: how texts and numbers become small.
 //! - `part`: a part of a run that is too long to be kept as a whole.
 //! - `parallel`: the use of two processors.
@@ -31,6 +32,7 @@ mod messages;
 mod pair;
 mod parallel;
 mod part;
+mod remarks;
 mod requests;
 mod state;
 pub(crate) mod text;
@@ -39,6 +41,7 @@ mod texts;
 use trial_model::{time::Instant, units::TopicPartition};
 use trial_sim::{
     check::{JudgeSetup, Violation},
+    judge::losses::LostRecords,
     run::FaultRecord,
     trace::{causes::CausalTrace, names::RunNames},
 };
@@ -50,7 +53,7 @@ pub use self::{
     texts::{EventTexts, TextCollector},
 };
 use self::{data::RunData, html::PageData};
-use crate::explain::Line;
+use crate::{explain::Line, lesson::Seen};
 
 /// A run to look at.
 pub struct ViewedRun<'a> {
@@ -88,6 +91,10 @@ pub struct ViewedRun<'a> {
     pub chain: &'a [Line],
     /// The wrong decision and what contradicts it, as in the report.
     pub decision: Option<(String, Option<String>)>,
+    /// The acknowledged records that are lost.
+    pub lost: &'a [LostRecords],
+    /// The steps of the lesson whose run this is: time, event and text.
+    pub lesson: &'a [(Seen, String)],
 }
 
 /// A part of a run, both ends included.
@@ -121,7 +128,7 @@ pub struct ViewedPage {
 /// Makes the page of a run. If the window has more than `most` events, those around the violation or the first fault
 /// are shown. Refuses a window without events, with the reason.
 pub fn page(run: &ViewedRun<'_>, window: Window, most: usize) -> Result<ViewedPage, String> {
-    let RunData { packed, events, left_out } = RunData::of(run, window, most)?;
+    let RunData { packed, events, left_out } = RunData::of(run, window, most, true)?;
     let title = format!("{} {}: Trial", run.verdict, run.name);
     let html = html::page(&title, &run.report, &PageData::One(&packed));
     Ok(ViewedPage { html, events, left_out })

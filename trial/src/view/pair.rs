@@ -36,7 +36,8 @@ pub fn pair(runs: &[ComparedRun<'_>; 2], window: Window, most: usize) -> Result<
     let parting = parting_of([0, 1].map(|nth| (runs[nth].viewed.record, runs[nth].viewed.names)));
     let window = common_window(runs, parting.as_ref(), window, most);
     let [a, b] = runs;
-    let [one, other] = [RunData::of(&a.viewed, window, most)?, RunData::of(&b.viewed, window, most)?];
+    let [one, other] =
+        [RunData::of(&a.viewed, window, most, false)?, RunData::of(&b.viewed, window, most, false)?];
     let settings = settings_apart(a.scenario, b.scenario);
     let mut settings: Vec<[String; 3]> = settings.iter().filter(|it| is_setting(it)).map(setting).collect();
     // A scenario without a seed gets one from the command line.
@@ -255,6 +256,8 @@ mod tests {
                 partition: None,
                 chain: &[],
                 decision: None,
+                lost: &[],
+                lesson: &[],
             },
             scenario: &scenario,
             summary: Some(&summaries[nth]),

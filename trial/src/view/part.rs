@@ -129,6 +129,8 @@ mod tests {
                 partition: None,
                 chain: &[],
                 decision: None,
+                lost: &[],
+                lesson: &[],
             };
             page(&viewed, window, 1_000_000).expect("the window has events").html
         };

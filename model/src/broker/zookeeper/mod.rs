@@ -35,6 +35,8 @@ pub(super) struct OnZooKeeper {
     active: Option<NodeId>,
     /// The newest controller epoch that the broker has seen.
     controller_epoch: LeaderEpoch,
+    /// The newest connection on which the controller of that epoch has sent a request.
+    connection: ConnectionId,
     /// The states of its replicas by LeaderAndIsr. The metadata may be older or newer.
     roles: FlatMap<TopicPartition, PartitionImage>,
     /// Set during a controlled shutdown.
@@ -90,6 +92,7 @@ impl Broker {
             controller: ZooKeeperController::new(&self.setup, &self.config, config),
             active: None,
             controller_epoch: LeaderEpoch(0),
+            connection: ConnectionId(0),
             roles: FlatMap::new(),
             leaving: None,
         }));

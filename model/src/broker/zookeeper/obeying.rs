@@ -47,18 +47,23 @@ impl Broker {
         let error = is_refused
             .then_some(ErrorCode::StaleBrokerEpoch)
             .or(is_stale.then_some(ErrorCode::StaleControllerEpoch));
+        let is_late = controller_epoch == own.controller_epoch && caller.connection < own.connection;
         let api = request.api();
         effects.note(Event::ControlRequestHandled {
             api,
             controller,
             epoch: controller_epoch,
             broker_epoch,
+            is_late,
             error,
         });
         if let Some(error) = error {
             return effects.reply(caller, request.refused(error));
         }
         own.controller_epoch = controller_epoch;
+        if !is_late {
+            own.connection = caller.connection;
+        }
         let done = ControlResponse { error: None };
         let response = match request {
             Request::LeaderAndIsr(it) => {

@@ -22,6 +22,7 @@ mod late_beginnings;
 mod late_ends;
 mod late_identities;
 mod late_markers;
+mod late_metadata;
 mod lost_group_epochs;
 mod lost_group_state;
 mod lost_markers;
@@ -29,6 +30,7 @@ mod lost_places;
 mod lost_replicas;
 mod lost_transaction_state;
 mod lowered_version;
+mod misread_epochs;
 mod missing_snapshots;
 mod old_changelog_ends;
 mod old_timeouts;
@@ -52,6 +54,8 @@ mod untruncated_followers;
 mod unwritten_states;
 mod throttled_clients;
 mod wall_clocks;
+
+pub(super) use self::late_metadata::takes_late_metadata;
 
 pub(crate) use self::{
     late_batches::LateBatches, late_markers::LateMarkers, lowered_version::LoweredVersion,
@@ -95,8 +99,10 @@ excuses! {
     untruncated_followers
     lost_replicas
     trusted_restarts
+    late_metadata
     raised_min_insync
     damaged_files
+    misread_epochs
     close_elections
     returning_copies
     fetched_records

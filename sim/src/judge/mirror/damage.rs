@@ -1,12 +1,14 @@
 //! Records that damaged files have taken from the replicas of a partition.
 
 use trial_model::{
+    disk::FileKind,
     event::Event,
     time::Instant,
     units::{NodeId, Offset},
 };
 
 use super::Partition;
+use crate::{scenario::damage::Damage, world::disk::DamageDone};
 
 /// Records that a replica no longer has, or cannot return, because a file of its log was damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,8 +41,30 @@ impl DamagedRecords {
 }
 
 impl Partition {
-    /// A file of the replica on `node` was damaged. The last file of a log ends where the log does.
-    pub(super) fn damage(&mut self, damaged: DamagedRecords) {
+    /// A file of the replica on `node` was damaged.
+    pub(super) fn file_damaged(&mut self, since: Instant, node: NodeId, file: FileKind, done: &DamageDone) {
+        let changes_a_byte = matches!(done.damage, Damage::ByteFlipped | Damage::ByteMissing);
+        if let Some((from, to)) = done.records {
+            self.damage(DamagedRecords {
+                node,
+                from,
+                to,
+                since,
+                stops_readers: changes_a_byte,
+                replaced: None,
+            });
+        }
+        match file {
+            FileKind::ProducerSnapshot(_) if done.damage == Damage::FileMissing => {
+                self.lack_snapshot.push(node)
+            }
+            FileKind::LeaderEpochs if changes_a_byte => self.damaged_epochs.push(node),
+            _ => {}
+        }
+    }
+
+    /// Records of a replica were damaged. The last file of a log ends where the log does.
+    fn damage(&mut self, damaged: DamagedRecords) {
         let end = self.replica(damaged.node).map_or(damaged.to, |replica| replica.end.max(damaged.from));
         let to = if damaged.to == Offset(u64::MAX) { end } else { damaged.to };
         self.damaged.push(DamagedRecords { to, ..damaged });

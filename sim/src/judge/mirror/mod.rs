@@ -23,7 +23,7 @@ mod transactions;
 
 use rustc_hash::FxHashMap;
 use trial_model::{
-    disk::{Dir, FileKind},
+    disk::Dir,
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
     protocol::features::TRANSACTION_VERSION,
     time::Instant,
@@ -45,7 +45,6 @@ use self::{partition::ProcessEnd, topic_names::TopicNames};
 use super::excuse::ThrottledClients;
 use crate::{
     judge::setup::{JudgeSetup, TopicRules},
-    scenario::damage::Damage,
     trace::{
         names::is_internal,
         world_event::{Phase, Stop, WorldEvent},
@@ -659,16 +658,8 @@ impl Cluster {
             WorldEvent::FaultBegan { id, .. } => self.faults.push(id.clone()),
             WorldEvent::FaultEnded { id } => self.faults.retain(|fault| fault != id),
             WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } => {
-                if let (Dir::Log(id), Some((from, to))) = (file.dir, done.records) {
-                    let stops_readers = matches!(done.damage, Damage::ByteFlipped | Damage::ByteMissing);
-                    let (node, since, replaced) = (*node, now, None);
-                    let damaged = DamagedRecords { node, from, to, since, stops_readers, replaced };
-                    self.partition_mut(id).damage(damaged);
-                }
-                if let (Dir::Log(id), FileKind::ProducerSnapshot(_), Damage::FileMissing) =
-                    (file.dir, file.kind, done.damage)
-                {
-                    self.partition_mut(id).lack_snapshot.push(*node);
+                if let Dir::Log(id) = file.dir {
+                    self.partition_mut(id).file_damaged(now, *node, file.kind, done);
                 }
             }
             WorldEvent::DiskDamaged { node, .. } => {

@@ -175,6 +175,8 @@ pub struct Partition {
     pub read_followers: Vec<NodeId>,
     /// The brokers from which a producer snapshot was removed since they last opened this log.
     pub lack_snapshot: Vec<NodeId>,
+    /// The replicas in whose `leader-epoch-checkpoint` a byte was changed.
+    pub damaged_epochs: Vec<NodeId>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
     pub may_forget_transactions: bool,
     /// Whether a broker on ZooKeeper has stayed in the ISR although it lost records in a restart.
@@ -213,6 +215,7 @@ impl Partition {
             lacks_marker: false,
             read_followers: Vec::new(),
             lack_snapshot: Vec::new(),
+            damaged_epochs: Vec::new(),
             may_forget_transactions: false,
             trusts_restarted: false,
             damaged: Vec::new(),

@@ -3,13 +3,18 @@
 //! The simulation only writes the notes down. The thread of the observers reads them and builds the record, so that
 //! neither waits for the other.
 
-use std::{collections::VecDeque, hash::Hasher};
+use std::{
+    collections::VecDeque,
+    hash::{Hash, Hasher},
+};
 
 use rustc_hash::FxHasher;
 use trial_model::{
     disk::{DiskReply, DiskRequest, DiskTag, FileName},
+    event::Payload,
     machine::{Channel, Input, Outgoing},
     protocol::{ApiKey, PartitionRef, Request, Response, TopicRef, metadata::PartitionMetadata},
+    record::batch::Batch,
     time::Instant,
     units::{CorrelationId, NodeId, TopicPartition},
 };
@@ -153,6 +158,8 @@ fn of_request(request: &Request, content: &mut VecDeque<MessageContent>) {
                 partition: partition(&it.partition)?,
                 stamp: it.batch.header().producer,
                 content: hash_of(it.batch.records()),
+                crc: it.batch.header().crc,
+                first: first_record(&it.batch),
                 count: it.batch.header().record_count,
                 transactional: it.batch.is_transactional(),
             })
@@ -204,6 +211,18 @@ fn partition(named: &PartitionRef) -> Option<TopicPartition> {
         TopicRef::Id(topic) => Some(TopicPartition::new(topic, named.partition)),
         TopicRef::Name(_) => None,
     }
+}
+
+/// A number that identifies a record by its payload.
+pub fn fingerprint(payload: &Payload) -> u64 {
+    let mut hasher = FxHasher::default();
+    payload.hash(&mut hasher);
+    hasher.finish()
+}
+
+fn first_record(batch: &Batch) -> u64 {
+    let Some(Ok(record)) = batch.decode_records().next() else { return 0 };
+    fingerprint(&Payload::of(record.value, record.headers.into_iter().next().and_then(|it| it.value)))
 }
 
 fn hash_of(bytes: &[u8]) -> u64 {

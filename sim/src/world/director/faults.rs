@@ -67,6 +67,8 @@ pub struct FaultBuilder<'a> {
     pub heals: Option<Option<String>>,
     /// Whether all its nodes are in a state in which it does nothing.
     pub is_idle: bool,
+    /// The groups of nodes that a cut parts.
+    pub sides: Vec<NodeSet>,
 }
 
 impl<'a> FaultBuilder<'a> {
@@ -84,6 +86,7 @@ impl<'a> FaultBuilder<'a> {
             returns: None,
             heals: None,
             is_idle: false,
+            sides: Vec::new(),
         };
         let lasts = fault.lasts.map(|lasts| lasts.0);
         built.act(&fault.act, lasts);
@@ -320,6 +323,7 @@ impl<'a> FaultBuilder<'a> {
         let links = self.links().of_cut(sides, &groups, if one_way { " → " } else { " | " });
         self.what = format!("cut{links}");
         self.nodes = taken;
+        self.sides.clone_from(&groups);
         for (a, from) in groups.iter().enumerate() {
             for (b, to) in groups.iter().enumerate() {
                 if a != b && !(one_way && a > b) {

@@ -215,7 +215,7 @@ impl Plan {
         let (racks, victims, rng) = (&self.racks, &self.victims, &mut planned.rng);
         let context = SelectorContext { view, names, racks, victims, rng };
         let built = FaultBuilder::build(&planned.fault, planned.fired, now, context);
-        let FaultBuilder { nodes, what, begin, undo, later, returns, heals, is_idle, .. } = built;
+        let FaultBuilder { nodes, what, begin, undo, later, returns, heals, is_idle, sides, .. } = built;
         let lasts = planned.fault.lasts.map(|lasts| lasts.0);
         let has_effect = heals.is_some() || (!is_idle && begin.iter().any(hits_something));
         let id = planned.fault.id.clone();
@@ -230,7 +230,7 @@ impl Plan {
             nodes: (!hit.is_empty()).then_some(hit),
         }));
         out.extend(begin);
-        self.records.push(FaultRecord { id: id.clone(), at: now, ended: None, what, hit: has_effect });
+        self.records.push(FaultRecord { id: id.clone(), at: now, ended: None, what, hit: has_effect, sides });
         let record = self.records.len() - 1;
         for (after, control) in later {
             self.schedule(now + after, Due::Do(control));

@@ -1,7 +1,5 @@
 //! Compares what the lessons on queues, racks and ZooKeeper say with what their runs do.
 
-use trial_sim::{Options, Run, simulate};
-
 use super::*;
 use crate::story::{Ending, Story};
 

@@ -19,6 +19,7 @@ use trial_sim::{
 use crate::{
     cli::{Common, Exit, Output, interrupt, progress},
     explain::{Case, CauseRecorder, Line, setup_of},
+    lesson::{Follower, Seen, follow, lessons},
     live::recording,
     report::{
         Summary, Verdict,
@@ -82,6 +83,7 @@ pub struct LoadedRun {
     partition: Option<TopicPartition>,
     chain: Vec<Line>,
     decision: Option<(String, Option<String>)>,
+    lesson: Vec<(Seen, String)>,
 }
 
 impl LoadedRun {
@@ -100,6 +102,10 @@ impl LoadedRun {
         if earlier.is_none() {
             readers.push(Box::new(texts.clone()));
         }
+        let lesson =
+            lessons().into_iter().find(|(name, _)| *name == it.scenario.name).map(|(_, lesson)| lesson);
+        let (follower, reader) = lesson.as_ref().map(follow).unzip();
+        readers.extend(reader);
         let (mut summary, run, record) = again(&it, readers, recorder.unwrap_or_default(), common);
         if interrupt::interrupted() {
             return Err(Exit::Interrupted);
@@ -164,6 +170,11 @@ impl LoadedRun {
             partition,
             chain,
             decision,
+            lesson: follower
+                .iter()
+                .flat_map(Follower::seen)
+                .zip(lesson.into_iter().flat_map(|it| it.steps).map(|it| it.text))
+                .collect(),
         })
     }
 
@@ -205,6 +216,7 @@ impl LoadedRun {
             partition: None,
             chain: Vec::new(),
             decision: None,
+            lesson: Vec::new(),
         })
     }
 
@@ -228,6 +240,8 @@ impl LoadedRun {
             partition: self.partition,
             chain: &self.chain,
             decision: self.decision.clone(),
+            lost: self.summary.as_ref().map_or(&[], |it| &it.lost),
+            lesson: &self.lesson,
         }
     }
 

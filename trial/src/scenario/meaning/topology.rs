@@ -15,6 +15,9 @@ use crate::scenario::{
     values::{Ratio, Selector},
 };
 
+/// The help for an assignment that does not fit.
+const UNASSIGN: &str = "remove `assignment`, and the controller places the replicas";
+
 /// The largest number of brokers, and of controllers.
 pub const SERVERS: u32 = 1_000;
 /// The largest number of partitions of all topics together.
@@ -208,7 +211,9 @@ fn replicas(it: &mut Checker<'_>, topic: &Topic, at: JsonLocation<'_>) {
             assignment.len()
         );
         let problem = Problem::new(title, at_list.name(), "needs one list for each partition");
-        it.report(problem.with_context(at.key("partitions").bytes(), "partitions"));
+        it.report(
+            problem.with_context(at.key("partitions").bytes(), "partitions").with_help(UNASSIGN.to_string()),
+        );
     }
     for (i, replicas) in assignment.iter().enumerate() {
         if replicas.is_empty() {
@@ -225,7 +230,9 @@ fn replicas(it: &mut Checker<'_>, topic: &Topic, at: JsonLocation<'_>) {
                     at_list.nth(i).nth(j).bytes(),
                     "unknown broker",
                 );
-                it.report(problem.with_context(brokers_at.clone(), "brokers"));
+                it.report(
+                    problem.with_context(brokers_at.clone(), "brokers").with_help(UNASSIGN.to_string()),
+                );
             } else if replicas[..j].contains(broker) {
                 let title = format!("broker {broker} is listed twice for {}-{i}", topic.name);
                 it.report_at(at_list.nth(i).nth(j), title, "second time");

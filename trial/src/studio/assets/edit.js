@@ -21,6 +21,8 @@ class ChangePanel {
     this.forms = null;
     /** The id of the fault whose form is open. */
     this.fault = '';
+    /** Stands in the place of forms on a page that cannot run scenarios. @type {string | null} */
+    this.note = null;
     /** The sections that are open. @type {Set<string>} */
     this.open = new Set();
   }
@@ -44,9 +46,11 @@ class ChangePanel {
     const { forms } = this;
     const { content } = this.versions.current.answer;
     if (!forms || !content) {
-      const text = forms ? 'The file is not JSON. Undo the change, or mend the text.' : 'The forms are loading …';
+      const text = forms ? 'The file is not JSON. Undo the change, or mend the text.' : (this.note ?? 'The forms are loading …');
       return this.body.replaceChildren(element('p', {}, text));
     }
+    // What was typed stays until its run is there.
+    if (this.versions.busy && this.body.querySelector('.fault-form')) return;
     forms.content = content;
     const focus = /** @type {HTMLElement | null} */ (document.activeElement)?.dataset.path;
     const schema = forms.catalogue.schema;

@@ -12,6 +12,7 @@
  *   violations: ShownViolation[], against: string[], clients: string[], acked: number, delivered: number,
  *   lost: { partition: string, records: number, first: number, end: number, cause: string, at?: number }[],
  *   given_up: Record<string, number>, faults: ShownFault[], tracks: Track[], story: [number, string][],
+ *   longest_wait: number, right_choice: number | null, is_task_done: boolean, film: Film,
  *   steps: [number, string][], prints: number[], events: number, settle_began: number | null, ended: number
  * }} ShownRun
  */
@@ -72,14 +73,23 @@ function simulatorWorker() {
   };
 }
 
+/** Runs in a worker, too. @param {string} packed in base64 */
+function unpackSimulator(packed) {
+  const text = atob(packed);
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  return unpackLzma(bytes);
+}
+
+/** @param {string} program */
+const workerOf = program => new Worker(URL.createObjectURL(new Blob([program], { type: 'text/javascript' })));
+
 /** How long a run may take in the browser, in milliseconds. */
 const BROWSER_PATIENCE = 60_000;
 
 /** The simulator as WebAssembly. @implements {Engine} */
 class BrowserEngine {
-  /** @param {() => Promise<string>} load returns the simulator: compressed, in base64 */
-  constructor(load) {
-    this.load = load;
+  constructor() {
     /** @type {Promise<WebAssembly.Module> | undefined} */
     this.module = undefined;
     /** @type {Worker | undefined} */
@@ -88,31 +98,39 @@ class BrowserEngine {
     this.replace = undefined;
   }
 
-  async compiled() {
-    const packed = Uint8Array.from(atob(await this.load()), letter => letter.charCodeAt(0));
-    const stream = new Blob([packed]).stream().pipeThrough(new DecompressionStream('deflate'));
-    return WebAssembly.compile(await new Response(stream).arrayBuffer());
+  /** The simulator is unpacked in a worker, so that the picture goes on meanwhile. @returns {Promise<Uint8Array<ArrayBuffer>>} */
+  async unpacked() {
+    const packed = await loadBeside('simulator.js', 'trialSimulator');
+    const worker = workerOf(`${unpackLzma}; ${unpackSimulator}; onmessage = ({ data }) => postMessage(unpackSimulator(data));`);
+    worker.postMessage(packed);
+    return new Promise((resolve, reject) => {
+      worker.onmessage = ({ data }) => resolve(data);
+      worker.onerror = () => reject(new Error('simulator.js is damaged. Load the page again.'));
+    }).finally(() => worker.terminate());
+  }
+
+  /** Loads the simulator before it is needed. The first request tells what goes wrong. */
+  prepare() {
+    this.worker().then(worker => (this.idle ? worker.terminate() : (this.idle = worker)), () => {});
   }
 
   /** A worker that waits for a request. No other request gets the same one. */
   async worker() {
-    this.module ??= this.compiled();
+    this.module ??= this.unpacked().then(bytes => WebAssembly.compile(bytes));
     const module = await this.module;
     const { idle } = this;
     this.idle = undefined;
     if (idle) return idle;
-    const program = new Blob([`(${simulatorWorker})()`], { type: 'text/javascript' });
-    const address = URL.createObjectURL(program);
-    const worker = new Worker(address);
+    const worker = workerOf(`(${simulatorWorker})()`);
     worker.postMessage({ module });
     return worker;
   }
 
   /** @param {Record<string, any>} request */
   async ask(request) {
-    const isRun = 'run' in request || 'view' in request;
+    if ('catalogue' in request) return loadBeside('forms.js', 'trialForms');
     const worker = await this.worker();
-    if (isRun) this.replace?.('a newer run has replaced this one');
+    this.replace?.('a newer run has replaced this one');
     /** @type {Promise<any>} */
     const answered = new Promise((resolve, reject) => {
       const give = (/** @type {string} */ why) => {
@@ -120,10 +138,10 @@ class BrowserEngine {
         reject(new Error(why));
       };
       const timer = setTimeout(() => give('The run took longer than a minute.'), BROWSER_PATIENCE);
-      if (isRun) this.replace = give;
+      this.replace = give;
       worker.onmessage = ({ data }) => {
         clearTimeout(timer);
-        if (isRun) this.replace = undefined;
+        this.replace = undefined;
         if (data.error) return give(`The simulator has stopped: ${data.error}`);
         if (this.idle) worker.terminate();
         else this.idle = worker;
@@ -137,18 +155,19 @@ class BrowserEngine {
   }
 }
 
-/** Loads a script beside the page, which puts the simulator into `trialSimulator`. */
-async function loadSimulator() {
+/** Loads a script beside the page, and returns what it has put into a global variable. @param {string} file @param {string} variable */
+async function loadBeside(file, variable) {
   const key = /** @type {HTMLScriptElement} */ (document.querySelector('script[nonce]')).nonce;
-  const script = element('script', { src: 'simulator.js' });
+  const script = element('script', { src: file });
   script.nonce = key;
   await new Promise((resolve, reject) => {
     script.onload = resolve;
-    script.onerror = () => reject(new Error('simulator.js is missing: it belongs beside this page.'));
+    script.onerror = () => reject(new Error(`${file} is missing: it belongs beside this page.`));
     document.head.append(script);
   });
-  const packed = /** @type {any} */ (globalThis).trialSimulator;
+  const globals = /** @type {any} */ (globalThis);
+  const loaded = globals[variable];
   script.remove();
-  /** @type {any} */ (globalThis).trialSimulator = undefined;
-  return packed;
+  globals[variable] = undefined;
+  return loaded;
 }

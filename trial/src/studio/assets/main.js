@@ -5,14 +5,15 @@
  * What trial writes into the page. Either `first` has the run of `text`, or the engine has to make it.
  * @typedef {{
  *   name: string, text: string, first: RunAnswer | null, lesson: LessonText | null,
- *   places: [string, string, boolean][], engine: 'server' | 'browser' | null, save: string | null, note: string | null
+ *   places: [string, string, boolean][], engine: 'server' | 'browser' | null, save: string | null, note: string | null,
+ *   start?: StartSetup
  * }} Setup
  */
 
 /** @param {Setup} setup */
 function engineOf(setup) {
   if (setup.engine === 'server') return new ServerEngine();
-  return setup.engine === 'browser' ? new BrowserEngine(loadSimulator) : null;
+  return setup.engine === 'browser' ? new BrowserEngine() : null;
 }
 
 class Studio {
@@ -29,7 +30,16 @@ class Studio {
     this.timeline = new Timeline(this.versions, this.scale, this.faults, byId('timeline'), (row, at) => this.click(row, at));
     const save = setup.engine === 'server' ? (/** @type {string} */ text) => this.save(text) : null;
     this.file = new FilePanel(this.versions, byId('file-body'), { name: setup.name, save, fixed: !this.engine });
-    this.steps = setup.lesson && new LessonSteps(setup.lesson, this.versions, this.scale, byId('step'), on => this.showChanges(on));
+    const actions = this.engine ? (/** @type {string} */ name) => tapActions(this.versions, this.picture, name, (tool, at) => this.tap(tool, name, at)) : undefined;
+    const moved = (/** @type {number} */ time, /** @type {boolean} */ isPlaying) => this.follow(time, isPlaying);
+    /** @type {ClusterPicture} */
+    this.picture = new ClusterPicture(byId('picture'), { hasControls: true, actions, moved, chosen: () => this.address.changed() });
+    /** @type {LessonSteps | null} */
+    this.steps = setup.lesson && new LessonSteps(setup.lesson, this, byId('step'), on => this.showChanges(on));
+    /** @type {Address} */
+    this.address = new Address(() => this.link());
+    this.hasAskedForForms = false;
+    if (!this.engine) this.change.note = setup.note;
     /** @type {Key[]} */
     this.keys = this.listKeys();
   }
@@ -50,8 +60,46 @@ class Studio {
       byId('rows').open = this.steps.lesson.number === 1;
       this.steps.go(0);
     }
-    (this.steps ? byId('next') : byId('timeline')).focus();
+    // The studio opens just before the first fault.
+    if (!this.steps) this.scale.go(Math.max(0, (this.versions.run?.faults.find(({ at }) => at > 0)?.at ?? this.picture.captions[0]?.at ?? 0) - 1000));
+    (this.steps ? byId('next') : byId('timeline')).focus({ preventScroll: true });
+    await this.enter(await followedLink(this.versions));
+    this.address.isKept = true;
     if (this.engine && !setup.lesson) this.loadForms();
+    if (this.engine instanceof BrowserEngine) this.engine.prepare();
+  }
+
+  /** What the reader looks at. @returns {PageLink} */
+  link() {
+    const { versions, picture, steps } = this;
+    const { answer, what } = versions.current;
+    const isChanged = answer.text !== versions.all[0].answer.text;
+    const partition = (picture.reel?.film.partitions.length ?? 0) > 1 ? picture.reel?.name : undefined;
+    return { step: steps?.at, time: this.scale.moment, partition, variant: steps?.offered.get(answer.text), scenario: isChanged ? answer.text : undefined, what };
+  }
+
+  /** Shows what a link leads to. @param {PageLink} link */
+  async enter({ step, time, partition, variant, scenario, what }) {
+    const { steps, versions } = this;
+    if (steps && step) steps.go(step);
+    const offered = steps?.variants[variant ?? -1];
+    if (steps && offered) await steps.show(offered);
+    else if (scenario) await versions.write(scenario, what ?? '');
+    if (partition) this.picture.choose(partition);
+    if (time !== undefined) this.scale.go(time);
+  }
+
+  /** The picture has changed the moment. While it plays, only the line on the timeline follows. @param {number} time @param {boolean} isPlaying */
+  follow(time, isPlaying) {
+    if (!isPlaying) return this.scale.go(time);
+    this.scale.moment = time;
+    this.timeline.mark();
+  }
+
+  /** A tap in the picture. In a lesson it leads to the changes. @param {string} tool @param {string} name @param {number} at */
+  tap(tool, name, at) {
+    if (this.steps && this.steps.at < this.steps.count - 1) this.steps.go(this.steps.count - 1);
+    return applyTool(this.versions, tool, name, at);
   }
 
   /** The first version. It may have mistakes. @param {string} text */
@@ -67,19 +115,14 @@ class Studio {
   }
 
   async loadForms() {
-    if (!this.engine || this.change.forms) return;
+    if (!this.engine || this.hasAskedForForms) return;
+    this.hasAskedForForms = true;
     try {
       this.change.use(await this.engine.ask({ catalogue: {} }));
       this.showPlaces();
     } catch (error) {
-      this.complain(error);
+      this.versions.refuse(error);
     }
-  }
-
-  /** @param {unknown} error */
-  complain(error) {
-    this.versions.refused = error instanceof Error ? error.message : String(error);
-    this.drawProblems();
   }
 
   /** The lessons, or the scenarios of the program. */
@@ -100,7 +143,7 @@ class Studio {
         const { text } = await /** @type {Engine} */ (this.engine).ask({ open: { name: pick.value } });
         await this.versions.write(text, `${pick.value} opened`, pick.value);
       } catch (error) {
-        this.complain(error);
+        this.versions.refuse(error);
       }
       pick.value = '';
     });
@@ -112,6 +155,7 @@ class Studio {
     const { run } = this.versions;
     const { answer } = this.versions.current;
     if (run) this.scale.cover(run.ended);
+    if (run) this.picture.show(run.film);
     if (answer.content?.name && !this.setup.lesson) byId('name').textContent = visible(String(answer.content.name));
     byId('undo').disabled = this.versions.at <= 0;
     byId('redo').disabled = this.versions.at >= this.versions.all.length - 1;
@@ -130,7 +174,8 @@ class Studio {
     const { run, before, current } = this.versions;
     if (!run) return byId('result').replaceChildren(element('p', {}, this.versions.busy ? 'Running …' : ''));
     const lines = element('div', { class: 'verdict' }, ...resultLines(run));
-    if (!before) return byId('result').replaceChildren(lines);
+    const running = this.versions.busy ? [element('p', { id: 'running' }, element('strong', {}, 'Running … '), visible(this.versions.pendingWhat.join('; ')))] : [];
+    if (!before) return byId('result').replaceChildren(...running, lines);
     const pick = element('select', { id: 'compare', 'aria-label': 'Compare with' });
     pick.append(element('option', { value: '' }, 'the run before'), element('option', { value: 'first' }, 'the first run'));
     pick.value = this.versions.withFirst ? 'first' : '';
@@ -141,9 +186,9 @@ class Studio {
     });
     const list = differences(run, before).map(text => element('li', {}, text));
     const title = element('h2', {}, visible(current.what));
-    const change = element('div', { class: 'did' }, title, element('label', {}, 'compared with ', pick), element('ul', {}, ...list));
+    const change = element('div', { class: 'did' }, title, element('label', {}, 'compared with ', pick), outcomeLine(run, before), element('ul', {}, ...list));
     change.append(element('p', { class: 'detail' }, 'The thin bands below show that run, where it differs.'));
-    byId('result').replaceChildren(lines, change);
+    byId('result').replaceChildren(...running, change, lines);
   }
 
   drawProblems() {
@@ -173,6 +218,8 @@ class Studio {
     if (!run) return;
     this.timeline.draw();
     const { moment, row } = this.scale;
+    this.picture.go(moment);
+    this.address.changed();
     const state = row && stateAt(run, row, moment);
     byId('moment').textContent = `${timeText(moment)}${row ? `   ${row}` : ''}${state ? `: ${state}` : ''}`;
     byId('telling-body').replaceChildren(momentList(run, before, moment, at => this.scale.go(at)));
@@ -190,8 +237,8 @@ class Studio {
     this.clicks.on = on && Boolean(this.engine);
     // The result and the list of moments would tell the end of the story before its steps.
     for (const id of ['result', 'telling', 'change', 'file', 'undo', 'redo']) byId(id).hidden = !on;
-    byId('whole').hidden = !on || !this.engine;
-    if (on && !this.engine && this.setup.note) byId('change-body').replaceChildren(element('p', {}, this.setup.note));
+    byId('whole').hidden = true;
+    this.address.changed();
     if (on) this.loadForms();
     this.drawClicks();
   }
@@ -215,15 +262,21 @@ class Studio {
     const steps = this.steps;
     const ofLesson = steps ? [key('n', 'Next step', () => steps.go(steps.at + 1)), key('p', 'Previous step', () => steps.go(steps.at - 1))] : [];
     const none = () => {};
+    /** Keys that change the scenario are listed only where it can run. */
+    const changing = (/** @type {Key[]} */ ...keys) => (this.engine ? keys : []);
     return [
       ...ofLesson,
+      key('g', 'Play the picture, or stop it', () => this.picture.play(!this.picture.isPlaying)),
       key('u Ctrl+z', 'Undo', () => versions.go(-1), 'u, Ctrl+Z'),
       key('r Ctrl+shift+z Ctrl+y', 'Redo', () => versions.go(1), 'r, Ctrl+Shift+Z'),
       { keys: [], shown: '← → ↑ ↓', does: 'On the timeline: move the moment, choose a row', run: none },
-      { keys: [], shown: 'Enter', does: 'On the timeline: what a click does', run: none },
-      { keys: [], shown: '← →', does: 'On a fault: move it; with Shift, change its length', run: none },
-      { keys: [], shown: 'Delete', does: 'On a fault: remove it', run: none },
-      ...tools,
+      ...changing(
+        { keys: [], shown: 'Enter', does: 'On the timeline: what a click does. On a node of the picture: its faults', run: none },
+        { keys: [], shown: '← →', does: 'On a fault: move it; with Shift, change its length', run: none },
+        { keys: [], shown: 'Delete', does: 'On a fault: remove it', run: none },
+        ...tools,
+        key('e', 'Edit the file as text', () => !byId('file').hidden && this.file.edit()),
+      ),
       key('w s', 'Zoom in, out', none),
       key('a d', 'Earlier, later', none),
       key('0', 'The whole run', () => scale.show(0, scale.end)),
@@ -231,10 +284,10 @@ class Studio {
         versions.withFirst = !versions.withFirst;
         versions.tell();
       }),
-      key('e', 'Edit the file as text', () => this.engine && !byId('file').hidden && this.file.edit()),
       key('y', 'Copy the file', () => this.file.copy()),
-      key('Ctrl+s', 'Save the file', () => this.file.save(), 'Ctrl+S'),
-      key('o', 'All details of the run', () => byId('whole').click()),
+      ...changing(key('Ctrl+s', 'Save the file', () => this.file.save(), 'Ctrl+S')),
+      ...(this.setup.engine === 'server' ? [key('o', 'All details of the run', () => byId('whole').click())] : []),
+      key('k', 'Copy a link to this scenario and moment', () => byId('link').click()),
       key('l', 'Large letters', () => byId('large').click()),
       key('t', 'Light or dark', changeTheme),
       key('?', 'This list', () => showKeys(this.keys)),
@@ -245,9 +298,14 @@ class Studio {
     const on = (/** @type {string} */ id, /** @type {() => any} */ run) => byId(id).addEventListener('click', run);
     on('undo', () => this.versions.go(-1));
     on('redo', () => this.versions.go(1));
-    on('whole', () => openWhole(this.versions).catch(error => this.complain(error)));
+    on('whole', () => openWhole(this.versions).catch(error => this.versions.refuse(error)));
     on('large', () => document.documentElement.classList.toggle('large'));
+    on('link', () => this.address.copy(byId('link')));
     on('theme', changeTheme);
+    addEventListener('beforeprint', () => {
+      const { lesson, first } = this.setup;
+      if (lesson && first?.run) byId('handout').replaceChildren(...handout(lesson, first.run));
+    });
     on('help', () => showKeys(this.keys));
     const { scale } = this;
     const more = [
@@ -261,7 +319,9 @@ class Studio {
 }
 
 followTheme();
-const studio = new Studio(JSON.parse(byId('data').textContent));
+/** @type {Setup} */
+const pageSetup = JSON.parse(byId('data').textContent);
+const studio = pageSetup.start ? new StartPage(pageSetup.start, engineOf(pageSetup)) : new Studio(pageSetup);
 // For tests, and for readers who want to look behind the page.
 /** @type {any} */ (globalThis).studio = studio;
 studio.start().finally(() => (document.documentElement.dataset.ready = 'true'));

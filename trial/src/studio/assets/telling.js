@@ -40,6 +40,9 @@ function resultLines(run) {
   for (const [error, records] of Object.entries(run.given_up)) {
     lines.push(element('p', { class: 'detail' }, `The producers gave up ${counted(records, 'record')}: ${error}.`));
   }
+  if (!lost && run.violations.some(({ headline }) => /\blos(es|t)\b/.test(headline))) {
+    lines.push(element('p', { class: 'detail' }, 'The cluster has all records in the end, because other replicas kept them. One node lost them on the way:'));
+  }
   for (const { check, headline, at } of run.violations) {
     lines.push(element('p', { class: 'detail bad' }, `${check} is violated at ${timeText(at)}: ${headline}.${run.verdict === 'PASS' ? ' The scenario expects this.' : ''}`));
   }

@@ -65,7 +65,7 @@ class Timeline {
       { class: 'zoom' },
       button('+', 'Zoom in (w)', () => this.scale.zoom(0.5)),
       button('−', 'Zoom out (s)', () => this.scale.zoom(2)),
-      button('All', 'The whole run (0)', () => this.scale.show(0, run.ended)),
+      button('All', 'All of the run (0)', () => this.scale.show(0, run.ended)),
     );
     return row('', 'axis', zoom, ...ticks);
   }

@@ -51,13 +51,14 @@ const selectorOf = track => (track.role === 'partition' ? `leader:${track.name}`
  * @param {string} tool
  * @param {string} name of the row
  * @param {number} at
+ * @param {Edit[]} [removed] faults to take out first
  */
-function applyTool(versions, tool, name, at) {
+function applyTool(versions, tool, name, at, removed = []) {
   const { content } = versions.current.answer;
   const track = versions.run?.tracks.find(it => it.name === name);
   if (!track || !content) return 'Choose a row of a partition, rack or node.';
   const chaos = versions.run?.settle_began;
-  if (chaos && at >= chaos) return `Faults happen before ${timeText(chaos)}. Phases, under Change the scenario, can move that.`;
+  if (chaos && at >= chaos) return `Faults happen before ${timeText(chaos)}. Go back to an earlier moment, or make the chaos phase longer.`;
   const { act, lasts, name: does } = TOOLS[tool];
   const node = selectorOf(track);
   const id = freshId(versions, `${tool}-${track.name}`.replace(/[^A-Za-z0-9_.-]/g, '-'));
@@ -66,8 +67,8 @@ function applyTool(versions, tool, name, at) {
   const added = `${node} will ${does} at ${timeText(at)}`;
   // Changes that still run have added faults of their own.
   const more = versions.pending.filter(({ path, value }) => path.length === 2 && path[0] === 'faults' && value).length;
-  const edits = [{ path: ['faults', String((content.faults?.length ?? 0) + more)], value: JSON.stringify(fault) }];
-  versions.change(edits, added);
+  const edits = [{ path: ['faults', String((content.faults?.length ?? 0) + more - removed.length)], value: JSON.stringify(fault) }];
+  versions.change([...removed, ...edits], added);
   return null;
 }
 

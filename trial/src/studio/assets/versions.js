@@ -30,6 +30,8 @@ class Versions {
     this.refused = null;
     /** @type {(() => void)[]} */
     this.listeners = [];
+    /** Called once, when the changes that are being run have their run. @type {(() => void)[]} */
+    this.waiting = [];
   }
 
   get current() {
@@ -79,6 +81,18 @@ class Versions {
     this.at = this.all.length - 1;
     [this.pending, this.pendingWhat, this.refused, this.busy] = [[], [], null, false];
     this.tell();
+    for (const waiter of this.waiting.splice(0)) if (version.answer.run) waiter();
+  }
+
+  /** @param {() => void} waiter called if the changes that are being run get a run */
+  afterRun(waiter) {
+    this.waiting.push(waiter);
+  }
+
+  /** Says why a request has no answer. @param {unknown} error */
+  refuse(error) {
+    this.refused = error instanceof Error ? error.message : String(error);
+    this.tell();
   }
 
   /** Changes single values. @param {Edit[]} edits @param {string} what */
@@ -102,15 +116,14 @@ class Versions {
     this.tell();
     try {
       if (!this.engine) throw new Error('Scenarios cannot run on this page.');
-      const run = { text, edits: [...edits], lesson: this.lesson };
+      const run = { text, edits: [...edits], lesson: origin ? null : this.lesson };
       const answer = await this.engine.ask({ run });
       if (turn === this.turn) this.add({ answer, what, took: performance.now() - began, origin });
     } catch (error) {
       // A newer request has its own answer.
       if (turn !== this.turn) return;
-      [this.pending, this.pendingWhat, this.busy] = [[], [], false];
-      this.refused = error instanceof Error ? error.message : String(error);
-      this.tell();
+      [this.pending, this.pendingWhat, this.busy, this.waiting] = [[], [], false, []];
+      this.refuse(error);
     }
   }
 

@@ -84,7 +84,8 @@ function nameArrows(lanes, arrows) {
     const isFree = named.every(
       ([left, top]) => Math.abs(left - x) > colours.size * 12 || Math.abs(top - y) > colours.size,
     );
-    if (!isFree || x < lanes.label) continue;
+    // From afar, the names of heartbeats and fetches would hide the story.
+    if (!isFree || x < lanes.label || (!lost && lanes.view.to - lanes.view.from > 250_000)) continue;
     const [, , api, response] = run.messages.wires[run.messages.wire[nth]];
     const name = response ? `${api} response` : api;
     if (lanes.coversState(name, x, y)) continue;

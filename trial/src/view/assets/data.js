@@ -39,6 +39,7 @@
  *   state: { series: [string, number | null, number | null, number | null, number?][], texts: string[],
  *     textual: string[], partitions: { name: string, internal: boolean }[], groups: string[],
  *     transactional_ids: string[] },
+ *   remarks: { event: number, text: string, is_loss: boolean }[], film: Film | null,
  *   columns: [string, number][]
  * }} Description
  */
@@ -166,7 +167,8 @@ async function readRun(id = 'data') {
   const decisions = shapes.filter(shape => isDecision(about, shape)).flatMap(shape => Array.from(shape.events));
   const marked = shapes.filter(shape => shape.landmark).flatMap(shape => Array.from(shape.events));
   if (decisions.length <= MOST_DECISIONS) marked.push(...decisions);
-  const landmarks = Uint32Array.from(marked).sort();
+  marked.push(...about.remarks.filter(({ is_loss }) => is_loss).map(({ event }) => event));
+  const landmarks = Uint32Array.from(new Set(marked)).sort();
   const messages = readMessages(about, columns);
   const servers = readServers(about, columns, times, event => shapes[shapeOf[event]].lane);
   const end = Math.max(count ? times[count - 1] : 0, 1);

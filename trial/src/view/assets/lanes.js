@@ -100,6 +100,8 @@ class LaneCanvas {
     this.rows = this.view.rows();
     // Two runs must fit on a screen.
     if (this.title) this.canvas.style.height = `min(${this.rows.length * 1.4 + 1.8}rem, max(16rem, 46vh))`;
+    // A large cluster gets more room, and lower lanes.
+    else this.canvas.style.height = `max(16rem, 46vh, min(${this.rows.length * 1.4 + 3.1}rem, 70vh))`;
     const { context, width, height } = prepared(this.canvas);
     this.context = context;
     [this.width, this.height] = [width, height];
@@ -113,7 +115,7 @@ class LaneCanvas {
     this.foot = this.title ? 0 : size * 1.3;
     const room = height - this.top - this.foot;
     this.rowOf = this.run.lanes.map((_, lane) => this.rows.indexOf(lane));
-    this.row = Math.max(size * (this.title ? 1.4 : 2.1), room / Math.max(1, this.rows.length));
+    this.row = Math.max(size * 1.4, room / Math.max(1, this.rows.length));
     // The lane of the moment comes into sight when the moment changes.
     if (this.followed !== this.view.moment && this.view.moment >= 0) {
       const row = this.rowOf[this.run.shapes[this.run.shapeOf[this.view.moment]].lane];
@@ -329,14 +331,21 @@ class LaneCanvas {
     const [first, last] = [firstFrom(landmarks, view.from, time), firstFrom(landmarks, view.to, time)];
     /** Where the last sign of each lane is, because signs must not cover each other. */
     const taken = new Float64Array(run.lanes.length).fill(-1e9);
+    const wasLoss = run.lanes.map(() => false);
     context.font = `bold ${colours.size * 0.95}px system-ui, sans-serif`;
     for (let nth = first; nth < last; nth++) {
       const event = landmarks[nth];
       const { lane } = run.shapes[run.shapeOf[event]];
       const x = this.x(times[event]);
       // The first lane names its faults in words, not with signs.
-      if (lane === 0 || x - taken[lane] < colours.size) continue;
-      taken[lane] = x;
+      const isLoss = run.about.remarks.some(it => it.is_loss && it.event === event);
+      if (lane === 0 || (x - taken[lane] < colours.size && (!isLoss || wasLoss[lane]))) continue;
+      [taken[lane], wasLoss[lane]] = [x + (isLoss ? colours.size * 7 : 0), isLoss];
+      if (isLoss) {
+        [context.fillStyle, context.strokeStyle, context.lineWidth] = [colours.bad, colours.back, 4];
+        for (const how of /** @type {const} */ (['strokeText', 'fillText'])) context[how]('✗ records lost', x - colours.size * 0.45, this.y(lane) + this.row * 0.15);
+        continue;
+      }
       const kind = kindOf(run, event);
       context.fillStyle = kind === 'node.crash' || kind === 'log.truncate' ? colours.bad : colours.text;
       context.fillText(SIGNS[kind] ?? '◆', x - colours.size * 0.45, this.y(lane));

@@ -74,13 +74,12 @@ class OwnerCanvas {
     this.canvas = canvas;
     this.lanes = lanes;
     const all = ownerRows(lanes.run, states);
-    // If not all partitions fit, those that had two owners come first.
-    const chosen =
-      all.length > MOST_ROWS ? [...all].sort((a, b) => overlaps(b.owned).length - overlaps(a.owned).length) : all;
-    this.rows = chosen.slice(0, MOST_ROWS);
+    // If not all partitions fit, a few stand for them: those that had two owners, then those that changed hands most.
+    const weight = (/** @type {OwnerRow} */ { owned }) => overlaps(owned).length * 1e6 + owned.length;
+    this.rows = all.length > MOST_ROWS ? [...all].sort((a, b) => weight(b) - weight(a)).slice(0, MOST_ROWS / 3) : all;
     this.more = all.length - this.rows.length;
     /** The height of a row, in letters. Two runs need room. */
-    this.row = lanes.title ? 1.2 : 1.6;
+    this.row = lanes.title || this.rows.length > 6 ? 1.2 : 1.6;
     canvas.hidden = !all.length;
     canvas.style.height = `${(this.rows.length + (this.more ? 1 : 0)) * this.row + 0.4}rem`;
   }

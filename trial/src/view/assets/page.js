@@ -27,6 +27,8 @@ class Page {
     this.shownAt = 0;
     /** The timer of the metrics. */
     this.measuring = 0;
+    /** @type {PictureBeside | null} */
+    this.beside = sides[0].run.about.film && new PictureBeside(sides[0].view, sides[0].run.about.film);
     this.draw = onceAFrame(() => this.drawNow());
     for (const { view } of sides) view.listeners.push(this.draw);
     this.player = new Player(this, playing => {
@@ -112,13 +114,22 @@ class Page {
     const failed = this.sides.findIndex(({ run }) => run.about.violations.length);
     if (failed >= 0) this.at = failed;
     const { run, steps, view } = this;
-    view.partition = run.about.partition ?? busiest(run, steps.trouble < 0 ? run.count : steps.trouble);
+    const filmed = run.about.film?.more_partitions ? run.about.state.partitions.findIndex(({ name }) => name === run.about.film?.partitions[0].name) : -1;
+    view.partition = run.about.partition ?? (filmed >= 0 ? filmed : null) ?? busiest(run, steps.trouble < 0 ? run.count : steps.trouble);
     if (this.pair && failed < 0) {
       const { side, event, from, to } = this.pair.opening();
       this.to({ side, event, time: 0 });
       this.view.show(from, to);
-    } else if (steps.trouble >= 0) view.focus(steps.trouble, steps.span());
-    else view.select(run.count - 1);
+    } else if (steps.trouble >= 0) {
+      view.show(...steps.opening());
+      if (steps.troubleName === 'Lost records') steps.jump(steps.trouble);
+      else view.select(steps.trouble);
+    } else view.select(run.count - 1);
+  }
+
+  toFault() {
+    const fault = this.steps.fault();
+    if (fault) this.steps.to(this.steps.eventAt(fault.at));
   }
 
   head() {
@@ -148,6 +159,9 @@ class Page {
     byId('verdict').title = sides.map(({ run }) => run.about.about).join('\n');
     byId('notes').replaceChildren(...sides.flatMap(side => side.notes()).map(note => element('li', {}, note)));
     byId('report').open = false;
+    const trouble = sides.map(({ steps }) => steps.troubleName).find(Boolean);
+    [byId('fault').textContent, byId('fault').hidden] = [trouble ?? '', !trouble];
+    byId('cause').hidden = !sides.some(({ run }) => run.about.faults.length);
     // A failure is explained first.
     if (sides.some(({ run }) => run.about.violations.length))
       for (const side of sides) side.part('logs').after(side.part('why'));
@@ -175,7 +189,7 @@ class Page {
     });
     const keys = this.keys();
     const run = (/** @type {string} */ name) => keys.find(key => key.keys.includes(name))?.run ?? (() => {});
-    const buttons = { back: 'p', next: 'n', play: ' ', fault: 'v', link: 'y', large: 'l', theme: 't', help: '?' };
+    const buttons = { back: 'p', next: 'n', play: ' ', cause: 'g', fault: 'v', link: 'y', large: 'l', theme: 't', help: '?' };
     for (const [id, key] of Object.entries({ ...buttons, apart: 'x', other: 'b' }))
       byId(id).addEventListener('click', run(key));
     listen(keys);
@@ -190,11 +204,12 @@ class Page {
       /** @type {() => void} */ run,
     ) => ({ shown, keys, does, run });
     return [
-      key('n', ['n'], 'next event that matters: an election, a fault, a step of the explanation', () =>
+      key('n', ['n'], 'next event that matters: an election, a fault, a loss, a step of the explanation or the lesson', () =>
         this.toNextThatMatters(1),
       ),
       key('p', ['p'], 'the one before', () => this.toNextThatMatters(-1)),
-      key('v', ['v'], 'the wrong decision, else the violation, else the first fault', () => this.toTrouble()),
+      key('v', ['v'], 'the wrong decision, else the violation, the lost records or the first fault', () => this.toTrouble()),
+      key('g', ['g'], 'the fault before it', () => this.toFault()),
       ...(this.pair
         ? [
             key('x', ['x'], 'the first event that differs', () => this.to(this.pair?.parting())),
@@ -297,6 +312,7 @@ class Page {
   drawNow() {
     const { sides, view } = this;
     for (const side of sides) side.drawCanvases();
+    this.beside?.draw(this.player.playing ? Math.max(this.player.time, view.time()) : view.time());
     this.suggestSpeed();
     // Building the panels takes longer than a frame. While the run plays, they are built at most every 200 ms.
     const now = performance.now();

@@ -12,6 +12,9 @@ const SLICE = 40;
 async function findEvent(run, query, from, goesOn) {
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
   if (!words.length) return -1;
+  // A search for `lost` finds the lost records before any event with that word.
+  const loss = run.about.remarks.find(({ event, text, is_loss }) => is_loss && event !== from && words.every(word => text.split(/\W+/).includes(word)));
+  if (loss) return loss.event;
   const plain = words.filter(word => !/\d/.test(word));
   // A word without a digit must be in the text that all events of the shape have in common.
   const possible = run.shapes.map(shape => {

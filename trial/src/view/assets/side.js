@@ -106,7 +106,8 @@ class Side {
     const { run } = this;
     const [kind, about] = run.about.events.kinds[run.shapes[run.shapeOf[event]].kind];
     const number = grouped(event + run.about.first);
-    const text = `${laneOf(run, event).name}  ${kind} ${textOf(run, event)}  #${number}${about ? `  ${about}` : ''}`;
+    const meaning = remarkOn(run, event) || about;
+    const text = `${laneOf(run, event).name}  ${kind} ${textOf(run, event)}  #${number}${meaning ? `  ${meaning}` : ''}`;
     return `${this.name}${this.name && '  '}${seconds(run.times[event], 1)}  ${text}`;
   }
 

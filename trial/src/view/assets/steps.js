@@ -6,28 +6,60 @@ class Steps {
   constructor(view) {
     this.view = view;
     this.run = view.run;
-    const { chain, faults, violations } = this.run.about;
+    const { chain, faults, violations, remarks } = this.run.about;
     const explained = chain.flatMap(({ event }) => (event !== null && event < this.run.count ? [event] : []));
-    const marked = [...this.run.landmarks, ...explained].sort((a, b) => a - b);
-    /** The events that matter: landmarks, and the explanation. */
+    const marked = [...this.distinct(), ...explained, ...remarks.map(({ event }) => event)].sort((a, b) => a - b);
+    /** The events that matter: landmarks, the explanation, losses, and the steps of a lesson. */
     this.matter = marked.filter((event, nth) => event !== marked[nth - 1]);
     this.wrong = chain.find(({ wrong }) => wrong)?.event ?? -1;
     // A fault that is there from the beginning has not happened to anything yet.
     const time = violations[0]?.at ?? (faults.find(({ at }) => at > 0) ?? faults[0])?.at;
-    /** The event where the page opens: the wrong decision, else the violation, else the first fault. */
-    this.trouble =
-      this.wrong >= 0 && this.wrong < this.run.count
-        ? this.wrong
-        : time === undefined
-          ? -1
-          : firstFrom(this.run.times, time + 1) - 1;
+    const loss = violations.length ? undefined : remarks.find(({ is_loss }) => is_loss)?.event;
+    const isWrong = this.wrong >= 0 && this.wrong < this.run.count;
+    /** The event where the page opens: the wrong decision, else the violation, else the loss, else the first fault. */
+    this.trouble = isWrong ? this.wrong : (loss ?? (time === undefined ? -1 : this.eventAt(time)));
+    /** What that event is. Empty if it is only a fault. */
+    this.troubleName = isWrong ? 'Wrong decision' : violations.length ? 'Violation' : loss === undefined ? '' : 'Lost records';
   }
 
-  /** How much time to show around the trouble, so that the last events that matter before it are in sight. */
-  span() {
+  /** The last event up to a time. @param {number} time */
+  eventAt(time) {
+    return firstFrom(this.run.times, time + 1) - 1;
+  }
+
+  /** Of the landmarks of one kind that a node reports for several partitions in one instant, one: if possible, of a user's topic. */
+  distinct() {
+    const { landmarks, times, shapes, shapeOf, about } = this.run;
+    /** @type {Map<string, number>} */
+    const kept = new Map();
+    const isInternal = (/** @type {number} */ event) => about.state.partitions[shapes[shapeOf[event]].partition ?? -1]?.internal;
+    for (const event of landmarks) {
+      const { kind, lane, partition } = shapes[shapeOf[event]];
+      const key = partition === null ? String(event) : `${times[event]} ${lane} ${kind}`;
+      const first = kept.get(key);
+      if (first === undefined || (isInternal(first) && !isInternal(event))) kept.set(key, event);
+    }
+    return kept.values();
+  }
+
+  /** The fault that the trouble follows: the last one that began before it. */
+  fault() {
+    const { faults } = this.run.about;
+    return faults.findLast(({ at }) => at <= this.run.times[this.trouble]) ?? faults[0];
+  }
+
+  /** The time to show at first: the fault, what follows from it, and the trouble. @returns {[number, number]} */
+  opening() {
     const { run, trouble } = this;
+    const at = run.times[trouble];
     const before = this.matter.filter(event => event < trouble).at(-2) ?? trouble;
-    return Math.min(Math.max((run.times[trouble] - run.times[before]) * 2, 8_000), 500_000);
+    const from = Math.min(this.fault()?.at ?? at, Math.max(run.times[before], at - 3e6));
+    // After a fault that leads to no trouble, the cluster's answer to it is the story.
+    const answers = this.troubleName ? [] : this.matter.filter(event => event > trouble && run.times[event] < at + 15e6).slice(0, 6);
+    const to = Math.max(at, run.times[answers.at(-1) ?? trouble]);
+    const margin = Math.max((to - from) * 0.2, 100_000);
+    // The name of the trouble stands on its right.
+    return [from - margin, to + margin * (this.troubleName ? 1.8 : 1)];
   }
 
   /** @param {1 | -1} direction */

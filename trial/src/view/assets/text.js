@@ -44,6 +44,9 @@ const laneOf = (run, event) => run.lanes[run.shapes[run.shapeOf[event]].lane];
 /** @param {Run} run @param {number} event */
 const kindOf = (run, event) => run.about.events.kinds[run.shapes[run.shapeOf[event]].kind][0];
 
+/** What the page says of one event, such as that records are lost. @param {Run} run @param {number} event */
+const remarkOn = (run, event) => run.about.remarks.filter(it => it.event === event).map(({ text }) => text).join(' ');
+
 /** Seconds, with as many decimals as `step` microseconds need. @param {number} micros @param {number} [step] */
 function seconds(micros, step = 1000) {
   const decimals = Math.max(0, Math.min(6, 6 - Math.floor(Math.log10(Math.max(1, step)))));

@@ -1,0 +1,45 @@
+//! On ZooKeeper, an UpdateMetadata that the controller has given up arrives after later ones.
+
+use trial_model::{event::Event, protocol::ApiKey};
+
+use super::Excuse;
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "with ZooKeeper, an UpdateMetadata request times out, and the broker gets it after the controller has sent it again and gone on",
+    then: "the broker takes it, and tells clients of former leaders until these partitions change again. Clients that keep asking this broker stand still, so their progress is not judged any more",
+    ticket: "KIP-500",
+};
+
+/// Whether a broker carries out an UpdateMetadata from a connection that its controller has replaced.
+pub(in crate::judge) fn takes_late_metadata(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::ControlRequestHandled { api: ApiKey::UpdateMetadata, is_late: true, error: None, .. }
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::units::{BrokerEpoch, LeaderEpoch};
+
+    use super::*;
+    use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn a_consumer_may_stand_still_only_after_late_metadata() {
+        use ApiKey::{LeaderAndIsr, UpdateMetadata};
+        for (api, is_late, fired) in
+            [(UpdateMetadata, true, 0), (UpdateMetadata, false, 1), (LeaderAndIsr, true, 1)]
+        {
+            let mut bench = Bench::on_zookeeper("consumers_reach_the_end").begun();
+            let (controller, epoch, broker_epoch, error) = (b(2), LeaderEpoch(1), BrokerEpoch(99), None);
+            bench.say(
+                b(1),
+                Event::ControlRequestHandled { api, controller, epoch, broker_epoch, is_late, error },
+            );
+            bench.say(C1, Event::Assigned { partitions: vec![P] }).send(P1, 0);
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).phase(Phase::Settle).wait(5).finish();
+            assert_eq!(bench.fired(), fired, "{api:?}, late: {is_late}");
+        }
+    }
+}

@@ -1,0 +1,174 @@
+// What the site of the lessons promises with the simulator: the start page, taps, tasks and links.
+//
+// SIMULATOR names the simulator for browsers. Without it, `trial studio` answers the pages: it is the same code, and
+// needs no second build.
+
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+
+import { findings, missing } from './axe.mjs';
+import { Chromium } from './chromium.mjs';
+import { Results } from './pages.mjs';
+import { READY, Studio, changed, digest, drag, fill, placeOf } from './studio.mjs';
+
+const results = new Results();
+const site = join(results.path, 'site');
+const simulator = process.env.SIMULATOR || join(results.path, 'stand-in.wasm');
+const PHONE = { width: 390, height: 844 };
+let browser, server, relay;
+
+before(async () => {
+  browser = await Chromium.start();
+  if (!process.env.SIMULATOR) {
+    writeFileSync(simulator, Buffer.concat([Buffer.from('\0asm'), readFileSync(process.env.TRIAL).subarray(0, 400_000)]));
+    server = await Studio.start(results.path);
+  }
+  const { status, stderr } = results.trial('lessons', '--site', site, '--simulator', simulator);
+  assert.equal(status, 0, stderr);
+});
+after(async () => {
+  clearInterval(relay);
+  await server?.stop();
+  await browser?.stop();
+  results.remove();
+});
+
+/** Makes the page put its runs into a list, where `open` finds them. */
+const RELAYED = `globalThis.asked = []; globalThis.answers = [];
+  Object.defineProperty(globalThis, 'studio', { configurable: true, set(page) {
+    const { engine } = page.versions;
+    const own = engine.ask.bind(engine);
+    engine.prepare = () => {};
+    engine.ask = request => (request.run ? new Promise(resolve => asked.push([answers.push(resolve) - 1, request])) : own(request));
+    Object.defineProperty(globalThis, 'studio', { value: page });
+  } })`;
+
+async function open(name, look = {}) {
+  clearInterval(relay);
+  if (!server) return browser.open(join(site, name), { ready: READY, ...look });
+  const tab = await browser.open(join(site, name), { ready: 'Boolean(globalThis.studio)', before: RELAYED, ...look });
+  relay = setInterval(async () => {
+    for (const [nth, request] of await tab.value('asked.splice(0)').catch(() => [])) {
+      const headers = { 'Content-Type': 'application/json', Origin: new URL(server.address).origin };
+      const answer = await fetch(new URL('ask', server.address), { method: 'POST', headers, body: JSON.stringify(request) });
+      await tab.value(`answers[${nth}](${await answer.text()})`);
+    }
+  }, 30);
+  await tab.until(READY);
+  return tab;
+}
+
+const text = (tab, selector) => tab.value(`document.querySelector(${JSON.stringify(selector)}).textContent`);
+const click = async (tab, selector) => drag(tab, await placeOf(tab, selector));
+/** Skips to where the picture stops by itself. */
+const skip = tab => tab.value('studio.picture.move(Infinity)');
+
+/** Taps a node at a moment, and chooses an entry of its menu. */
+async function tap(tab, node, seconds, entry) {
+  await tab.value(`studio.picture.move(${seconds * 1e6})`);
+  await click(tab, `[data-node="${node}"]`);
+  await changed(tab, () => click(tab, `.menu button:nth-child(${entry})`));
+}
+
+test('the page unpacks the simulator byte for byte', async () => {
+  const tab = await open('index.html');
+  const hash = await tab.value(`new BrowserEngine().unpacked().then(bytes => crypto.subtle.digest('SHA-256', bytes))
+    .then(sum => Array.from(new Uint8Array(sum), byte => byte.toString(16).padStart(2, '0')).join(''))`);
+  assert.equal(hash, createHash('sha256').update(readFileSync(simulator)).digest('hex'));
+});
+
+test('the start page asks, waits for the guess, and lets the run decide', async () => {
+  const tab = await open('index.html', PHONE);
+  assert.match(await text(tab, '.caption'), /^broker-1 is the leader: it takes every record/);
+  await tab.value('studio.picture.go(4.29e6)');
+  await tab.until('studio.phase === "asking"');
+  assert.equal(await tab.value('studio.picture.isPlaying'), false);
+  assert.ok(await tab.value('document.querySelector(".guess:last-child").getBoundingClientRect().bottom < innerHeight'));
+  await click(tab, '.guess:nth-child(2)');
+  assert.doesNotMatch(await text(tab, '#ask'), /right|Not quite/, 'the run tells it first');
+  await skip(tab);
+  assert.match(await text(tab, '#ask'), /^You were right\. The new leader had a copy.*none lost/);
+
+  await changed(tab, () => click(tab, '[data-variant="0"]'));
+  await skip(tab);
+  await click(tab, '.guess:nth-child(1)');
+  await skip(tab);
+  assert.match(await text(tab, '.caption'), /^Records 6, 7 and 8 are lost\. shop was told “stored” when only broker-1 had them/);
+  assert.match(await text(tab, '#ask'), /^Not quite\..*beforenone lost.*this run3 lost/);
+  assert.ok(await tab.value('document.documentElement.scrollWidth <= innerWidth'));
+  assert.deepEqual(tab.complaints, []);
+  assert.deepEqual(tab.requests.filter(url => !/^(file|blob):/.test(url)), []);
+});
+
+test('a tap breaks a node at that moment, and a link leads to the same run and moment', async () => {
+  const tab = await open('index.html', PHONE);
+  await tap(tab, 'broker-3', 3, 1);
+  assert.deepEqual(await tab.value('studio.run.faults.map(({ at, what }) => [at, what])'), [[3_001_000, 'crash broker-3 for 3s']]);
+  assert.ok(await tab.value('studio.picture.isPlaying'));
+  await skip(tab);
+  assert.match(await text(tab, '#ask'), /^The leader kept everything\. But shop had to wait/);
+  await tab.value('studio.address.write()');
+  const shown = 'studio.run.digest + " " + studio.picture.time';
+  const [fragment, was] = [await tab.value('location.hash'), await tab.value(shown)];
+  assert.ok(fragment.length < 1200, fragment);
+  assert.equal(await (await open('index.html', { fragment })).value(shown), was);
+});
+
+test('the keyboard alone is enough', async () => {
+  const tab = await open('index.html');
+  while ((await tab.value('document.activeElement.dataset.node')) !== 'broker-1') await tab.press('Tab');
+  await tab.press('Enter');
+  await tab.press('Escape');
+  assert.equal(await tab.value('document.activeElement.ariaLabel'), 'broker-1, leader. Break it');
+  for (const key of ['Enter', 'ArrowDown']) await tab.press(key);
+  await changed(tab, () => tab.press('Enter'));
+  assert.match(await tab.value('studio.run.faults[0].what'), /^power loss of broker-1/);
+  while ((await tab.value('document.activeElement.ariaLabel')) !== 'Next moment') await tab.press('Tab');
+  while ((await tab.value('studio.phase')) !== 'told') await tab.press('Enter');
+});
+
+test('with reduced motion the picture goes from one caption to the next', async () => {
+  const tab = await open('index.html');
+  await tab.ask('Emulation.setEmulatedMedia', { features: [{ name: 'prefers-reduced-motion', value: 'reduce' }] });
+  const times = await tab.value(`(({ picture }) => {
+    picture.go(picture.captions[0].at);
+    return [...new Set(Array.from({ length: 60 }, () => (picture.advance(0.1), picture.time)))];
+  })(studio)`);
+  assert.deepEqual(times, await tab.value('studio.picture.captions.slice(0, 2).map(({ at }) => at)'));
+});
+
+test('the task of lesson 6 is done by three taps, and trial run has the same trace', async () => {
+  const tab = await open('06-acks-1-and-acks-all.html');
+  await tab.value('studio.steps.go(studio.steps.count - 1)');
+  await changed(tab, () => click(tab, '.variant'));
+  assert.doesNotMatch(await text(tab, '#task'), /Done/, 'acks=1 does not count');
+  await changed(tab, () => tab.press('u'));
+  for (const broker of [1, 2, 3]) {
+    assert.doesNotMatch(await text(tab, '#task'), /Done/);
+    await tap(tab, `broker-${broker}`, 4 + broker / 10, 2);
+  }
+  assert.match(await text(tab, '#task'), /✓ Done/);
+  const file = join(results.path, 'changed.scenario.json');
+  writeFileSync(file, await tab.value('studio.versions.current.answer.text'));
+  assert.match(results.trial('run', file, '--no-progress').stdout, new RegExp(`trace ${await digest(tab)}`));
+  await tab.until('Boolean(studio.change.forms)');
+  await tab.value('studio.change.choose("power")');
+  await changed(tab, () => fill(tab, 'faults/1/for', 'long'));
+  assert.match(await text(tab, '#problems'), /long/);
+  assert.deepEqual(tab.complaints, []);
+});
+
+test('axe-core finds nothing on the start page', { skip: missing }, async () => {
+  for (const look of [PHONE, { dark: true }]) {
+    const tab = await open('index.html', look);
+    await skip(tab);
+    assert.deepEqual(await findings(tab), []);
+    await click(tab, '.guess');
+    await skip(tab);
+    await click(tab, '[data-node="broker-2"]');
+    assert.deepEqual(await findings(tab), []);
+  }
+});

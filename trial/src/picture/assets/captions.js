@@ -1,0 +1,198 @@
+'use strict';
+// The moments of a film that matter, each in words that need no knowledge of Kafka. Time runs slowly at them.
+
+/** @typedef {{ at: number, text: string, kind: 'life' | 'fault' | 'change' | 'loss' }} Caption */
+
+/** Sentences about faults that do not stop a process, by the first words of their description. */
+const FAULT_WORDS = [
+  ['slow link', 'The network gets slow'],
+  ['lossy link', 'The network loses packets'],
+  ['drop', 'Messages get lost'],
+  ['delay', 'Messages are held back'],
+  ['slow', 'Something gets slow'],
+];
+/** A producer that has had no answer for this long has waited. */
+const LONG_WAIT = 700_000;
+
+class Captions {
+  /** @param {Reel} reel @returns {Caption[]} */
+  static of(reel) {
+    const it = new Captions(reel);
+    it.firstRecord();
+    it.faults();
+    it.decisions();
+    it.records();
+    it.groups();
+    return it.joined();
+  }
+
+  /** @param {Reel} reel */
+  constructor(reel) {
+    this.reel = reel;
+    /** @type {Caption[]} */
+    this.all = [];
+  }
+
+  /** @param {number} at @param {string} text @param {Caption['kind']} [kind] */
+  add(at, text, kind = 'change') {
+    this.all.push({ at, text, kind });
+  }
+
+  /** `a`, `a and b`, `a, b and c`, or the first ones and how many more. @param {string[]} names */
+  static list(names) {
+    if (names.length > 4) return `${names.slice(0, 3).join(', ')} and ${names.length - 3} more`;
+    return names.length > 1 ? `${names.slice(0, -1).join(', ')} and ${names.at(-1)}` : (names[0] ?? '');
+  }
+
+  /** @param {number[]} nodes */
+  names(nodes) {
+    return Captions.list(this.reel.byName([...nodes]).map(node => this.reel.nameOf(node)));
+  }
+
+  /** The way of the first record, from its producer to its reader. */
+  firstRecord() {
+    const { reel } = this;
+    const sent = reel.rows.find(row => row[1] === 's');
+    if (!sent) return;
+    const [began, , producer, nth] = sent;
+    const appends = reel.rows.filter(row => row[1] === 'a' && row[5] === producer && row[6] === nth);
+    if (!appends.length) return;
+    const [written, , leader, offset] = appends[0];
+    const [from, to] = [reel.nameOf(producer), reel.nameOf(leader)];
+    const first = (/** @type {string} */ kind, /** @type {(row: FilmRow) => boolean} */ fits) =>
+      reel.rows.find(row => row[1] === kind && row[0] >= written && fits(row));
+    const [safe, told] = [first('w', row => row[3] > offset), first('k', row => row[2] === producer)];
+    const read = first('d', row => row[3] === producer);
+    const isCopied = appends.length > 1;
+    const left = reel.flights.find(row => row[1] === 'p' && row[3] === producer && row[0] + row[2] <= written)?.[0];
+    this.add(left ?? began, `${to} is the leader: it takes every record from ${from}, and writes it into its log.`, 'life');
+    if (isCopied) this.add(written, 'The followers copy each record from the leader, in case it dies.', 'life');
+    if (told && safe && told[0] < safe[0]) this.add(told[0], `${from} is told “stored” (✓) before the leader knows of any copy.`, 'life');
+    if (safe) this.add(safe[0], `${isCopied ? 'All of them have it' : 'It has no copies to wait for'}, so it is below the line: safe.${told && told[0] >= safe[0] ? ` ${from} is told “stored” (✓).` : ''}`, 'life');
+    if (read) this.add(read[0], `${reel.nameOf(read[2])} gets only records below the line.`, 'life');
+  }
+
+  faults() {
+    const { reel } = this;
+    for (const { at, ended, what, sides } of reel.film.faults) {
+      const smallest = [...sides].sort((a, b) => a.length - b.length);
+      const words = FAULT_WORDS.find(([begins]) => what.startsWith(begins))?.[1];
+      if (sides.length > 1) {
+        this.add(at, `The network is cut between ${this.names(smallest[0])} and ${smallest[1].length > 3 ? 'all others' : this.names(smallest[1])}.`, 'fault');
+        if (ended !== null) this.add(ended, 'The network works again.');
+      } else if (this.slowsCopies(what)) this.add(at, 'The network gets slow, so the copies are late.', 'fault');
+      else if (!reel.nodeRows.some(row => row[0] === at && 'dp'.includes(row[1]))) this.add(at, `${words ?? 'A fault'}: ${what}.`, 'fault');
+    }
+    const did = ['crashes', 'loses its power', 'shuts down', 'dies with its disk'];
+    const [stopped, leads] = [new Set(), (/** @type {number} */ node, /** @type {number} */ at) => reel.at(at - 1).leader === node];
+    for (const [at, kind, node, how] of reel.nodeRows) {
+      const name = reel.nameOf(node);
+      if (kind === 'd' || kind === 'p') {
+        stopped.add(node);
+        this.add(at, `${name}${leads(node, at) ? ', the leader,' : ''} ${kind === 'p' ? 'stands still' : did[how]}.`, 'fault');
+      } else if ((kind === 'u' || kind === 'c') && stopped.delete(node)) this.add(at, `${name} is back.`);
+      else if (kind === 'A' && reel.film.faults.some(fault => fault.at < at)) this.add(at, `${name} is the active controller now.`);
+    }
+  }
+
+  /** Whether a fault slows a link between two brokers of the partition. @param {string} what */
+  slowsCopies(what) {
+    const words = what.split(' ');
+    return what.startsWith('slow link') && this.reel.holders.filter(node => words.includes(this.reel.nameOf(node))).length > 1;
+  }
+
+  /** What the controller decides about the partition. */
+  decisions() {
+    const { reel } = this;
+    /** @type {{ leader: number, inSync: number[] } | null} */
+    let before = null;
+    for (const [at, kind, , leader, size, ...nodes] of reel.rows) {
+      if (kind !== 'e') continue;
+      const inSync = nodes.slice(0, size);
+      const [left, came] = [(before?.inSync ?? []).filter(it => !inSync.includes(it)), inSync.filter(it => before && !before.inSync.includes(it))];
+      if (before && leader !== before.leader) {
+        const old = before.leader;
+        const isSilent = old >= 0 && reel.nodeRows.some(row => row[1] === 'F' && row[2] === old && Math.abs(row[0] - at) < 100_000);
+        const why = isSilent ? `hears nothing from ${reel.nameOf(old)}, and ` : '';
+        this.add(at, leader < 0 ? `The controller ${why}has no broker that may lead. Nothing can be written or read.` : `The controller ${why}makes ${reel.nameOf(leader)} the leader.`);
+      } else if (left.length) this.add(at, `${this.names(left)} ${left.length > 1 ? 'are' : 'is'} no longer in sync. The leader stops waiting for copies there.`);
+      else if (came.length) this.add(at, `${this.names(came)} ${came.length > 1 ? 'have' : 'has'} copied everything, and ${came.length > 1 ? 'are' : 'is'} in sync again.`);
+      before = { leader, inSync };
+    }
+  }
+
+  /** Records that wait, are refused, removed or lost. */
+  records() {
+    const { reel } = this;
+    /** When each producer had its last answer, and which sentences were said lately. @type {Map<number | string, number>} */
+    const last = new Map();
+    const seldom = (/** @type {number} */ at, /** @type {string} */ key, /** @type {string} */ text, /** @type {Caption['kind']} */ kind = 'change') => {
+      if (at - (last.get(key) ?? -Infinity) > 3e6) this.add(at, text, kind);
+      last.set(key, at);
+    };
+    for (const [at, kind, node, a, b, c] of reel.rows) {
+      const name = reel.nameOf(node);
+      if (kind === 'k') {
+        const isAgain = at - (last.get(node) ?? at) > LONG_WAIT;
+        const waited = isAgain ? at - (reel.rows.findLast(row => row[1] === 's' && row[2] === node && row[3] <= a)?.[0] ?? at) : 0;
+        if (waited > LONG_WAIT) seldom(at, name, `${name} gets answers again, after ${(waited / 1e6).toFixed(1)} s. It had kept the records without a ✓.`);
+        last.set(node, at);
+      } else if (kind === 'n' && a) seldom(at, 'refused', `${name} refuses new records: too few brokers are in sync to copy them.`);
+      else if (kind === 'm') seldom(at, `marker ${c}`, c ? 'A marker commits the transaction: its records count.' : 'A marker aborts the transaction: its records stay in the log, but do not count.');
+      else if (kind === 'L') seldom(at, 'lost', this.loss(at, node, a, b), 'loss');
+      else if (kind === 't') {
+        const gone = reel.at(at - 1).replica(node).end - a;
+        const isStart = reel.nodeRows.some(row => row[1] === 'u' && row[2] === node && row[0] <= at && at - row[0] < 50_000);
+        const records = `${grouped(gone)} record${gone > 1 ? 's' : ''}`;
+        if (gone > 0) this.add(at, isStart ? `${name} lacks ${records} that had not reached its disk.` : `${name} removes ${records} from its log, to follow the leader.`);
+      }
+    }
+  }
+
+  /** @param {number} at @param {number} producer @param {number} first @param {number} count */
+  loss(at, producer, first, count) {
+    const { reel } = this;
+    const state = reel.at(at);
+    const labels = Array.from({ length: count }, (_, nth) => reel.label(producer, first + nth));
+    const had = new Set(reel.rows.filter(row => row[1] === 'a' && row[0] <= at && row[5] === producer && row[6] <= first && first < row[6] + row[4]).map(row => row[2]));
+    const [records, they, them] = count > 1 ? [`Records ${Captions.list(labels)} are`, 'they', 'them'] : [`Record ${labels[0]} is`, 'it', 'it'];
+    const told = `${records} lost. ${reel.nameOf(producer)} was told “stored”`;
+    if (had.has(state.leader)) return `${told}, but ${they} had not reached the disk of ${reel.nameOf(state.leader)}, which leads now.`;
+    const former = [...had].find(node => state.replica(node).leads);
+    if (former !== undefined) return `${reel.nameOf(former)} thinks that it still leads, and tells ${reel.nameOf(producer)} “stored”. But no broker copies these records: they are lost.`;
+    return `${told} when only ${this.names([...had])} had ${them}. The new leader never got a copy.`;
+  }
+
+  groups() {
+    const { reel } = this;
+    const began = reel.film.faults[0]?.at ?? reel.rows.find(row => row[1] === 's')?.[0] ?? 0;
+    /** @type {Map<number, number[]>} */
+    const owned = new Map();
+    for (const [at, kind, node, group, ...owns] of reel.nodeRows) {
+      if (kind === 'd') owned.delete(node);
+      if (kind === 'G' && owns[0] && at >= began) this.add(at, `Group ${reel.film.names[group]} shares its partitions anew.`);
+      if (kind !== 'O') continue;
+      const before = owned.get(node) ?? [];
+      const missing = (/** @type {number[]} */ of, /** @type {number[]} */ from) => Captions.list(of.filter(it => !from.includes(it)).map(it => reel.film.names[it]));
+      const [gives, gets] = [missing(before, owns), missing(owns, before)];
+      owned.set(node, owns);
+      if (at < began || (!gives && !gets)) continue;
+      const does = [gives && `gives up ${owns.length ? gives : 'all its partitions'}`, gets && `gets ${gets}`].filter(Boolean);
+      this.add(at, `${reel.nameOf(node)} ${does.join(' and ')}.`);
+    }
+  }
+
+  /** In order of time. Sentences of one instant become one caption. */
+  joined() {
+    /** @type {Caption[]} */
+    const joined = [];
+    for (const next of this.all.sort((a, b) => a.at - b.at)) {
+      const last = joined.at(-1);
+      const isNear = last && next.at - last.at < (next.kind === 'life' || next.kind === 'loss' ? 1 : 2000);
+      if (!last || !isNear) joined.push({ ...next });
+      else if (next.kind === 'loss') Object.assign(last, next);
+      else if (last.kind !== 'loss' && !last.text.includes(next.text) && last.text.length + next.text.length < 170) last.text += ` ${next.text}`;
+    }
+    return joined;
+  }
+}

@@ -1,0 +1,178 @@
+//! The picture of a cluster: brokers with their logs, records on their way, groups and transactions.
+//!
+//! A [`Film`] has what the picture needs of a run. The folder `assets` has the programs that draw any moment of it. The
+//! studio, the lessons and the viewer all use both.
+//!
+//! - `rows`: the form in which a film holds what happened.
+//! - `excerpt`: which partitions and which time a film of a large run has.
+//! - `logs`: the records of a partition, from the producer to the reader.
+//! - `flights`: the messages that carry them.
+//! - `losses`: which acknowledged records are gone, and since when.
+//! - `nodes`: processes, controllers, groups and transactions.
+
+mod excerpt;
+mod flights;
+mod logs;
+mod losses;
+mod nodes;
+mod rows;
+#[cfg(test)]
+mod tests;
+
+use std::{collections::BTreeMap, ops::Range};
+
+use serde::Serialize;
+use trial_model::{printable::printable, time::Instant, units::TopicPartition};
+use trial_sim::{
+    Run,
+    judge::losses::LostRecords,
+    run::FaultRecord,
+    trace::{causes::CausalTrace, names::RunNames},
+};
+
+use self::{
+    excerpt::Excerpt,
+    logs::PartitionLog,
+    nodes::{FilmFault, FilmNode, NodeNumbers},
+    rows::Rows,
+};
+
+/// The style of the picture.
+pub const STYLE: &str = include_str!("assets/picture.css");
+
+/// The programs of the picture, in the order in which the browser runs them. They need `text.js` of the viewer.
+pub const PROGRAMS: [&str; 10] = [
+    include_str!("assets/film.js"),
+    include_str!("assets/captions.js"),
+    include_str!("assets/layout.js"),
+    include_str!("assets/brush.js"),
+    include_str!("assets/brokers.js"),
+    include_str!("assets/traffic.js"),
+    include_str!("assets/members.js"),
+    include_str!("assets/strip.js"),
+    include_str!("assets/targets.js"),
+    include_str!("assets/picture.js"),
+];
+
+/// A run to make a film of.
+pub struct FilmedRun<'a> {
+    /// The events and steps.
+    pub record: &'a CausalTrace,
+    /// The part of the record's events to film.
+    pub range: Range<usize>,
+    /// The names of nodes and topics.
+    pub names: &'a RunNames,
+    /// The faults.
+    pub faults: &'a [FaultRecord],
+    /// The acknowledged records that the audit did not find.
+    pub lost: &'a [LostRecords],
+    /// The partition that must be in the film.
+    pub partition: Option<TopicPartition>,
+    /// The moment that must be in the film. Default: the first fault.
+    pub around: Option<Instant>,
+}
+
+impl<'a> FilmedRun<'a> {
+    /// All of a run.
+    pub fn whole(run: &'a Run, record: &'a CausalTrace) -> FilmedRun<'a> {
+        let violation = run.violations.first();
+        FilmedRun {
+            record,
+            range: 0..record.entries.len(),
+            names: &run.names,
+            faults: &run.faults,
+            lost: &run.lost,
+            partition: violation.and_then(|it| it.partition),
+            around: violation.map(|it| it.at),
+        }
+    }
+}
+
+/// What the picture needs of a run. Times are in microseconds.
+#[derive(Clone, Debug, Serialize)]
+pub struct Film {
+    /// The nodes. Rows name them by their place in this list.
+    nodes: Vec<FilmNode>,
+    /// The names of groups and partitions that rows name by number.
+    names: Vec<String>,
+    faults: Vec<FilmFault>,
+    /// What happens to processes, controllers, groups and transactions.
+    rows: Rows,
+    /// The first one is shown first.
+    partitions: Vec<FilmPartition>,
+    /// How many partitions of the run are missing.
+    more_partitions: usize,
+    /// The time for which the film has records. `None` if it has all.
+    window: Option<(u64, u64)>,
+    end: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct FilmPartition {
+    name: String,
+    rows: Rows,
+    flights: Rows,
+    #[serde(skip)]
+    losses: Vec<Loss>,
+}
+
+/// Acknowledged records of one partition that are lost from one moment on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Loss {
+    /// When a leader without them began, or when a former leader acknowledged them.
+    pub at: Instant,
+    /// The name of the partition.
+    pub partition: String,
+    /// How many they are.
+    pub records: u64,
+}
+
+impl Film {
+    /// The film of a run.
+    pub fn of(run: &FilmedRun<'_>) -> Film {
+        let Some(excerpt) = Excerpt::of(run) else { return Film::empty() };
+        let mut nodes = NodeNumbers::default();
+        let mut logs: BTreeMap<TopicPartition, PartitionLog> =
+            excerpt.partitions.iter().map(|id| (*id, PartitionLog::default())).collect();
+        logs::follow(run, &excerpt, &mut logs, &mut nodes);
+        flights::add(run.record, &excerpt, &mut logs, &mut nodes);
+        let (rows, names) = nodes::follow(run, &excerpt, &mut nodes);
+        let faults = nodes::faults(run, &mut nodes);
+        let partitions = excerpt.partitions.iter().filter_map(|id| {
+            let (name, mut log) = (run.names.partition_name(*id), logs.remove(id)?);
+            let lost = run.lost.iter().find(|it| it.partition == name);
+            let name = printable(&name).into_owned();
+            let losses = lost.map_or(Vec::new(), |lost| losses::mark(&mut log, lost, &name));
+            Some(FilmPartition { name, rows: log.rows, flights: log.flights, losses })
+        });
+        let micros = |at: Instant| at.0 / 1_000;
+        Film {
+            partitions: partitions.collect(),
+            nodes: nodes.described(run.names),
+            names,
+            faults,
+            rows,
+            more_partitions: excerpt.more_partitions,
+            window: (!excerpt.is_whole).then(|| (micros(excerpt.from), micros(excerpt.to))),
+            end: micros(run.record.entries[run.range.end - 1].at),
+        }
+    }
+
+    fn empty() -> Film {
+        Film {
+            nodes: Vec::new(),
+            names: Vec::new(),
+            faults: Vec::new(),
+            rows: Rows::default(),
+            partitions: Vec::new(),
+            more_partitions: 0,
+            window: None,
+            end: 0,
+        }
+    }
+
+    /// The losses that the picture marks, partition by partition.
+    pub fn losses(&self) -> impl Iterator<Item = &Loss> {
+        self.partitions.iter().flat_map(|it| &it.losses)
+    }
+}

@@ -1,0 +1,87 @@
+'use strict';
+// The address of what the reader looks at: the step, the moment, the partition, and the scenario if he has changed it.
+// All of it stands behind `#`, so no server gets it.
+
+/**
+ * `variant` is the number of a run that the page offers. `scenario` is the text of any other changed one.
+ * @typedef {{ step?: number, time?: number, partition?: string, variant?: number, scenario?: string, what?: string }} PageLink
+ */
+
+/** A longer scenario in a link is refused: a few compressed bytes can stand for gigabytes. */
+const LONGEST_SCENARIO = 1 << 20;
+
+/** @param {PageLink} link @returns {Promise<string>} */
+async function fragmentOf({ step, time, partition, variant, scenario, what }) {
+  const parts = new URLSearchParams();
+  if (step) parts.set('step', String(step));
+  if (time) parts.set('t', String(Math.ceil(time) / 1e6));
+  if (partition) parts.set('p', partition);
+  if (variant !== undefined) parts.set('run', String(variant));
+  else if (scenario) {
+    const stream = new Blob([scenario]).stream().pipeThrough(new CompressionStream('deflate'));
+    const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
+    parts.set('did', (what ?? '').slice(0, 120));
+    parts.set('s', btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join('')).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', ''));
+  }
+  return `#${parts}`;
+}
+
+/** Throws an error if the scenario in it is damaged. @param {string} fragment @returns {Promise<PageLink>} */
+async function linkOf(fragment) {
+  const parts = new URLSearchParams(fragment.replace(/^#/, ''));
+  const number = (/** @type {string} */ name) => (Number(parts.get(name) ?? NaN) >= 0 ? Number(parts.get(name)) : undefined);
+  const [packed, seconds] = [parts.get('s'), number('t')];
+  const time = seconds === undefined ? undefined : Math.round(seconds * 1e6);
+  const link = { step: number('step'), time, partition: parts.get('p') ?? undefined, variant: number('run'), what: visible(parts.get('did') || 'changed by a link') };
+  if (!packed) return link;
+  try {
+    const bytes = Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), letter => letter.charCodeAt(0));
+    const reader = new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate')).pipeThrough(new TextDecoderStream()).getReader();
+    let scenario = '';
+    for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
+      scenario += piece.value;
+      if (scenario.length > LONGEST_SCENARIO) throw new RangeError();
+    }
+    return { ...link, scenario };
+  } catch {
+    throw new Error('The scenario in this link is damaged or too large. Perhaps the link was cut off.');
+  }
+}
+
+/** The link that the page was opened with. @param {Versions} versions tell what is wrong with it @returns {Promise<PageLink>} */
+function followedLink(versions) {
+  return linkOf(location.hash).catch(error => {
+    versions.refuse(error);
+    return linkOf(location.hash.replace(/\bs=[^&]*/, ''));
+  });
+}
+
+/** Keeps the address up to date. */
+class Address {
+  /** @param {() => PageLink} current */
+  constructor(current) {
+    this.current = current;
+    this.timer = 0;
+    /** The address is left alone until the page has followed it. */
+    this.isKept = false;
+  }
+
+  /** Browsers refuse many changes of the address in a short time. */
+  changed() {
+    clearTimeout(this.timer);
+    if (this.isKept) this.timer = setTimeout(() => this.write(), 200);
+  }
+
+  async write() {
+    const fragment = await fragmentOf(this.current());
+    history.replaceState(null, '', fragment === '#' ? location.pathname + location.search : fragment);
+  }
+
+  /** @param {HTMLElement} button says for a moment what has happened */
+  async copy(button) {
+    await this.write();
+    const isCopied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
+    button.textContent = isCopied ? 'Copied' : 'See the address bar';
+    setTimeout(() => (button.textContent = 'Copy link'), 2000);
+  }
+}

@@ -1,0 +1,191 @@
+'use strict';
+// The start page of the lessons: a cluster at work, a question while time stands still, and then the reader's own faults.
+
+/** @typedef {{ first: RunAnswer, variants: Variant[] }} StartSetup */
+/** A question, and which of its answers a run makes right. @typedef {{ ask: string, choices: string[], right: (run: ShownRun) => number }} StartQuestion */
+
+/** @type {StartQuestion} */
+const FIRST_QUESTION = {
+  ask: 'Time stands still. What happens if the leader dies now?',
+  choices: ['Records are lost', 'Another broker takes over', 'Everything stops until it is back'],
+  right: run => (lostRecords(run) ? 0 : run.film.partitions[0].rows.some(row => row[1] === 'l' && row[2] !== run.film.partitions[0].rows.find(it => it[1] === 'l')?.[2]) ? 1 : 2),
+};
+
+class StartPage {
+  /** @param {StartSetup} setup @param {Engine | null} engine */
+  constructor(setup, engine) {
+    this.setup = setup;
+    this.versions = new Versions(engine, null);
+    /** @type {'intro' | 'asking' | 'watching' | 'told'} */
+    this.phase = 'intro';
+    /** The question about the run that is shown. A fault of the reader's own has none. @type {StartQuestion | null} */
+    this.question = FIRST_QUESTION;
+    /** @type {number | null} */
+    this.guess = null;
+    /** The number of the offered run that is shown. @type {number | undefined} */
+    this.variant = undefined;
+    /** The run whose outcome the reader has seen last, and the one before it. @type {ShownRun[]} */
+    this.known = [];
+    const actions = engine ? (/** @type {string} */ name) => tapActions(this.versions, this.picture, name, (tool, at) => this.tap(tool, name, at)) : undefined;
+    /** @type {ClusterPicture} */
+    this.picture = new ClusterPicture(byId('picture'), { hasControls: true, actions, moved: (time, isPlaying) => this.moved(time, isPlaying) });
+    this.picture.stopped = () => this.enter(this.phase === 'intro' || this.phase === 'asking' ? 'asking' : 'told');
+    this.address = new Address(() => {
+      const { answer, what } = this.versions.current;
+      return { time: this.picture.time, variant: this.variant, scenario: this.versions.at ? answer.text : undefined, what };
+    });
+  }
+
+  /** The run that is shown. */
+  get run() {
+    return /** @type {ShownRun} */ (this.versions.run);
+  }
+
+  async start() {
+    const { versions, picture } = this;
+    versions.listeners.push(() => this.draw());
+    versions.add({ answer: this.setup.first, what: '', took: 0, origin: '' });
+    byId('link').addEventListener('click', () => this.address.copy(byId('link')));
+    byId('large').addEventListener('click', () => document.documentElement.classList.toggle('large'));
+    byId('theme').addEventListener('click', changeTheme);
+    performance.mark('picture');
+    if (!(await this.follow())) {
+      picture.stopAt = this.decisive() - 1000;
+      picture.play(true);
+    }
+    this.address.isKept = true;
+    // The simulator is ready before the first tap.
+    if (versions.engine instanceof BrowserEngine) versions.engine.prepare();
+  }
+
+  /** Takes over the address. Returns whether it said what to show. */
+  async follow() {
+    const link = await followedLink(this.versions);
+    const variant = this.setup.variants[link.variant ?? -1];
+    if (variant) await this.open(variant);
+    else if (link.scenario) await this.versions.write(link.scenario, link.what ?? '');
+    else if ((link.time ?? 0) < this.decisive()) return false;
+    [this.question, this.variant] = [null, variant ? link.variant : undefined];
+    this.picture.go(link.time ?? 0);
+    this.known = [/** @type {ShownRun} */ (this.setup.first.run)];
+    this.enter('told');
+    return true;
+  }
+
+  /** When the last fault of the run begins. */
+  decisive() {
+    return Math.max(0, ...this.run.faults.map(({ at }) => at));
+  }
+
+  /** When the outcome can be told: at the last loss, or else once the producer gets answers again. */
+  ending() {
+    const { captions, reel } = this.picture;
+    const after = captions.filter(({ at }) => at >= this.decisive());
+    const loss = reel?.rows.findLast(row => row[1] === 'L' && row[0] >= this.decisive())?.[0];
+    const end = loss ?? after.find(({ text }) => text.includes('gets answers again'))?.at ?? this.decisive() + 3.5e6;
+    return Math.min(end + 1000, reel?.film.end ?? 0);
+  }
+
+  /** @param {number} time @param {boolean} isPlaying */
+  moved(time, isPlaying) {
+    if (!isPlaying) this.address.changed();
+    if (this.phase === 'asking' && time < this.picture.stopAt) this.enter('intro');
+  }
+
+  /** @param {StartPage['phase']} phase */
+  enter(phase) {
+    this.phase = phase;
+    if (phase === 'watching') this.picture.stopAt = this.ending();
+    if (phase === 'told') {
+      this.picture.stopAt = Infinity;
+      this.known = [this.run, ...this.known.filter(run => run !== this.run)].slice(0, 2);
+    }
+    const hadFocus = byId('ask').contains(document.activeElement);
+    this.draw();
+    if (hadFocus) byId('ask').focus({ preventScroll: true });
+    this.address.changed();
+  }
+
+  /** @param {Variant} variant */
+  async open({ answer, scenario, what }) {
+    if (answer) this.versions.add({ answer, what, took: 0, origin: '' });
+    else await this.versions.write(scenario, what);
+  }
+
+  /** Shows an offered run up to its question. @param {number} nth */
+  async offer(nth) {
+    const variant = this.setup.variants[nth];
+    this.picture.play(false);
+    await this.open(variant);
+    if (this.versions.refused) return;
+    this.question = { ask: `${variant.text} Is a record lost that shop was told is stored?`, choices: ['No, none', 'Yes, some'], right: run => Number(lostRecords(run) > 0) };
+    [this.variant, this.guess, this.picture.stopAt] = [nth, null, this.decisive() - 1000];
+    this.picture.go(Math.min(...this.run.faults.map(({ at }) => at), this.decisive() - 600_000));
+    this.picture.seen = this.picture.time;
+    this.enter('intro');
+    this.picture.play(true);
+  }
+
+  /** Adds a fault. Those that have not begun yet are taken out: the reader has not seen them. @param {string} tool @param {string} name @param {number} at */
+  tap(tool, name, at) {
+    const { plan } = this.versions.current.answer;
+    const later = plan.flatMap((fault, nth) => ((fault.at ?? 0) > at ? [{ path: ['faults', String(nth)], value: null }] : []));
+    const refused = applyTool(this.versions, tool, name, at, later.reverse());
+    if (refused) return refused;
+    this.versions.afterRun(() => {
+      [this.question, this.guess, this.variant] = [null, null, undefined];
+      this.enter('watching');
+    });
+    return null;
+  }
+
+  draw() {
+    const { versions, question, phase } = this;
+    this.picture.show(this.run.film);
+    const { problems } = versions.current.answer;
+    byId('problems').replaceChildren(...[versions.refused ?? [], problems.map(({ title }) => title)].flat().map(text => element('p', {}, text)));
+    const hint = versions.engine ? 'Tap any broker to break it' : '';
+    const parts = [];
+    if (versions.busy) parts.push(element('p', {}, 'The cluster runs …'));
+    else if (phase === 'asking' && question) parts.push(...guessButtons(question.ask, question.choices, nth => this.answer(nth)));
+    else if (phase === 'told') parts.push(...this.result(), element('p', { class: 'detail' }, hint ? `${hint}, or try:` : 'Try:'), this.offers());
+    else if (phase === 'watching' && question && this.guess !== null) parts.push(element('p', { class: 'detail' }, `Your guess: ${question.choices[this.guess]}.`));
+    else if (phase === 'watching') parts.push(element('p', { class: 'detail' }, `${visible(versions.current.what)}.`));
+    else parts.push(element('p', { class: 'detail' }, `Three servers, called brokers, store the orders of a shop. Each order is a record.${hint && ` ${hint}.`}`));
+    byId('ask').replaceChildren(...parts);
+  }
+
+  /** @param {number} nth */
+  answer(nth) {
+    this.guess = nth;
+    this.enter('watching');
+    this.picture.play(true);
+  }
+
+  result() {
+    const { run, question, guess } = this;
+    const verdict = !question || guess === null ? '' : guess === question.right(run) ? 'You were right. ' : 'Not quite. ';
+    return [element('p', { class: 'spoken' }, element('strong', {}, verdict), this.why()), outcomeLine(run, this.known[1] ?? null)];
+  }
+
+  /** Why the run has ended as it has, in one sentence. */
+  why() {
+    const { run, picture } = this;
+    const loss = picture.captions.find(({ kind }) => kind === 'loss');
+    if (loss) return loss.text.includes('disk') ? 'A record is safe only while one of its copies survives.' : 'A record that only one broker has is gone when another one takes over.';
+    if (lostRecords(run)) return `${grouped(lostRecords(run))} records are lost, by ${run.lost[0].cause}.`;
+    const leaders = new Set(picture.reel?.rows.filter(row => row[1] === 'l').map(row => row[2]));
+    if (leaders.size > 1) return 'The new leader had a copy of every record with a ✓, so it could take over.';
+    return run.longest_wait > LONG_WAIT ? 'The leader kept everything. But shop had to wait: without copies, nothing is called stored.' : 'The leader kept everything, and shop did not have to wait.';
+  }
+
+  offers() {
+    const others = [...this.setup.variants.entries()].filter(([nth]) => nth !== this.variant);
+    const buttons = others.map(([nth, { what }]) => {
+      const button = element('button', { class: 'guess', 'data-variant': String(nth) }, what);
+      button.addEventListener('click', () => this.offer(nth));
+      return button;
+    });
+    return element('div', { class: 'guesses offers' }, ...buttons);
+  }
+}
