@@ -38,9 +38,9 @@ use crate::{
 pub use self::{
     data::{
         BrokerState, CommitReason, DamageReason, ForgetReason, GroupState, HaltReason, LogDamage, LogDamages,
-        LogStartReason, MembershipEnd, PartitionState, Payload, QuorumRole, QuotaUse, ReadFailure,
-        RebalanceReason, RecordTag, RemovalReason, ReplicaRole, RequestTimes, SeekReason, TransactionCall,
-        TruncateReason, Uncleanable,
+        LogStartReason, MembershipEnd, MovedReplicas, PartitionState, Payload, QuorumRole, QuotaUse,
+        ReadFailure, RebalanceReason, RecordTag, RemovalReason, ReplicaRole, RequestTimes, SeekReason,
+        TransactionCall, TruncateReason, Uncleanable,
     },
     kind::{EventKind, Reporter},
     text::EventText,
@@ -1327,6 +1327,17 @@ pub enum Event {
         /// The error, if it was refused.
         error: Option<ErrorCode>,
     } = 121,
+    /// `partition.reassign`: A committed metadata record begins, ends or cancels a move of replicas.
+    ReplicasMoved {
+        /// The partition.
+        partition: TopicPartition,
+        /// Its replicas now.
+        moved: Box<MovedReplicas>,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } = 122,
     /// `admin.done`: An operator's request was answered.
     AdminDone {
         /// The request.

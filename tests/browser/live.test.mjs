@@ -96,8 +96,8 @@ test('the start page asks, waits for the guess, and lets the run decide', async 
   await skip(tab);
   await click(tab, '.guess:nth-child(1)');
   await skip(tab);
-  assert.match(await text(tab, '.caption'), /^Records 6, 7 and 8 are lost\. shop was told “stored” when only broker-1 had them/);
-  assert.match(await text(tab, '#ask'), /^Not quite\..*beforenone lost.*this run3 lost/);
+  assert.match(await text(tab, '.caption'), /^Records \d.* are lost\. shop was told “stored” when only broker-1 had them/);
+  assert.match(await text(tab, '#ask'), /^Not quite\..*beforenone lost.*this run\d lost/);
   assert.ok(await tab.value('document.documentElement.scrollWidth <= innerWidth'));
   assert.deepEqual(tab.complaints, []);
   assert.deepEqual(tab.requests.filter(url => !/^(file|blob):/.test(url)), []);

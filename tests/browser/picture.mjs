@@ -10,6 +10,7 @@ const [width, height] = size.split('x').map(Number);
 const keys = rest.filter(word => !['dark', fragment, size].includes(word));
 // The page of a run unpacks its data after it is loaded. Other pages do not have the element #view.
 const ready = `document.readyState === "complete" &&
+  (!document.querySelector("#top") || document.documentElement.dataset.ready) &&
   (Boolean(window.trial) || !document.querySelector("#view") || document.querySelector("#notes .bad") !== null)`;
 const browser = await Chromium.start();
 const tab = await browser.open(page, { fragment, ready, width, height, dark: rest.includes('dark') });

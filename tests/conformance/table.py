@@ -21,7 +21,8 @@ TRIED_BY = {"reads from a follower": ("confluent-kafka", "java")}
 PROGRAMS = [
     "kafka-topics", "kafka-topics --describe", "kafka-verifiable-producer, -consumer", "kafka-console-producer, -consumer", "kafka-consumer-groups",
     "kafka-consumer-groups, KIP-848",
-    "kafka-get-offsets, -delete-records", "kafka-leader-election", "kafka-metadata-quorum", "kafka-dump-log",
+    "kafka-get-offsets, -delete-records", "kafka-leader-election", "kafka-reassign-partitions",
+    "kafka-metadata-quorum", "kafka-dump-log",
     "kafka-configs", "kafka-broker-api-versions", "kafka-replica-verification",
 ]
 if not os.environ.get("SHORT"):

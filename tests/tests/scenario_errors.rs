@@ -356,8 +356,8 @@ fn what_trial_lacks_is_no_typing_mistake() {
     let settings = problems_of("services:\n  kafka:\n");
     assert!(settings.contains("trial new NAME --from FILE"), "{settings}");
     let action = r#""create_partitions": { "topic": "orders", "total": 4 }"#;
-    let problems = problems_of(&spoiled(action, r#""reassign_partitions": { "topic": "orders" }"#));
-    assert!(problems.contains("Trial does not simulate partition reassignment"), "{problems}");
+    let problems = problems_of(&spoiled(action, r#""acls": { "topic": "orders" }"#));
+    assert!(problems.contains("Trial does not simulate security"), "{problems}");
 }
 
 #[test]

@@ -53,6 +53,7 @@ fn main() {
         "quotas",
         "transactions",
         "regions",
+        "operators",
         "lessons",
         "regressions",
     ];

@@ -60,6 +60,7 @@ pub(crate) fn general(error: ErrorCode) -> String {
         ErrorCode::FencedInstanceId => "Another process has taken over this group.instance.id.",
         ErrorCode::EligibleLeadersNotAvailable => "No replica may lead the partition.",
         ErrorCode::ElectionNotNeeded => "The partition already has such a leader.",
+        ErrorCode::NoReassignmentInProgress => "The partition is not being reassigned.",
         ErrorCode::InvalidRecord => "A record is not valid for this topic.",
         ErrorCode::ThrottlingQuotaExceeded => "The client is above its controller_mutation_rate.",
         ErrorCode::UnknownTopicId => "There is no topic with this id.",

@@ -396,6 +396,8 @@ impl Broker {
             | Request::DeleteTopics(_)
             | Request::CreatePartitions(_)
             | Request::ElectLeaders(_)
+            | Request::AlterPartitionReassignments(_)
+            | Request::ListPartitionReassignments(_)
             | Request::DescribeQuorum(_)
             | Request::AlterConfigs(_)
             | Request::IncrementalAlterConfigs(_)

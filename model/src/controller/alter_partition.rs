@@ -37,9 +37,12 @@ pub(super) fn alter(
         let again = !seen.insert(proposal.partition);
         let result =
             if again { Err(ErrorCode::InvalidRequest) } else { alter_one(view, request.broker, proposal) };
-        let result = result.map(|(record, altered)| {
+        let result = result.and_then(|(record, altered)| {
+            // The new ISR may end a reassignment that removes the leader.
+            let is_replaced =
+                matches!(record, Some(Record::PartitionMove(..))) && altered.leader != Some(request.broker);
             records.extend(record);
-            altered
+            if is_replaced { Err(ErrorCode::NewLeaderElected) } else { Ok(altered) }
         });
         partitions.push((proposal.partition, result));
     }
@@ -70,12 +73,14 @@ fn alter_one(
     let may_lead = |replica| view.is_active(replica);
     let builder = PartitionChangeBuilder::of(view, proposal.partition, state, &may_lead);
     // A new ISR also ends the recovery after an unclean election: the leader is ready (KIP-704).
-    let record = PartitionChangeBuilder { isr, recovery: LeaderRecovery::Recovered, ..builder }.build();
+    let record = PartitionChangeBuilder { isr, recovery: LeaderRecovery::Recovered, ..builder }.record();
     let answer = match &record {
-        Some(change) => altered(&state.changed(change)),
-        None => altered(state),
+        Some(Record::PartitionChange(change) | Record::PartitionMove(change, _)) => {
+            altered(&state.changed(change))
+        }
+        _ => altered(state),
     };
-    Ok((record.map(Record::PartitionChange), answer))
+    Ok((record, answer))
 }
 
 fn altered(state: &PartitionImage) -> AlteredPartition {

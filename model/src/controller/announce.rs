@@ -4,10 +4,10 @@ use alloc::{boxed::Box, string::ToString};
 
 use super::{
     image::{BrokerImage, Change, Image, PartitionImage},
-    record::LeaderRecovery,
+    record::{LeaderRecovery, Reassignment},
 };
 use crate::{
-    event::Event,
+    event::{Event, MovedReplicas},
     units::{NodeId, Offset, TopicPartition},
 };
 
@@ -115,6 +115,12 @@ fn partition_events(
     }
     if events.len() == first_new {
         events.push(Event::PartitionChanged { partition, state: state(), at, active });
+    }
+    if before.replicas != after.replicas || before.moving != after.moving {
+        let moving = after.moving.as_deref().cloned().unwrap_or_default();
+        let (replicas, Reassignment { adding, removing }) = (after.replicas.to_vec(), moving);
+        let moved = Box::new(MovedReplicas { replicas, adding, removing });
+        events.push(Event::ReplicasMoved { partition, moved, at, active });
     }
 }
 

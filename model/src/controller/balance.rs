@@ -48,8 +48,7 @@ fn elect_where(
             }
             let builder =
                 PartitionChangeBuilder::of(view, TopicPartition::new(topic, number), state, &may_lead);
-            let change = PartitionChangeBuilder { election, ..builder }.build();
-            records.extend(change.map(Record::PartitionChange));
+            records.extend(PartitionChangeBuilder { election, ..builder }.record());
             if records.len() >= MAX_ELECTIONS {
                 return records;
             }

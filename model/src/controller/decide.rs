@@ -8,6 +8,7 @@ use super::{
     image::{BrokerImage, Change, Image},
     leaders, min_insync, producer_ids,
     quotas::{self, MutationQuota},
+    reassignment,
     record::Record,
     topics,
 };
@@ -152,6 +153,13 @@ fn answer(
         Request::ElectLeaders(request) => {
             let (records, response) = leaders::elect(view, request);
             (records, Response::ElectLeaders(response))
+        }
+        Request::AlterPartitionReassignments(request) => {
+            let (records, response) = reassignment::alter(view, request);
+            (records, Response::AlterPartitionReassignments(response))
+        }
+        Request::ListPartitionReassignments(request) => {
+            (Vec::new(), Response::ListPartitionReassignments(reassignment::list(view, request)))
         }
         Request::AlterConfigs(request) => {
             let (records, response) = configs::alter(view, request);

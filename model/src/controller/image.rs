@@ -13,8 +13,8 @@ use super::{
     group_partitions::GroupPartitions,
     min_insync::ClusterMinInsync,
     record::{
-        BrokerRegistrationChangeRecord, ClientQuotaRecord, ClusterConfigRecord, ConfigRecord,
-        FeatureLevelRecord, LeaderRecovery, PartitionChangeRecord, PartitionRecord, Record,
+        Assignment, BrokerRegistrationChangeRecord, ClientQuotaRecord, ClusterConfigRecord, ConfigRecord,
+        FeatureLevelRecord, LeaderRecovery, PartitionChangeRecord, PartitionRecord, Reassignment, Record,
         RegisterBrokerRecord,
     },
 };
@@ -85,7 +85,7 @@ impl BrokerImage {
 }
 
 /// The state of a partition.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionImage {
     /// The assigned replicas, the preferred leader first.
     pub replicas: smallvec::SmallVec<[NodeId; 4]>,
@@ -105,6 +105,29 @@ pub struct PartitionImage {
     pub partition_epoch: PartitionEpoch,
     /// `Recovering` after an unclean election, until the leader proposes an ISR.
     pub recovery: LeaderRecovery,
+    /// The replicas that come or go, during a reassignment.
+    pub moving: Option<Box<Reassignment>>,
+}
+
+/// A partition that does not move has the hash of its other fields, so that the fingerprints in old traces stay.
+impl Hash for PartitionImage {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let PartitionImage {
+            replicas,
+            isr,
+            elr,
+            last_known_elr,
+            leader,
+            leader_epoch,
+            partition_epoch,
+            recovery,
+            moving,
+        } = self;
+        (replicas, isr, elr, last_known_elr, leader, leader_epoch, partition_epoch, recovery).hash(hasher);
+        if let Some(moving) = moving {
+            moving.hash(hasher);
+        }
+    }
 }
 
 impl PartitionImage {
@@ -150,6 +173,7 @@ impl PartitionImage {
             leader_epoch: record.leader_epoch,
             partition_epoch: record.partition_epoch,
             recovery: record.recovery,
+            moving: None,
         }
     }
 
@@ -365,6 +389,17 @@ impl Image {
             Record::Config(record) => self.set_config(record),
             Record::Partition(record) => self.create_partition(record),
             Record::PartitionChange(record) => self.change_partition(record),
+            Record::PartitionMove(change, Assignment { replicas, moving }) => {
+                self.replace(change.partition, |it| PartitionImage {
+                    replicas: replicas[..].into(),
+                    moving: moving.clone(),
+                    ..it.changed(change)
+                })
+            }
+            Record::OngoingMove(partition, moving) => self.replace(*partition, |it| PartitionImage {
+                moving: Some(Box::new(moving.clone())),
+                ..it.clone()
+            }),
             Record::RemoveTopic(record) => self.remove_topic(record.topic),
             Record::ProducerIds(record) => {
                 let before = core::mem::replace(&mut self.next_producer_id, record.next);

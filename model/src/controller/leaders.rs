@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use super::{
     decide::{LeaderSettings, View},
     image::PartitionImage,
-    record::{LeaderRecovery, NewEpoch, PartitionChangeRecord, Record},
+    record::{Assignment, LeaderRecovery, NewEpoch, PartitionChangeRecord, Record},
 };
 use crate::{
     flat::FlatSet,
@@ -64,6 +64,8 @@ pub(super) struct PartitionChangeBuilder<'a> {
     pub(super) election: Election,
     /// The new ISR, unless an unclean election replaces it.
     pub(super) isr: NodeSet,
+    /// The new replicas. `None` keeps them, unless the change ends a reassignment.
+    pub(super) assignment: Option<Assignment>,
     /// A replica that may have lost records in an unclean restart. It does not stay eligible.
     pub(super) unclean_shutdown: Option<NodeId>,
     /// Whether the leader has recovered from an unclean election.
@@ -99,14 +101,44 @@ impl<'a> PartitionChangeBuilder<'a> {
                 && !view.museum.has(Bug::LastReplicaStanding),
             election: Election::by(view, settings),
             isr: state.isr.clone(),
+            assignment: None,
             unclean_shutdown: None,
             recovery: state.recovery,
             museum: view.museum,
         }
     }
 
-    /// The record of the change. `None` if nothing changes.
-    pub(super) fn build(mut self) -> Option<PartitionChangeRecord> {
+    /// The record of the change. `None` if nothing changes. Any change may end a reassignment.
+    pub(super) fn record(mut self) -> Option<Record> {
+        let (state, partition) = (self.state, self.partition);
+        if self.assignment.is_none() && state.moving.is_none() {
+            return self.build().map(Record::PartitionChange);
+        }
+        let before = Assignment { replicas: state.replicas.to_vec(), moving: state.moving.clone() };
+        let mut after = self.assignment.take().unwrap_or_else(|| before.clone());
+        if let Some(completed) = after.completed(&self.isr) {
+            (after, self.isr) = completed;
+        }
+        self.assignment = Some(after.clone());
+        let change = self.build();
+        if after == before {
+            return change.map(Record::PartitionChange);
+        }
+        let mut change = change.unwrap_or(PartitionChangeRecord::unchanged(partition));
+        // A new leader epoch fences the replicas that go.
+        if before.replicas.iter().any(|it| !after.replicas.contains(it)) {
+            change.new_epoch.get_or_insert(NewEpoch { leader: state.leader });
+        }
+        Some(Record::PartitionMove(change, after))
+    }
+
+    /// The replicas after the change.
+    fn replicas(&self) -> &[NodeId] {
+        self.assignment.as_ref().map_or(&self.state.replicas, |it| &it.replicas)
+    }
+
+    /// What changes besides the replicas. `None` if nothing does.
+    fn build(mut self) -> Option<PartitionChangeRecord> {
         let state = self.state;
         let mut record = PartitionChangeRecord::unchanged(self.partition);
         let mut elr = self.eligible();
@@ -142,12 +174,14 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// are still eligible". A replica that was in the ISR or eligible stays eligible until the ISR reaches
     /// `min.insync.replicas` again, or until the replica restarts without a clean shutdown.
     fn eligible(&self) -> NodeSet {
-        let min_isr = self.min_isr.min(self.state.replicas.len());
+        let min_isr = self.min_isr.min(self.replicas().len());
         if !self.elr_enabled || self.isr.len() >= min_isr {
             return NodeSet::new();
         }
         let candidates = self.state.elr.union(&self.state.isr).minus(&self.isr);
-        candidates.iter().filter(|replica| Some(*replica) != self.unclean_shutdown).collect()
+        let stays =
+            |replica: &NodeId| Some(*replica) != self.unclean_shutdown && self.replicas().contains(replica);
+        candidates.iter().filter(stays).collect()
     }
 
     fn elect(&self, elr: &NodeSet) -> ElectionResult {
@@ -155,7 +189,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             let complete = self.isr.contains(*replica) || self.isr.is_empty() && elr.contains(*replica);
             complete && (self.may_lead)(*replica)
         };
-        let replicas = &self.state.replicas;
+        let replicas = self.replicas();
         let preferred = replicas.first().filter(|_| self.election == Election::Preferred);
         let found = [preferred, self.state.leader.as_ref()]
             .into_iter()
@@ -182,7 +216,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             return None;
         }
         match self.state.last_known_elr.as_slice() {
-            [last] if (self.may_lead)(*last) => Some(*last),
+            [last] if (self.may_lead)(*last) && self.replicas().contains(last) => Some(*last),
             _ => None,
         }
     }
@@ -262,9 +296,8 @@ pub(super) fn elect_after_unfencing(view: View<'_>, broker: NodeId) -> Vec<Recor
     });
     all.filter(|(_, state)| state.leader.is_none())
         .filter_map(|(partition, state)| {
-            PartitionChangeBuilder::of(view, partition, state, &may_lead).build()
+            PartitionChangeBuilder::of(view, partition, state, &may_lead).record()
         })
-        .map(Record::PartitionChange)
         .collect()
 }
 
@@ -275,8 +308,7 @@ fn build_changes<'a>(
 ) -> Vec<Record> {
     view.image
         .held_by(broker)
-        .filter_map(|partition| builder(partition, view.image.partition(partition)?)?.build())
-        .map(Record::PartitionChange)
+        .filter_map(|partition| builder(partition, view.image.partition(partition)?)?.record())
         .collect()
 }
 
@@ -295,7 +327,7 @@ pub(super) fn elect(view: View<'_>, request: &ElectLeadersRequest) -> (Vec<Recor
     let mut one = |partition: &NamedPartition| {
         let topic = view.image.topic_id(&partition.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let record = elect_one(view, TopicPartition::new(topic, partition.partition), request.kind)?;
-        records.push(Record::PartitionChange(record));
+        records.push(record);
         Ok(())
     };
     let mut answers = Vec::new();
@@ -325,11 +357,7 @@ pub(super) fn elect(view: View<'_>, request: &ElectLeadersRequest) -> (Vec<Recor
     (records, ElectLeadersResponse { error: None, partitions: answers })
 }
 
-fn elect_one(
-    view: View<'_>,
-    partition: TopicPartition,
-    kind: ElectionKind,
-) -> Result<PartitionChangeRecord, ErrorCode> {
+fn elect_one(view: View<'_>, partition: TopicPartition, kind: ElectionKind) -> Result<Record, ErrorCode> {
     let state = view.image.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let (needed, election, otherwise) = match kind {
         ElectionKind::Preferred => {
@@ -345,7 +373,7 @@ fn elect_one(
     }
     let may_lead = |replica| view.is_active(replica);
     let builder = PartitionChangeBuilder::of(view, partition, state, &may_lead);
-    PartitionChangeBuilder { election, ..builder }.build().ok_or(otherwise)
+    PartitionChangeBuilder { election, ..builder }.record().ok_or(otherwise)
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ mod describe;
 mod min_insync;
 mod features;
 mod quotas;
+mod reassignment;
 mod group_partitions;
 mod placement;
 mod producer_ids;

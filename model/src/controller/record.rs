@@ -4,7 +4,7 @@
 //! of ordinary records of `__cluster_metadata`. Every node applies every committed record. No node can refuse
 //! one.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{boxed::Box, string::String, vec::Vec};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -50,6 +50,10 @@ pub enum Record {
     RegisterBrokerInRack(RegisterBrokerRecord, String),
     /// A quota was set or removed.
     ClientQuota(ClientQuotaRecord),
+    /// A change of a partition that also changes its replicas. Kafka: fields of PartitionChangeRecord.
+    PartitionMove(PartitionChangeRecord, Assignment),
+    /// In a snapshot: the partition before this record is being moved. Kafka: fields of PartitionRecord.
+    OngoingMove(TopicPartition, Reassignment),
 }
 
 /// A broker process has registered. The record replaces the broker's former registration.
@@ -169,6 +173,24 @@ pub struct PartitionRecord {
     pub partition_epoch: PartitionEpoch,
     /// Whether the partition has recovered from an unclean election.
     pub recovery: LeaderRecovery,
+}
+
+/// The replicas of a partition.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Assignment {
+    /// All replicas, the preferred leader first.
+    pub replicas: Vec<NodeId>,
+    /// Those that come or go, during a reassignment.
+    pub moving: Option<Box<Reassignment>>,
+}
+
+/// A move of replicas that has not ended (KIP-455).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Reassignment {
+    /// The replicas that must join the ISR. A cancellation removes them.
+    pub adding: NodeSet,
+    /// The replicas that go at its end.
+    pub removing: NodeSet,
 }
 
 /// A new leader epoch of a partition begins.

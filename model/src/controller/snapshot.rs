@@ -50,11 +50,11 @@ impl Image {
             records.extend(image.config.iter().map(|(key, value)| {
                 Record::Config(ConfigRecord { topic, key: String::clone(key), value: Some(value.clone()) })
             }));
-            records.extend(
-                (0u32..).zip(&image.partitions).map(|(number, state)| {
-                    Record::Partition(state.record(TopicPartition::new(topic, number)))
-                }),
-            );
+            for (number, state) in (0u32..).zip(&image.partitions) {
+                let partition = TopicPartition::new(topic, number);
+                records.push(Record::Partition(state.record(partition)));
+                records.extend(state.moving.as_deref().map(|it| Record::OngoingMove(partition, it.clone())));
+            }
         }
         for (entity, limits) in self.quotas().entities() {
             records.extend(quotas::records(entity, &limits));

@@ -387,6 +387,17 @@ pub struct PartitionState {
     pub elr: NodeSet,
 }
 
+/// The replicas of a partition after a step of a reassignment. It has ended if none come or go.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct MovedReplicas {
+    /// All replicas, the preferred leader first.
+    pub replicas: Vec<NodeId>,
+    /// Those that must still join the ISR.
+    pub adding: NodeSet,
+    /// Those that go then.
+    pub removing: NodeSet,
+}
+
 /// The reason why a consumer's position moved, other than by reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

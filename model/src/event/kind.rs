@@ -140,6 +140,7 @@ kinds! {
     BrokerUnfenced = "broker.unfenced" by Server, "A committed metadata record unfences a broker: it may lead and be in ISRs.";
     BrokerLeaving = "broker.leaving" by Server, "A committed metadata record puts a broker into controlled shutdown.";
     ProducerIdsAllocated = "producer.ids" by Server, "A committed metadata record gives a broker a block of producer ids.";
+    ReplicasMoved(partition) = "partition.reassign" by Server, "A committed metadata record begins, ends or cancels a move of replicas.";
     FeatureLevelChanged = "feature.level" by Server, "A committed metadata record changes the level of a feature.";
     QuorumRoleChanged = "quorum.role" by Server, "A quorum member changes its role or epoch.";
     QuorumVoted = "quorum.vote" by Server, "A voter grants its vote, which is already flushed.";

@@ -387,6 +387,15 @@ impl fmt::Display for EventText<'_> {
                 write!(f, ", {} at a handler, {} waiting", Millis(local), Millis(remote))?;
                 write!(f, ", {} until it was sent", Millis(response_queue + response_send))
             }
+            Event::ReplicasMoved { partition, moved, .. } => {
+                n.partition(*partition, f)?;
+                f.write_str(" replicas")?;
+                moved.replicas.iter().try_for_each(|replica| write!(f, " {}", replica.nth()))?;
+                match moved.adding.is_empty() && moved.removing.is_empty() {
+                    true => f.write_str(", none moving"),
+                    false => write!(f, ", adding {} removing {}", moved.adding, moved.removing),
+                }
+            }
             Event::QuotaChanged { entity, quota, limit, .. } => match limit {
                 Some(limit) => write!(f, "{entity}: {}", quota.with(*limit)),
                 None => write!(f, "{entity}: {} removed", quota.key()),

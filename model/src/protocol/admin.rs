@@ -117,6 +117,7 @@ admin_requests! {
     DeleteGroups,
     ElectLeaders,
     IncrementalAlterConfigs,
+    AlterPartitionReassignments,
     OffsetDelete,
     UpdateFeatures,
     AlterClientQuotas,

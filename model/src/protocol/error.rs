@@ -166,6 +166,8 @@ codes! {
     EligibleLeadersNotAvailable = 83 "ELIGIBLE_LEADERS_NOT_AVAILABLE" true,
     /// The partition already has the leader that was asked for.
     ElectionNotNeeded = 84 "ELECTION_NOT_NEEDED" true,
+    /// The partition has no reassignment to cancel.
+    NoReassignmentInProgress = 85 "NO_REASSIGNMENT_IN_PROGRESS" false,
     /// The group is subscribed to a topic whose offsets should be deleted.
     GroupSubscribedToTopic = 86 "GROUP_SUBSCRIBED_TO_TOPIC" false,
     /// A record is not valid for its topic.

@@ -21,6 +21,7 @@ pub fn is_reported_by_active_controller(event: &Event) -> bool {
         | Event::BrokerUnfenced { active, .. }
         | Event::BrokerLeaving { active, .. }
         | Event::FeatureLevelChanged { active, .. }
+        | Event::ReplicasMoved { active, .. }
         | Event::QuotaChanged { active, .. }
         | Event::ProducerIdsAllocated { active, .. } => *active,
         _ => true,

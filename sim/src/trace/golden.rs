@@ -107,6 +107,7 @@ pub fn is_echo(event: &Event) -> bool {
         | Event::BrokerUnfenced { active, .. }
         | Event::BrokerLeaving { active, .. }
         | Event::FeatureLevelChanged { active, .. }
+        | Event::ReplicasMoved { active, .. }
         | Event::QuotaChanged { active, .. }
         | Event::ProducerIdsAllocated { active, .. } => !active,
         _ => false,

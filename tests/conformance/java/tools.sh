@@ -96,6 +96,24 @@ elects() {
   tool LeaderElectionCommand --bootstrap-server "$BOOTSTRAP" --election-type preferred "${which[@]}" | grep -q "Valid replica already elected"
 }
 tries "kafka-leader-election" elects
+# A partition moves to a broker that is killed right after the request.
+moves() {
+  local moved=$topic-moved node
+  node=$(dirname "$0")/../node
+  reassign() { tool reassign.ReassignPartitionsCommand --bootstrap-server "$BOOTSTRAP" "$@"; }
+  replicas() { topics --describe --topic "$moved" | grep -o 'Replicas: [0-9,]*' | head -n 1; }
+  topics --create --topic "$moved" --replica-assignment 1:2 || return 1
+  tool VerifiableProducer --bootstrap-server "$BOOTSTRAP" --topic "$moved" --max-messages 100 >/dev/null || return 1
+  echo '{"version":1,"partitions":[{"topic":"'"$moved"'","partition":0,"replicas":[3,2]}]}' >"$work/plan.json"
+  local plan=(--reassignment-json-file "$work/plan.json")
+  reassign --execute "${plan[@]}" || return 1
+  "$node" kill broker-3 || return 1
+  for _ in $(seq 30); do reassign --list | grep -q "No partition reassignments" && break; done
+  reassign --verify --preserve-throttles "${plan[@]}" | grep -q "is completed" || return 1
+  same "$(replicas)" "Replicas: 3,2" || return 1
+  same "$(tool GetOffsetShell --bootstrap-server "$BOOTSTRAP" --topic "$moved")" "$moved:0:100"
+}
+tries "kafka-reassign-partitions" moves
 quorum() {
   tool MetadataQuorumCommand --bootstrap-server "$BOOTSTRAP" describe --status >"$work/quorum" || return 1
   same "$(grep -c '^LeaderId: *[0-9]' "$work/quorum") $(grep '^CurrentVoters:' "$work/quorum" | grep -o '"id"' | wc -l) $(grep '^CurrentObservers:' "$work/quorum" | grep -o '"id"' | wc -l)" "1 3 3" || { cat "$work/quorum"; return 1; }

@@ -177,6 +177,7 @@ lessons! {
     "21-a-leader-dies-on-zookeeper"
     "22-zookeeper-is-down"
     "23-the-coordinator-assigns"
+    "24-a-partition-moves"
 }
 
 /// All lessons, each with its name.

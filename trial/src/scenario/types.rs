@@ -194,7 +194,9 @@ fn found_as(found: &str) -> String {
 /// What people look for in a scenario and Trial does not simulate.
 fn lacking(wrong: &str) -> Option<String> {
     let what = match wrong {
-        "reassign_partitions" | "alter_partition_reassignments" | "reassign" => "partition reassignment",
+        "reassign_partitions" | "alter_partition_reassignments" => {
+            return Some("did you mean `reassign`?".into());
+        }
         "quota" | "quotas" => "quotas",
         "acls" | "sasl" | "ssl" | "tls" => "security",
         _ => return None,

@@ -115,6 +115,19 @@ impl Words<'_> {
                 let are = if back.len() == 1 { "has caught up and is" } else { "have caught up and are" };
                 self.partition(65, &format!("{} {are} back in the ISR of ", self.all(back)), *partition, ".")
             }
+            Event::ReplicasMoved { partition, moved, active: true, .. } => {
+                let after = match (self.all(moved.adding.iter()), self.all(moved.removing.iter())) {
+                    (new, old) if new.is_empty() && old.is_empty() => {
+                        let all: Vec<String> = moved.replicas.iter().map(|it| self.name(*it)).collect();
+                        let after = format!(" are on {} now: the move is over.", all.join(", "));
+                        return self.partition(88, "The replicas of ", *partition, &after);
+                    }
+                    (new, old) if old.is_empty() => format!(" to {new}."),
+                    (new, old) if new.is_empty() => format!(" off {old}."),
+                    (new, old) => format!(" from {old} to {new}."),
+                };
+                self.partition(88, "The controller begins to move ", *partition, &after)
+            }
             Event::TopicDeleted { name, active: true, .. } => {
                 self.sentence(50, format!("Topic {name} is deleted."))
             }

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use crate::{escape::html::text as escaped, picture};
+use crate::{escape::html::text as escaped, picture, view::without_comments};
 
 /// The frame of every page.
 const PAGE: &str = include_str!("assets/page.html");
@@ -50,7 +50,7 @@ pub fn style() -> String {
 /// The programs of all pages as one.
 pub fn programs() -> String {
     // `'use strict'` must come first, and each file begins with it.
-    picture::PROGRAMS.iter().chain(&PROGRAMS).map(|program| format!("{program}\n")).collect()
+    picture::PROGRAMS.iter().chain(&PROGRAMS).map(|program| without_comments(program)).collect()
 }
 
 /// How a page gets its style, its programs and its engine.

@@ -128,7 +128,7 @@ fn programs(programs: &[&str], key: &str) -> String {
 }
 
 /// A program without the lines that are only comments. They are a fifth of the programs, and of no use to a browser.
-fn without_comments(program: &str) -> String {
+pub fn without_comments(program: &str) -> String {
     let mut is_inside = false;
     let is_code = |line: &&str| {
         let line = line.trim();

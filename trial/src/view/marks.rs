@@ -15,6 +15,7 @@ pub fn is_landmark(event: &Event) -> bool {
         Event::LeaderElected { .. }
             | Event::IsrShrunk { .. }
             | Event::IsrExpanded { .. }
+            | Event::ReplicasMoved { .. }
             | Event::Truncated { .. }
             | Event::ControllerActivated { .. }
             | Event::ZooKeeperSessionExpired { .. }

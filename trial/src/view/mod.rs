@@ -46,6 +46,7 @@ use trial_sim::{
     trace::{causes::CausalTrace, names::RunNames},
 };
 
+pub(crate) use self::html::without_comments;
 pub use self::{
     collect::EventCollector,
     pair::{ComparedRun, pair},

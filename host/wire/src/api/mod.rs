@@ -40,6 +40,7 @@ mod describe_delegation_token;
 mod delete_groups;
 mod elect_leaders;
 mod incremental_alter_configs;
+mod alter_partition_reassignments;
 mod list_partition_reassignments;
 mod offset_delete;
 mod describe_client_quotas;
@@ -117,7 +118,8 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<api::DeleteGroups>(),
     Entry::of::<api::ElectLeaders>(),
     Entry::of::<api::IncrementalAlterConfigs>(),
-    Entry::of::<list_partition_reassignments::ListPartitionReassignments>(),
+    Entry::of::<api::AlterPartitionReassignments>(),
+    Entry::of::<api::ListPartitionReassignments>(),
     Entry::of::<api::OffsetDelete>(),
     Entry::of::<api::DescribeClientQuotas>(),
     Entry::of::<api::AlterClientQuotas>(),

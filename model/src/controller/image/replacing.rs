@@ -25,6 +25,7 @@ impl PartitionImage {
             leader_epoch: Default::default(),
             partition_epoch: Default::default(),
             recovery: Default::default(),
+            moving: None,
         }
     }
 
@@ -114,7 +115,10 @@ impl Image {
         let (added, replicas) = (stable_hash(&(4u8, partition, &state)), state.replicas.clone());
         let before = core::mem::replace(place, state);
         for gone in before.replicas.iter().filter(|it| !replicas.contains(it)) {
-            self.held_by.entry(*gone).or_default().remove(&partition);
+            let held = self.held_by.entry(*gone).or_default();
+            if held.remove(&partition) && held.is_empty() {
+                self.held_by.remove(gone);
+            }
         }
         for replica in replicas {
             self.held_by.entry(replica).or_default().insert(partition);
@@ -122,6 +126,17 @@ impl Image {
         self.mix_out(stable_hash(&(4u8, partition, &before)));
         self.mix_in(added);
         Change::Partition { partition, before: (!before.is_unborn()).then(|| Box::new(before)) }
+    }
+
+    /// Gives a partition the state that `after` makes of its own. Its replicas may change.
+    pub(super) fn replace(
+        &mut self,
+        partition: TopicPartition,
+        after: impl FnOnce(&PartitionImage) -> PartitionImage,
+    ) -> Change {
+        let Some(before) = self.partition(partition).cloned() else { return Change::Nothing };
+        self.put_partition(partition, after(&before));
+        Change::Partition { partition, before: Some(Box::new(before)) }
     }
 
     /// All partitions, in order.

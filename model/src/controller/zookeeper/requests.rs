@@ -20,7 +20,7 @@ use crate::{
     },
     flat::FlatSet,
     machine::{Caller, Effects},
-    protocol::{ErrorCode, Request, Response, TopicName, alter_partition::AlterPartitionRequest},
+    protocol::{ApiKey, ErrorCode, Request, Response, TopicName, alter_partition::AlterPartitionRequest},
     replicated::Replicated,
     time::Now,
     units::{NodeSet, Offset, ProducerId, TopicId, TopicPartition},
@@ -35,6 +35,10 @@ impl ZooKeeperController {
         let Some(active) = &self.active else {
             return self.replies.push((caller, request.refused(ErrorCode::NotController)));
         };
+        // Here only `/admin/reassign_partitions` moves replicas.
+        if request.api() == ApiKey::AlterPartitionReassignments {
+            return self.replies.push((caller, request.refused(ErrorCode::UnsupportedVersion)));
+        }
         let told = if matches!(request, Request::AlterPartition(_)) { Told::None } else { Told::All };
         let doomed = active.adapt(&mut request);
         let Decision { records, reply } = self.decision(now, request);

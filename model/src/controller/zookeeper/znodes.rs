@@ -170,6 +170,7 @@ impl StateData {
     pub fn state(&self, replicas: &[NodeId], version: i32) -> PartitionImage {
         let is_recovering = self.leader_recovery_state == 1;
         PartitionImage {
+            moving: None,
             isr: self.isr.iter().copied().map(NodeId::broker).collect(),
             leader: u32::try_from(self.leader).ok().map(NodeId::broker),
             leader_epoch: LeaderEpoch(self.leader_epoch),

@@ -38,6 +38,8 @@ pub mod create_partitions;
 pub mod delete_groups;
 pub mod elect_leaders;
 pub mod incremental_alter_configs;
+pub mod alter_partition_reassignments;
+pub mod list_partition_reassignments;
 pub mod offset_delete;
 pub mod describe_client_quotas;
 pub mod alter_client_quotas;
@@ -369,6 +371,10 @@ apis! {
     ElectLeaders = 43 "ELECT_LEADERS",
     /// Changes single settings.
     IncrementalAlterConfigs = 44 "INCREMENTAL_ALTER_CONFIGS",
+    /// Moves replicas to other brokers.
+    AlterPartitionReassignments = 45 "ALTER_PARTITION_REASSIGNMENTS",
+    /// Lists the moves that have not ended.
+    ListPartitionReassignments = 46 "LIST_PARTITION_REASSIGNMENTS",
     /// Deletes committed offsets of a group.
     OffsetDelete = 47 "OFFSET_DELETE",
     /// Lists quotas.

@@ -10,6 +10,7 @@ pub mod delete_topic;
 pub mod create_partitions;
 pub mod delete_records;
 pub mod elect_leaders;
+pub mod reassign;
 pub mod describe_topic;
 pub mod alter_topic;
 pub mod delete_group;
@@ -71,6 +72,8 @@ pub enum ClusterChange<'a> {
     TopicSettings(&'a str, &'a BTreeMap<String, Option<Setting>>),
     /// These partitions may elect a leader that lacks committed records. `None` are all.
     UncleanLeaders(Option<&'a [PartitionName]>),
+    /// A partition may get replicas on the brokers with these numbers.
+    Replicas(&'a [u32]),
     /// The features of the cluster may have other levels.
     Features,
     /// An entity may have these limits.
@@ -168,6 +171,10 @@ operations! {
     DeleteRecords = "delete_records",
     /// Starts leader elections.
     ElectLeaders = "elect_leaders",
+    /// Moves the replicas of a partition to other brokers.
+    Reassign = "reassign",
+    /// Takes a partition that is being moved back to its former replicas.
+    CancelReassignment = "cancel_reassignment",
     /// Asks for the state of a topic's partitions.
     DescribeTopic = "describe_topic",
     /// Changes settings of a topic while it is used.

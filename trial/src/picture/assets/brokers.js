@@ -10,7 +10,7 @@
 function brokerRole(reel, state, node) {
   const down = state.down.get(node);
   if (down) return down.how;
-  if (!reel.holders.includes(node)) return 'no copy';
+  if (!state.holds(reel, node)) return 'no copy';
   if (state.replica(node).leads) return state.leader === node ? 'leader' : 'thinks it leads';
   if (state.leader === node) return 'chosen to lead';
   return state.inSync.includes(node) || state.chosen.at < 0 ? 'follower' : 'not in sync';
@@ -81,7 +81,7 @@ function drawLog(scene, node, x) {
   for (let nth = batches.length - 1; nth >= 0 && batches[nth].base + batches[nth].count > zoom.low; nth--) draw(batches[nth], false);
   brush.pen.globalAlpha = 1;
   const behind = state.replicas.get(state.leader)?.end ?? 0;
-  if (reel.holders.includes(node) && end <= zoom.low && behind > end) {
+  if (state.holds(reel, node) && end <= zoom.low && behind > end) {
     brush.write(`${grouped(behind - end)} behind`, { x: x + layout.wide / 2, y: layout.bottom - layout.unit }, layout.unit, brush.colours.ink, { most: layout.wide - 6 });
   }
 }
@@ -117,7 +117,7 @@ function drawInSync({ brush, layout, reel, state }) {
   if (reel.holders.length) brush.write(layout.hasGutter ? 'in sync' : 'sync', { x: layout.left + layout.gap / 2 - unit * 0.7, y }, unit * 0.95, soft, { align: 'right' });
   const held = reel.brokers.filter(node => state.inSync.includes(node)).map(node => ({ x: layout.middle(node), y }));
   if (held.length) brush.line(held[0], held[held.length - 1]).paint(null, water, 2);
-  for (const node of reel.brokers.filter(it => reel.holders.includes(it))) {
+  for (const node of reel.brokers.filter(it => state.holds(reel, it))) {
     const isIn = state.inSync.includes(node);
     brush.disc({ x: layout.middle(node), y }, unit * 0.48).paint(isIn ? water : back, isIn ? water : soft, 1.5);
   }

@@ -114,17 +114,19 @@ class Brush {
     if (height < 10) return;
     const ink = { safe: RECORD_INK, open: colours.ink, lost: colours.bad, aborted: colours.ink }[kind];
     const [middle, size] = [{ x: x + width / 2, y: y + height / 2 + 0.5 }, Math.min(height * 0.68, 18)];
-    const words = width > size * 8 && (kind === 'lost' || kind === 'aborted') ? `${label} ${kind}` : label;
+    // A record is lost only if it was promised, so its tick goes without saying.
+    const isVoid = kind === 'lost' || kind === 'aborted';
+    const words = `${width > size * 3 ? '#' : ''}${label}${isVoid && width > size * (kind === 'lost' ? 4.5 : 8) ? ` ${kind}` : ''}`;
     this.write(words, middle, size, ink, { bold: true, most: width - 4 });
-    if ((kind === 'lost' || kind === 'aborted') && width > size * 4) this.cross({ x: x + size * 0.8, y: middle.y }, size * 0.26, ink);
-    if (isTold && width > size * 4) this.tick({ x: x + width - size * 0.8, y: middle.y }, size * 0.3, ink);
+    if (isVoid && words.endsWith(label) && width > size * 4) this.cross({ x: x + size * 0.8, y: middle.y }, size * 0.26, ink);
+    if (isTold && kind !== 'lost' && width > size * 4) this.tick({ x: x + width - size * 0.8, y: middle.y }, size * 0.3, ink);
   }
 
   /** Records on their way. Several are a small pile. @param {Spot} spot @param {number} unit @param {string} colour @param {string} label @param {number} count */
   ticket({ x, y }, unit, colour, label, count) {
     const [width, height] = [unit * 2.6, unit * 1.4];
     for (let nth = Math.min(count, 3) - 1; nth >= 0; nth--) this.box(x - width / 2 + nth * 2.5, y - height / 2 - nth * 2.5, width, height, 4).paint(colour, RECORD_INK, 1.2);
-    this.write(count > 1 ? `${label}…` : label, { x, y: y + 0.5 }, unit * 0.92, RECORD_INK, { bold: true, most: width - 4 });
+    this.write(`#${label}${count > 1 ? '…' : ''}`, { x, y: y + 0.5 }, unit * 0.92, RECORD_INK, { bold: true, most: width - 4 });
   }
 
   /** The crown of a leader. That of a broker which only thinks that it leads is hollow. @param {Spot} spot @param {number} size @param {boolean} isReal */

@@ -65,11 +65,11 @@ class Captions {
     const read = first('d', row => row[3] === producer);
     const isCopied = appends.length > 1;
     const left = reel.flights.find(row => row[1] === 'p' && row[3] === producer && row[0] + row[2] <= written)?.[0];
-    this.add(left ?? began, `${to} is the leader: it takes every record from ${from}, and writes it into its log.`, 'life');
+    this.add(left ?? began, `${to} is the leader: it takes every record from ${from}, and adds it to its list, the log.`, 'life');
     if (isCopied) this.add(written, 'The followers copy each record from the leader, in case it dies.', 'life');
     if (told && safe && told[0] < safe[0]) this.add(told[0], `${from} is told “stored” (✓) before the leader knows of any copy.`, 'life');
     if (safe) this.add(safe[0], `${isCopied ? 'All of them have it' : 'It has no copies to wait for'}, so it is below the line: safe.${told && told[0] >= safe[0] ? ` ${from} is told “stored” (✓).` : ''}`, 'life');
-    if (read) this.add(read[0], `${reel.nameOf(read[2])} gets only records below the line.`, 'life');
+    if (read) this.add(read[0], `${reel.nameOf(read[2])} reads the records, but only those below the line.`, 'life');
   }
 
   faults() {
@@ -80,7 +80,8 @@ class Captions {
       if (sides.length > 1) {
         this.add(at, `The network is cut between ${this.names(smallest[0])} and ${smallest[1].length > 3 ? 'all others' : this.names(smallest[1])}.`, 'fault');
         if (ended !== null) this.add(ended, 'The network works again.');
-      } else if (this.slowsCopies(what)) this.add(at, 'The network gets slow, so the copies are late.', 'fault');
+      } else if (this.isBetweenCopies(what) && what.startsWith('slow link')) this.add(at, 'The network gets slow, so the copies are late.', 'fault');
+      else if (this.isBetweenCopies(what) && what.startsWith('drop')) this.add(at, 'The network has trouble: for a moment, no copies get through to the followers.', 'fault');
       else if (!reel.nodeRows.some(row => row[0] === at && 'dp'.includes(row[1]))) this.add(at, `${words ?? 'A fault'}: ${what}.`, 'fault');
     }
     const did = ['crashes', 'loses its power', 'shuts down', 'dies with its disk'];
@@ -89,35 +90,40 @@ class Captions {
       const name = reel.nameOf(node);
       if (kind === 'd' || kind === 'p') {
         stopped.add(node);
-        this.add(at, `${name}${leads(node, at) ? ', the leader,' : ''} ${kind === 'p' ? 'stands still' : did[how]}.`, 'fault');
+        const keeps = leads(node, at) && reel.producers.length === 1 ? ` ${reel.nameOf(reel.producers[0])} keeps every record that has no ✓ yet, to send it again.` : '';
+        this.add(at, `${name}${leads(node, at) ? ', the leader,' : ''} ${kind === 'p' ? 'stands still' : did[how]}.${keeps}`, 'fault');
       } else if ((kind === 'u' || kind === 'c') && stopped.delete(node)) this.add(at, `${name} is back.`);
       else if (kind === 'A' && reel.film.faults.some(fault => fault.at < at)) this.add(at, `${name} is the active controller now.`);
     }
   }
 
-  /** Whether a fault slows a link between two brokers of the partition. @param {string} what */
-  slowsCopies(what) {
+  /** Whether a fault names two brokers of the partition. @param {string} what */
+  isBetweenCopies(what) {
     const words = what.split(' ');
-    return what.startsWith('slow link') && this.reel.holders.filter(node => words.includes(this.reel.nameOf(node))).length > 1;
+    return this.reel.holders.filter(node => words.includes(this.reel.nameOf(node))).length > 1;
   }
 
   /** What the controller decides about the partition. */
   decisions() {
     const { reel } = this;
-    /** @type {{ leader: number, inSync: number[] } | null} */
+    /** @type {{ leader: number, inSync: number[], replicas: number[] } | null} */
     let before = null;
     for (const [at, kind, , leader, size, ...nodes] of reel.rows) {
       if (kind !== 'e') continue;
       const inSync = nodes.slice(0, size);
       const [left, came] = [(before?.inSync ?? []).filter(it => !inSync.includes(it)), inSync.filter(it => before && !before.inSync.includes(it))];
+      const replicas = nodes.slice(size);
+      const [added, removed] = [replicas.filter(it => before && !before.replicas.includes(it)), (before?.replicas ?? []).filter(it => !replicas.includes(it))];
+      if (added.length) this.add(at, `The partition is being moved: ${this.names(added)} must copy all of it first.`);
+      if (removed.length) this.add(at, `The move is over: ${this.names(removed)} ${removed.length > 1 ? 'delete their copies' : 'deletes its copy'}.`);
       if (before && leader !== before.leader) {
         const old = before.leader;
         const isSilent = old >= 0 && reel.nodeRows.some(row => row[1] === 'F' && row[2] === old && Math.abs(row[0] - at) < 100_000);
         const why = isSilent ? `hears nothing from ${reel.nameOf(old)}, and ` : '';
         this.add(at, leader < 0 ? `The controller ${why}has no broker that may lead. Nothing can be written or read.` : `The controller ${why}makes ${reel.nameOf(leader)} the leader.`);
-      } else if (left.length) this.add(at, `${this.names(left)} ${left.length > 1 ? 'are' : 'is'} no longer in sync. The leader stops waiting for copies there.`);
-      else if (came.length) this.add(at, `${this.names(came)} ${came.length > 1 ? 'have' : 'has'} copied everything, and ${came.length > 1 ? 'are' : 'is'} in sync again.`);
-      before = { leader, inSync };
+      } else if (left.length && !removed.length) this.add(at, `${this.names(left)} ${left.length > 1 ? 'are' : 'is'} no longer in sync. The leader stops waiting for copies there.`);
+      else if (came.length) this.add(at, `${this.names(came)} ${came.length > 1 ? 'have' : 'has'} copied everything, and ${came.length > 1 ? 'are' : 'is'} in sync.`);
+      before = { leader, inSync, replicas };
     }
   }
 
@@ -135,13 +141,13 @@ class Captions {
       if (kind === 'k') {
         const isAgain = at - (last.get(node) ?? at) > LONG_WAIT;
         const waited = isAgain ? at - (reel.rows.findLast(row => row[1] === 's' && row[2] === node && row[3] <= a)?.[0] ?? at) : 0;
-        if (waited > LONG_WAIT) seldom(at, name, `${name} gets answers again, after ${(waited / 1e6).toFixed(1)} s. It had kept the records without a ✓.`);
+        if (waited > LONG_WAIT) seldom(at, name, `${name} sends what it had kept, and gets answers again after ${(waited / 1e6).toFixed(1)} s.`);
         last.set(node, at);
       } else if (kind === 'n' && a) seldom(at, 'refused', `${name} refuses new records: too few brokers are in sync to copy them.`);
       else if (kind === 'm') seldom(at, `marker ${c}`, c ? 'A marker commits the transaction: its records count.' : 'A marker aborts the transaction: its records stay in the log, but do not count.');
       else if (kind === 'L') seldom(at, 'lost', this.loss(at, node, a, b), 'loss');
       else if (kind === 't') {
-        const gone = reel.at(at - 1).replica(node).end - a;
+        const gone = reel.at(at).holds(reel, node) ? reel.at(at - 1).replica(node).end - a : 0;
         const isStart = reel.nodeRows.some(row => row[1] === 'u' && row[2] === node && row[0] <= at && at - row[0] < 50_000);
         const records = `${grouped(gone)} record${gone > 1 ? 's' : ''}`;
         if (gone > 0) this.add(at, isStart ? `${name} lacks ${records} that had not reached its disk.` : `${name} removes ${records} from its log, to follow the leader.`);

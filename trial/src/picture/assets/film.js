@@ -46,6 +46,8 @@ class FilmState {
     this.leader = -1;
     /** @type {number[]} */
     this.inSync = [];
+    /** The brokers that are to have a copy. Null until the controller has said so. @type {number[] | null} */
+    this.assigned = null;
     /** When the controller chose the leader, and which controller it was. */
     this.chosen = { at: -1, by: -1 };
     /** The high watermark and the last stable offset. The second is -1 without transactions. */
@@ -90,6 +92,11 @@ class FilmState {
     return known;
   }
 
+  /** Whether a broker is to have a copy now. @param {Reel} reel @param {number} node */
+  holds(reel, node) {
+    return (this.assigned ?? reel.holders).includes(node);
+  }
+
   /** The batch of a log that has an offset. @param {number} node @param {number} offset */
   batchAt(node, offset) {
     const batch = this.replica(node).batches.findLast(({ base }) => base <= offset);
@@ -113,7 +120,7 @@ class FilmState {
     else if (kind === 'e') {
       // The controller has decided: leader, size of the ISR, the ISR, the replicas.
       if (a !== this.leader) this.chosen = { at, by: node };
-      [this.leader, this.inSync] = [a, numbers.slice(2, 2 + b)];
+      [this.leader, this.inSync, this.assigned] = [a, numbers.slice(2, 2 + b), numbers.slice(2 + b)];
     } else if (kind === 'w' && node === this.leader) this.safe = a;
     else if (kind === 'o' && node === this.leader) this.stable = a;
     else if (kind === 'd') this.read.set(node, [a, b + c - 1]);

@@ -58,7 +58,7 @@ class PictureLayout {
 
   /** The zoom that shows the line, the ends of the logs that are in sync, and records that were just lost. @param {FilmState} state @returns {LogZoom} */
   aim(state) {
-    const logs = this.reel.holders.map(node => ({ node, end: state.replica(node).end }));
+    const logs = this.reel.holders.filter(node => state.holds(this.reel, node)).map(node => ({ node, end: state.replica(node).end }));
     const high = Math.max(4, ...logs.map(({ end }) => end)) + 1.3;
     const near = logs.filter(({ node, end }) => (state.inSync.includes(node) && !state.down.has(node)) || high - end < 22).map(({ end }) => end);
     // Records that the leader lacks matter more than the line.

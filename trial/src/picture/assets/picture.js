@@ -19,6 +19,7 @@ const PICTURE_SIGNS = [
   ['Line', 'The high watermark. All brokers that are in sync have the records below it.'],
   ['Chain', 'The brokers that are in sync: the ISR.'],
   ['Diamond', 'A controller. The solid one chooses the leaders. A bar fills while it misses a broker.'],
+  ['Marks on the time', 'One for each acknowledgement, so that waiting is a gap. A red triangle is a fault, a red cross a loss.'],
   ['Red wall', 'The network is cut.'],
   ['What moves', 'Messages of the run. A blue dot: a follower says how much it has. A grey dot: a heartbeat.'],
 ];
@@ -221,7 +222,8 @@ class ClusterPicture {
     if (!this.options.hasControls) return;
     const clock = `${(this.time / 1e6).toFixed(2)} s`;
     [parts.slider.value, parts.slider.ariaValueText] = [String(this.time), clock];
-    set(parts.clock, clock);
+    // The glow is the time of a third of a second.
+    set(parts.clock, this.isPlaying && this.frames.glow && this.frames.glow < 60_000 ? `${clock}\nslow motion` : clock);
     drawStrip(parts.strip, reel, this.captions, this.seen);
   }
 

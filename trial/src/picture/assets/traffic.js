@@ -36,7 +36,7 @@ function drawVoters({ brush, layout, reel, state, time }) {
   const listens = (isKeeper ? state.keeper : state.controller) >= 0 && time < (reel.film.window?.[1] ?? Infinity);
   const missed = reel.brokers.find(node => listens && !state.fenced.has(node) && silence(node) > reel.beat * 1.4 && (state.down.has(node) || reel.voters.some(voter => reel.isCut(voter, node, time))));
   if (missed === undefined) return;
-  brush.write(`misses ${reel.nameOf(missed)}: ${(silence(missed) / 1e6).toFixed(1)} s`, { x: centre.x, y: centre.y + unit * 3 }, unit, colours.ink, { bold: true, edge: true, most: unit * 12 });
+  brush.write(`${reel.nameOf(missed)} silent for ${(silence(missed) / 1e6).toFixed(1)} s`, { x: centre.x, y: centre.y + unit * 3 }, unit, colours.ink, { bold: true, edge: true, most: unit * 14 });
   const fenced = reel.nodeRows.find(row => row[1] === 'F' && row[2] === missed && row[0] > time)?.[0];
   if (fenced === undefined) return;
   brush.box(centre.x - unit * 3.5, centre.y + unit * 3.8, unit * 7, 5, 3).paint(colours.line);
@@ -132,7 +132,7 @@ function drawFlight({ brush, layout, reel, state, time, zoom }, [, kind, took, f
     brush.disc(spot, unit * 0.8).paint(kind === 'k' ? colour : colours.back, kind === 'k' ? RECORD_INK : colour, 1.2);
     if (kind === 'k') brush.tick(spot, unit * 0.36, RECORD_INK);
     else brush.write('!', spot, unit, colour, { bold: true });
-  } else brush.ticket(spot, unit, colour, batch?.marker ? '■' : reel.label(producer, nth), count);
+  } else brush.ticket(spot, unit, colour, batch?.marker ? '' : reel.label(producer, nth), count);
   if (fading < 1 && kind !== 'q') brush.cross(spot, unit * 0.8, colours.bad);
   return true;
 }

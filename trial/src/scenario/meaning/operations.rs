@@ -65,6 +65,28 @@ fn check_action(it: &mut Checker<'_>, action: &AdminAction, at: JsonLocation<'_>
     }
 }
 
+/// Reports wanted replicas that the controller would refuse.
+fn check_replicas(it: &mut Checker<'_>, replicas: &[u32], at: JsonLocation<'_>) {
+    let brokers = it.scenario.topology.brokers;
+    if it.scenario.topology.has_zookeeper() {
+        it.report_at(
+            at,
+            "`reassign` needs KRaft: with ZooKeeper, only a znode moves replicas",
+            "not with ZooKeeper",
+        );
+    } else if replicas.is_empty() {
+        it.report_at(at, "a partition needs at least one replica", "name a broker by its number");
+    }
+    for (nth, broker) in replicas.iter().enumerate() {
+        if !(1..=brokers).contains(broker) {
+            let title = format!("there is no broker {broker}; there are brokers 1 to {brokers}");
+            it.report_at(at.nth(nth), title, "unknown broker");
+        } else if replicas[..nth].contains(broker) {
+            it.report_at(at.nth(nth), format!("broker {broker} is listed twice"), "second time");
+        }
+    }
+}
+
 fn check_change(it: &mut Checker<'_>, change: ClusterChange<'_>, at: JsonLocation<'_>) {
     match change {
         ClusterChange::NewTopic(topic) => {
@@ -99,6 +121,7 @@ fn check_change(it: &mut Checker<'_>, change: ClusterChange<'_>, at: JsonLocatio
                 .collect();
             topology::check_settings(it, &settings, at.key("config"), onto);
         }
+        ClusterChange::Replicas(replicas) => check_replicas(it, replicas, at.key("replicas")),
         ClusterChange::Quota(quota) => quotas::check_quota(it, quota, at),
         ClusterChange::NoTopic(_) | ClusterChange::UncleanLeaders(_) | ClusterChange::Features => {}
     }

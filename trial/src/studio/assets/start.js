@@ -77,12 +77,14 @@ class StartPage {
     return Math.max(0, ...this.run.faults.map(({ at }) => at));
   }
 
-  /** When the outcome can be told: at the last loss, or else once the producer gets answers again. */
+  /** When the outcome can be told: at the last loss, or else once the producer has its answers. */
   ending() {
     const { captions, reel } = this.picture;
     const after = captions.filter(({ at }) => at >= this.decisive());
     const loss = reel?.rows.findLast(row => row[1] === 'L' && row[0] >= this.decisive())?.[0];
-    const end = loss ?? after.find(({ text }) => text.includes('gets answers again'))?.at ?? this.decisive() + 3.5e6;
+    const answered = after.find(({ text }) => text.includes('gets answers again'))?.at ?? this.decisive() + 3e6;
+    const isEmpty = (/** @type {FilmProducer} */ { sent, answered, failed }) => sent - answered - failed < 2;
+    const end = loss ?? reel?.rows.find(row => row[1] === 'k' && row[0] >= answered && isEmpty(reel.at(row[0]).producer(row[2])))?.[0] ?? answered;
     return Math.min(end + 1000, reel?.film.end ?? 0);
   }
 
@@ -151,7 +153,8 @@ class StartPage {
     else if (phase === 'told') parts.push(...this.result(), element('p', { class: 'detail' }, hint ? `${hint}, or try:` : 'Try:'), this.offers());
     else if (phase === 'watching' && question && this.guess !== null) parts.push(element('p', { class: 'detail' }, `Your guess: ${question.choices[this.guess]}.`));
     else if (phase === 'watching') parts.push(element('p', { class: 'detail' }, `${visible(versions.current.what)}.`));
-    else parts.push(element('p', { class: 'detail' }, `Three servers, called brokers, store the orders of a shop. Each order is a record.${hint && ` ${hint}.`}`));
+    else if (this.variant !== undefined) parts.push(element('p', { class: 'spoken' }, element('strong', {}, `${versions.current.what}.`)));
+    else parts.push(element('p', {}, `Kafka keeps data safe by copying it. Here three servers, called brokers, store the orders of a shop: #0, #1, #2. Each order is a record. The controller chooses which broker leads.${hint && ` ${hint}.`}`));
     byId('ask').replaceChildren(...parts);
   }
 
@@ -175,7 +178,7 @@ class StartPage {
     if (loss) return loss.text.includes('disk') ? 'A record is safe only while one of its copies survives.' : 'A record that only one broker has is gone when another one takes over.';
     if (lostRecords(run)) return `${grouped(lostRecords(run))} records are lost, by ${run.lost[0].cause}.`;
     const leaders = new Set(picture.reel?.rows.filter(row => row[1] === 'l').map(row => row[2]));
-    if (leaders.size > 1) return 'The new leader had a copy of every record with a ✓, so it could take over.';
+    if (leaders.size > 1) return 'The new leader had a copy of every record with a ✓, so it could take over. The shop sent the other records again.';
     return run.longest_wait > LONG_WAIT ? 'The leader kept everything. But shop had to wait: without copies, nothing is called stored.' : 'The leader kept everything, and shop did not have to wait.';
   }
 
