@@ -79,6 +79,11 @@ fn must_differ(scene: Scene<'_>, mine: &OwnedPartitions, other: &OwnedPartitions
         let lives = |it: &OwnedPartitions| scene.cluster.ensemble.has_session(it.node);
         return scene.setup.demands(INFO.name) || (lives(mine) && lives(other));
     }
+    // A static member stays in the group while it misses a rebalance, with its last subscription. So the leader may
+    // give away what the member still has. The member learns that from its next assignment.
+    if mine.missed_generation || other.missed_generation {
+        return false;
+    }
     // Until a former coordinator learns that it was replaced, it starts generations of its own. Its successor may use the
     // same numbers. So equal numbers prove nothing: one generation must have had both members.
     let known = scene.cluster.groups.group(&mine.group);
@@ -121,6 +126,15 @@ mod tests {
         bench.owns(C1, 3, &[P]).group(1, 4, GroupState::CompletingRebalance, 4, &[C1, C9]);
         bench.joins(C1, 4).owns(C9, 4, &[P]);
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn a_member_that_missed_a_generation_counts_again_with_its_next_assignment() {
+        let mut bench = both(3);
+        bench.owns(C1, 3, &[P]).group(1, 4, GroupState::Stable, 4, &[C1, C9]).owns(C9, 4, &[P]);
+        bench.group(1, 4, GroupState::CompletingRebalance, 5, &[C1, C9]).joins(C1, 5).joins(C9, 5);
+        assert_eq!(bench.fired(), 0);
+        assert_eq!(bench.owns(C1, 5, &[P]).fired(), 1);
     }
 
     #[test]

@@ -7,14 +7,15 @@ use crate::judge::mirror::Partition;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
-    then: "the replica believes in another end of an epoch, and may truncate committed records. It copies them again",
+    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again",
     ticket: "",
 };
 
 impl Partition {
-    /// Whether the replica on `node` may have wrong offsets for its leader epochs.
+    /// Whether the replica on `node`, or the leader that it asks, may have wrong offsets for its leader epochs.
     pub(crate) fn may_misread_epochs(&self, node: NodeId) -> bool {
-        self.damaged_epochs.contains(&node)
+        let leads = |it: &NodeId| self.leaderships.last().is_some_and(|last| last.node == *it);
+        self.damaged_epochs.iter().any(|it| *it == node || leads(it))
     }
 }
 
@@ -27,9 +28,11 @@ mod tests {
     };
 
     #[test]
-    fn only_the_replica_with_a_changed_file_may_truncate_too_much() {
+    fn only_the_replica_with_a_changed_file_and_its_followers_may_truncate_too_much() {
         use Damage::{ByteMissing, FileMissing};
-        for (damage, broker, fired) in [(ByteMissing, 2, 0), (FileMissing, 2, 1), (ByteMissing, 3, 1)] {
+        for (damage, broker, fired) in
+            [(ByteMissing, 2, 0), (ByteMissing, 1, 0), (FileMissing, 2, 1), (ByteMissing, 3, 1)]
+        {
             let mut bench = Bench::of("no_truncation_below_high_watermark").begun();
             bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
             let (hit, done) = (

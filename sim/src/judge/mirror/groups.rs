@@ -97,6 +97,8 @@ pub struct OwnedPartitions {
     pub partitions: Vec<TopicPartition>,
     /// Since when it owns them.
     pub since: Instant,
+    /// Whether a classic group has had a generation without this member since it got the partitions.
+    pub missed_generation: bool,
 }
 
 /// A coordinator: a broker that leads a partition of `__consumer_offsets` or `__transaction_state`.
@@ -300,6 +302,7 @@ impl Groups {
                     generation: *generation,
                     partitions: partitions.clone(),
                     since: now,
+                    missed_generation: false,
                 });
             }
             Event::MembershipLost {
@@ -325,8 +328,10 @@ impl Groups {
                         known.written.push(member.clone());
                     }
                 }
+                let is_classic = self.group(group).is_some_and(|known| !known.is_modern());
                 // The member keeps its partitions in the new generation unless it is told otherwise.
                 if let Some(owner) = self.owners.iter_mut().find(|it| it.node == node && it.group == *group) {
+                    owner.missed_generation |= is_classic && *generation > owner.generation + 1;
                     (owner.member, owner.generation) = (member.clone(), *generation);
                 }
             }
