@@ -175,7 +175,7 @@ class StartPage {
   why() {
     const { run, picture } = this;
     const loss = picture.captions.find(({ kind }) => kind === 'loss');
-    if (loss) return loss.text.includes('disk') ? 'A record is safe only while one of its copies survives.' : 'A record that only one broker has is gone when another one takes over.';
+    if (loss) return loss.text.includes('disk') ? 'A record is safe only while one of its copies survives.' : 'The shop throws a record away once it has a ✓. So a ✓ before there are copies can lose it.';
     if (lostRecords(run)) return `${grouped(lostRecords(run))} records are lost, by ${run.lost[0].cause}.`;
     const leaders = new Set(picture.reel?.rows.filter(row => row[1] === 'l').map(row => row[2]));
     if (leaders.size > 1) return 'The new leader had a copy of every record with a ✓, so it could take over. The shop sent the other records again.';
