@@ -3,6 +3,18 @@
 //! A call is repeated, if necessary at another broker, until it has a final result or `default.api.timeout.ms` is over.
 //! Most calls go to any broker, which forwards changes to the active controller. Some go to the leader of a partition or
 //! to the coordinator of a group: see [`AnsweredBy`].
+//!
+//! | file | job |
+//! |---|---|
+//! | `admin/procedures.rs` | work that takes several requests: when each is sent, repeated and given up |
+//! | `admin/moving.rs`, `admin/planner.rs` | moves between brokers, in batches and with throttles; which replicas go where |
+//! | `admin/log_dirs.rs`, `admin/voters.rs` | a move between log directories; a change of the voters |
+
+pub(crate) mod procedures;
+mod moving;
+mod planner;
+mod log_dirs;
+mod voters;
 
 use alloc::{format, vec};
 use core::time::Duration;
@@ -50,6 +62,8 @@ enum RequestPurpose {
     /// Finds the coordinator for a call.
     FindCoordinator(u64),
     Call(u64),
+    /// The next step of a procedure.
+    Procedure(u64),
 }
 
 /// The process of an admin client.
@@ -61,6 +75,8 @@ pub struct Admin {
     /// The calls without a final result, by number. The number gives the order in which they were made, and
     /// in which they time out.
     calls: FlatMap<u64, Call>,
+    /// The procedures that have not ended. They are numbered with the calls.
+    procedures: FlatMap<u64, procedures::Running>,
     /// The number of calls so far.
     calls_made: u64,
     /// When each call is tried next.
@@ -85,6 +101,7 @@ impl Admin {
             net: InFlight::new(Channel::MAIN, REQUEST_TIMEOUT, reconnect, stream("server")),
             backoff: retry("retry"),
             calls: FlatMap::new(),
+            procedures: FlatMap::new(),
             calls_made: 0,
             due: Deadlines::new(),
             leaderless: FlatSet::new(),
@@ -97,6 +114,9 @@ impl Admin {
                 effects.note(Event::Halted { why: HaltReason::Shutdown });
                 effects.halt = Some(HaltReason::Shutdown);
                 return;
+            }
+            NodeCommand::Call(AdminRequest::Procedure(procedure)) => {
+                return self.begin_procedure(now, &procedure, effects);
             }
             NodeCommand::Call(request) => request,
             _ => return,
@@ -120,7 +140,7 @@ impl Admin {
 
     /// Sends the request of a call, if its broker is known and can be reached.
     fn attempt(&mut self, now: Now, which: u64, effects: &mut Effects) {
-        let Some(call) = self.calls.get(&which) else { return };
+        let Some(call) = self.calls.get(&which) else { return self.attempt_step(now, which, effects) };
         let (request, purpose) = match (&call.answered_by, call.coordinator) {
             (AnsweredBy::Coordinator(group), None) => {
                 (find_coordinator(group), RequestPurpose::FindCoordinator(which))
@@ -167,6 +187,7 @@ impl Admin {
                 self.failed(now, which, ErrorCode::UnknownServerError, effects);
             }
             (RequestPurpose::Call(which), response) => self.on_results(now, which, &response, effects),
+            (RequestPurpose::Procedure(which), response) => self.on_step(now, which, Some(response), effects),
         }
     }
 
@@ -244,6 +265,7 @@ impl Admin {
     fn request_failed(&mut self, now: Now, purpose: RequestPurpose, effects: &mut Effects) {
         match purpose {
             RequestPurpose::Metadata => self.view.ask_failed(now.monotonic),
+            RequestPurpose::Procedure(which) => self.on_step(now, which, None, effects),
             RequestPurpose::FindCoordinator(which) | RequestPurpose::Call(which) => {
                 self.failed(now, which, ErrorCode::NetworkException, effects);
             }

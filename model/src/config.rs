@@ -9,16 +9,21 @@ use core::{fmt, time::Duration};
 
 use crate::{protocol::transactions::IsolationLevel, units::Ratio};
 
+mod dynamic;
 mod kafka_keys;
+mod log_dirs;
 mod relations;
 #[cfg(test)]
 mod tests;
 mod values;
+mod versions;
 
 pub use self::{
     kafka_keys::{KeyOwner, KeySupport},
+    log_dirs::{LogDir, LogDirList},
     relations::TimeOrder,
     values::*,
+    versions::{FirstMetadataVersion, MetadataVersion, Release},
 };
 
 /// A configuration key, for lists, suggestions and documentation.
@@ -192,6 +197,15 @@ config! {
         default_replication_factor: u32, "default.replication.factor", 1, 1, 32_767, "how many replicas a new topic gets by default";
         broker_rack: TextSetting, "broker.rack", TextSetting::default(), 0, 0, "the rack, region or availability zone of the broker. The replicas of new partitions are spread over all racks; empty for none";
         replica_selector_class: ReplicaSelector, "replica.selector.class", ReplicaSelector::Leader, 0, 0, "which replica a consumer with client.rack reads from: the leader, or an in-sync one in its rack (KIP-392)";
+        log_dirs: LogDirList, "log.dirs", LogDirList::default(), 0, 0, "the log directories, each on a disk of its own (KIP-112)";
+        metadata_log_dir: TextSetting, "metadata.log.dir", TextSetting::default(), 0, 0, "the directory of the metadata log; the first of log.dirs, if empty. The broker ends when this directory fails";
+        log_dir_failure_timeout_ms: Duration, "log.dir.failure.timeout.ms", ms(30_000), 1, LONG, "how long a broker tries to tell the controller of a failed log directory before it shuts down";
+        leader_replication_throttled_rate: u64, "leader.replication.throttled.rate", LONG as u64, 0, LONG, "how many bytes a second the broker sends for throttled replicas (Kafka: only while it runs)";
+        follower_replication_throttled_rate: u64, "follower.replication.throttled.rate", LONG as u64, 0, LONG, "how many bytes a second the broker fetches for throttled replicas (Kafka: only while it runs)";
+        replica_alter_log_dirs_io_max_bytes_per_second: u64, "replica.alter.log.dirs.io.max.bytes.per.second", LONG as u64, 0, LONG, "how many bytes a second the broker copies between its log directories (Kafka: only while it runs)";
+        replication_quota_window_num: u32, "replication.quota.window.num", 11, 1, INT, "over how many windows the rate of throttled replicas is measured";
+        replication_quota_window_size_seconds: u32, "replication.quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";
+        kafka_version: Release, "kafka.version", Release::NEWEST, 0, 0, "which version of Kafka the broker runs (Trial's own)";
         replica_lag_time_max_ms: Duration, "replica.lag.time.max.ms", ms(30_000), 0, LONG, "how long a follower may lag behind before it is removed from the ISR";
         replica_fetch_wait_max_ms: Duration, "replica.fetch.wait.max.ms", ms(500), 0, INT, "how long a follower's fetch waits at the leader";
         replica_fetch_min_bytes: u32, "replica.fetch.min.bytes", 1, 0, INT, "for how many bytes a follower's fetch waits";
@@ -294,6 +308,10 @@ config! {
         leader_imbalance_per_broker_percentage: u32, "leader.imbalance.per.broker.percentage", 10, 0, INT, "on ZooKeeper: which part of the partitions that prefer a broker may have another leader. No effect with KRaft";
         unclean_leader_election_interval_ms: Duration, "unclean.leader.election.interval.ms", ms(300_000), 1, LONG, "how often the controller looks for partitions without a leader that may get one by an unclean election";
         transaction_version: u32, "transaction.version", 2, 0, 2, "which level of the feature transaction.version a new cluster has; the same as on the brokers";
+        kafka_version: Release, "kafka.version", Release::NEWEST, 0, 0, "which version of Kafka the controller runs (Trial's own)";
+        metadata_version: FirstMetadataVersion, "metadata.version", FirstMetadataVersion(None), 0, 0, "which level of the feature metadata.version a new cluster has; the highest of kafka.version, if empty (Kafka: kafka-storage format --release-version)";
+        controller_quorum_initial_controllers: u32, "controller.quorum.initial.controllers", 0, 0, INT, "how many controllers are the first voters of a quorum that can change (KIP-853); the others observe. With 0 all are voters for ever (Kafka: kafka-storage format --initial-controllers)";
+        controller_quorum_auto_join_enable: bool, "controller.quorum.auto.join.enable", false, 0, 0, "whether a controller that observes adds itself to the voters, in place of its former disk";
         eligible_leader_replicas_enable: bool, "eligible.leader.replicas.enable", true, 0, 0, "whether the controller keeps eligible leader replicas (Kafka: feature eligible.leader.replicas.version, KIP-966)";
         metadata_log_segment_bytes: u64, "metadata.log.segment.bytes", 1 << 30, 14, INT, "how large a segment of the metadata log grows before the next begins";
         metadata_log_max_record_bytes_between_snapshots: u64, "metadata.log.max.record.bytes.between.snapshots", 20 << 20, 1, LONG, "after how many bytes of records a metadata snapshot is written";
@@ -344,8 +362,8 @@ config! {
         segment_jitter_ms: Duration, "segment.jitter.ms", ms(0), 0, LONG, "no effect: by how much segment.ms may be shorter at random";
         segment_index_bytes: u32, "segment.index.bytes", 10 << 20, 4, INT, "no effect: how large the index of a segment may be";
         preallocate: bool, "preallocate", false, 0, 0, "no effect: whether a new segment has its full size at once";
-        leader_replication_throttled_replicas: ThrottledReplicas, "leader.replication.throttled.replicas", ThrottledReplicas::default(), 0, 0, "no effect: the replicas whose leaders limit replication";
-        follower_replication_throttled_replicas: ThrottledReplicas, "follower.replication.throttled.replicas", ThrottledReplicas::default(), 0, 0, "no effect: the replicas that limit replication";
+        leader_replication_throttled_replicas: ThrottledReplicas, "leader.replication.throttled.replicas", ThrottledReplicas::default(), 0, 0, "the replicas that, as leaders, send at most leader.replication.throttled.rate to followers outside the ISR";
+        follower_replication_throttled_replicas: ThrottledReplicas, "follower.replication.throttled.replicas", ThrottledReplicas::default(), 0, 0, "the replicas that fetch at most follower.replication.throttled.rate while they lag";
         remote_storage_enable: bool, "remote.storage.enable", false, 0, 0, "tiered storage. There is none, so only false is accepted for a topic";
         remote_log_copy_disable: bool, "remote.log.copy.disable", false, 0, 0, "no effect: whether tiered storage only reads";
         remote_log_delete_on_disable: bool, "remote.log.delete.on.disable", false, 0, 0, "no effect: whether the end of tiered storage deletes its data";

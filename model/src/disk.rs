@@ -7,6 +7,7 @@
 //! There are no paths here: a [`FileName`] says what a file is. On a real disk the file has Kafka's name.
 
 mod extent;
+mod ids;
 
 use alloc::vec::Vec;
 use core::{
@@ -17,7 +18,10 @@ use core::{
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-pub use self::extent::Extent;
+pub use self::{
+    extent::Extent,
+    ids::{DiskId, DiskSet},
+};
 use crate::{
     record::batch::Batch,
     units::{LeaderEpoch, Offset, TopicPartition},
@@ -75,6 +79,9 @@ pub enum FileKind {
     ZooKeeperSnapshot(u64),
     /// `log.10000002b`: ZooKeeper's transactions from this one on
     ZooKeeperLog(u64),
+    /// `00000000000000000042.placed`: of two copies of a log on the disks of a broker, the one with the higher number counts.
+    /// With `.tmp` the copy is not complete: Kafka's `-future` directory
+    Placement(u64),
 }
 
 /// The suffix of a file name. It shows the state of the file, for example that it is still being written.
@@ -103,17 +110,20 @@ pub struct FileName {
     pub kind: FileKind,
     /// The suffix.
     pub suffix: Suffix,
+    /// The disk. Only a broker with several `log.dirs` has more than one.
+    #[serde(default, skip_serializing_if = "DiskId::is_first")]
+    pub disk: DiskId,
 }
 
 impl FileName {
     /// The file `kind` of the log of `partition`.
     pub const fn of_log(partition: TopicPartition, kind: FileKind) -> FileName {
-        FileName { dir: Dir::Log(partition), kind, suffix: Suffix::None }
+        FileName { dir: Dir::Log(partition), kind, suffix: Suffix::None, disk: DiskId::FIRST }
     }
 
     /// The file `kind` of the root directory.
     pub const fn of_root(kind: FileKind) -> FileName {
-        FileName { dir: Dir::Root, kind, suffix: Suffix::None }
+        FileName { dir: Dir::Root, kind, suffix: Suffix::None, disk: DiskId::FIRST }
     }
 
     /// The same file with another suffix.
@@ -121,11 +131,20 @@ impl FileName {
     pub const fn with(self, suffix: Suffix) -> FileName {
         FileName { suffix, ..self }
     }
+
+    /// The file of the same name on another disk.
+    #[must_use]
+    pub const fn on(self, disk: DiskId) -> FileName {
+        FileName { disk, ..self }
+    }
 }
 
 /// Kafka's path, relative to the log directory.
 impl fmt::Display for FileName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.disk.is_first() {
+            write!(f, "{}/", self.disk)?;
+        }
         if let Dir::Log(partition) = self.dir {
             write!(f, "{partition}/")?;
         }
@@ -143,6 +162,7 @@ impl fmt::Display for FileName {
             FileKind::CurrentEpoch => f.write_str("currentEpoch"),
             FileKind::ZooKeeperSnapshot(zxid) => write!(f, "snapshot.{zxid:x}"),
             FileKind::ZooKeeperLog(zxid) => write!(f, "log.{zxid:x}"),
+            FileKind::Placement(stamp) => write!(f, "{stamp:020}.placed"),
             FileKind::Segment(base) => write!(f, "{:020}.log", base.0),
             FileKind::OffsetIndex(base) => write!(f, "{:020}.index", base.0),
             FileKind::TimeIndex(base) => write!(f, "{:020}.timeindex", base.0),
@@ -215,7 +235,7 @@ pub enum DiskOp {
     Rename(Suffix),
     /// Removes the file. Succeeds even if it does not exist.
     Remove,
-    /// Lists all files on the disk with their lengths, in order. The request's file name is ignored.
+    /// Lists all files on a disk with their lengths, in order. Only the disk of the request's file name counts.
     List,
     /// Flushes the creations, renames and removals in the file's directory.
     SyncDir,

@@ -19,7 +19,8 @@ use core::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    disk::DiskError,
+    config::Release,
+    disk::{DiskError, DiskId, DiskSet},
     protocol::{
         ApiKey, ErrorCode, TopicName,
         api::zookeeper::{SessionId, WatchKind, ZnodeEvent, Zxid},
@@ -30,8 +31,9 @@ use crate::{
     record::batch::ProducerStamp,
     time::Timestamp,
     units::{
-        BrokerEpoch, GroupId, Incarnation, InstanceId, LeaderEpoch, MemberId, NodeId, NodeSet, Offset,
-        PartitionEpoch, ProducerEpoch, ProducerId, Sequence, TopicId, TopicPartition, TransactionalId,
+        BrokerEpoch, DirectoryId, GroupId, Incarnation, InstanceId, LeaderEpoch, MemberId, NodeId, NodeSet,
+        Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, TopicId, TopicPartition,
+        TransactionalId,
     },
 };
 
@@ -1338,6 +1340,108 @@ pub enum Event {
         /// Whether the active controller reports it.
         active: bool,
     } = 122,
+    /// `replica.throttle`: A replica waits for the quota of replication. Its leader or the replica itself reports it.
+    ReplicaThrottled {
+        /// The partition.
+        partition: TopicPartition,
+        /// The follower.
+        reader: NodeId,
+    } = 123,
+    /// `log.place`: A broker with several log directories has loaded or created a log in one of them, or has moved it there.
+    LogPlaced {
+        /// The partition.
+        partition: TopicPartition,
+        /// The disk of the directory.
+        disk: DiskId,
+        /// The disk that it was moved from.
+        from: Option<DiskId>,
+    } = 124,
+    /// `log.move`: A broker begins to copy a log to another of its directories, or gives the copy up.
+    LogMoving {
+        /// The partition.
+        partition: TopicPartition,
+        /// The disk of the copy. `None` if it is given up.
+        to: Option<DiskId>,
+    } = 125,
+    /// `dir.offline`: A log directory of a broker has failed, and the others go on.
+    LogDirFailed {
+        /// The disk of the directory.
+        disk: DiskId,
+    } = 126,
+    /// `replica.offline`: A replica is in a log directory that has failed.
+    ReplicaOffline {
+        /// The partition.
+        partition: TopicPartition,
+        /// The disk of the directory.
+        disk: DiskId,
+    } = 127,
+    /// `dir.assign`: A committed metadata record says in which log directory a broker has its replica.
+    DirectoryAssigned {
+        /// The partition.
+        partition: TopicPartition,
+        /// The broker.
+        broker: NodeId,
+        /// The disk of the directory.
+        disk: DiskId,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } = 128,
+    /// `broker.unregister`: A committed metadata record removes the registration of a broker.
+    BrokerUnregistered {
+        /// The broker.
+        broker: NodeId,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } = 129,
+    /// `setting.change`: A committed metadata record changes a setting of brokers or of a group.
+    SettingChanged {
+        /// Whose setting it is: `broker-1`, `all brokers`, `group billing`.
+        of: String,
+        /// The key, and `=` with the value unless the setting is removed.
+        setting: String,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } = 130,
+    /// `setting.apply`: A running broker takes over changed settings.
+    SettingsApplied {} = 131,
+    /// `node.version`: A process starts with another version of Kafka than the newest.
+    VersionStarted {
+        /// The version.
+        release: Release,
+    } = 132,
+    /// `quorum.voters`: A controller has other voters in its log, committed or not.
+    VotersChanged {
+        /// The voters with their disks.
+        voters: Vec<(NodeId, DirectoryId)>,
+        /// The offset of their record. `None` if they are from a snapshot, or the first voters.
+        offset: Option<Offset>,
+        /// The disk of the controller that reports it.
+        own: DirectoryId,
+    } = 133,
+    /// `admin.step`: An operator goes on with work that takes several requests. `admin.done` ends it.
+    AdminStep {
+        /// The whole work.
+        what: String,
+        /// What it does now.
+        step: String,
+    } = 134,
+    /// `dir.online`: A committed metadata record names the log directories of a broker that work.
+    DirectoriesOnline {
+        /// The broker.
+        broker: NodeId,
+        /// The disks of the directories.
+        disks: DiskSet,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } = 135,
     /// `admin.done`: An operator's request was answered.
     AdminDone {
         /// The request.

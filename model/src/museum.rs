@@ -636,6 +636,63 @@ museum! {
     /// KAFKA-992: a broker that finds its own znode takes it for its registration, although an old session owns it.
     RegisteredByOldSession = "registered-by-old-session", "KAFKA-992", "brokers_are_unfenced",
         "a running broker disappears from the cluster when its old session expires";
+    /// KAFKA-15665: a reassignment to fewer replicas ends although some of those that stay are out of sync.
+    MoveEndsBelowMinIsr = "move-ends-below-min-isr", "KAFKA-15665", "reassignments_keep_min_insync",
+        "a reassignment takes the ISR below min.insync.replicas";
+    /// KAFKA-19975: a reassignment also waits for the replicas that it does not move.
+    MoveWaitsForUnmovedReplica = "move-waits-for-unmoved-replica", "KAFKA-19975", "reassignments_end",
+        "a reassignment hangs while a broker that it does not concern is down";
+    /// KAFKA-13198: a broker stops a replica only when its topic is deleted.
+    MovedReplicaKeepsRunning = "moved-replica-keeps-running", "KAFKA-13198", "reassignments_end",
+        "a replica that was moved away keeps its log and its role";
+    /// KAFKA-13614: a leader applies the quota of replication to the fetches of consumers.
+    ConsumerThrottledAsReplica = "consumer-throttled-as-replica", "KAFKA-13614", "only_lagging_replicas_are_throttled",
+        "consumers get nothing while a throttled reassignment runs";
+    /// KAFKA-6937: a leader applies the quota of replication to followers in the ISR.
+    InSyncReplicaThrottled = "in-sync-replica-throttled", "KAFKA-6937", "only_lagging_replicas_are_throttled",
+        "writes with acks=all wait while a throttled reassignment runs";
+    /// KAFKA-10190: a broker takes the rates of replication only from its own settings, not from those for all brokers.
+    DefaultThrottleIgnored = "default-throttle-ignored", "KAFKA-10190", "dynamic_settings_apply",
+        "a throttle for all brokers is accepted and has no effect";
+    /// KAFKA-10268: a broker applies changed settings on top of those that it has, so a removal changes nothing.
+    RemovedSettingStays = "removed-setting-stays", "KAFKA-10268", "dynamic_settings_apply",
+        "a setting that an operator has removed stays in force";
+    /// Kafka #14954: a broker does not name a failed log directory in its heartbeats.
+    DirFailureNotReported = "dir-failure-not-reported", "Kafka #14954", "failed_directories_are_noticed",
+        "a broker stays the leader of partitions that it cannot serve";
+    /// KAFKA-15364: the controller moves the leaders off a failed directory, but does not remember the failure.
+    DirFailureNotReplayed = "dir-failure-not-replayed", "KAFKA-15364", "failed_directories_are_noticed",
+        "a replica in a failed log directory is elected";
+    /// KAFKA-16234: a change of a partition makes a broker create its offline replica anew in another directory.
+    OfflineReplicaCreatedAgain = "offline-replica-created-again", "KAFKA-16234", "failed_directory_takes_only_its_replicas",
+        "an empty log takes the place of a replica whose directory has failed";
+    /// KAFKA-16297: a broker gives up a move between its directories, but does not tell the controller, which has accepted the new one.
+    AssignmentNotTakenBack = "assignment-not-taken-back", "KAFKA-16297", "log_moves_end",
+        "the controller has a replica in the wrong log directory";
+    /// KAFKA-9654: the copy of a log to another directory stops when the partition gets a new leader epoch.
+    LogMoveFencedByEpoch = "log-move-fenced-by-epoch", "KAFKA-9654", "log_moves_end",
+        "a move between log directories never ends";
+    /// KAFKA-17332: a controller flushes what it fetches only if it knew itself as a voter before.
+    JoiningVoterDoesNotFlush = "joining-voter-does-not-flush", "KAFKA-17332", "committed_metadata_is_durable",
+        "metadata is committed that a new voter has not flushed";
+    /// KAFKA-17332: only a voter may resign, so a leader that has removed itself fails.
+    RemovedLeaderCannotResign = "removed-leader-cannot-resign", "KAFKA-17332", "no_panics",
+        "the active controller crashes when it is removed from the voters";
+    /// KAFKA-16530: a leader that is no longer a voter still counts its own log for the high watermark.
+    RemovedLeaderCountsItself = "removed-leader-counts-itself", "KAFKA-16530", "committed_metadata_is_durable",
+        "metadata is committed that only a minority of the voters has";
+    /// KAFKA-16144: the only voter of a quorum waits for the fetches of other voters.
+    OnlyVoterChecksQuorum = "only-voter-checks-quorum", "KAFKA-16144", "quorum_leader_has_majority",
+        "the only controller resigns again and again";
+    /// KAFKA-17305: the controller checks only the features that a registering broker knows.
+    UnlistedFeatureNotChecked = "unlisted-feature-not-checked", "KAFKA-17305", "brokers_support_the_features",
+        "an old broker joins a cluster whose features it cannot follow";
+    /// KAFKA-17492: a new broker tells an older controller that it needs at least level 1 of each feature.
+    LevelZeroSentAsOne = "level-zero-sent-as-one", "KAFKA-17492", "brokers_are_unfenced",
+        "an upgraded broker cannot register until the controllers are upgraded, too";
+    /// KAFKA-15860: a snapshot of the metadata lacks the registrations of the controllers.
+    ControllersMissingInSnapshot = "controllers-missing-in-snapshot", "KAFKA-15860", "metadata_images_agree",
+        "a node that loads a snapshot forgets the versions of the controllers";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

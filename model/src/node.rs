@@ -16,6 +16,7 @@ use crate::{
     quota::QuotaSetup,
     threads::{self, RequestCosts, Server, ThreadCounts},
     time::{Instant, Now},
+    units::DirectoryId,
     zookeeper::ZooKeeperServer,
 };
 
@@ -120,6 +121,16 @@ impl Node {
             Node::Controller(controller) => controller.quota_setup = Some(setup),
             Node::Broker(broker) => broker.know_clients(setup),
             _ => {}
+        }
+        self
+    }
+
+    /// The same process on a disk with this id, if it is a controller. Its voters can then change (KIP-853). Call it before
+    /// the first step, for all controllers of a cluster or for none.
+    #[must_use]
+    pub fn with_directory(mut self, directory: DirectoryId) -> Node {
+        if let Node::Controller(controller) = &mut self {
+            controller.use_directory(directory);
         }
         self
     }

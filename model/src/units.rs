@@ -252,6 +252,19 @@ impl NodeId {
     }
 }
 
+/// The id that a controller's disk gets when it is formatted (KIP-853). A controller that comes back with an empty disk has
+/// another one, and so is another voter. Zero is no id: brokers and the voters of a fixed quorum have none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct DirectoryId(pub u64);
+
+impl DirectoryId {
+    /// The id of a controller's disk after so many replacements. The first voters know each other's first disks.
+    pub const fn of(node: NodeId, replacements: u32) -> DirectoryId {
+        DirectoryId((replacements as u64) << 32 | node.0 as u64)
+    }
+}
+
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.role() {

@@ -14,12 +14,12 @@ use std::{
 use trial_model::{
     config::{
         Assignor, AutoOffsetReset, BrokerConfig, ConsumerConfig, ControllerConfig, GroupProtocolChoice,
-        ProducerConfig, TextSetting,
+        MetadataVersion, ProducerConfig, TextSetting,
     },
     machine::NodeSetup,
     node::Role,
     processor::{ProcessingGuarantee, ProcessorConfig},
-    protocol::features::TRANSACTION_VERSION,
+    protocol::features::{Feature, TRANSACTION_VERSION},
     rng::Rng,
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
@@ -366,6 +366,10 @@ pub fn controller_config(topology: &file::Topology, node: NodeId) -> ControllerC
     if !set(&topology.controller_config) && !own.is_some_and(set) {
         config.transaction_version = level_of_brokers(topology);
     }
+    let first = topology.first_metadata_version();
+    if config.metadata_version.0.is_none() && first < MetadataVersion::NEWEST {
+        config.metadata_version.0 = Some(first);
+    }
     if config.min_insync_replicas.0.is_none() {
         config.min_insync_replicas.0 = min_insync::of_silent_controllers(topology);
     }
@@ -376,7 +380,9 @@ pub fn controller_config(topology: &file::Topology, node: NodeId) -> ControllerC
 fn level_of_brokers(topology: &file::Topology) -> u32 {
     let mut config = BrokerConfig::default();
     apply(&topology.broker_config, None, |key, value| config.set(key, value).is_ok());
-    config.transaction_version
+    let highest =
+        Feature::named(TRANSACTION_VERSION).map(|it| it.first_level(topology.first_metadata_version()));
+    config.transaction_version.min(highest.map_or(u32::MAX, u32::from))
 }
 
 /// Gives a producer the brokers' `transaction.version`, as if it had asked them, unless its own settings have one.

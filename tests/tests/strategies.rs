@@ -27,6 +27,7 @@ fn kept() -> Corpus {
 
 fn campaign(strategy: StrategyKind, runs: u64, jobs: usize) -> Campaign {
     Campaign {
+        operators: Default::default(),
         base: 7,
         scenarios: Vec::new(),
         corpus: kept(),

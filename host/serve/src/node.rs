@@ -32,7 +32,7 @@ use crate::{
         slow_disks::{LateReplies, SlowDisks},
     },
     files::{
-        cluster_id,
+        cluster_id, directory_id,
         disk::{FileDisk, Killed},
         home::{DataDirectory, StartError},
         trouble::DiskTrouble,
@@ -140,7 +140,7 @@ impl RunningNode {
         let listener = listener.map_err(|source| StartError::bind(&layout.host, layout.port, source))?;
         let (messages, receiver) = unbounded_channel();
         let (requests, arriving) = unbounded_channel();
-        let node = Node::new(node_setup(layout, id), role).in_lasting_cluster();
+        let node = new_node(layout, id, role, &directory.path, &book.cluster)?;
         let (network, handlers) = threads(id, node.thread_counts(), metrics.as_deref());
         let replies = messages.clone();
         let path = directory.path.clone();
@@ -262,6 +262,7 @@ impl RunningNode {
         match (outcome, self.halt.get()) {
             (Ok(_), Some(HaltReason::Shutdown)) => Ended::Shutdown,
             (Ok(_), Some(HaltReason::DiskFailed)) => Ended::DiskFailed,
+            (Ok(_), Some(HaltReason::UnknownMetadataVersion)) => Ended::TooOld,
             _ => Ended::Broken,
         }
     }
@@ -283,6 +284,24 @@ const CACHED_BATCH: u32 = 192;
 
 /// How many requests may wait for a server of ZooKeeper: the default of `globalOutstandingLimit`.
 const OUTSTANDING: u32 = 1_000;
+
+/// The node before its first step. `path` is its data directory.
+fn new_node(
+    layout: &Layout,
+    id: NodeId,
+    role: Role,
+    path: &Path,
+    cluster_id: &str,
+) -> Result<Node, StartError> {
+    let directory = match &role {
+        Role::Controller(config) => {
+            directory_id::find(path, cluster_id, id, config.controller_quorum_initial_controllers > 0)?
+        }
+        _ => None,
+    };
+    let node = Node::new(node_setup(layout, id), role).in_lasting_cluster();
+    Ok(directory.into_iter().fold(node, Node::with_directory))
+}
 
 fn node_setup(layout: &Layout, id: NodeId) -> NodeSetup {
     NodeSetup {

@@ -13,6 +13,8 @@ pub enum Ended {
     Shutdown,
     /// Its disk failed.
     DiskFailed,
+    /// Its `kafka.version` does not know the cluster's `metadata.version`.
+    TooOld,
     /// It panicked because of a bug, and the log has the details. Also returned for a node that was killed with
     /// [`RunningNode::kill`](crate::RunningNode::kill).
     Broken,
@@ -26,6 +28,9 @@ impl Ended {
             (Ended::Shutdown, _) => "has stopped".to_owned(),
             (Ended::DiskFailed, Some(why)) => format!("has stopped: {why}"),
             (Ended::DiskFailed, None) => "has stopped because its disk failed".to_owned(),
+            (Ended::TooOld, _) => {
+                "has stopped: its kafka.version does not know the metadata.version of the cluster".to_owned()
+            }
             (Ended::Broken, _) => "has crashed because of a bug in Trial; the log has the details".to_owned(),
         }
     }

@@ -26,7 +26,7 @@ pub struct ClusterBook {
     pub racks: BTreeMap<NodeId, Arc<str>>,
     /// The broker's data directory, for DescribeLogDirs.
     pub log_dir: String,
-    /// Whether the cluster keeps eligible leader replicas (KIP-966), for ApiVersions.
+    /// Whether a new cluster keeps eligible leader replicas (KIP-966). Without effect: the nodes tell the levels of features.
     pub eligible_leader_replicas: bool,
     /// The names of topics by id. Clients that address topics by id need them for APIs without a field for ids. Brokers
     /// need them for committed offsets, whose topics clients may name by id.

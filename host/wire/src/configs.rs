@@ -93,18 +93,22 @@ pub(crate) fn message<T>(
 pub(crate) fn source_number(source: ConfigOrigin) -> i8 {
     match source {
         ConfigOrigin::Topic => 1,
+        ConfigOrigin::RunningBroker => 2,
         ConfigOrigin::AllBrokers => 3,
         ConfigOrigin::Broker => 4,
         ConfigOrigin::Default => 5,
+        ConfigOrigin::Group => 8,
     }
 }
 
 pub(crate) fn source(number: i8) -> Result<ConfigOrigin, FrameError> {
     match number {
         1 => Ok(ConfigOrigin::Topic),
+        2 => Ok(ConfigOrigin::RunningBroker),
         3 => Ok(ConfigOrigin::AllBrokers),
         4 => Ok(ConfigOrigin::Broker),
         5 => Ok(ConfigOrigin::Default),
+        8 => Ok(ConfigOrigin::Group),
         _ => Err(FrameError::Malformed),
     }
 }

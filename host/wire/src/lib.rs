@@ -32,6 +32,8 @@ pub mod zookeeper;
 // What the APIs share.
 mod frame;
 mod convert;
+mod directories;
+mod releases;
 mod call;
 mod book;
 mod names;
@@ -55,6 +57,7 @@ mod tests;
 pub use book::{ClusterBook, Endpoint};
 pub use call::Call;
 pub use client::{carrying, read_response, usual_version, write_request};
+pub use directories::directory_text;
 pub use frame::{FrameError, SIZE_BYTES, client_id};
 pub use names::TopicNames;
 pub use refusal::{NamedParts, Refusal, RequestParts, named_parts, refuse, refuse_answer};

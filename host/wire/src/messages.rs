@@ -2,6 +2,7 @@
 //!
 //! The model's nodes answer with an error code. What was wrong follows from the code and the request.
 
+use trial_model::config::BrokerConfig;
 use trial_model::{
     config::{ConfigError, ConfigType, TopicConfig},
     protocol::{
@@ -191,16 +192,15 @@ pub(crate) fn of_settings(owner: &ConfigOwner, error: ErrorCode, request: Option
     };
     match (owner, error) {
         (_, ErrorCode::InvalidRequest) if twice => "The request mentions a resource twice.".to_owned(),
-        (ConfigOwner::Group(_), ErrorCode::InvalidRequest) => {
-            "The settings of groups cannot change while the brokers run.".to_owned()
-        }
         (ConfigOwner::Topic(name), ErrorCode::InvalidTopic) => {
             format!("{} cannot be the name of a topic.", quoted(name.as_str()))
         }
         (ConfigOwner::Topic(name), ErrorCode::UnknownTopicOrPartition) => {
             format!("There is no topic {}.", quoted(name.as_str()))
         }
-        (ConfigOwner::Topic(_), ErrorCode::InvalidRequest) => "The request mentions a setting twice.".to_owned(),
+        (ConfigOwner::Topic(_) | ConfigOwner::Group(_), ErrorCode::InvalidRequest) => {
+            "The request mentions a setting twice.".to_owned()
+        }
         (ConfigOwner::Topic(_), ErrorCode::InvalidConfig) => {
             of_changes(owner, request).unwrap_or_else(|| "The settings do not go together.".to_owned())
         }
@@ -209,18 +209,69 @@ pub(crate) fn of_settings(owner: &ConfigOwner, error: ErrorCode, request: Option
         {
             format!("Only broker {} itself can describe its settings.", id.0)
         }
-        (ConfigOwner::Broker(_) | ConfigOwner::AllBrokers, ErrorCode::InvalidRequest) => {
-            "Of the brokers' settings only min.insync.replicas can change while they run, for all brokers at once \
-             (--entity-default)."
-                .to_owned()
+        (ConfigOwner::Broker(id), ErrorCode::BrokerIdNotRegistered) => {
+            format!("There is no broker {}.", id.0)
         }
-        (ConfigOwner::Broker(_), ErrorCode::InvalidConfig) => {
-            "min.insync.replicas is the same for all brokers: change it for all at once (--entity-default).".to_owned()
+        (_, ErrorCode::InvalidRequest | ErrorCode::InvalidConfig) => {
+            let mut changes = changes_of(owner, request).into_iter();
+            changes.find_map(|(key, value)| wrong_while_running(owner, key, value)).unwrap_or_else(|| {
+                match (owner, error) {
+                    (_, ErrorCode::InvalidRequest) => "The request mentions a setting twice.",
+                    (ConfigOwner::Group(_), _) => "The heartbeat interval must be below the session timeout.",
+                    (ConfigOwner::Broker(_), _) => "min.insync.replicas is the same for all brokers: change it for all at once (--entity-default).",
+                    _ => "min.insync.replicas cannot be removed while eligible leader replicas are on.",
+                }.to_owned()
+            })
         }
-        (ConfigOwner::AllBrokers, ErrorCode::InvalidConfig) => of_changes(owner, request)
-            .unwrap_or_else(|| "min.insync.replicas cannot be removed while eligible leader replicas are on.".into()),
         _ => general(error),
     }
+}
+
+/// The keys that a request changes for `owner`, each with the value that it sets.
+fn changes_of<'a>(owner: &ConfigOwner, request: Option<&'a Request>) -> Vec<(&'a str, Option<&'a str>)> {
+    match request {
+        Some(Request::AlterConfigs(r)) => {
+            let settings = r.resources.iter().filter(|it| it.0 == *owner).flat_map(|it| &it.1);
+            settings.map(|(key, value)| (key.as_str(), Some(value.as_str()))).collect()
+        }
+        Some(Request::IncrementalAlterConfigs(r)) => {
+            let changes = r.resources.iter().filter(|it| it.0 == *owner).flat_map(|it| &it.1);
+            let value = |change: &'a ConfigChange| {
+                if let ConfigChange::Set(it) = change { Some(it.as_str()) } else { None }
+            };
+            changes.map(|(key, change)| (key.as_str(), value(change))).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Why brokers or a group cannot get a setting while they run.
+fn wrong_while_running(owner: &ConfigOwner, key: &str, value: Option<&str>) -> Option<String> {
+    let of_broker = match owner {
+        ConfigOwner::Group(_) => BrokerConfig::key_for_groups(key),
+        _ => Some(key).filter(|key| BrokerConfig::is_dynamic(key)),
+    };
+    let Some(of_broker) = of_broker else {
+        return Some(format!("{} cannot change while the brokers run.", quoted(key)));
+    };
+    let error = BrokerConfig::default().set(of_broker, value?).err()?;
+    Some(format!("{key} cannot be {}: {error}.", quoted(value?)))
+}
+
+/// Why the voters of the quorum have not changed.
+pub(crate) fn of_voters(error: ErrorCode) -> String {
+    match error {
+        ErrorCode::UnsupportedVersion => {
+            "The voters are fixed: the cluster was not created with controller.quorum.initial.controllers."
+        }
+        ErrorCode::RequestTimedOut => {
+            "Another change is not committed yet, or no controller with this directory id has caught up."
+        }
+        ErrorCode::VoterNotFound => "No voter has this id and this directory id, or it is the last one.",
+        ErrorCode::DuplicateVoter => "A voter has this id already. Remove it first.",
+        error => return general(error),
+    }
+    .to_owned()
 }
 
 /// The first wrong setting that the request has for `owner`.

@@ -197,7 +197,12 @@ fn an_unknown_version_of_api_versions_is_answered_in_version_0() {
 fn features_are_listed_in_versions_that_can_parse_them() {
     use kacrab_protocol::generated::api_versions_response::ApiVersionsResponseData;
     let reported = |version: i16, level: TransactionVersion| {
-        let told = ApiVersionsResponse { epoch: Some(Offset(12)), transaction_version: level };
+        let told = ApiVersionsResponse {
+            levels: Default::default(),
+            release: Default::default(),
+            epoch: Some(Offset(12)),
+            transaction_version: level,
+        };
         let call = Call::new(api::ApiVersions::KEY, version, 5);
         let message = api::ApiVersions::write_response(&told, &call, &book());
         let mut bytes = BytesMut::new();

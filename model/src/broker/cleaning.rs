@@ -9,7 +9,7 @@ use super::{Broker, Timer, replicas::Slot};
 use crate::{
     event::Event,
     flat::FlatMap,
-    log::{Cleanable, checkpoints::encode_offsets},
+    log::Cleanable,
     machine::Effects,
     time::Now,
     units::{Offset, TopicPartition},
@@ -110,8 +110,7 @@ impl Broker {
         }
     }
 
-    fn save_cleaner(&mut self, effects: &mut Effects) {
-        let content = encode_offsets(&self.cleaner.checkpoint);
-        self.checkpoints.cleaner.save(content, &mut effects.disk);
+    pub(super) fn save_cleaner(&mut self, effects: &mut Effects) {
+        self.save_cleaned(&self.cleaner.checkpoint.clone(), effects);
     }
 }

@@ -1,7 +1,8 @@
 //! DescribeConfigs: the settings of topics, brokers and groups, according to the metadata that this broker
-//! has applied.
+//! has applied. And the settings that an operator changes while the broker runs (KIP-226).
 
 use alloc::{
+    boxed::Box,
     string::{String, ToString},
     vec::Vec,
 };
@@ -9,9 +10,12 @@ use alloc::{
 use super::Broker;
 use crate::{
     config::{BrokerConfig, ConfigKey, TopicConfig},
+    event::Event,
     machine::{Caller, Effects},
+    museum::Bug,
     protocol::{
         ErrorCode, Response, TopicName,
+        api::list_config_resources::ListConfigResourcesResponse,
         configs::{
             ConfigEntry, ConfigOrigin, ConfigOwner, ConfigSynonym, DescribeConfigsRequest,
             DescribeConfigsResponse,
@@ -19,10 +23,74 @@ use crate::{
     },
 };
 
-/// The only key that can be changed for all brokers at run time.
+/// The key whose value for all brokers has a place of its own in the metadata.
 const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
+/// What a broker remembers once an operator has changed one of its settings.
+#[derive(Clone, Debug)]
+pub(super) struct ChangedSettings {
+    /// The settings with which it was started.
+    first: BrokerConfig,
+    /// The keys and values that it has taken from the metadata. A later one counts.
+    taken: Vec<(String, String)>,
+}
+
 impl Broker {
+    /// The settings that count now. For checks and tests.
+    pub fn config(&self) -> &BrokerConfig {
+        &self.config
+    }
+
+    /// The settings with which the broker was started. For checks and tests.
+    pub fn first_config(&self) -> &BrokerConfig {
+        self.changed_settings.as_ref().map_or(&self.config, |it| &it.first)
+    }
+
+    /// Takes the settings from the metadata: those for all brokers, and on top of them its own.
+    pub(super) fn take_changed_settings(&mut self, effects: &mut Effects) {
+        let (image, museum) = (&self.metadata.image, self.museum());
+        let of = |owner| {
+            image.settings_of(&owner).into_iter().flatten().map(|(key, value)| (key.clone(), value.clone()))
+        };
+        let wanted: Vec<(String, String)> =
+            of(ConfigOwner::AllBrokers).chain(of(ConfigOwner::Broker(self.setup.id))).collect();
+        if self.changed_settings.as_ref().map_or(wanted.is_empty(), |it| it.taken == wanted) {
+            return;
+        }
+        let first = self.first_config().clone();
+        // BUG(removed-setting-stays, KAFKA-10268): starts from the present settings, which still have a removed value.
+        if !museum.has(Bug::RemovedSettingStays) {
+            self.config = first.clone();
+        }
+        for (key, value) in &wanted {
+            // BUG(default-throttle-ignored, KAFKA-10190): looks for a rate only among its own settings.
+            let is_missed = museum.has(Bug::DefaultThrottleIgnored)
+                && key.ends_with("throttled.rate")
+                && image.setting(&ConfigOwner::Broker(self.setup.id), key).is_none();
+            if !is_missed {
+                // A setting that this version cannot read counts as not set.
+                let _ = self.config.set(key, value);
+            }
+        }
+        self.topic_defaults = TopicConfig::of_broker(&self.config);
+        self.changed_settings = Some(Box::new(ChangedSettings { first, taken: wanted }));
+        effects.note(Event::SettingsApplied {});
+    }
+
+    /// Answers ListConfigResources.
+    pub(super) fn list_config_resources(&mut self, caller: Caller, effects: &mut Effects) {
+        let image = &self.metadata.image;
+        let groups = image.setting_owners().filter(|it| matches!(it, ConfigOwner::Group(_))).cloned();
+        let brokers = image.live_brokers().map(|(id, _)| ConfigOwner::Broker(id));
+        let topics = image.names().map(|(name, _)| ConfigOwner::Topic(name.clone()));
+        let resources = Ok(groups.chain(brokers).chain(topics).collect());
+        self.answer(
+            caller,
+            Response::ListConfigResources(ListConfigResourcesResponse { resources }),
+            effects,
+        );
+    }
+
     /// Answers DescribeConfigs.
     ///
     /// Refuses an unknown topic with `UnknownTopicOrPartition`, and with `InvalidTopic` if no topic can have its
@@ -53,7 +121,7 @@ impl Broker {
             ConfigOwner::Broker(id) if *id == self.setup.id => Ok(BrokerConfig::KEYS
                 .iter()
                 .map(|key| {
-                    let read_only = key.name != MIN_INSYNC_REPLICAS;
+                    let read_only = !BrokerConfig::is_dynamic(key.name);
                     setting(key, read_only, self.broker_values(key.name))
                 })
                 .collect()),
@@ -63,18 +131,26 @@ impl Broker {
                 let set = each.filter_map(|key| Some((key, self.cluster_value(key.name)?)));
                 Ok(set.map(|(key, said)| setting(key, false, Vec::from([said]))).collect())
             }
-            ConfigOwner::Group(_) => Ok(self.group_settings()),
+            ConfigOwner::Group(_) => Ok(self.group_settings(resource)),
         }
     }
 
-    /// The settings of every KIP-848 group: those of the broker. Their keys lack the first word of the broker's.
-    fn group_settings(&self) -> Vec<ConfigEntry> {
+    /// The settings of a KIP-848 group: its own, or those of the broker. Their keys lack the first word of the broker's.
+    fn group_settings(&self, group: &ConfigOwner) -> Vec<ConfigEntry> {
         let settings = BrokerConfig::KEYS.iter().filter_map(|key| {
             let name = BrokerConfig::group_key(key.name)?;
             let value = self.config.get(key.name)?;
             let is_default = BrokerConfig::default().get(key.name).as_ref() == Some(&value);
             let by = if is_default { ConfigOrigin::Default } else { ConfigOrigin::Broker };
-            Some(ConfigEntry { key: name, ..setting(key, true, Vec::from([value_from(name, value, by)])) })
+            let own = self
+                .metadata
+                .image
+                .setting(group, name)
+                .map(|own| value_from(name, own.clone(), ConfigOrigin::Group));
+            Some(ConfigEntry {
+                key: name,
+                ..setting(key, false, own.into_iter().chain([value_from(name, value, by)]).collect())
+            })
         });
         settings.collect()
     }
@@ -103,21 +179,25 @@ impl Broker {
         Ok(each.collect())
     }
 
-    /// The values of a broker key, the effective value first. The order is: the value set for all brokers,
-    /// the value in this broker's configuration, Kafka's default.
+    /// The values of a broker key, the effective value first. The order is: the value set for this broker, that for
+    /// all brokers, the value in this broker's configuration, Kafka's default.
     fn broker_values(&self, key: &'static str) -> Vec<ConfigSynonym> {
         let default = BrokerConfig::default().get(key);
-        let own = self.config.get(key).filter(|own| Some(own) != default.as_ref());
+        let own = self.first_config().get(key).filter(|own| Some(own) != default.as_ref());
         let own = own.map(|value| value_from(key, value, ConfigOrigin::Broker));
         let default = default.map(|value| value_from(key, value, ConfigOrigin::Default));
-        self.cluster_value(key).into_iter().chain(own).chain(default).collect()
+        let changed = self.metadata.image.setting(&ConfigOwner::Broker(self.setup.id), key);
+        let changed = changed.map(|value| value_from(key, value.clone(), ConfigOrigin::RunningBroker));
+        changed.into_iter().chain(self.cluster_value(key)).chain(own).chain(default).collect()
     }
 
     /// The value that the metadata log holds for all brokers.
     fn cluster_value(&self, key: &'static str) -> Option<ConfigSynonym> {
-        let value = self.metadata.image.cluster_min_insync_replicas();
-        let value = value.filter(|_| key == MIN_INSYNC_REPLICAS)?;
-        Some(value_from(key, value.to_string(), ConfigOrigin::AllBrokers))
+        let value = match key {
+            MIN_INSYNC_REPLICAS => self.metadata.image.cluster_min_insync_replicas()?.to_string(),
+            _ => self.metadata.image.setting(&ConfigOwner::AllBrokers, key)?.clone(),
+        };
+        Some(value_from(key, value, ConfigOrigin::AllBrokers))
     }
 }
 

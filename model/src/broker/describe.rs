@@ -1,4 +1,4 @@
-//! Metadata and DescribeTopicPartitions, answered from the metadata that this broker has applied, which may
+//! ApiVersions, Metadata and DescribeTopicPartitions, answered from the metadata that this broker has applied, which may
 //! be old.
 
 use alloc::{sync::Arc, vec::Vec};
@@ -9,7 +9,8 @@ use crate::{
     group::OFFSETS_TOPIC,
     machine::{Caller, Effects},
     protocol::{
-        ErrorCode, Request, Response, TopicName, TopicRef,
+        ErrorCode, Request, Response, TopicName, TopicRef, Unhashed,
+        features::ApiVersionsResponse,
         metadata::{MetadataRequest, MetadataResponse, PartitionMetadata, TopicMetadata},
         topics::{
             CreateTopicsRequest, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, NewTopic,
@@ -18,10 +19,20 @@ use crate::{
     },
     time::Now,
     transaction::TRANSACTIONS_TOPIC,
-    units::NodeId,
+    units::{NodeId, TopicId, TopicPartition},
 };
 
 impl Broker {
+    /// The response to ApiVersions.
+    pub(super) fn versions(&self) -> ApiVersionsResponse {
+        ApiVersionsResponse {
+            epoch: self.metadata.end.before(),
+            transaction_version: self.transaction_version(),
+            levels: Unhashed(self.metadata.image.feature_levels(self.quorum.voters_can_change())),
+            release: Unhashed(self.config.kafka_version),
+        }
+    }
+
     pub(super) fn describe_cluster(
         &mut self,
         now: Now,
@@ -113,7 +124,7 @@ impl Metadata {
                 partitions: self
                     .described
                     .entry(id)
-                    .or_insert_with(|| partitions(&self.image, topic))
+                    .or_insert_with(|| partitions(&self.image, id, topic))
                     .clone(),
             },
             None => TopicMetadata {
@@ -131,20 +142,30 @@ impl Metadata {
     }
 }
 
-fn partitions(image: &Image, topic: &TopicImage) -> Arc<[PartitionMetadata]> {
-    topic.partitions.iter().zip(0..).map(|(state, number)| partition(image, number, state)).collect()
+fn partitions(image: &Image, id: TopicId, topic: &TopicImage) -> Arc<[PartitionMetadata]> {
+    topic
+        .partitions
+        .iter()
+        .zip(0..)
+        .map(|(state, number)| partition(image, TopicPartition::new(id, number), state))
+        .collect()
 }
 
-fn partition(image: &Image, number: u32, state: &PartitionImage) -> PartitionMetadata {
+fn partition(image: &Image, of: TopicPartition, state: &PartitionImage) -> PartitionMetadata {
     let alive = |id: &NodeId| image.broker(*id).is_some_and(|broker| !broker.fenced);
     let leader = state.leader.filter(alive);
     PartitionMetadata {
-        partition: number,
+        partition: of.partition,
         error: leader.is_none().then_some(ErrorCode::LeaderNotAvailable),
         leader,
         leader_epoch: state.leader_epoch,
         replicas: state.replicas.to_vec(),
         isr: state.isr.clone(),
-        offline: state.replicas.iter().filter(|id| !alive(id)).copied().collect(),
+        offline: state
+            .replicas
+            .iter()
+            .filter(|id| !alive(id) || image.is_offline(**id, of))
+            .copied()
+            .collect(),
     }
 }

@@ -38,7 +38,7 @@ use crate::{
     },
     record::batch::{Batch, Batches},
     time::Now,
-    units::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition},
+    units::{BrokerEpoch, LeaderEpoch, NodeId, NodeRole, Offset, TopicPartition},
 };
 
 /// The result of reading one partition for a fetch.
@@ -198,6 +198,20 @@ impl Broker {
         let (mut bytes, mut urgent) = (0, expired);
         for at in session.changed_partitions() {
             let outcome = reader.read_partition(connection, session, at, room, bytes == 0);
+            let has_records = matches!(&outcome, ReadOutcome::Records { batches, .. } if !batches.is_empty());
+            if (has_records || matches!(outcome, ReadOutcome::OnDisk { .. }))
+                && let Some(partition) = reader.throttled(session, at)
+                && !self
+                    .replication_quotas
+                    .sent
+                    .wait(&self.config, self.throttling.now, self.config.leader_replication_throttled_rate)
+                    .is_zero()
+            {
+                if expired {
+                    effects.note(Event::ReplicaThrottled { partition, reader: session.reader });
+                }
+                continue;
+            }
             match &outcome {
                 ReadOutcome::NoNews => {
                     session.clear_mark(at);
@@ -271,7 +285,7 @@ impl Broker {
             builder.add(at, outcome, &mut partitions, &mut disk_reads, effects);
         }
         if disk_reads.is_empty() {
-            return self.answer(caller, Response::Fetch(FetchResponse { partitions }), effects);
+            return self.answer_fetch(caller, partitions, effects);
         }
         session.unfinished = Some(UnfinishedResponse { caller, partitions, left: disk_reads.len() });
         for (slot, read, purpose) in disk_reads {
@@ -338,8 +352,23 @@ impl Broker {
         if unfinished.left == 0
             && let Some(UnfinishedResponse { caller, partitions, .. }) = session.unfinished.take()
         {
-            self.answer(caller, Response::Fetch(FetchResponse { partitions }), effects);
+            self.answer_fetch(caller, partitions, effects);
         }
+    }
+
+    /// Sends a response. What a follower gets of throttled replicas counts for the leader's rate.
+    fn answer_fetch(&mut self, caller: Caller, partitions: Vec<PartitionFetched>, effects: &mut Effects) {
+        if self.config.leader_replication_throttled_rate < i64::MAX as u64
+            && caller.node.role() == NodeRole::Broker
+        {
+            let replica =
+                |it: &PartitionFetched| self.replicas.get(self.replicas.find(it.partition.by_id()?)?);
+            let throttled =
+                partitions.iter().filter(|it| replica(it).is_some_and(|it| it.throttled.as_leader));
+            let bytes: usize = throttled.flat_map(|it| &it.batches).map(Batch::size).sum();
+            self.replication_quotas.sent.add(&self.config, self.throttling.now, bytes as u64);
+        }
+        self.answer(caller, Response::Fetch(FetchResponse { partitions }), effects);
     }
 }
 
@@ -356,6 +385,19 @@ struct PartitionReader<'a> {
 }
 
 impl PartitionReader<'_> {
+    /// The partition, if the reader of a session gets none of its records while the leader is above its rate (KIP-73).
+    fn throttled(&self, session: &Session, at: u32) -> Option<TopicPartition> {
+        let replica = self.replicas.get(session.entry(at)?.slot?).filter(|it| it.throttled.as_leader)?;
+        let waits = match session.replica {
+            // BUG(consumer-throttled-as-replica, KAFKA-13614): takes a consumer for a follower outside the ISR.
+            None => self.museum.has(Bug::ConsumerThrottledAsReplica),
+            // BUG(in-sync-replica-throttled, KAFKA-6937): does not ask whether the follower is in the ISR.
+            Some(_) if self.museum.has(Bug::InSyncReplicaThrottled) => true,
+            Some(follower) => !replica.partition.isr()?.committed().contains(follower.replica),
+        };
+        waits.then(|| replica.partition.id())
+    }
+
     /// Reads one partition for a session. `room` is what `max_bytes` leaves. With `min_one`, the first batch
     /// is returned whatever its size (KIP-74).
     fn read_partition(

@@ -43,6 +43,11 @@ pub struct Forwarding {
 }
 
 impl Forwarding {
+    /// Whether a request of this API is not answered yet.
+    pub fn awaits(&self, api: crate::protocol::ApiKey) -> bool {
+        self.requests.values().any(|it| it.request.api() == api)
+    }
+
     /// The backoff is over.
     pub fn backoff_over(&mut self) {
         self.backing_off = false;

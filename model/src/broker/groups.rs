@@ -305,7 +305,10 @@ impl Broker {
             Request::ConsumerGroupHeartbeat(it) => &it.group,
             _ => return,
         };
-        let coordinator = match refuses_empty_id(&request).filter(|_| group.is_empty()) {
+        let is_disabled =
+            matches!(request, Request::ConsumerGroupHeartbeat(_)) && !self.metadata.image.has_modern_groups();
+        let disabled = is_disabled.then_some(ErrorCode::UnsupportedVersion);
+        let coordinator = match disabled.or(refuses_empty_id(&request).filter(|_| group.is_empty())) {
             Some(error) => Err(error),
             None => self.coordinator_of(group),
         };

@@ -6,9 +6,11 @@ use alloc::sync::Arc;
 use core::time::Duration;
 
 use crate::{
+    config::Release,
+    disk::{DiskId, DiskSet},
     event::BrokerState,
     protocol::{
-        ErrorCode, Request,
+        ErrorCode, Rare, Request,
         broker_heartbeat::{BrokerHeartbeatRequest, BrokerStanding},
         broker_registration::BrokerRegistrationRequest,
     },
@@ -33,6 +35,12 @@ pub struct Lifecycle {
     incarnation: Incarnation,
     /// `broker.rack`
     rack: Option<Arc<str>>,
+    /// `kafka.version`
+    release: Release,
+    /// The log directories that worked at the start, if there are several.
+    log_dirs: DiskSet,
+    /// The log directories that have failed.
+    failed_dirs: DiskSet,
     /// The broker epoch of the previous process, if that process shut down cleanly (KIP-966).
     previous_epoch: Option<BrokerEpoch>,
     /// `broker.heartbeat.interval.ms`
@@ -77,11 +85,15 @@ impl Lifecycle {
         interval: Duration,
         registration_timeout: Duration,
         rack: Option<Arc<str>>,
+        release: Release,
     ) -> Lifecycle {
         Lifecycle {
             id,
             incarnation,
             rack,
+            release,
+            log_dirs: DiskSet::default(),
+            failed_dirs: DiskSet::default(),
             previous_epoch: None,
             interval,
             state: BrokerState::Recovery,
@@ -116,6 +128,19 @@ impl Lifecycle {
     pub fn may_register(&mut self, previous_epoch: Option<BrokerEpoch>, now: Instant) {
         self.previous_epoch = previous_epoch;
         self.next = Some(now);
+    }
+
+    /// The broker has read the roots of these log directories.
+    pub fn has_directories(&mut self, log_dirs: DiskSet) {
+        self.log_dirs = log_dirs;
+    }
+
+    /// A log directory has failed. The next heartbeat says so, and is urgent.
+    pub fn directory_failed(&mut self, disk: DiskId, now: Instant) {
+        if self.log_dirs.contains(disk) && self.state != BrokerState::ShuttingDown {
+            self.failed_dirs = self.failed_dirs.with(disk);
+            self.send_at_once(now);
+        }
     }
 
     /// All logs are loaded.
@@ -211,12 +236,15 @@ impl Lifecycle {
                 incarnation: self.incarnation,
                 previous_broker_epoch: self.previous_epoch,
                 rack: self.rack.clone(),
+                release: Rare(self.release),
+                log_dirs: Rare(self.log_dirs),
             }),
             Some(broker_epoch) => Request::BrokerHeartbeat(BrokerHeartbeatRequest {
                 broker: self.id,
                 broker_epoch,
                 metadata_end,
                 want_fence: !self.ready_to_unfence,
+                offline_log_dirs: Rare(self.failed_dirs),
                 want_shutdown: self.state == BrokerState::PendingControlledShutdown,
             }),
         })
@@ -332,7 +360,8 @@ mod tests {
     }
 
     fn started() -> Lifecycle {
-        let mut lifecycle = Lifecycle::new(NodeId::broker(1), Incarnation(9), 2 * SECOND, 60 * SECOND, None);
+        let mut lifecycle =
+            Lifecycle::new(NodeId::broker(1), Incarnation(9), 2 * SECOND, 60 * SECOND, None, Release::NEWEST);
         lifecycle.started(Instant::ZERO);
         lifecycle.may_register(Some(BrokerEpoch(3)), at(1));
         lifecycle

@@ -11,6 +11,7 @@ use alloc::{sync::Arc, vec::Vec};
 use super::{
     Broker,
     replicas::{Replica, Slot},
+    replication_quotas::Throttled,
 };
 use crate::{
     config::TopicConfig,
@@ -18,14 +19,14 @@ use crate::{
         image::{Change, Image, PartitionImage},
         record::Record,
     },
-    event::{BrokerState, Event},
+    event::{BrokerState, Event, HaltReason},
     flat::{FlatMap, FlatSet},
     group::Coordinator,
     log::{Log, config::LogConfig},
     machine::Effects,
     museum::Bug,
     partition::{Partition, RoleChange},
-    protocol::{ErrorCode, TopicName, metadata::PartitionMetadata},
+    protocol::{ErrorCode, TopicName, configs::ConfigOwner, metadata::PartitionMetadata},
     quorum::{Committed, QuorumContext},
     time::{Instant, Now},
     transaction::TransactionCoordinator,
@@ -89,6 +90,9 @@ impl Broker {
                     }
                 }
             }
+            if !self.config.kafka_version.can_read(&self.metadata.image) {
+                return self.halt(HaltReason::UnknownMetadataVersion, effects);
+            }
         }
         self.take_snapshot(now, effects);
         if !self.metadata.has_own_registration && self.contains_own_registration() {
@@ -109,7 +113,7 @@ impl Broker {
         let by_time = bytes > 0 && !interval.is_zero() && now.monotonic >= since + interval;
         if by_bytes || by_time {
             self.metadata.applied_since_snapshot = (0, now.monotonic);
-            let image = self.metadata.image.to_snapshot();
+            let image = self.metadata.image.snapshot_with(self.setup.museum);
             let cx = &mut QuorumContext { effects, correlation: &mut self.correlation };
             // BUG(snapshot-id-off-by-one, KAFKA-14618): names the snapshot by the offset of its last record
             // instead of the one after it.
@@ -145,11 +149,17 @@ impl Broker {
                     changes.topics.insert(topic);
                 }
                 Change::ClusterConfig => changes.all_topics = true,
-                Change::Broker { broker, .. } => {
+                Change::Setting(ConfigOwner::AllBrokers, ..) => changes.all_topics = true,
+                Change::Setting(ConfigOwner::Broker(broker), ..) => {
+                    changes.all_topics |= broker == self.setup.id
+                }
+                Change::Broker { broker, .. } | Change::BrokerUnregistered(broker) => {
                     changes.brokers.insert(broker);
                 }
                 // Coordinators look the level up whenever they need it.
-                Change::FeatureLevel { .. } | Change::Quota(_) => {}
+                Change::FeatureLevel { .. } | Change::Quota(_) | Change::Setting(..) => {}
+                // A change of the partition follows.
+                Change::Directory(..) => {}
                 Change::Nothing | Change::TopicCreated(_) | Change::ProducerIds { .. } => {}
             }
         }
@@ -170,6 +180,7 @@ impl Broker {
         self.find_hosted_topic::<Coordinator>();
         self.find_hosted_topic::<TransactionCoordinator>();
         if changes.all_topics {
+            self.take_changed_settings(effects);
             changes.topics.extend(self.replicas.iter().map(|(_, replica)| replica.partition.id().topic));
         }
         for topic in changes.topics {
@@ -186,13 +197,17 @@ impl Broker {
         for broker in changes.brokers {
             self.broker_changed(now, broker, effects);
         }
+        self.log_dirs.iter_mut().for_each(|dirs| dirs.metadata_changed());
     }
 
     /// Brings all replicas in line with the image, after a snapshot or when the broker begins to serve.
     fn reconcile_everything(&mut self, now: Now, effects: &mut Effects) {
         self.find_hosted_topic::<Coordinator>();
         self.find_hosted_topic::<TransactionCoordinator>();
+        self.take_changed_settings(effects);
+        self.log_dirs.iter_mut().for_each(|dirs| dirs.metadata_changed());
         let mut partitions: FlatSet<TopicPartition> = self.metadata.image.held_by(self.setup.id).collect();
+        partitions.extend(self.replicas.offline.iter().copied());
         partitions.extend(self.replicas.iter().map(|(_, replica)| replica.partition.id()));
         let topics: FlatSet<TopicId> = partitions.iter().map(|partition| partition.topic).collect();
         for topic in topics {
@@ -221,7 +236,11 @@ impl Broker {
     /// this broker's configuration.
     pub(super) fn topic_config(&self, topic: TopicId) -> TopicConfig {
         let (image, own) = (&self.metadata.image, &self.topic_defaults);
-        let min_insync_replicas = image.min_insync_replicas(own.min_insync_replicas, self.museum());
+        let min_insync_replicas =
+            match image.setting(&ConfigOwner::Broker(self.setup.id), "min.insync.replicas") {
+                Some(_) => own.min_insync_replicas,
+                None => image.min_insync_replicas(own.min_insync_replicas, self.museum()),
+            };
         let defaults = TopicConfig { min_insync_replicas, ..own.clone() };
         image.topic_config(topic, &defaults).unwrap_or(defaults)
     }
@@ -235,6 +254,7 @@ impl Broker {
             let Some(slot) = self.replicas.find(TopicPartition::new(topic, number)) else { continue };
             if let Some(replica) = self.replicas.get_mut(slot) {
                 replica.partition.min_isr = config.min_insync_replicas;
+                replica.throttled = Throttled::of(&config, number, self.setup.id);
                 replica.partition.log.reconfigure(log.clone());
             }
             self.update_log_timer(Some(slot));
@@ -259,11 +279,26 @@ impl Broker {
             return;
         }
         let image = self.assigned_state(partition).filter(|image| image.replicas.contains(&me));
-        let Some(image) = image.cloned() else { return self.delete_replica(now, partition, effects) };
+        let Some(image) = image.cloned() else {
+            // BUG(moved-replica-keeps-running, KAFKA-13198): stops a replica only if its whole topic is gone.
+            let stays =
+                self.museum().has(Bug::MovedReplicaKeepsRunning) && self.assigned_state(partition).is_some();
+            return if !stays {
+                self.delete_replica(now, partition, effects)
+            };
+        };
         let slot = match self.replicas.find(partition) {
             Some(slot) => slot,
-            None => self.create_replica(now, partition, effects),
+            None => {
+                if !self.place_new_log(partition, effects) {
+                    return;
+                }
+                self.create_replica(now, partition, effects)
+            }
         };
+        self.log_dirs
+            .iter_mut()
+            .for_each(|dirs| dirs.sees_epoch(partition, image.leader_epoch, self.setup.museum));
         // The log end is known only after the truncation. `on_truncated` then calls this method again.
         if self.replicas.get(slot).is_some_and(|replica| replica.partition.log.is_truncating()) {
             return;
@@ -290,7 +325,8 @@ impl Broker {
         self.log_configured(&log);
         let log = Log::create(partition, log, Offset::ZERO, now, self.museum(), &mut effects.disk);
         let replica = Partition::new(log, Offset::ZERO, config.min_insync_replicas);
-        let slot = self.replicas.add(Replica::new(replica));
+        let throttled = Throttled::of(&config, partition.partition, self.setup.id);
+        let slot = self.replicas.add(Replica { throttled, ..Replica::new(replica) });
         self.schedule_producer_expiration(now, slot);
         self.update_log_timer(Some(slot));
         slot
@@ -364,15 +400,36 @@ impl Broker {
 
     /// Deletes a replica that is no longer assigned to this broker, or whose topic was deleted.
     pub(super) fn delete_replica(&mut self, now: Now, partition: TopicPartition, effects: &mut Effects) {
-        let Some(slot) = self.replicas.find(partition) else { return };
+        self.replicas.offline.remove(&partition);
+        if let Some(log) = self.stop_replica(now, partition, ErrorCode::NotLeaderOrFollower, effects) {
+            self.drop_log_move(partition, effects);
+            log.delete(&mut effects.disk);
+            self.checkpoints.high_watermarks_changed = true;
+            self.checkpoints.recovery_points_changed = true;
+            self.checkpoints.log_starts_changed = true;
+            self.forget_cleaned(partition, effects);
+            effects.note(Event::ReplicaStopped { partition, deleted: true });
+        }
+        self.log_dirs.iter_mut().for_each(|dirs| dirs.forget(partition, effects));
+    }
+
+    /// Stops a replica, and refuses the requests that wait for it with `error`. Returns its log.
+    pub(super) fn stop_replica(
+        &mut self,
+        now: Now,
+        partition: TopicPartition,
+        error: ErrorCode,
+        effects: &mut Effects,
+    ) -> Option<Log> {
+        let slot = self.replicas.find(partition)?;
         self.fetchers.unfollow(partition);
         self.proposals.forget(partition);
         self.stop_hosted::<Coordinator>(slot, effects);
         self.stop_hosted::<TransactionCoordinator>(slot, effects);
-        self.refuse_waiting_requests(slot, ErrorCode::NotLeaderOrFollower, effects);
+        self.refuse_waiting_requests(slot, error, effects);
         self.timers.cancel(&super::Timer::Log(slot));
         self.timers.cancel(&super::Timer::ProducerExpiration(slot));
-        let Some((slot, replica)) = self.replicas.remove(partition) else { return };
+        let (slot, replica) = self.replicas.remove(partition)?;
         for (connection, at) in replica.readers {
             if let Some(entry) = self.sessions.get_mut(connection).and_then(|session| session.entry_mut(at)) {
                 entry.slot = None;
@@ -380,11 +437,6 @@ impl Broker {
             self.sessions.mark_changed(connection, at);
         }
         self.refuse_disk_reads(now, slot, effects);
-        replica.partition.log.delete(&mut effects.disk);
-        self.checkpoints.high_watermarks_changed = true;
-        self.checkpoints.recovery_points_changed = true;
-        self.checkpoints.log_starts_changed = true;
-        self.forget_cleaned(partition, effects);
-        effects.note(Event::ReplicaStopped { partition, deleted: true });
+        Some(replica.partition.log)
     }
 }

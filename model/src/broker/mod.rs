@@ -12,9 +12,10 @@
 //! | `sessions.rs` | fetch sessions (KIP-227): the partitions of each connection, and which of them have changed |
 //! | `produce.rs`, `fetch.rs`, `list_offsets.rs`, `delete_records.rs` | requests about records |
 //! | `disk_reads.rs` | reads of records that are no longer in memory |
-//! | `describe.rs`, `configs.rs`, `log_dirs.rs` | Metadata, DescribeConfigs, DescribeLogDirs |
+//! | `describe.rs`, `configs.rs` | Metadata, DescribeConfigs, and settings that change while the broker runs |
 //! | `progress.rs` | what happens when a log, a high watermark or an ISR changes |
 //! | `replica_fetcher.rs` | how a follower copies its leader's log, and truncates its own |
+//! | `replication_quotas.rs` | the throttles of a reassignment |
 //! | `isr_proposals.rs` | ISR changes on their way to the controller |
 //! | `metadata.rs` | the metadata log, and how replicas become leaders and followers |
 //! | `lifecycle.rs` | registration, heartbeats and fencing |
@@ -23,6 +24,7 @@
 //! | `groups.rs` | the group coordinators that this broker hosts |
 //! | `transactions/` | the transaction coordinators that it hosts, markers, and the verification of transactions |
 //! | `startup.rs`, `checkpoints.rs`, `cleaning.rs`, `flushing.rs`, `shutdown.rs` | the disk, from start to stop |
+//! | `log_dirs/` | several log directories: where each log is, failures, and moves between them |
 //! | `zookeeper/` | what takes the place of the metadata log and of heartbeats in a cluster on ZooKeeper |
 //!
 //! The rules for one partition (ISR, high watermark, truncation) are in [`partition`](crate::partition).
@@ -42,6 +44,7 @@ mod configs;
 mod log_dirs;
 mod progress;
 mod replica_fetcher;
+mod replication_quotas;
 mod isr_proposals;
 mod metadata;
 mod nearest;
@@ -62,7 +65,7 @@ mod zookeeper;
 #[cfg(test)]
 mod tests;
 
-use alloc::{boxed::Box, string::ToString, sync::Arc};
+use alloc::{boxed::Box, string::ToString, sync::Arc, vec::Vec};
 
 use self::{
     checkpoints::Checkpoints,
@@ -74,11 +77,13 @@ use self::{
     groups::Coordinators,
     isr_proposals::IsrProposals,
     lifecycle::Lifecycle,
+    log_dirs::LogDirs,
     metadata::Metadata,
     producer_ids::ProducerIds,
     purgatory::Purgatory,
     replica_fetcher::Fetchers,
     replicas::{Replicas, Slot},
+    replication_quotas::ReplicationQuotas,
     sessions::Sessions,
     shutdown::ShutdownStage,
     startup::Startup,
@@ -89,13 +94,13 @@ use self::{
 use crate::{
     command::NodeCommand,
     config::{BrokerConfig, TopicConfig},
-    disk::{Dir, DiskError, DiskReply},
+    disk::{Dir, DiskError, DiskId, DiskReply},
     event::{BrokerState, Event, HaltReason},
     flat::FlatMap,
     group::Coordinator,
     machine::{Caller, Channel, ConnectionId, DisconnectReason, Effects, Input, Machine, NodeSetup},
     museum::Museum,
-    protocol::{Request, Response, features::ApiVersionsResponse},
+    protocol::{Request, Response},
     quorum::{Quorum, QuorumContext},
     quota::QuotaSetup,
     rng::Rng,
@@ -150,6 +155,12 @@ enum Timer {
     Verification(u64),
     /// The throttle time of a connection is over.
     Unmute(ConnectionId),
+    /// Tell the controller the log directories that it does not know.
+    AssignDirectories,
+    /// The throttle of a move between log directories is over.
+    LogMove(TopicPartition),
+    /// The controller has not heard of a failed log directory in time.
+    DirectoryFailure,
 }
 
 /// A broker process.
@@ -158,6 +169,7 @@ enum Timer {
 /// |---|---|---|
 /// | `setup` | `machine.rs` | id, random seed, planted bugs, controllers |
 /// | `config`, `topic_defaults` | `config.rs` | the broker's configuration, and what topics inherit from it |
+/// | `changed_settings` | `configs.rs` | present once an operator has changed a setting |
 /// | `correlation` | | the last correlation id given to a request of this broker |
 /// | `lifecycle` | `lifecycle.rs` | registration, heartbeats, fencing |
 /// | `quorum` | `quorum/` | this broker as an observer of the metadata log |
@@ -169,13 +181,15 @@ enum Timer {
 /// | `purgatory` | `purgatory.rs` | Produce, DeleteRecords and ListOffsets requests that wait |
 /// | `disk_reads`, `last_disk_read` | `disk_reads.rs` | reads of log segments in progress |
 /// | `fetchers` | `replica_fetcher.rs` | one fetch loop for each leader followed |
+/// | `replication_quotas` | `replication_quotas.rs` | the rates of throttled replicas |
 /// | `proposals` | `isr_proposals.rs` | ISR changes that the controller has not answered |
 /// | `controller_channel` | `controller_channel.rs` | requests in flight to the controller |
 /// | `forwarding` | `forwarding.rs` | client requests that only the controller can answer |
 /// | `producer_ids` | `producer_ids.rs` | the block of producer ids to give out |
 /// | `coordinators` | `groups.rs` | the group coordinators hosted here |
 /// | `transactions` | `transactions/` | the transaction coordinators hosted here, and markers on their way |
-/// | `checkpoints` | `checkpoints.rs` | the small files in the root of the log directory |
+/// | `checkpoints` | `checkpoints.rs` | the small files in the root of each log directory |
+/// | `log_dirs` | `log_dirs/` | present if there are several log directories |
 /// | `cleaner` | `cleaning.rs` | log compaction |
 /// | `flusher` | `flushing.rs` | flushes by time |
 /// | `startup` | `startup.rs` | present until all logs are loaded |
@@ -189,6 +203,7 @@ pub struct Broker {
     setup: NodeSetup,
     config: BrokerConfig,
     topic_defaults: TopicConfig,
+    changed_settings: Option<Box<configs::ChangedSettings>>,
     correlation: CorrelationId,
     lifecycle: Lifecycle,
     quorum: Quorum,
@@ -202,6 +217,7 @@ pub struct Broker {
     disk_reads: FlatMap<u64, (Slot, disk_reads::DiskReadPurpose)>,
     last_disk_read: u64,
     fetchers: Fetchers,
+    replication_quotas: ReplicationQuotas,
     proposals: IsrProposals,
     controller_channel: ControllerChannel,
     forwarding: Forwarding,
@@ -209,6 +225,7 @@ pub struct Broker {
     coordinators: Coordinators,
     transactions: Transactions,
     checkpoints: Checkpoints,
+    log_dirs: Option<Box<LogDirs>>,
     cleaner: Cleaner,
     flusher: Flusher,
     startup: Option<Box<Startup>>,
@@ -229,8 +246,14 @@ impl Broker {
             config.broker_heartbeat_interval_ms,
             config.initial_broker_registration_timeout_ms,
             config.broker_rack.filled(),
+            config.kafka_version,
         );
+        let disks: Vec<_> = config.disks();
         Broker {
+            checkpoints: Checkpoints::on(disks.len()),
+            log_dirs: LogDirs::of(disks),
+            changed_settings: None,
+            replication_quotas: ReplicationQuotas::default(),
             quorum: Quorum::new(&setup, (&config).into(), setup.voters.clone()),
             topic_defaults: TopicConfig::of_broker(&config),
             lifecycle,
@@ -252,7 +275,6 @@ impl Broker {
             producer_ids: ProducerIds::default(),
             coordinators: Coordinators::default(),
             transactions: Transactions::default(),
-            checkpoints: Checkpoints::default(),
             cleaner: Cleaner::default(),
             flusher: Flusher::default(),
             startup: None,
@@ -320,6 +342,7 @@ impl Broker {
 
     fn start(&mut self, now: Now, effects: &mut Effects) {
         self.set_state(BrokerState::Recovery, effects);
+        self.config.kafka_version.announce(effects);
         self.lifecycle.started(now.monotonic);
         if self.zookeeper.is_none() {
             self.quorum.start(now, &mut QuorumContext { effects, correlation: &mut self.correlation });
@@ -348,7 +371,9 @@ impl Broker {
             Request::Metadata(request) => self.describe_cluster(now, caller, request, effects),
             Request::DescribeTopicPartitions(request) => self.describe_topics(caller, request, effects),
             Request::DescribeConfigs(request) => self.describe_configs(caller, request, effects),
+            Request::ListConfigResources(_) => self.list_config_resources(caller, effects),
             Request::DescribeLogDirs(request) => self.describe_log_dirs(caller, request, effects),
+            Request::AlterReplicaLogDirs(request) => self.alter_log_dirs(caller, request, effects),
             Request::DescribeClientQuotas(request) => self.describe_quotas(caller, &request, effects),
             Request::DeleteRecords(request) => self.delete_records(now, caller, request, effects),
             Request::InitProducerId(request) => {
@@ -402,6 +427,9 @@ impl Broker {
             | Request::AlterConfigs(_)
             | Request::IncrementalAlterConfigs(_)
             | Request::AlterClientQuotas(_)
+            | Request::UnregisterBroker(_)
+            | Request::AddRaftVoter(_)
+            | Request::RemoveRaftVoter(_)
             | Request::UpdateFeatures(_) => self.serve_for_controller(now, caller, request, effects),
             Request::AlterPartition(_)
             | Request::AllocateProducerIds(_)
@@ -411,13 +439,7 @@ impl Broker {
             {
                 self.serve_for_controller(now, caller, request, effects);
             }
-            Request::ApiVersions(_) => {
-                let response = ApiVersionsResponse {
-                    epoch: self.metadata.end.before(),
-                    transaction_version: self.transaction_version(),
-                };
-                self.answer(caller, Response::ApiVersions(response), effects);
-            }
+            Request::ApiVersions(_) => self.answer(caller, Response::ApiVersions(self.versions()), effects),
             // Only controllers answer the other requests. The broker closes the connection.
             _ => {
                 effects.mail.push(crate::machine::Outgoing::Close { connection: caller.connection });
@@ -493,6 +515,7 @@ impl Broker {
     }
 
     fn on_disk(&mut self, now: Now, reply: DiskReply, effects: &mut Effects) {
+        let Some(reply) = self.reply_for_log(now, reply, effects) else { return };
         match reply.file.dir {
             Dir::Log(TopicPartition::METADATA) => {
                 let cx = &mut QuorumContext { effects, correlation: &mut self.correlation };
@@ -506,10 +529,14 @@ impl Broker {
         }
     }
 
-    /// Halts the process, as Kafka does when its only log directory fails.
-    fn disk_failed(&mut self, reply: &DiskReply, error: DiskError, effects: &mut Effects) {
-        effects.note(Event::DiskFailed { file: reply.file.to_string(), error });
-        self.halt(HaltReason::DiskFailed, effects);
+    /// Takes a log directory offline. Halts the process if it cannot go on without it.
+    fn disk_failed(&mut self, now: Now, reply: &DiskReply, error: DiskError, effects: &mut Effects) {
+        let disk: DiskId = match reply.file.dir {
+            Dir::Log(partition) if reply.file.disk.is_first() => self.disk_of(partition),
+            _ => reply.file.disk,
+        };
+        effects.note(Event::DiskFailed { file: reply.file.on(disk).to_string(), error });
+        self.lose_directory(now, disk, effects);
     }
 
     fn halt(&mut self, why: HaltReason, effects: &mut Effects) {
@@ -586,6 +613,9 @@ impl Broker {
                 Timer::Markers(broker) => self.on_markers_timer(broker),
                 Timer::Marking(number) => self.on_marking_timer(now, number, effects),
                 Timer::Unmute(connection) => self.unmute(connection, effects),
+                Timer::AssignDirectories => self.assign_directories(now),
+                Timer::LogMove(partition) => self.resume_log_move(partition, effects),
+                Timer::DirectoryFailure => self.begin_shutdown(now, effects),
                 Timer::Verification(number) => self.on_verification_timer(now, number, effects),
             }
         }
@@ -632,9 +662,13 @@ impl Machine for Broker {
         if self.zookeeper.is_some() {
             return self.step_on_zookeeper(now, input, effects);
         }
+        self.log_dirs.iter_mut().for_each(|dirs| dirs.begin_step(effects));
         self.handle_input(now, input, effects);
         self.run_due(now, effects);
         self.run_ready(now, effects);
+        if self.log_dirs.is_some() {
+            self.finish_step_on_disks(now, effects);
+        }
     }
 
     fn deadline(&self) -> Option<Instant> {

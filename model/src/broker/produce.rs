@@ -317,6 +317,9 @@ pub(super) fn resolve(
     if let Some(slot) = replicas.find(partition) {
         return Ok((partition, Some(slot)));
     }
+    if replicas.offline.contains(&partition) {
+        return Err(ErrorCode::KafkaStorageError);
+    }
     let topic = image.topic(topic).ok_or(match named.topic {
         TopicRef::Id(_) => ErrorCode::UnknownTopicId,
         TopicRef::Name(_) => ErrorCode::UnknownTopicOrPartition,

@@ -39,7 +39,7 @@ impl Broker {
         let before = replica.partition.log.written();
         let outcome = replica.partition.log.on_disk(now, reply, &mut effects.disk, &mut effects.events);
         match outcome {
-            Err(error) => self.disk_failed(reply, error, effects),
+            Err(error) => self.disk_failed(now, reply, error, effects),
             Ok(LogProgress { written, flushed, cold, truncated, cleaned }) => {
                 if truncated {
                     self.save_cleaned_offset(slot, effects);

@@ -16,7 +16,7 @@ use alloc::{collections::VecDeque, vec::Vec};
 
 use super::{Broker, replicas::Slot};
 use crate::{
-    event::TruncateReason,
+    event::{Event, TruncateReason},
     flat::{FlatMap, FlatSet},
     machine::{Channel, Effects, Outgoing},
     museum::{Bug, Museum},
@@ -227,6 +227,9 @@ impl Broker {
             }
             !is_over
         });
+        if self.config.follower_replication_throttled_rate < i64::MAX as u64 {
+            self.throttle_lagging(time, leader, effects);
+        }
         let next = match self.next_lookup(leader) {
             Some((lookup, request)) => Some((Some(lookup), request)),
             None => self.next_fetch(leader).map(|request| (None, request)),
@@ -248,6 +251,30 @@ impl Broker {
         effects.request(leader, Channel::FETCH, self.correlation, request);
     }
 
+    /// Leaves the throttled replicas that lag out of the next fetch, while the follower is above its rate (KIP-73).
+    fn throttle_lagging(&mut self, now: Instant, leader: NodeId, effects: &mut Effects) {
+        let Some(fetcher) = self.fetchers.by_leader.get_mut(&leader) else { return };
+        let wait = self.replication_quotas.fetched.wait(
+            &self.config,
+            now,
+            self.config.follower_replication_throttled_rate,
+        );
+        let lags = |partition: &TopicPartition| {
+            let replica = fetcher.followed.get(partition).and_then(|slot| self.replicas.get(*slot));
+            replica.filter(|it| it.throttled.as_follower).is_some_and(|it| {
+                let leaders = it.partition.follower().and_then(|follower| follower.leader_high_watermark);
+                leaders.is_none_or(|end| end > it.partition.log.end())
+            })
+        };
+        let lagging: Vec<TopicPartition> =
+            fetcher.changed.iter().copied().filter(|it| !wait.is_zero() && lags(it)).collect();
+        for partition in lagging {
+            let longest = self.config.replica_fetch_backoff_ms.max(core::time::Duration::from_millis(1));
+            fetcher.back_off(partition, now + wait.min(longest));
+            effects.note(Event::ReplicaThrottled { partition, reader: self.setup.id });
+        }
+    }
+
     fn close_fetcher(&mut self, leader: NodeId, effects: &mut Effects) {
         if let Some(fetcher) = self.fetchers.by_leader.remove(&leader)
             && fetcher.connected
@@ -261,7 +288,7 @@ impl Broker {
     fn next_fetch(&mut self, leader: NodeId) -> Option<Request> {
         // Leaders on ZooKeeper know no broker epochs of followers.
         let broker_epoch = self.lifecycle.epoch().filter(|_| self.zookeeper.is_none());
-        let replica = ReplicaState { replica: self.setup.id, broker_epoch };
+        let replica = ReplicaState { replica: self.setup.id, broker_epoch, directory: Default::default() };
         let max_bytes = self.config.replica_fetch_max_bytes;
         let fetcher = self.fetchers.by_leader.get_mut(&leader)?;
         let incremental = fetcher.connected;
@@ -442,7 +469,12 @@ impl Broker {
     ) {
         let museum = self.museum();
         let backoff = now.monotonic + self.config.replica_fetch_backoff_ms;
-        let Some(held) = self.replicas.get_mut(slot).map(|replica| &mut replica.partition) else { return };
+        let Some(replica) = self.replicas.get_mut(slot) else { return };
+        if replica.throttled.as_follower {
+            let bytes: usize = fetched.batches.iter().map(|batch| batch.size()).sum();
+            self.replication_quotas.fetched.add(&self.config, now.monotonic, bytes as u64);
+        }
+        let held = &mut replica.partition;
         let partition = held.id();
         let mut failed = None;
         let brought = !fetched.batches.is_empty();

@@ -2,9 +2,9 @@
 
 use alloc::{collections::VecDeque, vec::Vec};
 
-use super::purgatory::ParkedId;
+use super::{purgatory::ParkedId, replication_quotas::Throttled};
 use crate::{
-    flat::FlatMap,
+    flat::{FlatMap, FlatSet},
     machine::ConnectionId,
     partition::Partition,
     time::Instant,
@@ -30,6 +30,8 @@ pub struct Replica {
     pub until_deleted: Vec<Waiter>,
     /// The time for which `Timer::Log` is set.
     pub wakes_at: Option<Instant>,
+    /// Which quotas of replication apply to it.
+    pub throttled: Throttled,
 }
 
 /// One partition of a parked request, waiting for an offset to be reached.
@@ -53,6 +55,7 @@ impl Replica {
             until_committed: VecDeque::new(),
             until_deleted: Vec::new(),
             wakes_at: None,
+            throttled: Throttled::default(),
         }
     }
 }
@@ -69,6 +72,8 @@ pub struct Replicas {
     index: FlatMap<TopicPartition, Slot>,
     slots: Vec<Option<Replica>>,
     free: Vec<Slot>,
+    /// The partitions whose replica is in a log directory that has failed. They have no slot.
+    pub offline: FlatSet<TopicPartition>,
 }
 
 impl Replicas {

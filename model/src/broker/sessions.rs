@@ -443,7 +443,11 @@ mod tests {
     fn a_late_fetch_from_an_old_connection_is_corrected_by_the_next_fetch() {
         let mut sessions = Sessions::default();
         let follower = |partitions: &[u32], incremental| FetchRequest {
-            replica: Some(ReplicaState { replica: NodeId(1), broker_epoch: None }),
+            replica: Some(ReplicaState {
+                directory: Default::default(),
+                replica: NodeId(1),
+                broker_epoch: None,
+            }),
             ..fetch(partitions, incremental, &[])
         };
         let old = Caller { connection: ConnectionId(3), ..CALLER };

@@ -48,6 +48,7 @@ impl Broker {
         self.connections.stop();
         self.zookeeper.iter_mut().for_each(|own| own.stop(effects));
         self.fetchers.stop();
+        self.stop_log_moves(effects);
         self.timers = Default::default();
         self.purgatory = Default::default();
         self.sessions = Default::default();
@@ -67,6 +68,7 @@ impl Broker {
     /// Begins the next stage if the current one is finished.
     pub(super) fn continue_shutdown(&mut self, effects: &mut Effects) {
         let Some(stage) = self.shutdown.as_deref().copied() else { return };
+        let are_saved = self.checkpoints.are_idle();
         match stage {
             ShutdownStage::Logs
                 if self.replicas.iter().all(|(_, replica)| replica.partition.log.is_closed()) =>
@@ -74,13 +76,11 @@ impl Broker {
                 self.save_all(effects);
                 self.shutdown = Some(Box::new(ShutdownStage::Checkpoints));
             }
-            ShutdownStage::Checkpoints if self.checkpoints.are_idle() => {
-                self.checkpoints.marker.save(encode_marker(self.lifecycle.epoch()), &mut effects.disk);
+            ShutdownStage::Checkpoints if are_saved => {
+                self.checkpoints.save_marker(&encode_marker(self.lifecycle.epoch()), effects);
                 self.shutdown = Some(Box::new(ShutdownStage::Marker));
             }
-            ShutdownStage::Marker
-                if self.checkpoints.are_idle() && self.zookeeper.as_mut().is_none_or(|own| own.close()) =>
-            {
+            ShutdownStage::Marker if are_saved && self.zookeeper.as_mut().is_none_or(|own| own.close()) => {
                 self.halt(HaltReason::Shutdown, effects);
             }
             _ => {}

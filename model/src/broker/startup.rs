@@ -1,6 +1,6 @@
 //! Startup of a broker: loads its logs from the disk.
 //!
-//! The broker lists the log directory and reads the checkpoint files. Then it removes the clean-shutdown
+//! The broker lists each log directory and reads the checkpoint files. Then it removes the clean-shutdown
 //! marker, and only after that it loads the logs. The broker may crash at every step.
 
 use alloc::{boxed::Box, vec::Vec};
@@ -9,7 +9,9 @@ use bytes::Bytes;
 
 use super::{Broker, replicas::Replica};
 use crate::{
-    disk::{Dir, DiskDone, DiskError, DiskOp, DiskReply, DiskRequest, DiskTag, FileKind, FileName, Suffix},
+    disk::{
+        Dir, DiskDone, DiskError, DiskId, DiskOp, DiskReply, DiskRequest, DiskTag, FileKind, FileName, Suffix,
+    },
     event::{BrokerState, Event},
     flat::FlatMap,
     log::{
@@ -36,17 +38,31 @@ const ROOT_FILES: [FileKind; 5] = [
     FileKind::CleanerOffsets,
 ];
 
-/// The progress of a startup.
+/// What a startup has found in one log directory.
 #[derive(Clone, Debug, Default)]
-pub struct Startup {
+struct FoundOnDisk {
     /// The files of each log, from the listing.
     logs: FlatMap<TopicPartition, Vec<ListedFile>>,
     /// The contents of the root files read so far.
     root: FlatMap<FileKind, Bytes>,
-    /// How many root files are still to be read.
-    unread: usize,
-    /// Whether the previous process shut down cleanly.
-    clean: bool,
+    /// How many replies the present stage waits for.
+    awaited: usize,
+}
+
+impl FoundOnDisk {
+    /// Whether the previous process closed the directory cleanly.
+    fn is_clean(&self) -> bool {
+        self.root.contains_key(&FileKind::CleanShutdown)
+    }
+}
+
+/// The progress of a startup.
+#[derive(Clone, Debug, Default)]
+pub struct Startup {
+    /// The log directories that work.
+    disks: FlatMap<DiskId, FoundOnDisk>,
+    /// Whether all root files are read.
+    has_read_roots: bool,
     /// Whether the logs are being loaded.
     loading: bool,
     /// The logs that are not loaded yet.
@@ -69,62 +85,80 @@ fn decode_marker(bytes: &[u8]) -> Option<BrokerEpoch> {
     epoch.parse().ok().map(BrokerEpoch)
 }
 
-fn request_root_file(kind: FileKind, op: DiskOp, effects: &mut Effects) {
-    effects.disk.push(DiskRequest { tag: STARTUP_TAG, file: FileName::of_root(kind), op });
+fn request_root_file(disk: DiskId, kind: FileKind, op: DiskOp, effects: &mut Effects) {
+    effects.disk.push(DiskRequest { tag: STARTUP_TAG, file: FileName::of_root(kind).on(disk), op });
 }
 
 impl Broker {
     pub(super) fn begin_startup(&mut self, effects: &mut Effects) {
-        self.startup = Some(Box::default());
-        request_root_file(FileKind::MetaProperties, DiskOp::List, effects);
+        let mut startup = Box::<Startup>::default();
+        for disk in (0..self.disk_count() as u8).map(DiskId) {
+            startup.disks.insert(disk, FoundOnDisk { awaited: 1, ..FoundOnDisk::default() });
+            request_root_file(disk, FileKind::MetaProperties, DiskOp::List, effects);
+        }
+        self.startup = Some(startup);
     }
 
     pub(super) fn on_root_disk(&mut self, now: Now, reply: &DiskReply, effects: &mut Effects) {
         if reply.tag != STARTUP_TAG {
-            return self.on_checkpoint_disk(reply, effects);
+            return self.on_checkpoint_disk(now, reply, effects);
         }
-        let Some(startup) = &mut self.startup else { return };
-        match (&reply.outcome, reply.file.kind) {
-            (Ok(DiskDone::Listed(files)), _) => {
-                let present = read_root_files(startup, files, effects);
-                if !present {
-                    self.root_is_read(now, effects);
-                }
-            }
-            (Ok(DiskDone::Read(read)), kind) => {
-                startup.root.insert(kind, read.to_bytes());
-                startup.unread -= 1;
-                if startup.unread == 0 {
-                    self.root_is_read(now, effects);
-                }
-            }
+        let disk = reply.file.disk;
+        let Some(found) = self.startup.as_mut().and_then(|it| it.disks.get_mut(&disk)) else { return };
+        match &reply.outcome {
+            Ok(DiskDone::Listed(files)) => read_root_files(disk, found, files, effects),
+            Ok(DiskDone::Read(read)) => drop(found.root.insert(reply.file.kind, read.to_bytes())),
             // The marker is durably removed: from here on, a crash counts as an unclean shutdown.
-            (Ok(DiskDone::Flushed), FileKind::CleanShutdown) if !startup.loading => {
-                self.load_logs(effects);
-            }
-            (Ok(_), _) => {}
-            (Err(error), _) => self.disk_failed(reply, *error, effects),
+            Ok(DiskDone::Flushed) => {}
+            Ok(DiskDone::Written) => return,
+            Err(error) => return self.disk_failed(now, reply, *error, effects),
         }
+        found.awaited -= 1;
+        self.continue_startup(now, effects);
+    }
+
+    /// Begins the next stage once no disk works on the present one.
+    fn continue_startup(&mut self, now: Now, effects: &mut Effects) {
+        match &self.startup {
+            Some(it) if it.disks.values().any(|found| found.awaited > 0) => {}
+            Some(it) if !it.has_read_roots => self.root_is_read(now, effects),
+            Some(it) if !it.loading => self.load_logs(effects),
+            _ => self.finish_startup_if_loaded(effects),
+        }
+    }
+
+    /// A log directory has failed: the startup goes on without it.
+    pub(super) fn start_without(&mut self, now: Now, disk: DiskId, effects: &mut Effects) {
+        let Some((startup, dirs)) = self.startup.as_mut().zip(self.log_dirs.as_ref()) else { return };
+        startup.disks.remove(&disk);
+        startup.loaders.retain(|partition, _| !dirs.has_copy(disk, *partition));
+        self.continue_startup(now, effects);
     }
 
     /// Continues after all root files are read: the broker may register now, and starts to load its logs.
     fn root_is_read(&mut self, now: Now, effects: &mut Effects) {
-        let museum = self.museum();
+        let (museum, count) = (self.museum(), self.disk_count());
         let Some(startup) = &mut self.startup else { return };
-        let marker = startup.root.get(&FileKind::CleanShutdown);
-        startup.clean = marker.is_some();
-        let previous = marker.and_then(|bytes| decode_marker(bytes));
-        self.lifecycle.may_register(previous, now.monotonic);
+        startup.has_read_roots = true;
+        // The shutdown was clean only if every directory says so (KIP-966).
+        let epoch = |found: &FoundOnDisk| decode_marker(found.root.get(&FileKind::CleanShutdown)?);
+        let first = startup.disks.values().next().and_then(epoch);
+        let agree = startup.disks.values().filter(|found| epoch(found) == first).count() == count;
+        self.lifecycle.may_register(first.filter(|_| agree), now.monotonic);
+        if count > 1 {
+            self.lifecycle.has_directories(startup.disks.keys().copied().collect());
+        }
         // The marker must be gone from the disk before the logs change. Otherwise, after a crash, a torn log
         // would count as cleanly closed.
         // BUG(clean-marker-survives-crash-in-load, KAFKA-10471): keeps the clean-shutdown marker on the disk
         // while the logs are loaded.
-        if startup.clean && !museum.has(Bug::CleanMarkerSurvivesCrashInLoad) {
-            remove_marker(effects);
-            request_root_file(FileKind::CleanShutdown, DiskOp::SyncDir, effects);
-        } else {
-            self.load_logs(effects);
+        let removes = !museum.has(Bug::CleanMarkerSurvivesCrashInLoad);
+        for (disk, found) in startup.disks.iter_mut().filter(|(_, found)| removes && found.is_clean()) {
+            remove_marker(*disk, effects);
+            request_root_file(*disk, FileKind::CleanShutdown, DiskOp::SyncDir, effects);
+            found.awaited = 1;
         }
+        self.continue_startup(now, effects);
     }
 
     /// Starts to load every log, with the offsets from the checkpoints.
@@ -133,20 +167,33 @@ impl Broker {
         let config = LogConfig::of_partition(&self.topic_defaults, &self.config);
         let Some(startup) = &mut self.startup else { return };
         startup.loading = true;
-        let offsets =
-            |kind| startup.root.get(&kind).and_then(|bytes| decode_offsets(bytes)).unwrap_or_default();
-        let recovery_points: FlatMap<TopicPartition, Offset> = offsets(FileKind::RecoveryPoints);
-        let log_starts: FlatMap<TopicPartition, Offset> = offsets(FileKind::LogStarts);
-        startup.high_watermarks = offsets(FileKind::HighWatermarks);
-        let cleaned = offsets(FileKind::CleanerOffsets);
-        for (partition, files) in core::mem::take(&mut startup.logs) {
-            let hints = RecoveryHints {
-                clean: startup.clean,
-                recovery_point: recovery_points.get(&partition).copied().unwrap_or_default(),
-                log_start: log_starts.get(&partition).copied().unwrap_or_default(),
-            };
-            let loader = LogLoader::begin(partition, config.clone(), hints, files, museum, &mut effects.disk);
-            startup.loaders.insert(partition, loader);
+        if let Some(dirs) = &mut self.log_dirs {
+            dirs.choose_logs(
+                startup.disks.iter_mut().map(|(disk, found)| (*disk, &mut found.logs)).collect(),
+                effects,
+            );
+        }
+        let mut cleaned = FlatMap::new();
+        for found in startup.disks.values_mut() {
+            let offsets =
+                |kind| found.root.get(&kind).and_then(|bytes| decode_offsets(bytes)).unwrap_or_default();
+            let recovery_points: FlatMap<TopicPartition, Offset> = offsets(FileKind::RecoveryPoints);
+            let log_starts: FlatMap<TopicPartition, Offset> = offsets(FileKind::LogStarts);
+            let is_here =
+                |(partition, _): &(_, _)| self.log_dirs.is_none() || found.logs.contains_key(partition);
+            startup.high_watermarks.extend(offsets(FileKind::HighWatermarks).into_iter().filter(is_here));
+            cleaned.extend(offsets(FileKind::CleanerOffsets).into_iter().filter(is_here));
+            for (partition, mut files) in core::mem::take(&mut found.logs) {
+                files.retain(|(file, _)| !matches!(file.kind, FileKind::Placement(_)));
+                let hints = RecoveryHints {
+                    clean: found.is_clean(),
+                    recovery_point: recovery_points.get(&partition).copied().unwrap_or_default(),
+                    log_start: log_starts.get(&partition).copied().unwrap_or_default(),
+                };
+                let loader =
+                    LogLoader::begin(partition, config.clone(), hints, files, museum, &mut effects.disk);
+                startup.loaders.insert(partition, loader);
+            }
         }
         self.restore_cleaner(cleaned);
         self.finish_startup_if_loaded(effects);
@@ -174,7 +221,7 @@ impl Broker {
                 self.on_log_loaded(now, partition, loaded, effects);
                 self.finish_startup_if_loaded(effects);
             }
-            Err(error) => self.disk_failed(reply, error, effects),
+            Err(error) => self.disk_failed(now, reply, error, effects),
         }
     }
 
@@ -206,8 +253,9 @@ impl Broker {
         }
         // BUG(clean-marker-survives-crash-in-load, KAFKA-10471): removes the clean-shutdown marker only now,
         // after all logs are loaded.
-        if startup.clean && self.museum().has(Bug::CleanMarkerSurvivesCrashInLoad) {
-            remove_marker(effects);
+        if self.museum().has(Bug::CleanMarkerSurvivesCrashInLoad) {
+            let clean = startup.disks.iter().filter(|(_, found)| found.is_clean());
+            clean.for_each(|(disk, _)| remove_marker(*disk, effects));
         }
         self.startup = None;
         self.lifecycle.recovered();
@@ -215,21 +263,20 @@ impl Broker {
     }
 }
 
-/// Starts to read the root files that exist. Returns false if there are none.
-fn read_root_files(startup: &mut Startup, files: &[ListedFile], effects: &mut Effects) -> bool {
-    startup.logs = logs_of(files);
-    startup.logs.remove(&TopicPartition::METADATA);
+/// Starts to read the root files that exist.
+fn read_root_files(disk: DiskId, found: &mut FoundOnDisk, files: &[ListedFile], effects: &mut Effects) {
+    found.logs = logs_of(files);
+    found.logs.remove(&TopicPartition::METADATA);
     for (file, length) in files {
         if file.dir == Dir::Root && file.suffix == Suffix::None && ROOT_FILES.contains(&file.kind) {
-            request_root_file(file.kind, DiskOp::Read { at: 0, len: *length }, effects);
-            startup.unread += 1;
+            request_root_file(disk, file.kind, DiskOp::Read { at: 0, len: *length }, effects);
+            found.awaited += 1;
         }
     }
-    startup.unread > 0
 }
 
-fn remove_marker(effects: &mut Effects) {
-    request_root_file(FileKind::CleanShutdown, DiskOp::Remove, effects);
+fn remove_marker(disk: DiskId, effects: &mut Effects) {
+    request_root_file(disk, FileKind::CleanShutdown, DiskOp::Remove, effects);
 }
 
 #[cfg(test)]

@@ -12,6 +12,14 @@ impl BrokerConfig {
             name.strip_prefix("consumer.").is_some_and(|rest| of_groups.contains(&rest))
         })
     }
+
+    /// The reverse of [`group_key`](BrokerConfig::group_key).
+    pub fn key_for_groups(of_group: &str) -> Option<&'static str> {
+        BrokerConfig::KEYS
+            .iter()
+            .map(|key| key.name)
+            .find(|key| BrokerConfig::group_key(key) == Some(of_group))
+    }
 }
 
 /// Two times of a broker that Kafka compares. It does not start if they are in the wrong order.

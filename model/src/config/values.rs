@@ -228,7 +228,7 @@ impl ConfigValue for Ratio {
 }
 
 /// The words of a list. A comma without a word beside it gives an empty word, and empty text no word at all.
-fn words(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
     let list = (!text.trim().is_empty()).then(|| text.split(',').map(str::trim));
     list.into_iter().flatten()
 }
@@ -237,6 +237,15 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 /// `*` for all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ThrottledReplicas(String);
+
+impl ThrottledReplicas {
+    /// Whether the list has the replica of this partition on this broker.
+    pub fn includes(&self, partition: u32, broker: u32) -> bool {
+        let is_it =
+            |(first, second): (&str, &str)| first.parse() == Ok(partition) && second.parse() == Ok(broker);
+        self.0 == "*" || words(&self.0).filter_map(|word| word.split_once(':')).any(is_it)
+    }
+}
 
 impl ConfigValue for ThrottledReplicas {
     const KIND: ConfigType = ConfigType::List;

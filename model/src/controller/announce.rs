@@ -1,6 +1,6 @@
 //! The events that a controller emits for committed records.
 
-use alloc::{boxed::Box, string::ToString};
+use alloc::{boxed::Box, format, string::ToString};
 
 use super::{
     image::{BrokerImage, Change, Image, PartitionImage},
@@ -56,6 +56,16 @@ pub(super) fn announce(
             let (feature, level) = (feature.clone(), *level);
             events.push(Event::FeatureLevelChanged { feature, level, at, active });
         }
+        Change::BrokerUnregistered(broker) => {
+            events.push(Event::BrokerUnregistered { broker: *broker, at, active })
+        }
+        &Change::Directory(broker, partition, disk) => {
+            events.push(Event::DirectoryAssigned { partition, broker, disk, at, active });
+        }
+        Change::Setting(owner, key, value) => {
+            let setting = value.as_ref().map_or_else(|| key.clone(), |value| format!("{key}={value}"));
+            events.push(Event::SettingChanged { of: owner.to_string(), setting, at, active });
+        }
         Change::Quota(record) => {
             let (entity, quota, limit) = (record.entity.to_string(), record.kind, record.limit);
             events.push(Event::QuotaChanged { entity, quota, limit, at, active });
@@ -83,6 +93,8 @@ fn broker_event(
         })
     } else if !before.in_controlled_shutdown && after.in_controlled_shutdown {
         Some(Event::BrokerLeaving { broker, epoch, at, active })
+    } else if before.details.log_dirs != after.details.log_dirs {
+        Some(Event::DirectoriesOnline { broker, disks: after.details.log_dirs, at, active })
     } else {
         None
     }

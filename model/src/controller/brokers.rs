@@ -8,14 +8,17 @@ use alloc::{vec, vec::Vec};
 
 use super::{
     decide::{Context, View},
+    directories, features,
     image::BrokerImage,
     leaders,
-    record::{BrokerRegistrationChangeRecord, Record},
+    record::{BrokerDetails, BrokerRegistrationChangeRecord, Record},
 };
 use crate::{
+    config::Release,
     museum::Bug,
     protocol::{
         ErrorCode,
+        api::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse},
         broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerStanding},
         broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse},
     },
@@ -30,7 +33,8 @@ use crate::{
 /// it proves a clean shutdown by naming its previous broker epoch.
 ///
 /// Fails with `DuplicateBrokerRegistration` while the session of the former process is valid, even if that process has
-/// stopped in order. So a broker that restarts quickly waits for the end of that session.
+/// stopped in order. So a broker that restarts quickly waits for the end of that session. Fails with `UnsupportedVersion` if
+/// the broker does not support the level of a feature.
 pub(super) fn register(
     view: View<'_>,
     context: &Context<'_>,
@@ -44,6 +48,9 @@ pub(super) fn register(
         && context.sessions.has_valid_session(context.now, broker, existing.epoch)
     {
         return Err(ErrorCode::DuplicateBrokerRegistration);
+    }
+    if !supports_features(view, context, *request.release) {
+        return Err(ErrorCode::UnsupportedVersion);
     }
     // BUG(reregister-bumps-broker-epoch, KAFKA-16952): treats a repeated registration as a restart, and
     // fences the broker under a new broker epoch.
@@ -67,12 +74,39 @@ pub(super) fn register(
                 fenced: true,
                 in_controlled_shutdown: false,
                 rack: request.rack.clone(),
+                details: BrokerDetails { release: *request.release, log_dirs: *request.log_dirs },
             };
             (changes_after_restart(view, broker, clean), registration)
         }
     };
-    records.push(registration.record(broker));
+    records.extend(registration.records(broker));
     Ok((records, BrokerRegistrationResponse { result: Ok(registration.epoch) }))
+}
+
+/// Whether a broker with this version of Kafka supports the cluster's level of each feature.
+fn supports_features(view: View<'_>, context: &Context<'_>, release: Release) -> bool {
+    features::levels(view, context.quorum).iter().all(|(feature, level)| {
+        let highest = feature.highest_in(release);
+        // BUG(unlisted-feature-not-checked, KAFKA-17305): does not look at a feature that the broker has never heard of.
+        let is_skipped = highest == 0 && view.museum.has(Bug::UnlistedFeatureNotChecked);
+        // BUG(level-zero-sent-as-one, KAFKA-17492): in the older request for this controller, a newer broker has written 1
+        // for the lowest level 0.
+        let lowest =
+            u16::from(release > view.config.kafka_version && view.museum.has(Bug::LevelZeroSentAsOne));
+        is_skipped || (lowest..=highest).contains(&level)
+    })
+}
+
+/// UnregisterBroker. The broker leaves every ISR, and its replicas stay assigned to it. A process that still runs is shut out
+/// until it starts again. Fails with `BrokerIdNotRegistered`.
+pub(super) fn unregister(
+    view: View<'_>,
+    request: &UnregisterBrokerRequest,
+) -> Result<(Vec<Record>, UnregisterBrokerResponse), ErrorCode> {
+    view.image.broker(request.broker).ok_or(ErrorCode::BrokerIdNotRegistered)?;
+    let mut records = leaders::remove_broker(view, request.broker);
+    records.push(Record::UnregisterBroker(request.broker));
+    Ok((records, UnregisterBrokerResponse { error: None }))
 }
 
 /// The changes to the partitions of a broker that has restarted.
@@ -82,7 +116,7 @@ fn changes_after_restart(view: View<'_>, broker: NodeId, clean: bool) -> Vec<Rec
     if view.museum.has(Bug::UncleanReregisterNoEpochBump) {
         return Vec::new();
     }
-    if clean || !view.config.eligible_leader_replicas_enable {
+    if clean || !view.keeps_eligible() {
         leaders::remove_broker(view, broker)
     } else {
         leaders::remove_after_unclean_restart(view, broker)
@@ -119,13 +153,19 @@ pub(super) fn heartbeat(
         if view.museum.has(Bug::UnfenceNeedsLogEnd) { context.next.0 } else { registration.epoch.0 + 1 };
     let caught_up = request.metadata_end.0 >= needed;
     let now = state_before(context, broker, registration);
-    let next = state_after(view, context, request, now, caught_up);
-    let records = match next {
-        next if next == now => Vec::new(),
+    let mut failure = directories::without(broker, registration.details, *request.offline_log_dirs);
+    // An election must know of a failed directory, so its broker is unfenced with the next heartbeat.
+    let next = state_after(view, context, request, now, caught_up && failure.is_none());
+    let mut records = match next {
+        next if next == now => match failure.take_if(|_| now == BrokerControlState::Unfenced) {
+            Some(failure) => directories::take_offline(view, broker, *request.offline_log_dirs, failure),
+            None => Vec::new(),
+        },
         BrokerControlState::Fenced | BrokerControlState::ShutdownNow => fence(view, broker),
         BrokerControlState::Unfenced => unfence(view, broker, registration.epoch),
         BrokerControlState::ControlledShutdown => begin_controlled_shutdown(view, broker, registration),
     };
+    records.extend(failure);
     let standing = BrokerStanding {
         caught_up,
         fenced: matches!(next, BrokerControlState::Fenced | BrokerControlState::ShutdownNow),

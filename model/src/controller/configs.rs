@@ -1,10 +1,7 @@
-//! Changes to the configuration of topics and of the whole cluster (KIP-226, KIP-339).
+//! Changes to the settings of topics, brokers and groups (KIP-226, KIP-339).
 //!
-//! The settings of one topic or of the cluster change completely or not at all.
-//!
-//! Of the broker settings only `min.insync.replicas` can change, and only for all brokers together (Kafka's
-//! broker with the empty name). All others come from the configuration at the start. A change of them is
-//! refused with `InvalidRequest`, like a change of Kafka's read-only settings.
+//! The settings of one of them change completely or not at all. A key of brokers that is not
+//! [dynamic](BrokerConfig::is_dynamic) is refused with `InvalidRequest`, like a change of Kafka's read-only settings.
 
 use alloc::{
     string::{String, ToString},
@@ -13,12 +10,13 @@ use alloc::{
 
 use super::{
     decide::View,
+    features,
     min_insync::{self, ClusterMinInsync},
     record::{ConfigRecord, Record},
     topics::check_config,
 };
 use crate::{
-    config::{ConfigKey, ConfigType, TopicConfig},
+    config::{BrokerConfig, ConfigKey, ConfigType, TopicConfig},
     flat::{FlatMap, FlatSet},
     protocol::{
         ErrorCode, TopicName,
@@ -26,6 +24,7 @@ use crate::{
             AlterConfigsRequest, AlterConfigsResponse, ConfigChange, ConfigOrigin, ConfigOwner,
             ConfigSynonym, IncrementalAlterConfigsRequest,
         },
+        features::ELIGIBLE_LEADERS,
     },
 };
 
@@ -95,18 +94,24 @@ fn alter_each<T>(
         let result = match resource {
             _ if !once => Err(ErrorCode::InvalidRequest),
             ConfigOwner::Topic(name) => alter_topic(view, name, |before| new_settings(before, change)),
-            ConfigOwner::AllBrokers if keys().all(|key| key == min_insync::KEY) => {
-                alter_cluster(view, !change.is_empty(), |before| new_settings(before, change))
+            ConfigOwner::Broker(_) | ConfigOwner::AllBrokers if !keys().all(BrokerConfig::is_dynamic) => {
+                Err(ErrorCode::InvalidRequest)
+            }
+            ConfigOwner::AllBrokers => {
+                alter_cluster(view, keys().any(|key| key == min_insync::KEY), |before| {
+                    new_settings(before, change)
+                })
             }
             // With eligible leader replicas, all brokers must share one value.
-            ConfigOwner::Broker(_)
-                if view.config.eligible_leader_replicas_enable
-                    && keys().any(|key| key == min_insync::KEY) =>
-            {
+            ConfigOwner::Broker(_) if view.keeps_eligible() && keys().any(|key| key == min_insync::KEY) => {
                 Err(ErrorCode::InvalidConfig)
             }
-            ConfigOwner::Broker(_) | ConfigOwner::AllBrokers | ConfigOwner::Group(_) => {
-                Err(ErrorCode::InvalidRequest)
+            ConfigOwner::Broker(broker) if view.image.broker(*broker).is_none() => {
+                Err(ErrorCode::BrokerIdNotRegistered)
+            }
+            ConfigOwner::Broker(_) | ConfigOwner::Group(_) => {
+                let before = view.image.settings_of(resource).cloned().unwrap_or_default();
+                new_settings(&before, change).and_then(|after| records_of(resource, &before, &after))
             }
         };
         answers.push((resource.clone(), result.map(|made| records.extend(made))));
@@ -117,7 +122,25 @@ fn alter_each<T>(
     (records, AlterConfigsResponse { resources: answers })
 }
 
-/// Changes the cluster's `min.insync.replicas`. `mentioned` is true if the request names the key.
+/// The records that give brokers or a group the settings `after`. Fails with `InvalidConfig` if one is not valid.
+fn records_of(owner: &ConfigOwner, before: &Settings, after: &Settings) -> Result<Vec<Record>, ErrorCode> {
+    let mut config = BrokerConfig::default();
+    for (key, value) in after {
+        let of_broker = match owner {
+            ConfigOwner::Group(_) => BrokerConfig::key_for_groups(key).ok_or(ErrorCode::InvalidConfig)?,
+            _ => key,
+        };
+        config.set(of_broker, value).map_err(|_| ErrorCode::InvalidConfig)?;
+    }
+    if config.time_orders().iter().any(|order| !order.holds()) {
+        return Err(ErrorCode::InvalidConfig);
+    }
+    let changed = after.keys().filter(|key| before.get(*key) != after.get(*key));
+    let keys = changed.chain(before.keys().filter(|key| !after.contains_key(*key)));
+    Ok(keys.map(|key| Record::Setting(owner.clone(), key.clone(), after.get(key).cloned())).collect())
+}
+
+/// Changes the settings of all brokers. `mentioned` is true if the request names `min.insync.replicas`.
 ///
 /// Fails with `InvalidConfig` if the value is out of range, or if the request removes the value while
 /// eligible leader replicas are enabled. These depend on a shared value.
@@ -126,22 +149,31 @@ fn alter_cluster(
     mentioned: bool,
     new_settings: impl FnOnce(&Settings) -> Result<Settings, ErrorCode>,
 ) -> Result<Vec<Record>, ErrorCode> {
-    let now = view.image.cluster_min_insync_replicas();
-    let before: Settings = now.map(|value| (min_insync::KEY.into(), value.to_string())).into_iter().collect();
-    let after = new_settings(&before)?;
-    check_config(&after)?;
+    let now = view.image.cluster_min_insync_replicas().map(|value| value.to_string());
+    let others = view.image.settings_of(&ConfigOwner::AllBrokers).cloned().unwrap_or_default();
+    let mut before = others.clone();
+    before.extend(now.clone().map(|value| (min_insync::KEY.into(), value)));
+    let mut after = new_settings(&before)?;
+    let minimum = after.remove(min_insync::KEY);
+    check_config(&minimum.iter().map(|value| (min_insync::KEY.into(), value.clone())).collect::<Settings>())?;
+    let mut records = records_of(&ConfigOwner::AllBrokers, &others, &after)?;
     // Kafka writes a record even if the value stays the same (KAFKA-14136).
-    if !mentioned && after == before {
-        return Ok(Vec::new());
+    if !mentioned && minimum == now {
+        return Ok(records);
     }
-    let value = match after.get(min_insync::KEY).and_then(|value| value.parse().ok()) {
+    // Brokers take a shared value for the sign of eligible leader replicas, unless the feature has a record.
+    if !view.keeps_eligible() && view.image.feature(ELIGIBLE_LEADERS).is_none() {
+        records.push(features::record(ELIGIBLE_LEADERS, 0));
+    }
+    let value = match minimum.and_then(|value| value.parse().ok()) {
         Some(value) => ClusterMinInsync::Value(value),
-        None if view.config.eligible_leader_replicas_enable => return Err(ErrorCode::InvalidConfig),
+        None if view.keeps_eligible() => return Err(ErrorCode::InvalidConfig),
         None => ClusterMinInsync::Removed,
     };
     let topics = view.image.topics().map(|(id, _)| id);
     let forgotten = topics.flat_map(|topic| min_insync::forget_eligible(view, topic));
-    Ok(value.record().into_iter().chain(forgotten).collect())
+    records.extend(value.record().into_iter().chain(forgotten));
+    Ok(records)
 }
 
 /// Changes the settings of a topic.
@@ -192,8 +224,11 @@ pub(super) fn effective(view: View<'_>, own: &Settings) -> Vec<ConfigSynonym> {
     };
     let setting = |key: &ConfigKey| {
         let (key, kafka) = (key.name, TopicConfig::default().get(key.name));
+        let of_all =
+            TopicConfig::broker_key(key).and_then(|key| view.image.setting(&ConfigOwner::AllBrokers, key));
         let (value, by) = match (own.get(key), defaults.get(key)) {
             (Some(value), _) => (Some(value.clone()), ConfigOrigin::Topic),
+            (None, _) if of_all.is_some() => (of_all.cloned(), ConfigOrigin::AllBrokers),
             (None, value) if key == min_insync::KEY && cluster.is_some() => (value, ConfigOrigin::AllBrokers),
             (None, value) if value != kafka => (value, ConfigOrigin::Broker),
             (None, value) => (value, ConfigOrigin::Default),
@@ -208,13 +243,15 @@ pub(super) fn effective(view: View<'_>, own: &Settings) -> Vec<ConfigSynonym> {
 /// The current words of a list setting. If it is not set, the words of its default. Fails with
 /// `InvalidConfig` if the setting is not a list.
 fn list_of(settings: &Settings, key: &str) -> Result<Vec<String>, ErrorCode> {
-    let known = TopicConfig::KEYS.iter().find(|known| known.name == key);
+    let known = TopicConfig::KEYS
+        .iter()
+        .find(|known| known.name == key || TopicConfig::broker_key(known.name) == Some(key));
     if known.is_none_or(|known| known.kind != ConfigType::List) {
         return Err(ErrorCode::InvalidConfig);
     }
     Ok(match settings.get(key) {
         Some(value) => split(value),
-        None => split(&TopicConfig::default().get(key).unwrap_or_default()),
+        None => split(&known.and_then(|it| TopicConfig::default().get(it.name)).unwrap_or_default()),
     })
 }
 

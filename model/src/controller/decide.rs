@@ -3,10 +3,10 @@
 use alloc::{string::String, sync::Arc, vec::Vec};
 
 use super::{
-    alter_partition, balance, brokers, configs, features, group_partitions,
+    alter_partition, balance, brokers, configs, directories, features, group_partitions,
     heartbeats::Sessions,
     image::{BrokerImage, Change, Image},
-    leaders, min_insync, producer_ids,
+    leaders, producer_ids,
     quotas::{self, MutationQuota},
     reassignment,
     record::Record,
@@ -16,12 +16,12 @@ use crate::{
     config::{ControllerConfig, TopicConfig},
     flat::FlatMap,
     museum::Museum,
-    protocol::{ErrorCode, Request, Response},
+    protocol::{ErrorCode, Request, Response, configs::ConfigOwner, features::ELIGIBLE_LEADERS},
     quota::QuotaSetup,
     replicated::{self, Replicated},
     rng::Rng,
     time::Instant,
-    units::{BrokerEpoch, NodeId, Offset, ProducerId, TopicId},
+    units::{BrokerEpoch, NodeId, NodeSet, Offset, ProducerId, TopicId},
 };
 
 /// An event that requires a decision.
@@ -64,6 +64,17 @@ pub struct Context<'a> {
     pub next_own_producer_id: ProducerId,
     /// The `controller_mutation_rate` of the client, if it has one.
     pub mutations: Option<MutationQuota<'a>>,
+    /// The metadata quorum. `None` on ZooKeeper.
+    pub quorum: Option<QuorumFacts<'a>>,
+}
+
+/// What decisions need to know of the metadata quorum.
+#[derive(Clone, Copy, Debug)]
+pub struct QuorumFacts<'a> {
+    /// The voters.
+    pub voters: &'a NodeSet,
+    /// Whether they can change: `kraft.version` is 1.
+    pub can_change: bool,
 }
 
 impl Context<'_> {
@@ -101,7 +112,7 @@ impl Replicated for Image {
                 Decision { records: balance::elect_uncleanly(view), reply: None }
             }
             ControllerTask::WriteNoOp => Decision { records: [Record::NoOp].into(), reply: None },
-            ControllerTask::Activated => Decision { records: min_insync::activate(view), reply: None },
+            ControllerTask::Activated => Decision { records: features::activate(view), reply: None },
             ControllerTask::WriteFirstQuotas(setup) => {
                 Decision { records: quotas::first(self, &setup.quotas), reply: None }
             }
@@ -169,15 +180,38 @@ fn answer(
             let (records, response) = configs::alter_incrementally(view, request);
             (records, Response::IncrementalAlterConfigs(response))
         }
-        Request::UpdateFeatures(request) => {
-            let (records, response) = features::update(view, request);
-            (records, Response::UpdateFeatures(response))
-        }
         Request::AlterClientQuotas(request) => {
             let (records, response) = quotas::alter(view.image, request);
             (records, Response::AlterClientQuotas(response))
         }
         Request::Forwarded(forwarded) => return answer(view, context, &forwarded.request),
+        _ => return answer_about_nodes(view, context, request),
+    })
+}
+
+/// Requests about the versions, the log directories and the registrations of nodes.
+fn answer_about_nodes(
+    view: View<'_>,
+    context: &Context<'_>,
+    request: &Request,
+) -> Result<(Vec<Record>, Response), ErrorCode> {
+    Ok(match request {
+        Request::UpdateFeatures(request) => {
+            let (records, response) = features::update(view, context.quorum, request);
+            (records, Response::UpdateFeatures(response))
+        }
+        Request::ControllerRegistration(request) => {
+            let (records, response) = features::register_controller(view, request);
+            (records, Response::ControllerRegistration(response))
+        }
+        Request::AssignReplicasToDirs(request) => {
+            let (records, response) = directories::assign(view, request)?;
+            (records, Response::AssignReplicasToDirs(response))
+        }
+        Request::UnregisterBroker(request) if context.quorum.is_some() => {
+            let (records, response) = brokers::unregister(view, request)?;
+            (records, Response::UnregisterBroker(response))
+        }
         _ => return Err(ErrorCode::UnsupportedVersion),
     })
 }
@@ -215,6 +249,13 @@ impl<'a> View<'a> {
         self.image.broker(broker).is_some_and(BrokerImage::is_active)
     }
 
+    /// Whether the cluster keeps eligible leader replicas (KIP-966).
+    pub(super) fn keeps_eligible(self) -> bool {
+        self.image
+            .feature(ELIGIBLE_LEADERS)
+            .map_or(self.config.eligible_leader_replicas_enable, |level| level > 0)
+    }
+
     /// The settings of a topic. A setting that the topic does not have comes from the cluster.
     pub(super) fn settings(self, topic: TopicId) -> LeaderSettings {
         self.settings_with(self.image.topic(topic).map(|topic| &topic.config))
@@ -229,7 +270,8 @@ impl<'a> View<'a> {
             ..TopicConfig::default()
         };
         for key in ["min.insync.replicas", "unclean.leader.election.enable"] {
-            if let Some(value) = own.and_then(|own| own.get(key)) {
+            let of_all = || self.image.setting(&ConfigOwner::AllBrokers, key);
+            if let Some(value) = own.and_then(|own| own.get(key)).or_else(of_all) {
                 // A setting that this version cannot read counts as not set.
                 let _ = config.set(key, value);
             }

@@ -34,7 +34,7 @@ pub(super) fn describe(
             ConfigOwner::Broker(node) if *node == own => Ok(of_controller(view.config)),
             ConfigOwner::Broker(_) => Err(ErrorCode::InvalidRequest),
             ConfigOwner::AllBrokers => Ok(of_cluster(view)),
-            ConfigOwner::Group(_) => Ok(of_groups()),
+            ConfigOwner::Group(_) => Ok(of_group(view, resource)),
         };
         (resource.clone(), settings.map(|all| all.into_iter().filter(wanted).collect()))
     });
@@ -68,22 +68,26 @@ fn of_controller(config: &ControllerConfig) -> Vec<ConfigEntry> {
 
 /// The settings that the metadata log holds for all brokers.
 fn of_cluster(view: View<'_>) -> Vec<ConfigEntry> {
-    let value = view.image.cluster_min_insync_replicas();
-    let key = BrokerConfig::KEYS.iter().find(|key| key.name == min_insync::KEY);
-    let set = value.zip(key).map(|(value, key)| {
-        let said = ConfigSynonym { key: key.name, value: value.to_string(), by: ConfigOrigin::AllBrokers };
-        entry(key, false, [said].into())
-    });
-    set.into_iter().collect()
+    let set = |key: &ConfigKey| {
+        let value = match key.name {
+            min_insync::KEY => view.image.cluster_min_insync_replicas()?.to_string(),
+            name => view.image.setting(&ConfigOwner::AllBrokers, name)?.clone(),
+        };
+        Some(entry(key, false, [ConfigSynonym { key: key.name, value, by: ConfigOrigin::AllBrokers }].into()))
+    };
+    BrokerConfig::KEYS.iter().filter_map(set).collect()
 }
 
-/// Kafka's defaults: no group has settings of its own, and a controller does not know those of the brokers.
-fn of_groups() -> Vec<ConfigEntry> {
+/// The group's own settings, and Kafka's defaults: a controller does not know those of the brokers.
+fn of_group(view: View<'_>, group: &ConfigOwner) -> Vec<ConfigEntry> {
     let kafka = BrokerConfig::default();
     let describe = |key: &ConfigKey| {
         let name = BrokerConfig::group_key(key.name)?;
-        let said = ConfigSynonym { key: name, value: kafka.get(key.name)?, by: ConfigOrigin::Default };
-        Some(ConfigEntry { key: name, ..entry(key, true, [said].into()) })
+        let (value, by) = match view.image.setting(group, name) {
+            Some(own) => (own.clone(), ConfigOrigin::Group),
+            None => (kafka.get(key.name)?, ConfigOrigin::Default),
+        };
+        Some(ConfigEntry { key: name, ..entry(key, false, [ConfigSynonym { key: name, value, by }].into()) })
     };
     BrokerConfig::KEYS.iter().filter_map(describe).collect()
 }

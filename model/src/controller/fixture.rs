@@ -96,7 +96,9 @@ impl Cluster {
     }
 
     pub(super) fn ask(&mut self, task: ControllerTask) -> Option<Response> {
+        let voters = crate::units::NodeSet::new();
         let mut context = Context {
+            quorum: Some(super::decide::QuorumFacts { voters: &voters, can_change: false }),
             mutations: None,
             config: &self.config,
             museum: self.museum,
@@ -128,6 +130,8 @@ impl Cluster {
         previous: Option<BrokerEpoch>,
     ) -> Result<BrokerEpoch, ErrorCode> {
         let request = BrokerRegistrationRequest {
+            log_dirs: Default::default(),
+            release: Default::default(),
             broker: broker(nth),
             incarnation: Incarnation(incarnation),
             previous_broker_epoch: previous,
@@ -158,6 +162,7 @@ impl Cluster {
     ) -> Result<BrokerStanding, ErrorCode> {
         let broker_epoch = self.epoch(nth);
         let request = BrokerHeartbeatRequest {
+            offline_log_dirs: Default::default(),
             broker: broker(nth),
             broker_epoch,
             metadata_end,

@@ -3,6 +3,7 @@
 //! Controllers and brokers build the same image from the same records. The cost to apply a record depends on
 //! what the record changes, not on the size of the cluster.
 
+mod operated;
 mod replacing;
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
@@ -13,19 +14,17 @@ use super::{
     group_partitions::GroupPartitions,
     min_insync::ClusterMinInsync,
     record::{
-        Assignment, BrokerRegistrationChangeRecord, ClientQuotaRecord, ClusterConfigRecord, ConfigRecord,
-        FeatureLevelRecord, LeaderRecovery, PartitionChangeRecord, PartitionRecord, Reassignment, Record,
-        RegisterBrokerRecord,
+        Assignment, BrokerDetails, BrokerRegistrationChangeRecord, ClientQuotaRecord, ClusterConfigRecord,
+        ConfigRecord, FeatureLevelRecord, LeaderRecovery, PartitionChangeRecord, PartitionRecord,
+        Reassignment, Record, RegisterBrokerRecord,
     },
 };
 use crate::{
     config::TopicConfig,
+    disk::DiskId,
     event::PartitionState,
     flat::{FlatMap, FlatSet},
-    protocol::{
-        TopicName, features::TRANSACTION_VERSION, producer_ids::ProducerIdBlock,
-        transactions::TransactionVersion,
-    },
+    protocol::{TopicName, configs::ConfigOwner, producer_ids::ProducerIdBlock},
     quota::QuotaTable,
     units::{
         BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch, ProducerId, TopicId,
@@ -48,13 +47,16 @@ pub struct BrokerImage {
     pub in_controlled_shutdown: bool,
     /// Its `broker.rack`.
     pub rack: Option<Arc<str>>,
+    /// Its version and its log directories.
+    pub details: BrokerDetails,
 }
 
 /// A broker without a rack has the same hash as before there were racks, so that the fingerprints in old traces stay.
 impl Hash for BrokerImage {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        let BrokerImage { epoch, incarnation, clean, fenced, in_controlled_shutdown, rack } = self;
-        (epoch, incarnation, clean, fenced, in_controlled_shutdown).hash(hasher);
+        let BrokerImage { epoch, incarnation, clean, fenced, in_controlled_shutdown, rack, details } = self;
+        (epoch, incarnation, clean, fenced, in_controlled_shutdown, crate::protocol::Rare(*details))
+            .hash(hasher);
         if let Some(rack) = rack {
             rack.hash(hasher);
         }
@@ -62,7 +64,14 @@ impl Hash for BrokerImage {
 }
 
 impl BrokerImage {
-    /// The record that registers a broker in this state.
+    /// The records that register a broker in this state.
+    pub fn records(&self, broker: NodeId) -> impl Iterator<Item = Record> + use<> {
+        let details =
+            (self.details != BrokerDetails::default()).then_some(Record::BrokerDetails(broker, self.details));
+        [self.record(broker)].into_iter().chain(details)
+    }
+
+    /// The first of them.
     pub fn record(&self, broker: NodeId) -> Record {
         let record = RegisterBrokerRecord {
             broker,
@@ -262,6 +271,12 @@ pub enum Change {
     },
     /// A quota was set or removed.
     Quota(ClientQuotaRecord),
+    /// The registration of a broker was removed.
+    BrokerUnregistered(NodeId),
+    /// A broker has its replica in the log directory on this disk.
+    Directory(NodeId, TopicPartition, DiskId),
+    /// A setting of a broker, of all brokers or of a group was set or removed.
+    Setting(ConfigOwner, String, Option<String>),
 }
 
 /// The cluster's metadata at one offset.
@@ -280,6 +295,7 @@ pub struct Image {
     /// The levels of features that an operator has changed.
     features: FlatMap<String, u16>,
     quotas: QuotaTable,
+    operated: operated::Operated,
     /// The sum of the hashes of all parts. So a change updates it without hashing the other parts again.
     fingerprint: u64,
 }
@@ -360,13 +376,6 @@ impl Image {
         self.features.iter().map(|(feature, level)| (feature, *level))
     }
 
-    /// The cluster's `transaction.version`. `own` is the setting of the node, which counts until an operator changes
-    /// the level.
-    pub fn transaction_version(&self, own: u32) -> TransactionVersion {
-        let level = self.features.get(TRANSACTION_VERSION).map_or(own, |level| u32::from(*level));
-        TransactionVersion::from_level(level.into()).unwrap_or_default()
-    }
-
     /// The quotas of clients.
     pub fn quotas(&self) -> &QuotaTable {
         &self.quotas
@@ -410,6 +419,15 @@ impl Image {
             Record::ClusterConfig(record) => self.set_cluster_config(record),
             Record::FeatureLevel(record) => self.set_feature(record),
             Record::ClientQuota(record) => self.set_quota(record),
+            Record::BrokerDetails(broker, details) => self.set_details(*broker, *details),
+            Record::UnregisterBroker(broker) => self.unregister_broker(*broker),
+            Record::RegisterController(controller, release) => {
+                self.register_controller(*controller, *release)
+            }
+            Record::ReplicaDirectory(broker, partition, disk) => {
+                self.set_directory(*broker, *partition, *disk)
+            }
+            Record::Setting(owner, key, value) => self.set_setting(owner, key, value.as_ref()),
         }
     }
 
@@ -421,6 +439,7 @@ impl Image {
             fenced: record.fenced,
             in_controlled_shutdown: record.in_controlled_shutdown,
             rack: rack.map(|rack| rack.as_str().into()),
+            details: BrokerDetails::default(),
         };
         self.set_broker(record.broker, after)
     }
@@ -557,6 +576,7 @@ impl Image {
             let partition = TopicPartition::new(id, number);
             self.mix_out(stable_hash(&(4u8, partition, state)));
             for replica in &state.replicas {
+                self.forget_directory(*replica, partition);
                 if let Some(held) = self.held_by.get_mut(replica) {
                     held.remove(&partition);
                     if held.is_empty() {

@@ -56,6 +56,8 @@ pub(super) struct PartitionChangeBuilder<'a> {
     pub(super) state: &'a PartitionImage,
     /// True for a replica whose broker is active.
     pub(super) may_lead: &'a dyn Fn(NodeId) -> bool,
+    /// The replicas in log directories that have failed. They cannot lead.
+    pub(super) offline: NodeSet,
     /// `min.insync.replicas`, which may exceed the number of replicas.
     pub(super) min_isr: usize,
     /// Whether eligible leader replicas are enabled.
@@ -94,11 +96,16 @@ impl<'a> PartitionChangeBuilder<'a> {
             partition,
             state,
             may_lead,
+            offline: state
+                .replicas
+                .iter()
+                .copied()
+                .filter(|it| view.image.is_offline(*it, partition))
+                .collect(),
             min_isr: settings.min_isr,
             // BUG(last-replica-standing, KIP-966): keeps the last member in the ISR forever. It leads again
             // even if it has lost the end of its log, and the other replicas then truncate theirs.
-            elr_enabled: view.config.eligible_leader_replicas_enable
-                && !view.museum.has(Bug::LastReplicaStanding),
+            elr_enabled: view.keeps_eligible() && !view.museum.has(Bug::LastReplicaStanding),
             election: Election::by(view, settings),
             isr: state.isr.clone(),
             assignment: None,
@@ -116,7 +123,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         }
         let before = Assignment { replicas: state.replicas.to_vec(), moving: state.moving.clone() };
         let mut after = self.assignment.take().unwrap_or_else(|| before.clone());
-        if let Some(completed) = after.completed(&self.isr) {
+        if let Some(completed) = after.completed(&self.isr, self.museum) {
             (after, self.isr) = completed;
         }
         self.assignment = Some(after.clone());
@@ -130,6 +137,10 @@ impl<'a> PartitionChangeBuilder<'a> {
             change.new_epoch.get_or_insert(NewEpoch { leader: state.leader });
         }
         Some(Record::PartitionMove(change, after))
+    }
+
+    fn can_lead(&self, replica: NodeId) -> bool {
+        (self.may_lead)(replica) && !self.offline.contains(replica)
     }
 
     /// The replicas after the change.
@@ -187,7 +198,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     fn elect(&self, elr: &NodeSet) -> ElectionResult {
         let clean = |replica: &NodeId| {
             let complete = self.isr.contains(*replica) || self.isr.is_empty() && elr.contains(*replica);
-            complete && (self.may_lead)(*replica)
+            complete && self.can_lead(*replica)
         };
         let replicas = self.replicas();
         let preferred = replicas.first().filter(|_| self.election == Election::Preferred);
@@ -202,7 +213,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         }
         let last = self.last_known_leader(elr);
         let any = || match self.election {
-            Election::Unclean => replicas.iter().copied().find(|replica| (self.may_lead)(*replica)),
+            Election::Unclean => replicas.iter().copied().find(|replica| self.can_lead(*replica)),
             _ => None,
         };
         let leader = last.or_else(any);
@@ -216,7 +227,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             return None;
         }
         match self.state.last_known_elr.as_slice() {
-            [last] if (self.may_lead)(*last) && self.replicas().contains(last) => Some(*last),
+            [last] if self.can_lead(*last) && self.replicas().contains(last) => Some(*last),
             _ => None,
         }
     }

@@ -87,11 +87,11 @@ impl Image {
     }
 }
 
-/// The records that a controller writes when it becomes active: its own value if the log has none, and the
-/// changes of eligible leader replicas that follow from it.
-pub(super) fn activate(view: View<'_>) -> Vec<Record> {
+/// The records that a controller writes when it becomes active, or when an operator enables eligible leader replicas: its own
+/// value if the log has none, and the changes of eligible leader replicas that follow from it.
+pub(super) fn activate(view: View<'_>, keeps_eligible: bool) -> Vec<Record> {
     let own = view.config.min_insync_replicas;
-    let value = match (view.image.min_insync(), view.config.eligible_leader_replicas_enable) {
+    let value = match (view.image.min_insync(), keeps_eligible) {
         (ClusterMinInsync::Unwritten, false) => ClusterMinInsync::Removed,
         (ClusterMinInsync::Unwritten, true) if own.0.is_none() => return Vec::new(),
         // The eligible leader replicas were chosen while the log had no shared value, so they are revised
@@ -127,7 +127,7 @@ fn certainly_complete(state: &PartitionImage) -> NodeSet {
 /// A partition with an empty ISR then has no leader until an unclean election. Either the topic's settings
 /// permit it, or an operator requests it.
 pub(super) fn forget_eligible(view: View<'_>, topic: TopicId) -> impl Iterator<Item = Record> {
-    let enabled = view.config.eligible_leader_replicas_enable;
+    let enabled = view.keeps_eligible();
     let forget = |_: &PartitionImage| (NodeSet::new(), Some(NodeSet::new()));
     enabled.then(|| revise_eligible(view, topic, forget)).into_iter().flatten()
 }

@@ -26,6 +26,7 @@ mod configs;
 mod describe;
 mod min_insync;
 mod features;
+mod directories;
 mod quotas;
 mod reassignment;
 mod group_partitions;
@@ -41,6 +42,7 @@ mod tests;
 
 // The machine.
 mod connections;
+mod versions;
 
 // The controller of a cluster on ZooKeeper.
 pub(crate) mod zookeeper;
@@ -65,14 +67,14 @@ use crate::{
     event::{Event, HaltReason},
     machine::{Caller, Effects, Input, Machine, NodeSetup, Outgoing},
     museum::Bug,
-    protocol::{ErrorCode, Request, Response, api::Party, features::ApiVersionsResponse},
+    protocol::{ErrorCode, Request, Response, Unhashed, api::Party, features::ApiVersionsResponse},
     quorum::{Committed, Quorum, QuorumConfig, QuorumContext},
     quota::QuotaSetup,
     replicated::{Replicated, shard::Shard},
     rng::Rng,
     threads::{RequestThreads, has_threads},
     time::{Instant, Now, earliest},
-    units::{CorrelationId, LeaderEpoch, Offset, ProducerId, TopicPartition},
+    units::{CorrelationId, DirectoryId, LeaderEpoch, Offset, ProducerId, TopicPartition},
 };
 
 /// How long a controller that shuts down waits for a new leader. Kafka: five seconds, in
@@ -101,6 +103,8 @@ pub struct Controller {
     renounced_epoch: Option<LeaderEpoch>,
     /// Whether the cluster may have been created by an earlier release.
     may_be_older: bool,
+    /// When this controller tells the active one its version next. `None` while the metadata has it, or does not need it.
+    register_at: Option<Instant>,
     /// The quotas that a simulated cluster has from its start.
     pub(crate) quota_setup: Option<Arc<QuotaSetup>>,
     /// How many partitions each client with a quota may still create and delete.
@@ -150,6 +154,7 @@ impl Controller {
             shutdown_deadline: None,
             renounced_epoch: None,
             may_be_older: false,
+            register_at: None,
             quota_setup: None,
             mutations: MutationBuckets::default(),
             threads: None,
@@ -160,6 +165,11 @@ impl Controller {
     /// have changed since are then kept in the metadata log.
     pub fn keep_former_rules(&mut self) {
         self.may_be_older = true;
+    }
+
+    /// Gives the controller's disk an id. Only then can the voters change (KIP-853). Call it before the first step.
+    pub(crate) fn use_directory(&mut self, directory: DirectoryId) {
+        self.quorum.let_voters_change(directory, &self.config);
     }
 
     /// The image after all committed records that this controller has applied, and one past the last of them.
@@ -210,6 +220,7 @@ impl Controller {
         match input {
             Input::Start => {
                 self.snapshot.since = now.monotonic;
+                self.config.kafka_version.announce(cx.effects);
                 quorum.start(now, cx);
             }
             Input::Response { from, channel, correlation, response } => {
@@ -244,6 +255,8 @@ impl Controller {
                     .shard
                     .committed()
                     .transaction_version(self.config.transaction_version),
+                levels: Unhashed(self.shard.committed().feature_levels(self.quorum.voters_can_change())),
+                release: Unhashed(self.config.kafka_version),
             };
             return effects.reply(caller, Response::ApiVersions(response));
         }
@@ -296,6 +309,10 @@ impl Controller {
             next,
             next_own_producer_id: active.next_own_producer_id,
             mutations,
+            quorum: Some(decide::QuorumFacts {
+                voters: self.quorum.voters(),
+                can_change: self.quorum.voters_can_change(),
+            }),
         };
         let decision = state.decide(&mut context, task);
         if !decision.records.is_empty()
@@ -377,6 +394,9 @@ impl Controller {
                     active.next_own_producer_id = producer_ids::end(block);
                 }
             }
+            (ControllerTask::Request(Request::UnregisterBroker(request)), _) => {
+                active.sessions.fence(request.broker)
+            }
             (ControllerTask::SessionExpired(broker), _) => active.sessions.fence(*broker),
             _ => {}
         }
@@ -428,6 +448,9 @@ impl Controller {
         let mut applied = None;
         while let Some(committed) = self.quorum.poll() {
             applied = Some(self.apply(now, committed, effects));
+            if !self.config.kafka_version.can_read(self.shard.committed()) {
+                return halt(HaltReason::UnknownMetadataVersion, effects);
+            }
         }
         if let Some((epoch, from_snapshot)) = applied {
             let (end, fingerprint) = (self.shard.applied(), self.shard.committed().fingerprint());
@@ -527,7 +550,7 @@ impl Controller {
         let by_time = !interval.is_zero() && now.monotonic.since(since) >= interval;
         if bytes > 0 && (by_bytes || by_time) {
             self.snapshot = SnapshotDue { bytes: 0, since: now.monotonic };
-            let image: Bytes = self.shard.committed().to_snapshot();
+            let image: Bytes = self.shard.committed().snapshot_with(self.setup.museum);
             let cx = &mut QuorumContext { effects, correlation: &mut self.correlation };
             // BUG(snapshot-id-off-by-one, KAFKA-14618): names the snapshot by the offset of its last record
             // instead of the one after it.
@@ -557,8 +580,15 @@ impl Controller {
 fn halt_on_damaged_snapshot(end: Offset, epoch: LeaderEpoch, effects: &mut Effects) {
     let file = FileName::of_log(TopicPartition::METADATA, FileKind::MetadataSnapshot(end, epoch));
     effects.note(Event::DiskFailed { file: file.to_string(), error: DiskError::Damaged });
-    effects.note(Event::Halted { why: HaltReason::DiskFailed });
-    effects.halt = Some(HaltReason::DiskFailed);
+    halt(HaltReason::DiskFailed, effects);
+}
+
+/// Ends the process, unless it ends already.
+fn halt(why: HaltReason, effects: &mut Effects) {
+    if effects.halt.is_none() {
+        effects.note(Event::Halted { why });
+        effects.halt = Some(why);
+    }
 }
 
 fn answer(caller: Option<Caller>, reply: Option<Response>, effects: &mut Effects) {
@@ -585,15 +615,15 @@ impl Machine for Controller {
         self.handle_input(now, input, effects);
         self.follow_quorum(now, effects);
         self.serve_next(now, first_new, effects);
+        self.register_version(now, effects);
         let stops = self.shutdown_deadline.is_some_and(|at| self.quorum.may_stop() || at <= now.monotonic);
-        if stops && effects.halt.is_none() {
-            effects.note(Event::Halted { why: HaltReason::Shutdown });
-            effects.halt = Some(HaltReason::Shutdown);
+        if stops {
+            halt(HaltReason::Shutdown, effects);
         }
     }
 
     fn deadline(&self) -> Option<Instant> {
-        let quorum = earliest(self.quorum.deadline(), self.shutdown_deadline);
+        let quorum = earliest(self.quorum.deadline(), earliest(self.shutdown_deadline, self.register_at));
         match &self.active {
             None => quorum,
             Some(active) => {

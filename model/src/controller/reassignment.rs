@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     flat::FlatSet,
+    museum::{Bug, Museum},
     protocol::{
         ErrorCode, NamedPartition,
         api::{alter_partition_reassignments::*, list_partition_reassignments::*},
@@ -22,13 +23,17 @@ use crate::{
 
 impl Assignment {
     /// The assignment and the ISR after the end of the move. `None` if it has to go on.
-    pub(super) fn completed(&self, isr: &NodeSet) -> Option<(Assignment, NodeSet)> {
+    pub(super) fn completed(&self, isr: &NodeSet, museum: Museum) -> Option<(Assignment, NodeSet)> {
         let Reassignment { adding, removing } = self.moving.as_deref()?;
         let isr = isr.minus(removing);
         let replicas: Vec<NodeId> =
             self.replicas.iter().copied().filter(|it| !removing.contains(*it)).collect();
         // With fewer replicas than before, the ISR could shrink without need. So all that stay must be in it.
-        let shrinks_early = adding.len() < removing.len() && replicas.iter().any(|it| !isr.contains(*it));
+        // BUG(move-ends-below-min-isr, KAFKA-15665): waits only for the replicas that are added.
+        let waits_for_all = adding.len() < removing.len() && !museum.has(Bug::MoveEndsBelowMinIsr);
+        // BUG(move-waits-for-unmoved-replica, KAFKA-19975): waits for all that stay in every reassignment.
+        let waits_for_all = waits_for_all || museum.has(Bug::MoveWaitsForUnmovedReplica);
+        let shrinks_early = waits_for_all && replicas.iter().any(|it| !isr.contains(*it));
         let is_done = !isr.is_empty() && adding.is_subset(&isr) && !shrinks_early;
         is_done.then_some((Assignment { replicas, moving: None }, isr))
     }
@@ -159,7 +164,8 @@ mod tests {
 
     #[test]
     fn a_move_ends_when_all_new_replicas_are_in_sync() {
-        let isr_after = |it: &Assignment, isr: &[u32]| it.completed(&set(isr)).map(|(_, isr)| isr);
+        let isr_after =
+            |it: &Assignment, isr: &[u32]| it.completed(&set(isr), Museum::CLOSED).map(|(_, isr)| isr);
         let replaces = moving(&[4, 2, 3, 1], &[4], &[1]);
         assert_eq!(isr_after(&replaces, &[1, 2, 3]), None);
         assert_eq!(

@@ -10,8 +10,11 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    config::Release,
+    disk::{DiskId, DiskSet},
     protocol::{
         TopicName,
+        configs::ConfigOwner,
         producer_ids::ProducerIdBlock,
         quotas::{QuotaEntity, QuotaKind},
     },
@@ -54,6 +57,25 @@ pub enum Record {
     PartitionMove(PartitionChangeRecord, Assignment),
     /// In a snapshot: the partition before this record is being moved. Kafka: fields of PartitionRecord.
     OngoingMove(TopicPartition, Reassignment),
+    /// A registered broker has these details. Kafka: fields of RegisterBrokerRecord and BrokerRegistrationChangeRecord.
+    BrokerDetails(NodeId, BrokerDetails),
+    /// An operator has removed the registration of a broker.
+    UnregisterBroker(NodeId),
+    /// A controller runs this version of Kafka (KIP-919).
+    RegisterController(NodeId, Release),
+    /// A broker has its replica in the log directory on this disk (KIP-858). Kafka: a field of PartitionChangeRecord.
+    ReplicaDirectory(NodeId, TopicPartition, DiskId),
+    /// A setting of a broker, of all brokers or of a group changed. `None` removes it. Kafka: a ConfigRecord.
+    Setting(ConfigOwner, String, Option<String>),
+}
+
+/// What only some brokers have in their registration.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct BrokerDetails {
+    /// Its version of Kafka.
+    pub release: Release,
+    /// Its log directories that work. Empty if it has only one.
+    pub log_dirs: DiskSet,
 }
 
 /// A broker process has registered. The record replaces the broker's former registration.
@@ -119,8 +141,9 @@ pub struct ClusterConfigRecord {
 
 /// The level of a feature (KIP-584).
 ///
-/// Kafka writes one for each feature when a cluster is created (`kafka-storage format --feature`). Here a record is
-/// written only when an operator changes a level. Without one, the setting of the same name counts.
+/// Kafka writes one for each feature when a cluster is created (`kafka-storage format --feature`). Here only a cluster
+/// that begins with an older `metadata.version` does. Any other has a record once an operator changes a level. Until then
+/// the settings count.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FeatureLevelRecord {
     /// The name of the feature.

@@ -13,6 +13,7 @@ use super::{
     record::{ConfigRecord, FeatureLevelRecord, Malformed, ProducerIdsRecord, Record, TopicRecord},
 };
 use crate::{
+    museum::{Bug, Museum},
     protocol::producer_ids::ProducerIdBlock,
     record::crc32c::crc32c,
     units::{BrokerEpoch, NodeId, Offset, TopicPartition},
@@ -29,7 +30,13 @@ impl Image {
             Record::FeatureLevel(FeatureLevelRecord { feature: feature.clone(), level })
         };
         let features = self.features().map(feature);
-        self.min_insync().record().into_iter().chain(rule).chain(features).collect()
+        self.min_insync()
+            .record()
+            .into_iter()
+            .chain(rule)
+            .chain(features)
+            .chain(self.setting_records())
+            .collect()
     }
 
     /// The records of the cluster's settings, features and quotas.
@@ -44,7 +51,10 @@ impl Image {
     /// The records that build this image from an empty one, in order.
     pub fn records(&self) -> Vec<Record> {
         let mut records = self.cluster_records();
-        records.extend(self.brokers().map(|(broker, image)| image.record(broker)));
+        records.extend(self.brokers().flat_map(|(broker, image)| image.records(broker)));
+        records.extend(
+            self.controllers().map(|(controller, release)| Record::RegisterController(controller, release)),
+        );
         for (topic, image) in self.topics() {
             records.push(Record::Topic(TopicRecord { name: image.name.clone(), topic }));
             records.extend(image.config.iter().map(|(key, value)| {
@@ -59,6 +69,7 @@ impl Image {
         for (entity, limits) in self.quotas().entities() {
             records.extend(quotas::records(entity, &limits));
         }
+        records.extend(self.directory_records());
         if self.next_producer_id().0 > 0 {
             records.push(Record::ProducerIds(ProducerIdsRecord {
                 broker: NodeId::default(),
@@ -72,9 +83,19 @@ impl Image {
 
     /// The snapshot of this image: the CRC-32C of the rest, then the records.
     pub fn to_snapshot(&self) -> Bytes {
+        self.snapshot_with(Museum::CLOSED)
+    }
+
+    /// The snapshot of a node with these planted bugs.
+    pub(crate) fn snapshot_with(&self, museum: Museum) -> Bytes {
+        let mut records = self.records();
+        // BUG(controllers-missing-in-snapshot, KAFKA-15860): leaves out the registrations of the controllers.
+        if museum.has(Bug::ControllersMissingInSnapshot) {
+            records.retain(|record| !matches!(record, Record::RegisterController(..)));
+        }
         let mut bytes = [0; CRC].to_vec();
         // Cannot fail: the target is memory, and all types can be serialised.
-        bytes = postcard::to_extend(&self.records(), bytes).expect("metadata records always serialise");
+        bytes = postcard::to_extend(&records, bytes).expect("metadata records always serialise");
         let crc = crc32c(&bytes[CRC..]);
         bytes[..CRC].copy_from_slice(&crc.to_be_bytes());
         bytes.into()

@@ -237,6 +237,8 @@ impl World {
     fn register(&mut self, nth: usize) -> u32 {
         let incarnation = Incarnation(5);
         let request = BrokerRegistrationRequest {
+            log_dirs: Default::default(),
+            release: Default::default(),
             broker: BROKER,
             incarnation,
             previous_broker_epoch: None,
@@ -281,6 +283,7 @@ impl World {
 
 fn heartbeat(broker_epoch: BrokerEpoch) -> Request {
     Request::BrokerHeartbeat(BrokerHeartbeatRequest {
+        offline_log_dirs: Default::default(),
         broker: BROKER,
         broker_epoch,
         metadata_end: Offset(broker_epoch.0 + 1),

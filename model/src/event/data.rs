@@ -23,6 +23,8 @@ pub enum HaltReason {
     Shutdown,
     /// The node's disk has failed. Kafka halts when its only log directory goes offline.
     DiskFailed,
+    /// The cluster has a `metadata.version` that the node's version of Kafka does not know.
+    UnknownMetadataVersion,
 }
 
 /// The value or key of a record in an event. It shares the record's memory.

@@ -216,6 +216,19 @@ kinds! {
     ZooKeeperWatchFired = "zk.watch" by Server, "A client of ZooKeeper learns that a znode which it watches has changed.";
     ControlRequestHandled = "controller.request" by Server, "A broker on ZooKeeper carries out or refuses a LeaderAndIsr, UpdateMetadata or StopReplica.";
     AdminDone = "admin.done" by Client, "An operator's request was answered.";
+    ReplicaThrottled(partition) = "replica.throttle" by Server, "A replica waits for the quota of replication. Its leader or the replica itself reports it.";
+    LogPlaced(partition) = "log.place" by Server, "A broker with several log directories has loaded or created a log in one of them, or has moved it there.";
+    LogMoving(partition) = "log.move" by Server, "A broker begins to copy a log to another of its directories, or gives the copy up.";
+    LogDirFailed = "dir.offline" by Server, "A log directory of a broker has failed, and the others go on.";
+    ReplicaOffline(partition) = "replica.offline" by Server, "A replica is in a log directory that has failed.";
+    DirectoryAssigned(partition) = "dir.assign" by Server, "A committed metadata record says in which log directory a broker has its replica.";
+    DirectoriesOnline = "dir.online" by Server, "A committed metadata record names the log directories of a broker that work.";
+    BrokerUnregistered = "broker.unregister" by Server, "A committed metadata record removes the registration of a broker.";
+    SettingChanged = "setting.change" by Server, "A committed metadata record changes a setting of brokers or of a group.";
+    SettingsApplied = "setting.apply" by Server, "A running broker takes over changed settings.";
+    VersionStarted = "node.version" by Server, "A process starts with another version of Kafka than the newest.";
+    VotersChanged = "quorum.voters" by Server, "A controller has other voters in its log, committed or not.";
+    AdminStep = "admin.step" by Client, "An operator goes on with work that takes several requests. `admin.done` ends it.";
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
     Halted = "node.halt" by Server, "A process ends itself.";
 }

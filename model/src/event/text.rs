@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     disk::DiskError,
-    protocol::{ErrorCode, quotas::QuotaKind},
+    protocol::{ErrorCode, features::NamedLevel, quotas::QuotaKind},
     units::{NodeId, Offset, TopicPartition},
 };
 
@@ -146,7 +146,7 @@ words! {
     TransactionCall { InitTransactions = "initTransactions", SendOffsetsToTransaction = "sendOffsetsToTransaction", CommitTransaction = "commitTransaction", AbortTransaction = "abortTransaction", }
     MembershipEnd { Rebalance = "rebalance", Fenced = "fenced", SessionExpired = "session expired", PollTooLate = "polled too late", Left = "left", InstanceFenced = "instance fenced", Refused = "refused", }
     CommitReason { Auto = "auto", Sync = "sync", Async = "async", Revoked = "revoked", Closed = "closed", }
-    HaltReason { Shutdown = "shutdown", DiskFailed = "disk failed", }
+    HaltReason { Shutdown = "shutdown", DiskFailed = "disk failed", UnknownMetadataVersion = "metadata.version too new", }
     DiskError { Io = "I/O error", Full = "no space left", NotFound = "not found", Damaged = "damaged content", }
 }
 
@@ -413,6 +413,37 @@ impl fmt::Display for EventText<'_> {
                 write!(f, "{} ms for {}", time.as_millis(), Named(n, &**of))
             }
             Event::AdminDone { what, error } => write!(f, "{what}{}", MaybeError(error)),
+            Event::ReplicaThrottled { partition, reader } => {
+                write!(f, "{} on {}", Named(n, partition), Named(n, reader))
+            }
+            Event::LogPlaced { partition, disk, from: None } => {
+                write!(f, "{} on {disk}", Named(n, partition))
+            }
+            Event::LogPlaced { partition, disk, from: Some(from) } => {
+                write!(f, "{} from {from} to {disk}", Named(n, partition))
+            }
+            Event::LogMoving { partition, to: Some(to) } => write!(f, "{} to {to}", Named(n, partition)),
+            Event::LogMoving { partition, to: None } => write!(f, "{} given up", Named(n, partition)),
+            Event::LogDirFailed { disk } => write!(f, "{disk}"),
+            Event::ReplicaOffline { partition, disk } => write!(f, "{} on {disk}", Named(n, partition)),
+            Event::DirectoryAssigned { partition, broker, disk, .. } => {
+                write!(f, "{} on {disk} of {}", Named(n, partition), Named(n, broker))
+            }
+            Event::DirectoriesOnline { broker, disks, .. } => {
+                n.node(*broker, f)?;
+                disks.iter().try_for_each(|disk| write!(f, " {disk}"))
+            }
+            Event::BrokerUnregistered { broker, .. } => n.node(*broker, f),
+            Event::SettingChanged { of, setting, .. } => write!(f, "{of}: {setting}"),
+            Event::SettingsApplied {} => f.write_str("from the metadata"),
+            Event::VersionStarted { release } => write!(f, "Kafka {release}"),
+            Event::VotersChanged { voters, offset, own } => {
+                f.write_str("controllers")?;
+                voters.iter().try_for_each(|(voter, _)| write!(f, " {}", voter.nth()))?;
+                offset.map_or(Ok(()), |offset| write!(f, " @{offset}"))?;
+                f.write_str(if voters.iter().any(|it| it.1 == *own) { "" } else { ", itself an observer" })
+            }
+            Event::AdminStep { what, step } => write!(f, "{what}: {step}"),
             Event::DiskFailed { file, error } => write!(f, "{file} {}", error),
             Event::Halted { why } => write!(f, "{}", why),
             Event::LogCleaning { partition, from, to } => write!(f, "{} {from}..{to}", Named(n, partition)),
@@ -509,7 +540,7 @@ impl fmt::Display for EventText<'_> {
             | Event::ZooKeeperAnswered { .. }
             | Event::ZooKeeperWatchFired { .. }
             | Event::ControlRequestHandled { .. } => super::zookeeper::write(self.event, n, f),
-            Event::FeatureLevelChanged { feature, level, .. } => write!(f, "{feature} {level}"),
+            Event::FeatureLevelChanged { feature, level, .. } => write!(f, "{}", NamedLevel(feature, *level)),
             Event::TransactionCallTimedOut { transactional_id, nth, call, repeats } => {
                 write!(f, "{transactional_id} {nth} {call}: TimeoutException")?;
                 f.write_str(if *repeats { ", called again" } else { "" })

@@ -49,6 +49,7 @@ use self::{
     simple::SimpleGroups,
     transactional::PendingOffsets,
 };
+use crate::{config::ConfigValue, protocol::configs::ConfigOwner};
 use crate::{
     config::{BrokerConfig, MigrationPolicy},
     controller::image::Image,
@@ -95,6 +96,12 @@ pub struct CoordinatorContext<'a> {
 }
 
 impl CoordinatorContext<'_> {
+    /// A time among the settings of a group, or `default` if the group does not have it.
+    fn time_of(&self, group: &GroupId, key: &str, default: Duration) -> Duration {
+        let own = self.metadata.setting(&ConfigOwner::Group(group.clone()), key);
+        own.and_then(|text| Duration::parse(text.trim())).unwrap_or(default)
+    }
+
     fn answer(&mut self, caller: Caller, response: Response) {
         self.answers.push((caller, response));
     }

@@ -3,12 +3,13 @@
 //! The file of each API says how its request reads in words, which broker must answer it, and how it ended. To let admin
 //! clients use another API, implement [`AdminCall`] in its file, and add it to the list at the end.
 
-use alloc::{string::String, vec, vec::Vec};
+use alloc::{boxed::Box, string::String, vec, vec::Vec};
 use core::time::Duration;
 
 use super::{
     ErrorCode, NamedPartition,
     api::{self, ApiKey, Exchange, Request, Response},
+    procedure::Procedure,
 };
 use crate::units::GroupId;
 
@@ -69,22 +70,24 @@ macro_rules! admin_requests {
         pub enum AdminRequest {
             $(#[doc = concat!("[`", stringify!($name), "`](ApiKey::", stringify!($name), ").")]
             $name(<api::$name as Exchange>::Request) = ApiKey::$name as i16,)*
+            /// Work that takes several requests, one after the other.
+            Procedure(Box<Procedure>) = -1,
         }
 
         impl AdminRequest {
-            /// The request as brokers get it.
+            /// The request as brokers get it. Of a procedure, the first one.
             pub fn to_request(&self) -> Request {
-                match self { $(AdminRequest::$name(it) => Request::$name(it.clone()),)* }
+                match self { $(AdminRequest::$name(it) => Request::$name(it.clone()),)* AdminRequest::Procedure(it) => it.first_request() }
             }
 
             /// See [`AdminCall::in_words`].
             pub fn in_words(&self) -> String {
-                match self { $(AdminRequest::$name(it) => api::$name::in_words(it),)* }
+                match self { $(AdminRequest::$name(it) => api::$name::in_words(it),)* AdminRequest::Procedure(it) => it.in_words() }
             }
 
             /// See [`AdminCall::answered_by`].
             pub fn answered_by(&self) -> AnsweredBy {
-                match self { $(AdminRequest::$name(it) => api::$name::answered_by(it),)* }
+                match self { $(AdminRequest::$name(it) => api::$name::answered_by(it),)* AdminRequest::Procedure(_) => AnsweredBy::AnyBroker }
             }
 
             /// See [`AdminCall::results`].
@@ -122,4 +125,5 @@ admin_requests! {
     UpdateFeatures,
     AlterClientQuotas,
     DescribeTopicPartitions,
+    UnregisterBroker,
 }

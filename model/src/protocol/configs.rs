@@ -5,13 +5,15 @@
 use alloc::{string::String, vec::Vec};
 use core::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use super::{ErrorCode, TopicName};
 use crate::units::{GroupId, NodeId};
 
 pub use super::api::{alter_configs::*, describe_configs::*, incremental_alter_configs::*};
 
 /// A topic, broker or group that has settings (Kafka: `ConfigResource`).
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ConfigOwner {
     /// One topic.
     Topic(TopicName),
@@ -57,6 +59,10 @@ pub enum ConfigOrigin {
     Default,
     /// The cluster-wide default in the metadata log. It takes precedence over [`ConfigOrigin::Broker`].
     AllBrokers,
+    /// The value for one broker in the metadata log. It takes precedence over [`ConfigOrigin::AllBrokers`].
+    RunningBroker,
+    /// The group's own setting.
+    Group,
 }
 
 /// The response to both requests that change settings: one result for each resource, in order.

@@ -138,6 +138,8 @@ codes! {
     OperationNotAttempted = 55 "OPERATION_NOT_ATTEMPTED" false,
     /// The disk of the log failed.
     KafkaStorageError = 56 "KAFKA_STORAGE_ERROR" true,
+    /// The broker has no such log directory.
+    LogDirNotFound = 57 "LOG_DIR_NOT_FOUND" false,
     /// The broker no longer knows the producer.
     UnknownProducerId = 59 "UNKNOWN_PRODUCER_ID" false,
     /// The group still has members.
@@ -212,6 +214,12 @@ codes! {
     StaleMemberEpoch = 113 "STALE_MEMBER_EPOCH" false,
     /// The transaction cannot go on: the producer must abort it (KIP-890).
     TransactionAbortable = 120 "TRANSACTION_ABORTABLE" false,
+    /// The request is for a voter with another disk.
+    InvalidVoterKey = 125 "INVALID_VOTER_KEY" false,
+    /// The quorum has a voter with this id already.
+    DuplicateVoter = 126 "DUPLICATE_VOTER" false,
+    /// The quorum has no such voter.
+    VoterNotFound = 127 "VOTER_NOT_FOUND" false,
     /// The regular expression is not valid (KIP-848).
     InvalidRegularExpression = 128 "INVALID_REGULAR_EXPRESSION" false,
 }

@@ -9,6 +9,7 @@ pub mod api;
 pub mod error;
 pub mod field;
 pub mod admin;
+pub mod procedure;
 
 // What several of them share. These modules also have the types of their APIs.
 /// Creating, changing and deleting topics. A broker forwards such requests to the active controller (KIP-590).
@@ -42,7 +43,8 @@ pub mod producer_ids {
 /// The metadata quorum. KIP-595. Voters replicate the log itself by Fetch.
 pub mod quorum {
     pub use super::api::{
-        begin_quorum_epoch::*, describe_quorum::*, end_quorum_epoch::*, fetch_snapshot::*, vote::*,
+        add_raft_voter::*, begin_quorum_epoch::*, describe_quorum::*, end_quorum_epoch::*, fetch_snapshot::*,
+        remove_raft_voter::*, vote::*,
     };
 }
 

@@ -24,7 +24,7 @@ pub(super) const READ_NUMBER: u64 = 0;
 /// A committed batch or snapshot, as `poll` returns it. The application builds its state from them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Committed {
-    /// One batch. `values` is empty for a control record (a leader change).
+    /// One batch. `values` is empty for a control record (a leader change, or new voters).
     Records {
         /// The offsets of the batch.
         range: Range<Offset>,
@@ -84,6 +84,8 @@ impl Quorum {
             && id.end > self.delivery.ready_end
         {
             cx.effects.note(Event::SnapshotLoaded { end: id.end, epoch: id.epoch });
+            let (voters, bytes) = super::voters::without_voters(bytes);
+            self.delivered_voters = voters;
             self.delivery.ready.push_back(Committed::Snapshot { end: id.end, epoch: id.epoch, bytes });
             self.delivery.ready_end = id.end;
         }
@@ -121,6 +123,9 @@ impl Quorum {
         // During a disk read, a snapshot may have delivered these records already, or a part of the batch.
         if end <= next || batch.base_offset() > next {
             return;
+        }
+        if let Some((_, voters)) = super::voters::voters_in(batch) {
+            self.delivered_voters = Some(voters);
         }
         let values = match batch.is_control() {
             true => Default::default(),

@@ -9,9 +9,10 @@ use core::time::Duration;
 
 use super::{Quorum, QuorumContext, Role, peers::PeerRequest};
 use crate::{
+    config::Release,
     museum::Bug,
     protocol::{
-        ErrorCode, Request,
+        ErrorCode, Rare, Request,
         quorum::{
             BeginQuorumEpochRequest, BeginQuorumEpochResponse, EndQuorumEpochRequest, EndQuorumEpochResponse,
             VoteRequest, VoteResponse,
@@ -30,6 +31,10 @@ impl Quorum {
         if request.epoch > self.election.epoch {
             self.become_unattached(now, request.epoch);
         }
+        // A controller with a new disk has forgotten its votes and its log, and must not vote in place of the former one.
+        if *request.voter_directory != self.directory() {
+            return self.vote_response(Some(ErrorCode::InvalidVoterKey), false);
+        }
         let granted = self.grants_vote(request);
         if granted && !request.pre_vote && self.election.voted.is_none() {
             self.vote_for(now, request.candidate);
@@ -38,6 +43,9 @@ impl Quorum {
     }
 
     fn check_vote_request(&self, request: &VoteRequest) -> Result<(), ErrorCode> {
+        if request.pre_vote && self.config.release == Release::V3_9 {
+            return Err(ErrorCode::UnsupportedVersion);
+        }
         // A candidate's log cannot contain records of the leader epoch it campaigns for. In a pre-vote that
         // epoch is not raised yet, so records of the current one are fine.
         let newest = if request.pre_vote { request.epoch.next() } else { request.epoch };
@@ -47,7 +55,10 @@ impl Quorum {
         if request.epoch < self.election.epoch {
             return Err(ErrorCode::FencedLeaderEpoch);
         }
-        if !self.is_voter() || !self.voters.contains(request.candidate) || request.candidate == self.id {
+        // If the voters can change, the candidate may know newer ones than this member (KIP-853).
+        let are_voters =
+            self.membership.is_some() || self.is_voter() && self.voters.contains(request.candidate);
+        if !are_voters || request.candidate == self.id {
             return Err(ErrorCode::InconsistentVoterSet);
         }
         Ok(())
@@ -87,6 +98,11 @@ impl Quorum {
         kind: PeerRequest,
         response: &VoteResponse,
     ) {
+        // That voter runs Kafka 3.9, and knows only real elections.
+        if response.error == Some(ErrorCode::UnsupportedVersion) && matches!(self.role, Role::Prospective(_))
+        {
+            return self.become_candidate(now);
+        }
         if self.handle_common_fields(now, response.error, response.epoch, response.leader) {
             return;
         }
@@ -184,7 +200,7 @@ impl Quorum {
     /// A second leader for the same leader epoch is ignored, too. Two leaders in one epoch would be a bug,
     /// which a check of the simulation reports.
     fn learn_leader(&mut self, now: Now, epoch: LeaderEpoch, leader: Option<NodeId>) {
-        let leader = leader.filter(|leader| self.voters.contains(*leader));
+        let leader = leader.filter(|leader| self.controllers.contains(*leader));
         if epoch > self.election.epoch {
             match leader {
                 Some(leader) if leader != self.id => self.become_follower(now, epoch, leader),
@@ -262,11 +278,17 @@ impl Quorum {
             candidate: self.id,
             last: self.log_position(),
             pre_vote: kind == PeerRequest::PreVote,
+            voter_directory: Rare::default(),
         };
         for voter in self.peers.ready() {
             let (Role::Prospective(tally) | Role::Candidate(tally)) = &self.role else { return };
-            if !tally.granted.contains(voter) && !tally.rejected.contains(voter) {
-                self.send_request(now, voter, kind, Request::Vote(request.clone()), cx);
+            if self.voters.contains(voter)
+                && !tally.granted.contains(voter)
+                && !tally.rejected.contains(voter)
+            {
+                let request =
+                    VoteRequest { voter_directory: Rare(self.directory_of(voter)), ..request.clone() };
+                self.send_request(now, voter, kind, Request::Vote(request), cx);
             }
         }
     }

@@ -76,10 +76,7 @@ impl Quorum {
             return true;
         }
         if leader.append_at.is_some_and(|at| at <= now.monotonic) {
-            leader.append_at = None;
-            leader.pending_record_count = 0;
-            let pending_appends = core::mem::take(&mut leader.pending_appends);
-            self.append_pending(now, pending_appends, cx);
+            self.append_pending(now, cx);
             return true;
         }
         if leader.announce_at <= now.monotonic {
@@ -90,7 +87,7 @@ impl Quorum {
         if core::mem::take(&mut self.high_watermark_advanced) {
             self.recheck_parked(now, cx);
         }
-        false
+        self.continue_voter_change(now)
     }
 
     /// Appends the leader-change record, the first of every leader epoch (KIP-595). The high watermark does not
@@ -103,13 +100,17 @@ impl Quorum {
         let mut batch = BatchBuilder::new();
         batch.control().push(now.wall, Some(&LEADER_CHANGE), Some(&value), &[]);
         self.append_as_leader(now, batch, cx);
+        self.append_first_voters(now, cx);
         self.flush(cx);
     }
 
     /// Writes the pending appends to the log, as many as fit into one batch; one call of `append` is never
     /// split. Followers get the records while the leader still flushes them: a majority must have flushed a
     /// record, and the leader need not be part of it.
-    fn append_pending(&mut self, now: Now, pending_appends: Vec<Vec<Bytes>>, cx: &mut QuorumContext<'_>) {
+    pub(super) fn append_pending(&mut self, now: Now, cx: &mut QuorumContext<'_>) {
+        let Role::Leader(leader) = &mut self.role else { return };
+        (leader.append_at, leader.pending_record_count) = (None, 0);
+        let pending_appends = core::mem::take(&mut leader.pending_appends);
         let most = self.max_batch();
         let (mut batch, mut size) = (BatchBuilder::new(), OVERHEAD);
         for values in pending_appends {
@@ -130,7 +131,7 @@ impl Quorum {
         self.flush(cx);
     }
 
-    fn append_as_leader(&mut self, now: Now, batch: BatchBuilder, cx: &mut QuorumContext<'_>) {
+    pub(super) fn append_as_leader(&mut self, now: Now, batch: BatchBuilder, cx: &mut QuorumContext<'_>) {
         let (disk, events) = (&mut cx.effects.disk, &mut cx.effects.events);
         if self.log.append_leader(now, batch.build(), self.election.epoch, disk, events).is_err() {
             // The log refused the batch, so the records do not get the offsets that `append` has returned. The
@@ -168,7 +169,7 @@ impl Quorum {
         let Role::Leader(leader) = &self.role else { return false };
         // BUG(no-check-quorum, KAFKA-15489): keeps leading although no majority of the voters fetches.
         // Brokers that still reach this leader stay with it, and it can commit nothing.
-        let checks = self.peers.ids().next().is_some() && !self.museum.has(Bug::NoCheckQuorum);
+        let checks = self.needs_fetches() && !self.museum.has(Bug::NoCheckQuorum);
         let lost_majority = checks && leader.majority_until <= now.monotonic;
         if core::mem::take(&mut self.resigning) || self.stopping || lost_majority {
             self.become_resigned(now, lost_majority);
@@ -180,11 +181,18 @@ impl Quorum {
     /// When the leader next has to append records, check that it still has a majority, or send BeginQuorumEpoch.
     pub(super) fn leader_deadline(&self) -> Option<Instant> {
         let Role::Leader(leader) = &self.role else { return None };
-        let checks = self.peers.ids().next().is_some();
+        let checks = self.needs_fetches();
         // BUG(no-check-quorum, KAFKA-15489): sets no timer for a lost majority.
         let majority_deadline =
             (checks && !self.museum.has(Bug::NoCheckQuorum)).then_some(leader.majority_until);
-        earliest(leader.append_at, earliest(majority_deadline, checks.then_some(leader.announce_at)))
+        let own = earliest(leader.append_at, leader.change.as_ref().map(|change| change.until));
+        earliest(own, earliest(majority_deadline, checks.then_some(leader.announce_at)))
+    }
+
+    /// Whether the leader has a majority only with other voters.
+    fn needs_fetches(&self) -> bool {
+        // BUG(only-voter-checks-quorum, KAFKA-16144): waits for the fetches of other voters even if there are none.
+        !self.is_only_voter() || self.museum.has(Bug::OnlyVoterChecksQuorum)
     }
 
     /// Answers DescribeQuorum. Only the leader knows how far the voters have fetched and which observers there
@@ -198,6 +206,8 @@ impl Quorum {
             voters: Vec::new(),
             observers: NodeSet::new(),
             fetches: Unhashed::default(),
+            voter_directories: Unhashed::default(),
+            observer_directories: Unhashed::default(),
         };
         if let Role::Leader(leader) = &self.role {
             let end = |voter| leader.voters.get(&voter).and_then(|p| p.end).unwrap_or(Offset::ZERO);
@@ -207,6 +217,11 @@ impl Quorum {
             description.voters = self.voters.iter().map(|voter| (voter, known(voter))).collect();
             description.observers =
                 leader.observers.iter().filter(|(_, at)| heard(**at)).map(|(id, _)| *id).collect();
+            description.voter_directories =
+                Unhashed(self.membership.iter().flat_map(|it| it.voters().iter().copied()).collect());
+            let observing = leader.directories.iter().filter(|(id, _)| description.observers.contains(**id));
+            description.observer_directories =
+                Unhashed(observing.map(|(id, directory)| (*id, *directory)).collect());
             let own = ReplicaFetches { end: self.log.end(), last: now.wall, caught_up: Some(now.wall) };
             let others = leader.fetches.iter().map(|(replica, (fetches, _))| (*replica, *fetches));
             description.fetches = Unhashed(others.chain([(self.id, own)]).collect());

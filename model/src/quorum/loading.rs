@@ -125,7 +125,7 @@ impl Quorum {
         self.stage = Stage::Loading(Loading::Log(Box::new(loader)));
     }
 
-    /// Everything is read: resumes the former role as far as that is safe. Kafka: `QuorumState.initialize`.
+    /// The log is open.
     fn resume(&mut self, now: Now, cx: &mut QuorumContext<'_>) {
         self.stage = Stage::Running;
         if let Some(id) = self.snapshots.latest_id() {
@@ -134,6 +134,11 @@ impl Quorum {
         // The log that was read may have been only in the page cache. The member must flush the log before it
         // reports the records as durable.
         self.flush(cx);
+        self.find_voters(now, cx);
+    }
+
+    /// The voters are known: resumes the former role as far as that is safe. Kafka: `QuorumState.initialize`.
+    pub(super) fn resume_role(&mut self, now: Now) {
         if self.election.epoch < self.last_epoch() {
             self.election = ElectionState { epoch: self.last_epoch(), voted: None, leader: None };
         }
@@ -186,7 +191,7 @@ impl Quorum {
             self.election.leader = None;
             return Role::Unattached { until };
         }
-        Role::Resigned(Resigned { until, unacknowledged: self.peers.ids().collect(), successors: Vec::new() })
+        Role::Resigned(Resigned { until, unacknowledged: self.other_voters(), successors: Vec::new() })
     }
 }
 

@@ -14,6 +14,8 @@
 //! | `high_watermark.rs` | which offset a majority has flushed |
 //! | `snapshot.rs` | snapshots: writing, downloading, and cutting the log behind them (KIP-630) |
 //! | `delivery.rs` | committed records, handed to the application in order |
+//! | `voters.rs` | voters that can change: their records in the log and in snapshots (KIP-853) |
+//! | `changing.rs` | AddRaftVoter and RemoveRaftVoter, and a controller that joins by itself |
 //! | `loading.rs` | reading the disk after a start, and the first role |
 //! | `state_file.rs` | the `quorum-state` file: the newest leader epoch, its vote and its leader |
 //! | `replacement.rs` | replacing a file atomically |
@@ -32,6 +34,8 @@ mod replication;
 mod high_watermark;
 mod snapshot;
 mod delivery;
+mod voters;
+mod changing;
 mod loading;
 mod state_file;
 mod replacement;
@@ -39,7 +43,7 @@ mod peers;
 #[cfg(test)]
 mod tests;
 
-use alloc::{collections::VecDeque, format, vec::Vec};
+use alloc::{boxed::Box, collections::VecDeque, format, vec::Vec};
 use core::time::Duration;
 
 pub use self::delivery::Committed;
@@ -51,9 +55,10 @@ use self::{
     role::Role,
     snapshot::Snapshots,
     state_file::{ElectionState, StateFile},
+    voters::{Membership, VoterSet},
 };
 use crate::{
-    config::{BrokerConfig, ControllerConfig},
+    config::{BrokerConfig, ControllerConfig, Release},
     disk::{Dir, DiskError, DiskReply, DiskWork, FileKind},
     event::Event,
     log::{Log, config::LogConfig},
@@ -96,6 +101,8 @@ pub struct QuorumConfig {
     pub retention_ms: Option<Duration>,
     /// The most bytes of one Fetch or FetchSnapshot response: Kafka's `MAX_FETCH_SIZE_BYTES`.
     pub max_fetch_bytes: u32,
+    /// `kafka.version`
+    pub release: Release,
 }
 
 impl From<&ControllerConfig> for QuorumConfig {
@@ -113,6 +120,7 @@ impl From<&ControllerConfig> for QuorumConfig {
             retention_bytes: config.metadata_max_retention_bytes,
             retention_ms: config.metadata_max_retention_ms,
             max_fetch_bytes: 8 << 20,
+            release: config.kafka_version,
         }
     }
 }
@@ -190,7 +198,14 @@ impl Deferred {
 #[derive(Clone, Debug)]
 pub struct Quorum {
     id: NodeId,
+    /// All controllers: `controller.quorum.bootstrap.servers`.
+    controllers: NodeSet,
+    /// The voters, by the newest record in this member's log. A broker takes all controllers for voters.
     voters: NodeSet,
+    /// Present in a controller whose voters can change.
+    membership: Option<Box<Membership>>,
+    /// The voters in the last record that was delivered. `None` in a quorum whose voters are fixed.
+    delivered_voters: Option<VoterSet>,
     config: QuorumConfig,
     museum: Museum,
     rng: Rng,
@@ -234,7 +249,10 @@ impl Quorum {
         Quorum {
             id: setup.id,
             peers: Peers::new(&voters, setup.id),
+            controllers: voters.clone(),
             voters,
+            membership: None,
+            delivered_voters: None,
             config,
             museum: setup.museum,
             rng: Rng::named(setup.seed, &format!("{}/quorum", setup.id)),
@@ -269,7 +287,7 @@ impl Quorum {
     }
 
     /// Handles the requests of the quorum: Vote, BeginQuorumEpoch, EndQuorumEpoch, DescribeQuorum,
-    /// FetchSnapshot, and Fetch of the metadata log. Returns false for every other request.
+    /// AddRaftVoter, RemoveRaftVoter, FetchSnapshot, and Fetch of the metadata log. Returns false for every other request.
     pub fn on_request(
         &mut self,
         now: Now,
@@ -283,6 +301,8 @@ impl Quorum {
             | Request::BeginQuorumEpoch(_)
             | Request::EndQuorumEpoch(_)
             | Request::DescribeQuorum(_)
+            | Request::AddRaftVoter(_)
+            | Request::RemoveRaftVoter(_)
             | Request::FetchSnapshot(_) => true,
             _ => false,
         };
@@ -379,6 +399,7 @@ impl Quorum {
         let progress = self.log.on_disk(now, reply, disk, events)?;
         self.flushing = self.flushing.filter(|to| self.log.flushed() < *to);
         match progress.cold {
+            Some(done) if done.waiter == voters::READ_NUMBER => self.on_voters_read(now, done.answer, cx)?,
             Some(done) if done.waiter == delivery::READ_NUMBER => self.on_delivery_read(done.answer)?,
             Some(done) => self.on_fetch_read(done.waiter, done.answer, cx),
             None => {}
@@ -468,6 +489,6 @@ impl Quorum {
     }
 
     fn is_own_connection(&self, peer: NodeId, channel: Channel) -> bool {
-        self.voters.contains(peer) && matches!(channel, Channel::FETCH | Channel::QUORUM)
+        self.controllers.contains(peer) && matches!(channel, Channel::FETCH | Channel::QUORUM)
     }
 }

@@ -27,6 +27,10 @@ pub(super) enum PeerRequest {
     Fetch,
     /// FetchSnapshot.
     FetchSnapshot,
+    /// ApiVersions, to a controller that is to become a voter.
+    ApiVersions,
+    /// AddRaftVoter or RemoveRaftVoter, of a controller that joins by itself.
+    Join,
 }
 
 impl PeerRequest {
@@ -37,7 +41,9 @@ impl PeerRequest {
             PeerRequest::PreVote
             | PeerRequest::Vote
             | PeerRequest::BeginQuorumEpoch
-            | PeerRequest::EndQuorumEpoch => Channel::QUORUM,
+            | PeerRequest::EndQuorumEpoch
+            | PeerRequest::ApiVersions
+            | PeerRequest::Join => Channel::QUORUM,
         }
     }
 }
@@ -66,19 +72,19 @@ impl Peer {
     }
 }
 
-/// The other voters.
+/// The other controllers.
 #[derive(Clone, Debug)]
 pub(super) struct Peers {
     all: FlatMap<NodeId, Peer>,
 }
 
 impl Peers {
-    /// Every voter except `id`.
+    /// Every controller except `id`.
     pub(super) fn new(voters: &NodeSet, id: NodeId) -> Peers {
         Peers { all: voters.iter().filter(|v| *v != id).map(|v| (v, Peer::default())).collect() }
     }
 
-    /// The other voters, in ascending order.
+    /// The other controllers, in ascending order.
     pub(super) fn ids(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.all.keys().copied()
     }

@@ -11,19 +11,20 @@ use smallvec::SmallVec;
 
 use super::{Quorum, QuorumContext, Role, high_watermark, peers::PeerRequest};
 use crate::{
+    config::Release,
     event::{Event, TruncateReason},
     flat::FlatMap,
     log::{ColdReadResult, LogRead},
     machine::{Caller, ConnectionId},
     museum::Bug,
     protocol::{
-        ErrorCode, LeaderHint, PartitionRef, Request, Response, TopicRef,
+        ErrorCode, LeaderHint, PartitionRef, Rare, Request, Response, TopicRef,
         fetch::{EpochEnd, FetchRequest, FetchResponse, PartitionFetch, PartitionFetched, ReplicaState},
         quorum::ReplicaFetches,
     },
     record::batch::Batches,
     time::{Instant, Now},
-    units::{CorrelationId, LeaderEpoch, NodeId, Offset, TopicPartition},
+    units::{CorrelationId, DirectoryId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
 /// How long a fetch may wait at the leader: Kafka's `MAX_FETCH_WAIT_MS`.
@@ -100,8 +101,8 @@ impl Quorum {
             let fetched = self.empty_response(pending.fetch.partition.clone(), Some(error));
             return self.reply_when_durable(caller, fetch_response(fetched));
         }
-        if let (Some(replica), LogComparison::Prefix) = (replica, self.compare_log(&pending.fetch)) {
-            self.note_fetch(now, replica, Some(pending.fetch.fetch_offset));
+        if let (Some(state), LogComparison::Prefix) = (request.replica, self.compare_log(&pending.fetch)) {
+            self.note_fetch(now, state.replica, *state.directory, Some(pending.fetch.fetch_offset));
             self.advance_high_watermark(cx);
         }
         self.answer_or_park(now, pending, cx);
@@ -176,12 +177,15 @@ impl Quorum {
     }
 
     /// True if a fetch at the end of the log may wait: there is nothing new to report. A new high watermark
-    /// counts as new (KIP-1166). Kafka's followers send the high watermark that they know; this leader
+    /// counts as new since Kafka 4.1 (KIP-1166). Kafka's followers send the high watermark that they know; this leader
     /// remembers what it sent to each of them.
     fn may_wait(&self, now: Now, pending: &PendingFetch) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
         let knows = pending.replica.and_then(|replica| leader.sent_high_watermarks.get(&replica).copied());
-        pending.until > now.monotonic && (self.high_watermark.is_none() || knows == self.high_watermark)
+        let is_news = self.config.release >= Release::V4_1
+            && self.high_watermark.is_some()
+            && knows != self.high_watermark;
+        pending.until > now.monotonic && !is_news
     }
 
     /// Compares the log of a fetching member with the leader's.
@@ -226,11 +230,23 @@ impl Quorum {
 
     /// Notes that a replica has fetched. `end` is the end of its flushed log, or `None` if it fetched a
     /// snapshot.
-    pub(super) fn note_fetch(&mut self, now: Now, replica: NodeId, end: Option<Offset>) {
-        let timeout = self.check_quorum_timeout();
+    pub(super) fn note_fetch(
+        &mut self,
+        now: Now,
+        replica: NodeId,
+        directory: DirectoryId,
+        end: Option<Offset>,
+    ) {
+        let (timeout, is_voter) = (self.check_quorum_timeout(), self.counts_as_voter(replica, directory));
         let Role::Leader(leader) = &mut self.role else { return };
+        if directory != DirectoryId::default()
+            && leader.directories.insert(replica, directory) != Some(directory)
+        {
+            // What another disk of this controller has fetched says nothing about this one.
+            leader.fetches.remove(&replica);
+        }
         note_times(&mut leader.fetches, now, replica, end, self.log.end());
-        let Some(progress) = leader.voters.get_mut(&replica) else {
+        let Some(progress) = leader.voters.get_mut(&replica).filter(|_| is_voter) else {
             leader.observers.insert(replica, now.monotonic);
             return;
         };
@@ -246,7 +262,9 @@ impl Quorum {
     /// As leader, advances the high watermark to what a majority of the voters has flushed.
     pub(super) fn advance_high_watermark(&mut self, cx: &mut QuorumContext<'_>) {
         let Role::Leader(leader) = &self.role else { return };
-        let own = self.is_voter().then(|| self.durable_end());
+        // BUG(removed-leader-counts-itself, KAFKA-16530): counts its own log although it has removed itself from the voters.
+        let own =
+            (self.is_voter() || self.museum.has(Bug::RemovedLeaderCountsItself)).then(|| self.durable_end());
         let others = leader.voters.values().map(|progress| progress.end);
         let mut ends: SmallVec<[Option<Offset>; 8]> = own.map(Some).into_iter().chain(others).collect();
         // BUG(hw-before-own-epoch-record, KAFKA-12619): commits records of earlier leader epochs once they
@@ -260,7 +278,14 @@ impl Quorum {
     /// The part of its log that this member may call durable.
     pub(super) fn durable_end(&self) -> Offset {
         // BUG(raft-ack-before-flush, KAFKA-10533): reports records as durable before their flush.
-        if self.museum.has(Bug::RaftAckBeforeFlush) { self.log.end() } else { self.log.flushed() }
+        let trusts = self.museum.has(Bug::RaftAckBeforeFlush);
+        // BUG(joining-voter-does-not-flush, KAFKA-17332): an observer reports what it has not flushed, although the leader may
+        // count it as a voter already.
+        let trusts = trusts
+            || self.museum.has(Bug::JoiningVoterDoesNotFlush)
+                && self.membership.is_some()
+                && !self.is_voter();
+        if trusts { self.log.end() } else { self.log.flushed() }
     }
 
     /// Advances the high watermark to `to`; never moves it back.
@@ -375,7 +400,12 @@ impl Quorum {
             && let Some(download) = &follower.download
             && self.election.leader == Some(from)
         {
-            let request = download.next_request(self.id, self.election.epoch, self.config.max_fetch_bytes);
+            let request = download.next_request(
+                self.id,
+                self.directory(),
+                self.election.epoch,
+                self.config.max_fetch_bytes,
+            );
             return self.send_request(
                 now,
                 from,
@@ -385,7 +415,11 @@ impl Quorum {
             );
         }
         let request = FetchRequest {
-            replica: Some(ReplicaState { replica: self.id, broker_epoch: None }),
+            replica: Some(ReplicaState {
+                replica: self.id,
+                broker_epoch: None,
+                directory: Rare(self.directory()),
+            }),
             // Shorter than the fetch and request timeouts, even if a scenario sets those very low.
             max_wait: MAX_FETCH_WAIT.min(self.config.fetch_timeout / 2).min(self.config.request_timeout / 2),
             min_bytes: 1,
@@ -467,12 +501,14 @@ impl Quorum {
     fn append_from_leader(&mut self, now: Now, batches: Batches, cx: &mut QuorumContext<'_>) {
         let end = self.log.end();
         for batch in batches {
+            let voters = self.membership.as_ref().and_then(|_| super::voters::voters_in(&batch));
             let (disk, events) = (&mut cx.effects.disk, &mut cx.effects.events);
             if batch.base_offset() != self.log.end()
                 || self.log.append_follower(now, batch, disk, events).is_err()
             {
                 break;
             }
+            voters.into_iter().for_each(|(at, voters)| self.take_voters(now, at, voters, cx));
         }
         if self.log.end() > end {
             self.flush(cx);
@@ -495,6 +531,7 @@ impl Quorum {
         }
         let (disk, events) = (&mut cx.effects.disk, &mut cx.effects.events);
         self.log.truncate_to(now, to, TruncateReason::Diverged, high_watermark, disk, events);
+        self.truncate_voters(now, to, cx);
     }
 
     /// As follower, adopts the leader's high watermark, up to the end of its own flushed log.

@@ -13,7 +13,7 @@
 //! | any | `Follower` | it learns the leader of a newer leader epoch, or of the current one if it knew none |
 //! | any | `Unattached` | it learns of a newer leader epoch without a leader |
 //!
-//! An observer is only ever `Unattached` or `Follower`.
+//! An observer is `Unattached` or `Follower`. A leader that removes itself leads until that is committed (KIP-853).
 //!
 //! A change of leader epoch, vote or leader is written to the `quorum-state` file. The member handles no
 //! further message and sends no reply before that file is flushed.
@@ -25,17 +25,19 @@ use bytes::Bytes;
 
 use super::{
     Quorum,
+    changing::VoterChange,
     high_watermark::{self, VoterProgress},
     snapshot::Download,
     state_file::ElectionState,
 };
 use crate::{
+    config::Release,
     event::{Event, QuorumRole},
     flat::FlatMap,
     museum::Bug,
-    protocol::{fetch::EpochEnd, quorum::ReplicaFetches},
+    protocol::{ErrorCode, fetch::EpochEnd, quorum::ReplicaFetches},
     time::{Instant, Now},
-    units::{LeaderEpoch, NodeId, NodeSet, Offset},
+    units::{DirectoryId, LeaderEpoch, NodeId, NodeSet, Offset},
 };
 
 /// The role of a member, with the data that only this role has.
@@ -110,6 +112,10 @@ pub(super) struct Leader {
     pub(super) voters: FlatMap<NodeId, VoterProgress>,
     /// The observers, each with the time of its last fetch.
     pub(super) observers: FlatMap<NodeId, Instant>,
+    /// The disks of the controllers among them.
+    pub(super) directories: FlatMap<NodeId, DirectoryId>,
+    /// The change of the voters that is under way.
+    pub(super) change: Option<VoterChange>,
     /// The last fetches of all voters and observers, for DescribeQuorum. Each with the end that the leader's log had.
     pub(super) fetches: FlatMap<NodeId, (ReplicaFetches, Offset)>,
     /// The voters that have fetched since the last time that a majority had fetched.
@@ -174,7 +180,11 @@ impl Quorum {
             self.election.leader.is_none(),
             "a voter that knows the leader of an epoch does not vote in it"
         );
-        let until = now.monotonic + self.random_election_timeout();
+        let until = if self.may_campaign() {
+            now.monotonic + self.random_election_timeout()
+        } else {
+            Instant::FOREVER
+        };
         let election = ElectionState { voted: Some(candidate), ..self.election };
         let role = match &self.role {
             Role::Prospective(_) => Role::Prospective(VoteTally::new(self.id, until)),
@@ -196,8 +206,11 @@ impl Quorum {
         self.change_to(role, ElectionState { epoch, voted, leader: Some(leader) });
     }
 
-    /// Starts a pre-vote in the current leader epoch.
+    /// Starts a pre-vote in the current leader epoch. Kafka 3.9 has none, and starts an election.
     pub(super) fn become_prospective(&mut self, now: Now) {
+        if self.config.release == Release::V3_9 {
+            return self.become_candidate(now);
+        }
         assert!(self.may_campaign(), "only voters start elections");
         let until = now.monotonic + self.pre_vote_timeout();
         let tally = VoteTally::new(self.id, until);
@@ -241,8 +254,10 @@ impl Quorum {
             epoch_start: self.log.end(),
             has_begun: false,
             votes,
-            voters: self.peers.ids().map(|voter| (voter, VoterProgress::default())).collect(),
+            voters: self.other_voters().iter().map(|voter| (voter, VoterProgress::default())).collect(),
             observers: FlatMap::new(),
+            directories: FlatMap::new(),
+            change: None,
             fetches: FlatMap::new(),
             fetched: NodeSet::new(),
             majority_until: now.monotonic + self.check_quorum_timeout(),
@@ -260,7 +275,7 @@ impl Quorum {
         let successors = high_watermark::successors(&leader.voters, self.id);
         let role = Role::Resigned(Resigned {
             until: now.monotonic + self.random_election_timeout(),
-            unacknowledged: self.peers.ids().collect(),
+            unacknowledged: self.other_voters(),
             successors,
         });
         self.emit_when_durable(Event::QuorumResigned { epoch: self.election.epoch, lost_majority });
@@ -273,6 +288,7 @@ impl Quorum {
         assert!(election.epoch >= self.election.epoch, "the leader epoch never decreases");
         let was = (self.role(), self.election.epoch, self.leader());
         let led = matches!(self.role, Role::Leader(_));
+        self.end_voter_change(Some(ErrorCode::NotLeaderOrFollower));
         self.role = role;
         self.election = election;
         self.peers.ignore_responses();
@@ -337,7 +353,12 @@ impl Quorum {
 
     /// True for a voter, false for an observer.
     pub(super) fn is_voter(&self) -> bool {
-        self.voters.contains(self.id)
+        self.counts_as_voter(self.id, self.directory())
+    }
+
+    /// The voters besides this member.
+    pub(super) fn other_voters(&self) -> NodeSet {
+        self.voters.without(self.id)
     }
 
     /// True for the voter of a quorum with one voter.

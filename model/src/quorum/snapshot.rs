@@ -14,12 +14,12 @@ use crate::{
     event::{Event, LogStartReason, TruncateReason},
     museum::Bug,
     protocol::{
-        ErrorCode,
+        ErrorCode, Rare,
         fetch::EpochEnd,
         quorum::{FetchSnapshotRequest, FetchSnapshotResponse},
     },
     time::{Instant, Now},
-    units::{LeaderEpoch, NodeId, Offset, TopicPartition},
+    units::{DirectoryId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
 /// The name of a snapshot's file.
@@ -39,11 +39,13 @@ impl Download {
     pub(super) fn next_request(
         &self,
         own: NodeId,
+        directory: DirectoryId,
         epoch: LeaderEpoch,
         max_bytes: u32,
     ) -> FetchSnapshotRequest {
         FetchSnapshotRequest {
             replica: own,
+            directory: Rare(directory),
             current_leader_epoch: epoch,
             snapshot: self.id,
             position: self.bytes.len() as u64,
@@ -110,7 +112,7 @@ impl Snapshots {
         self.stored.last().and_then(|stored| Some((stored.id, stored.bytes.clone()?)))
     }
 
-    fn bytes_of(&self, id: EpochEnd) -> Option<&Bytes> {
+    pub(super) fn bytes_of(&self, id: EpochEnd) -> Option<&Bytes> {
         self.stored.iter().find(|stored| stored.id == id)?.bytes.as_ref()
     }
 
@@ -165,6 +167,7 @@ impl Quorum {
         let id = EpochEnd { epoch, end };
         let newer = self.snapshots.latest_id().is_none_or(|latest| latest.end < end) && !bytes.is_empty();
         if newer && self.snapshots.taking.is_none() && self.snapshots.installing.is_none() {
+            let bytes = super::voters::with_voters(self.delivered_voters.as_ref(), bytes);
             self.snapshots.taking = Some(self.write_snapshot(id, bytes, cx));
         }
     }
@@ -238,6 +241,7 @@ impl Quorum {
     /// the records that the snapshot covers.
     pub(super) fn start_at_snapshot(&mut self, now: Now, id: EpochEnd, cx: &mut QuorumContext<'_>) {
         self.replace_log_by(now, id, cx);
+        self.take_snapshot_voters(now, id, cx);
         self.raise_high_watermark(id.end, false, cx);
     }
 
@@ -316,7 +320,7 @@ impl Quorum {
     ) -> FetchSnapshotResponse {
         let piece = self.read_piece(request);
         if piece.is_ok() {
-            self.note_fetch(now, request.replica, None);
+            self.note_fetch(now, request.replica, *request.directory, None);
         }
         let error = piece.as_ref().err().copied();
         let (size, bytes) = piece.unwrap_or_default();

@@ -39,7 +39,10 @@ impl Quorum {
     }
 
     fn waits_for_disk(&self) -> bool {
-        self.state_file.is_busy() || self.flushing.is_some() || self.snapshots.is_installing()
+        self.state_file.is_busy()
+            || self.flushing.is_some()
+            || self.snapshots.is_installing()
+            || self.is_finding_voters()
     }
 
     fn handle_message(&mut self, now: Now, inbound: Inbound, cx: &mut QuorumContext<'_>) {
@@ -56,6 +59,9 @@ impl Quorum {
     fn handle_request(&mut self, now: Now, caller: Caller, request: &Request, cx: &mut QuorumContext<'_>) {
         let response = match request {
             Request::Fetch(request) => return self.on_fetch(now, caller, request, cx),
+            Request::AddRaftVoter(_) | Request::RemoveRaftVoter(_) => {
+                return self.on_voter_change(now, caller, request, cx);
+            }
             Request::Vote(request) => Response::Vote(self.on_vote(now, request)),
             Request::BeginQuorumEpoch(request) => {
                 Response::BeginQuorumEpoch(self.on_begin_quorum_epoch(now, request))
@@ -97,6 +103,10 @@ impl Quorum {
                     resigned.unacknowledged.remove(from);
                 }
             }
+            Response::ApiVersions(_) if kind == PeerRequest::ApiVersions => {
+                self.on_new_voter_answers(now, from, cx)
+            }
+            _ if kind == PeerRequest::Join => {}
             _ => self.peers.pause(from, now.monotonic + self.config.retry_backoff),
         }
     }
@@ -119,6 +129,7 @@ impl Quorum {
         }
         self.request_votes(now, cx);
         self.adopt_high_watermark(cx);
+        self.join_voters(now, cx);
         self.fetch(now, cx);
         self.run_leader(now, cx)
     }

@@ -143,6 +143,7 @@ pub fn a_voter_refuses_a_candidate_with_a_shorter_log() {
         cluster.world.crash(active);
         let next = epoch(&cluster, voter).next().next();
         let request = VoteRequest {
+            voter_directory: Default::default(),
             epoch: next,
             candidate: others[1],
             last: EpochEnd { epoch: epoch(&cluster, voter), end: Offset(end.0 - less) },

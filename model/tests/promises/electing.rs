@@ -264,8 +264,14 @@ pub fn a_heartbeat_with_a_former_broker_epoch_is_refused() {
     let mut cluster = Cluster::of(2, &[]);
     let beat = |cluster: &mut Cluster, broker_epoch: BrokerEpoch| {
         let (metadata_end, want_fence, want_shutdown) = (Offset(0), true, false);
-        let request =
-            BrokerHeartbeatRequest { broker: B2, broker_epoch, metadata_end, want_fence, want_shutdown };
+        let request = BrokerHeartbeatRequest {
+            offline_log_dirs: Default::default(),
+            broker: B2,
+            broker_epoch,
+            metadata_end,
+            want_fence,
+            want_shutdown,
+        };
         match cluster.ask_for(200, C1, Request::BrokerHeartbeat(request)) {
             Some(Response::BrokerHeartbeat(response)) => response.result.err(),
             other => panic!("expected a BrokerHeartbeat response: {other:?}"),

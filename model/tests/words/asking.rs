@@ -82,6 +82,7 @@ pub fn request(names: &Book, words: &Words<'_>) -> Request {
         "vote" => {
             let candidate = names.node_named(words.get("candidate").expect("candidate= is missing"));
             Request::Vote(VoteRequest {
+                voter_directory: Default::default(),
                 epoch: LeaderEpoch(words.number("epoch").expect("epoch= is missing")),
                 candidate: candidate.expect("candidate= must name a controller"),
                 last: EpochEnd {
@@ -152,7 +153,11 @@ fn fetch(names: &Book, partition: PartitionRef, words: &Words<'_>) -> FetchReque
         max_bytes: 1 << 20,
     };
     FetchRequest {
-        replica: words.get("replica").map(|name| ReplicaState { replica: node(name), broker_epoch: None }),
+        replica: words.get("replica").map(|name| ReplicaState {
+            directory: Default::default(),
+            replica: node(name),
+            broker_epoch: None,
+        }),
         max_wait: Duration::from_millis(words.number("wait").unwrap_or(0)),
         min_bytes: 1,
         max_bytes: 1 << 20,

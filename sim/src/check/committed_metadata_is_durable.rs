@@ -50,7 +50,8 @@ fn judge(scene: Scene<'_>, found: &mut Found) {
     if committed.0 == 0 {
         return;
     }
-    let copies = quorum.voters.iter().filter_map(|voter| log.replica(voter.node));
+    let members = quorum.members();
+    let copies = log.replicas.iter().filter(|replica| members.contains(replica.node));
     let durable = copies.clone().filter(|replica| {
         // A snapshot has the records from before the log start.
         let has = replica.opaque || replica.flushed.max(replica.start) >= committed;
@@ -64,10 +65,7 @@ fn judge(scene: Scene<'_>, found: &mut Found) {
         let flushed = copies.map(|replica| format!("{} to {}", Name(n, replica.node), replica.flushed));
         Violation::new(
             Finding::MetadataNotDurable,
-            format!(
-                "committed metadata is flushed to disk by only {durable} of {} voters",
-                quorum.voters.len()
-            ),
+            format!("committed metadata is flushed to disk by only {durable} of {} voters", members.len()),
         )
         .in_partition(log.id)
         .line(Label::Committed, format!("up to {committed}"))

@@ -114,7 +114,7 @@ impl Inspect for CompactionKeepsNewest {
             let wrong = match event {
                 Event::LogCleaning { to, .. } => {
                     let retention = log.config().delete_retention_ms;
-                    let before = read(inside.disk, log, *to);
+                    let before = read(inside.disk_of(id), log, *to);
                     let cleaning = before.map(|before| Compaction {
                         to: *to,
                         began: inside.now.wall,
@@ -131,7 +131,7 @@ impl Inspect for CompactionKeepsNewest {
                     let whole = matches!(event, Event::LogCleaned { .. });
                     let floor = self.floors.get(&key).copied().unwrap_or_default();
                     self.under_way.remove(&key).and_then(|cleaning| {
-                        let after = read(inside.disk, log, cleaning.to)?;
+                        let after = read(inside.disk_of(id), log, cleaning.to)?;
                         cleaning.wrong(&after, log.start().max(floor), whole)
                     })
                 }

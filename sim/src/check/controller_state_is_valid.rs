@@ -55,7 +55,9 @@ impl Check for ControllerStateIsValid {
             {
                 let forbidden = |partition: &Partition| {
                     // KIP-966: once ISR and ELR are empty, the last known leader may be elected uncleanly.
-                    let last = scene.setup.elr.then(|| last_leader(partition)).flatten();
+                    let last = (scene.setup.elr || scene.setup.elr_changes)
+                        .then(|| last_leader(partition))
+                        .flatten();
                     !partition.rules.may_be_unclean() && (last.is_none() || last != state.leader)
                 };
                 if scene.cluster.partition(*partition).is_some_and(forbidden) {
@@ -146,7 +148,7 @@ fn wrong(
             "the ELR is not empty although min.insync.replicas are in the ISR".into(),
         ));
     }
-    if !elr && state.isr.is_empty() {
+    if !elr && !scene.setup.elr_changes && state.isr.is_empty() {
         return Some((Finding::EmptyIsr, None, "the ISR is empty".into()));
     }
     if let Some(leader) = state.leader {

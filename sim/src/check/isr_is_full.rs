@@ -30,7 +30,10 @@ impl Check for IsrIsFull {
                 let leaving = scene.cluster.broker(*node).is_some_and(|broker| broker.leaving);
                 let waits =
                     partition.replica(*node).is_some_and(|replica| partition.stops_readers(replica.end));
-                scene.cluster.serves(*node) && !leaving && !waits && !state.isr.contains(*node)
+                scene.cluster.serves_replica(*node, partition.id)
+                    && !leaving
+                    && !waits
+                    && !state.isr.contains(*node)
             };
             let out: NodeSet = state.replicas.iter().copied().filter(stays).collect();
             if out.is_empty() {

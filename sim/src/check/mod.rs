@@ -102,6 +102,15 @@ mod watches_fire_before_new_data;
 mod deposed_controllers_change_nothing;
 mod brokers_obey_newest_controller;
 mod zookeeper_elects_leader;
+mod reassignments_keep_min_insync;
+mod only_lagging_replicas_are_throttled;
+mod dynamic_settings_apply;
+mod failed_directory_takes_only_its_replicas;
+mod brokers_support_the_features;
+mod failed_directories_are_noticed;
+mod log_moves_end;
+mod reassignments_end;
+mod operators_finish;
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
@@ -249,6 +258,11 @@ checks! {
     mirror_skips_nothing
     stores_count_once
     quotas_are_kept
+    reassignments_keep_min_insync
+    only_lagging_replicas_are_throttled
+    dynamic_settings_apply
+    failed_directory_takes_only_its_replicas
+    brokers_support_the_features
     nodes_stay_up
     quorum_elects_leader
     zookeeper_elects_leader
@@ -257,8 +271,11 @@ checks! {
     brokers_are_unfenced
     metadata_converges
     shutdown_completes
+    failed_directories_are_noticed
+    log_moves_end
     partitions_have_leaders
     isr_is_full
+    reassignments_end
     writes_complete
     writes_are_available
     coordinators_are_there
@@ -267,4 +284,5 @@ checks! {
     consumers_reach_the_end
     clients_recover
     clients_make_progress
+    operators_finish
 }

@@ -18,8 +18,10 @@ pub(super) fn check() -> Box<dyn Check> {
 
 /// Whether a replica that may lead is on an unfenced broker.
 pub(super) fn can_be_led(scene: Scene<'_>, partition: &Partition) -> bool {
-    let serves =
-        |node| scene.cluster.serves(node) && !scene.cluster.broker(node).is_some_and(|broker| broker.leaving);
+    let serves = |node| {
+        scene.cluster.serves_replica(node, partition.id)
+            && !scene.cluster.broker(node).is_some_and(|broker| broker.leaving)
+    };
     partition.candidates().any(serves)
         || (partition.rules.unclean
             && partition.truth.as_ref().is_some_and(|state| state.replicas.iter().any(|node| serves(*node))))

@@ -17,8 +17,7 @@ pub(super) fn check() -> Box<dyn Check> {
 
 /// Whether enough voters run to elect a leader.
 pub(super) fn can_elect(scene: Scene<'_>) -> bool {
-    let quorum = &scene.cluster.quorum;
-    quorum.voters.iter().filter(|voter| voter.process.is_running()).count() >= quorum.majority()
+    scene.cluster.quorum.can_elect()
 }
 
 impl Check for QuorumElectsLeader {

@@ -1,6 +1,7 @@
 //! Does a quorum leader without a majority step down? (`WB-Raft-Lease`)
 
 use trial_model::{
+    event::{Event, EventKind, QuorumRole},
     time::Instant,
     units::{LeaderEpoch, NodeId},
 };
@@ -10,7 +11,7 @@ use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_leader_has_majority",
     "WB-Raft-Lease",
-    "A quorum leader steps down when no majority has fetched from it for the check-quorum time.",
+    "A quorum leader steps down when no majority has fetched from it for the check-quorum time. The only voter never does.",
 )
 .only_under(Coordination::KRaft);
 
@@ -18,6 +19,8 @@ pub(super) const INFO: CheckInfo = safety(
 #[derive(Default)]
 struct QuorumLeaderHasMajority {
     lonely: Vec<(NodeId, LeaderEpoch, Instant)>,
+    /// The only voter that has resigned, with the number of its process. That is right only before a shutdown.
+    resigned: Option<(NodeId, u32)>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -26,15 +29,32 @@ pub(super) fn check() -> Box<dyn Check> {
 
 impl Check for QuorumLeaderHasMajority {
     fn hears(&self) -> Hears {
-        Hears { ticks: true, ..Hears::default() }
+        Hears { after: &[EventKind::QuorumRoleChanged], ticks: true, ..Hears::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        let (node, quorum) = (scene.node, &scene.cluster.quorum);
+        let (Event::QuorumRoleChanged { role, epoch, .. }, Some(voter)) = (event, quorum.voter(node)) else {
+            return;
+        };
+        let process = Some((node, voter.process.lives));
+        match role {
+            QuorumRole::Resigned if quorum.members_for(node).iter().eq([node]) => self.resigned = process,
+            QuorumRole::Leader if self.resigned == process => found.report(INFO.name, |n| {
+                let what = format!("{} has resigned although it is the only voter", Name(n, node));
+                Violation::new(Finding::OnlyVoterResigns, what)
+                    .by(node)
+                    .line(Label::Leader, format!("again in epoch {epoch}"))
+            }),
+            _ => {}
+        }
     }
 
     fn tick(&mut self, scene: Scene<'_>, found: &mut Found) {
         let quorum = &scene.cluster.quorum;
         for voter in &quorum.voters {
             let known = self.lonely.iter().position(|(node, ..)| *node == voter.node);
-            let lonely =
-                voter.process.is_running() && quorum.leads(voter) && quorum.with(voter) < quorum.majority();
+            let lonely = voter.process.is_running() && quorum.leads(voter) && !quorum.is_followed(voter);
             if !lonely {
                 known.map(|at| self.lonely.swap_remove(at));
                 continue;

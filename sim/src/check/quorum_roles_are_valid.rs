@@ -2,7 +2,7 @@
 
 use trial_model::{
     event::{Event, EventKind, QuorumRole},
-    units::{NodeRole, NodeSet},
+    units::NodeRole,
 };
 
 use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
@@ -73,15 +73,15 @@ fn wrong(scene: Scene<'_>, event: &Event) -> Option<(Finding, String)> {
                         matches!(before.role, QuorumRole::Candidate | QuorumRole::Leader)
                             && before.epoch == *epoch
                     });
-                    (!stood && quorum.voters.len() > 1)
+                    (!stood && quorum.members_for(node).len() > 1)
                         .then(|| (Finding::LeaderWasNoCandidate, "it leads but was no candidate".into()))
                 }
                 _ => None,
             }
         }
         Event::QuorumLeaderElected { votes, .. } => {
-            let voters: NodeSet = quorum.voters.iter().map(|voter| voter.node).collect();
-            let enough = votes.len() >= quorum.majority() && votes.is_subset(&voters);
+            let voters = quorum.members_for(node);
+            let enough = votes.len() > voters.len() / 2 && votes.is_subset(&voters);
             (!enough).then(|| {
                 (
                     Finding::ElectedByMinority,

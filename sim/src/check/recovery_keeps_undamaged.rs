@@ -1,7 +1,7 @@
 //! Does a damaged file cost a broker no more than its damaged batches? (`WB-Damage`)
 
 use trial_model::{
-    disk::{Dir, FileKind, FileName, Suffix},
+    disk::{Dir, DiskId, FileKind, FileName, Suffix},
     event::{BrokerState, Event, EventKind},
     log::checkpoints::decode_offsets,
     units::{NodeId, NodeSet, Offset, TopicPartition},
@@ -73,11 +73,21 @@ impl Inspect for RecoveryKeepsUndamaged {
             match *event {
                 // The first event of a broker. It has read nothing yet.
                 Event::BrokerStateChanged { state: BrokerState::Recovery } => {
-                    let damaged =
-                        self.files.iter().filter(|(owner, _)| *owner == node).map(|(_, file)| *file);
-                    let damaged: Vec<FileName> = damaged.collect();
-                    self.must_keep
-                        .extend(logs_to_keep(inside.disk, &damaged).map(|(id, log)| ((node, id), log)));
+                    let mut seen = Vec::new();
+                    for (id, disk) in
+                        (0..).map(DiskId).zip([inside.disk].into_iter().chain(inside.other_disks))
+                    {
+                        let damaged =
+                            self.files.iter().filter(|(owner, file)| (*owner, file.disk) == (node, id));
+                        let damaged: Vec<FileName> =
+                            damaged.map(|(_, file)| file.on(DiskId::FIRST)).collect();
+                        for (id, log) in logs_to_keep(disk, &damaged) {
+                            // A move has left two copies, and the broker keeps one of them.
+                            let log = if seen.contains(&id) { Vec::new() } else { log };
+                            self.must_keep.insert((node, id), log);
+                            seen.push(id);
+                        }
+                    }
                 }
                 Event::Recovered { partition: id, start, end, .. } => {
                     let Some(before) = self.must_keep.remove(&(node, id)) else { continue };
@@ -98,7 +108,7 @@ fn compare(
     before: &[StoredBatch],
     found: &mut Found,
 ) {
-    let lost = lost(inside.disk, id, start, end, before);
+    let lost = lost(inside.disk_of(id), id, start, end, before);
     let (Some((from, to)), Some(last)) = (lost.first(), before.last()) else { return };
     let node = inside.node;
     found.report(INFO.name, |n| {

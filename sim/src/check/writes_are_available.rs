@@ -49,7 +49,7 @@ impl Check for WritesAreAvailable {
             let healthy = alive
                 && !scene.excuses_waiting(INFO.name, sent.node)
                 && is_writable(scene, known)
-                && known.candidates().any(|node| scene.cluster.serves(node));
+                && known.candidates().any(|node| scene.cluster.serves_replica(node, known.id));
             if !healthy
                 || waited < patience
                 || self.reported.contains(&partition.id)

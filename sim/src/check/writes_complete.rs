@@ -21,7 +21,8 @@ pub(super) fn check() -> Box<dyn Check> {
 /// Whether a partition has enough serving replicas for acks=all. The partition need not have a leader.
 pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(state) = &partition.truth else { return false };
-    let serving = state.replicas.iter().filter(|node| scene.cluster.serves(**node)).count();
+    let serving =
+        state.replicas.iter().filter(|node| scene.cluster.serves_replica(**node, partition.id)).count();
     !partition.deleted && serving >= partition.min_insync()
 }
 

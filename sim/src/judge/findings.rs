@@ -251,6 +251,7 @@ findings! {
     }
     quorum_leader_has_majority {
         QuorumLeaderAlone "{node} leads the quorum although no majority follows it" ["leader" "alone" "voters"]
+        OnlyVoterResigns "{node} resigns although it is the only voter" []
     }
     snapshot_covers_log_start {
         SnapshotUnreadable "the metadata snapshot of {node} to cannot be read" ["snapshot" "file"]
@@ -405,6 +406,24 @@ findings! {
         NotThrottledAboveQuota "{node} does not hold a client to its quota" []
         ServedWhileThrottled "{node} serves a connection that it has throttled" []
     }
+    reassignments_keep_min_insync {
+        MoveShrinksIsr "a reassignment takes the ISR of {partition} below min.insync.replicas" []
+    }
+    only_lagging_replicas_are_throttled {
+        ConsumerThrottledAsReplica "{node} throttles a consumer like a replica" []
+        InSyncReplicaThrottled "{node} throttles a replica that is in sync" []
+    }
+    dynamic_settings_apply {
+        SettingIgnored "{node} ignores a setting" []
+        RemovedSettingStays "{node} keeps a setting that was removed" []
+    }
+    failed_directory_takes_only_its_replicas {
+        HealthyReplicaOffline "{node} takes a replica offline whose directory works" []
+        OfflineReplicaCreatedAgain "{node} creates an offline replica again" []
+    }
+    brokers_support_the_features {
+        BrokerTooOld "{node} serves and does not support a feature" []
+    }
     nodes_stay_up {
         DiskFailsAfterEachStart "{node} ends itself after each start" []
     }
@@ -431,12 +450,25 @@ findings! {
     shutdown_completes {
         StillShuttingDown "{node} is still shutting down" ["broker" "leads"]
     }
+    failed_directories_are_noticed {
+        FailedDirectoryUnknown "the controllers do not know of a failed directory" []
+        OfflineReplicaInService "an offline replica of {partition} is in sync" []
+    }
+    log_moves_end {
+        LogMoveNeverEnds "{node} never ends the copy of a log" []
+        ReplicaInOtherDirectory "the controllers have a replica in another directory" []
+    }
     partitions_have_leaders {
         NoLeaderElected "{partition} is led by nobody, which does not lead it" ["controller" "replicas" "since"]
         LeaderDoesNotLead "{partition} is led by {node}, which does not lead it" ["controller" "replicas" "since"]
     }
     isr_is_full {
         ReplicaStaysOutOfSync "of {partition} serve and are not in its ISR" ["outside" "leader" "since"]
+    }
+    reassignments_end {
+        MoveWaitsNeedlessly "a reassignment waits for a replica that it does not add" []
+        MoveNeverEnds "a reassignment never ends" []
+        MovedReplicaStays "{node} keeps a replica that was moved away" []
     }
     writes_complete {
         WriteUnanswered "{detail} of {partition} waits for its answer since" ["waits" "leader" "log"]
@@ -474,6 +506,9 @@ findings! {
         GroupStandsStill "{group} commits nothing" []
         ConsumerStandsStill "{node} reads nothing new" []
         OperatorUnanswered "{node} gets no answer" []
+    }
+    operators_finish {
+        WorkNeverEnds "{node} never finishes its work" []
     }
     no_loss {
         RecordsNotMirrored "acknowledged records are missing in a second cluster" []

@@ -27,13 +27,16 @@ use crate::trace::{
 };
 
 const TICK: Duration = Duration::from_millis(100);
+/// How long a broker remembers what it has copied for throttled replicas, by default.
+const THROTTLE_WINDOWS: Duration = Duration::from_secs(11);
 /// The liveness checks that wait for clients, whose timeouts can be longer than the settle phase.
-const HELD_UP_BY_CLIENTS: [&str; 6] = [
+const HELD_UP_BY_CLIENTS: [&str; 7] = [
     "clients_make_progress",
     "clients_recover",
     "consumers_reach_the_end",
     "groups_become_stable",
     "no_hanging_transactions",
+    "operators_finish",
     "writes_complete",
 ];
 
@@ -258,6 +261,12 @@ impl Judge {
             Some(_) if !self.violations().is_empty() => Recovery::Failed,
             // Throttled clients still work, so a follower may lag for a moment.
             Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
+            // A throttled move takes the time that the operator has chosen.
+            Some(_)
+                if self.cluster.replica_throttled.is_some_and(|last| at.since(last) < THROTTLE_WINDOWS) =>
+            {
+                Recovery::WaitsForClients
+            }
             // All else that is missing can follow from this.
             Some("brokers_are_unfenced" | "zookeeper_elects_leader") => Recovery::WaitsForSessions,
             // The session of the last controller has to expire first.

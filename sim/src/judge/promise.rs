@@ -102,10 +102,20 @@ pub struct Inside<'a> {
     pub state: &'a Node,
     /// Its disk, including the page cache, before the disk operations of this step.
     pub disk: &'a Disk,
+    /// The other disks of a broker with several log directories.
+    pub other_disks: &'a [Disk],
     /// The time on its clocks.
     pub now: Now,
     /// The events of the step.
     pub events: &'a [Event],
+}
+
+impl<'a> Inside<'a> {
+    /// The disk that has the log of a partition.
+    pub fn disk_of(&self, partition: TopicPartition) -> &'a Disk {
+        let Node::Broker(broker) = self.state else { return self.disk };
+        broker.disk_of(partition).index().checked_sub(1).map_or(self.disk, |index| &self.other_disks[index])
+    }
 }
 
 impl Scene<'_> {

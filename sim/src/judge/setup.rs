@@ -275,8 +275,10 @@ pub struct JudgeSetup {
     pub topics: Vec<(String, TopicRules)>,
     /// The rules of every other topic.
     pub topic_defaults: TopicRules,
-    /// Whether eligible leader replicas are on (KIP-966).
+    /// Whether eligible leader replicas are on during the whole run (KIP-966).
     pub elr: bool,
+    /// Whether an operator turns them on or off.
+    pub elr_changes: bool,
     /// Whether transactions may follow the rules before `transaction.version` 2.
     pub old_transactions: bool,
     /// The checks to run, by name; all of them if `None`.

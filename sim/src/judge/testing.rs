@@ -2,6 +2,7 @@
 //! few clients had emitted them.
 
 mod clients;
+mod operators;
 mod transactions;
 mod zookeeper;
 

@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use trial_model::config::MetadataVersion;
 use trial_model::units::NodeId;
 
 pub use super::racks::{RackLinks, Racks};
@@ -448,9 +449,10 @@ impl Scenario {
         self.admin_actions().filter_map(AdminAction::change)
     }
 
-    /// Whether admin clients change the level of a feature.
+    /// Whether admin clients change the level of a feature, or the cluster begins with those of an older version.
     pub fn changes_features(&self) -> bool {
-        self.admin_changes().any(|change| change == ClusterChange::Features)
+        self.admin_changes().any(|change| matches!(change, ClusterChange::Feature(_)))
+            || self.topology.first_metadata_version() < MetadataVersion::NEWEST
     }
 
     /// The topics that admin clients create.

@@ -8,7 +8,10 @@
 
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
-use trial_model::units::NodeId;
+use trial_model::{
+    protocol::features::{ELIGIBLE_LEADERS, Feature},
+    units::NodeId,
+};
 
 use super::file::{Config, Topology};
 
@@ -33,7 +36,12 @@ pub fn of_silent_controllers(topology: &Topology) -> Option<u32> {
 /// have different values, because the value of the first active controller applies. Without eligible leader replicas,
 /// they differ if the brokers have different values.
 pub fn of_cluster(topology: &Topology) -> RangeInclusive<u32> {
-    let (set, otherwise) = if has_elr(topology) {
+    with_elr(topology, has_elr(topology))
+}
+
+/// The same, for a time at which the cluster has eligible leader replicas or has none.
+pub fn with_elr(topology: &Topology, has_elr: bool) -> RangeInclusive<u32> {
+    let (set, otherwise) = if has_elr {
         (set_for_controllers(topology), of_silent_controllers(topology))
     } else {
         (set_for_brokers(topology), None)
@@ -56,9 +64,11 @@ pub fn note(topology: &Topology) -> Option<String> {
     Some(format!("`{KEY}={ignored}` of brokers has no effect: {decided}"))
 }
 
-/// Whether the cluster has eligible leader replicas. They need KRaft.
+/// Whether the cluster begins with eligible leader replicas. They need KRaft.
 pub fn has_elr(topology: &Topology) -> bool {
     !topology.has_zookeeper()
+        && Feature::named(ELIGIBLE_LEADERS)
+            .is_some_and(|it| it.first_level(topology.first_metadata_version()) > 0)
         && topology.controller_config.get(ELR).is_none_or(|setting| setting.0 != "false")
 }
 

@@ -11,6 +11,7 @@
 //! - `adding`: faults that tests add in code.
 //! - `racks`: the racks of the brokers.
 //! - `coordination`: KRaft or ZooKeeper.
+//! - `versions`: the versions of Kafka with which a cluster begins.
 //! - `second_cluster`, `failover`: a second cluster with a mirror, and the clients that move there.
 //! - `min_insync`: which `min.insync.replicas` applies.
 
@@ -24,6 +25,7 @@ pub mod faults;
 pub mod operations;
 pub mod expect;
 pub mod values;
+mod versions;
 pub mod names;
 mod adding;
 pub mod racks;

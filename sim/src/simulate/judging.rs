@@ -8,7 +8,7 @@ use trial_model::{
     node::Role,
     processor::ProcessingGuarantee,
     producer::MOST_IN_FLIGHT,
-    protocol::{produce::Acks, transactions::IsolationLevel},
+    protocol::{features::ELIGIBLE_LEADERS, produce::Acks, transactions::IsolationLevel},
     quota::QuotaWindows,
     threads::ThreadCounts,
     transaction::TRANSACTIONS_TOPIC,
@@ -47,14 +47,9 @@ pub(super) fn judge_setup(
     let (mut broker, mut controller) = (BrokerConfig::default(), ControllerConfig::default());
     apply(&topology.broker_config, None, |key, value| broker.set(key, value).is_ok());
     apply(&topology.controller_config, None, |key, value| controller.set(key, value).is_ok());
-    let (least, most) = min_insync::of_cluster(topology).into_inner();
-    let defaults = TopicRules {
-        min_insync: least as usize,
-        most_insync: most as usize,
-        unclean: controller.unclean_leader_election_enable,
-        unclean_on_request: false,
-        delete_retention: broker.log_cleaner_delete_retention_ms,
-    };
+    let elr_changes =
+        scenario.admin_changes().any(|change| change == ClusterChange::Feature(ELIGIBLE_LEADERS));
+    let defaults = default_rules(scenario, &broker, &controller, elr_changes);
     let topics = all_topic_rules(scenario, &broker, &defaults);
     let named: BTreeSet<String> = scenario
         .properties
@@ -75,7 +70,8 @@ pub(super) fn judge_setup(
             .collect(),
         topics,
         topic_defaults: defaults,
-        elr: controller.eligible_leader_replicas_enable && !topology.has_zookeeper(),
+        elr: controller.eligible_leader_replicas_enable && min_insync::has_elr(topology) && !elr_changes,
+        elr_changes,
         old_transactions: has_old_transactions(scenario, all_nodes),
         only: (!named.is_empty()).then_some(named),
         demanded: scenario.expect.violated().iter().map(|check| check.0.into()).collect(),
@@ -86,6 +82,43 @@ pub(super) fn judge_setup(
         patience: patience(scenario, &broker, &controller),
         keep: 0,
     }
+}
+
+/// The rules of a topic without settings of its own, with all defaults that operators give the brokers.
+fn default_rules(
+    scenario: &Scenario,
+    broker: &BrokerConfig,
+    controller: &ControllerConfig,
+    elr_changes: bool,
+) -> TopicRules {
+    let with = |has_elr: bool| {
+        let (least, most) = min_insync::with_elr(&scenario.topology, has_elr).into_inner();
+        TopicRules {
+            min_insync: least as usize,
+            most_insync: most as usize,
+            unclean: controller.unclean_leader_election_enable,
+            unclean_on_request: false,
+            delete_retention: broker.log_cleaner_delete_retention_ms,
+        }
+    };
+    let has_elr = min_insync::has_elr(&scenario.topology);
+    let mut rules = with(has_elr).or(&with(has_elr != elr_changes));
+    for change in scenario.admin_changes() {
+        let ClusterChange::BrokerSettings(config) = change else { continue };
+        let mut changed = broker.clone();
+        config
+            .iter()
+            .for_each(|(key, value)| value.iter().for_each(|value| drop(changed.set(key, &value.0))));
+        let topic = trial_model::config::TopicConfig::of_broker(&changed);
+        if config.contains_key("min.insync.replicas") {
+            let count = topic.min_insync_replicas as usize;
+            (rules.min_insync, rules.most_insync) =
+                (rules.min_insync.min(count), rules.most_insync.max(count));
+        }
+        rules.unclean |= topic.unclean_leader_election_enable;
+        rules.delete_retention = rules.delete_retention.min(topic.delete_retention_ms);
+    }
+    rules
 }
 
 fn quota_windows(topology: &file::Topology) -> Vec<(NodeId, QuotaWindows)> {
@@ -283,6 +316,11 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
     // A client that starts talks to several nodes, one after the other.
     let answers =
         (topology.network.latency.max.0 + topology.disk.write.max.0 + topology.disk.flush.max.0) * 20;
+    let expirations = scenario.admin_changes().filter_map(|change| match change {
+        ClusterChange::BrokerSettings(it) => it.get("producer.id.expiration.ms")?.as_ref()?.0.parse().ok(),
+        _ => None,
+    });
+    let expirations = expirations.map(Duration::from_millis);
     Patience {
         progress: defaults.progress + answers + broker.group_initial_rebalance_delay_ms,
         check_quorum: controller.controller_quorum_fetch_timeout_ms * 3
@@ -290,7 +328,7 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
             + writes_epoch
             + backlog.unwrap_or_default(),
         delivery: delivery.max().map_or(defaults.delivery, |longest| longest + Duration::from_secs(30)),
-        producer_expiration: broker.producer_id_expiration_ms,
+        producer_expiration: expirations.fold(broker.producer_id_expiration_ms, Duration::min),
         clocks: clock_shifts(scenario),
         ..defaults
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use trial_model::{
     config::{ConsumerConfig, GroupProtocolChoice},
     node::Role,
+    protocol::admin::AdminRequest,
     time::Instant,
     units::NodeId,
 };
@@ -104,6 +105,11 @@ fn time_of_polls(it: &file::Consumer, config: &ConsumerConfig) -> Duration {
 }
 
 fn of_operator(scenario: &Scenario, it: &file::Admin, recovery: Duration) -> Option<WorkPlan> {
+    // Work of several requests takes as long as the cluster needs. `operators_finish` judges it.
+    let mut actions = it.steps.iter().map(|step| &step.act).chain(&it.ops);
+    if actions.any(|action| matches!(action.request(), AdminRequest::Procedure(_))) {
+        return None;
+    }
     let mut steps: Vec<Instant> = it.steps.iter().map(|step| Instant::ZERO + step.at.0).collect();
     steps.sort_unstable();
     let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;

@@ -109,6 +109,10 @@ pub fn is_echo(event: &Event) -> bool {
         | Event::FeatureLevelChanged { active, .. }
         | Event::ReplicasMoved { active, .. }
         | Event::QuotaChanged { active, .. }
+        | Event::DirectoryAssigned { active, .. }
+        | Event::DirectoriesOnline { active, .. }
+        | Event::BrokerUnregistered { active, .. }
+        | Event::SettingChanged { active, .. }
         | Event::ProducerIdsAllocated { active, .. } => !active,
         _ => false,
     }

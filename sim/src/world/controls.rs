@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use trial_model::{machine::Input, units::NodeId};
+use trial_model::{command::NodeCommand, machine::Input, units::NodeId};
 
 use super::{
     Life, NodeIndex, World,
@@ -43,15 +43,28 @@ impl World {
             }
             Control::DriftClock(node, ppm) => self.drift_clock(self.index_of(node), ppm),
             Control::BeginDisk(node, id, fault) => self.begin_disk_fault(self.index_of(node), id, fault),
+            Control::BeginDir(node, dir, id, fault) => {
+                let index = self.index_of(node);
+                if let Some(disk) = self.slots[index].disk_named(&dir) {
+                    self.slots[index].disks.one(disk).begin(now, id, fault);
+                }
+            }
+            Control::Upgrade { node, to, .. } => {
+                let index = self.index_of(node);
+                self.slots[index].install(to);
+                self.apply(Control::Tell(node, NodeCommand::Shutdown));
+            }
             Control::DamageFile(node, id, wanted) => {
                 let index = self.index_of(node);
                 let slot = &mut self.slots[index];
-                let damaged = slot.disk.damage(id, wanted, slot.life != Life::Down);
+                let damaged = slot.disks.damage(id, wanted, slot.life != Life::Down);
                 self.say_damaged(node, damaged);
             }
             Control::EndDisk(node, id) => {
                 let index = self.index_of(node);
-                self.slots[index].disk.end(id, now);
+                for disk in self.slots[index].disks.each() {
+                    disk.end(id, now);
+                }
                 self.look_at_disk(index);
             }
             Control::BeginLink(id, fault) => self.network.begin(id, fault),
@@ -120,11 +133,11 @@ impl World {
             slot.stop();
             match how {
                 Stop::PowerLoss => {
-                    slot.disk.power_lost(now);
+                    slot.disks.each().for_each(|disk| disk.power_lost(now));
                     self.network.power_lost(now, node);
                 }
                 Stop::Crash | Stop::Halted(_) => {
-                    slot.disk.process_died(now);
+                    slot.disks.each().for_each(|disk| disk.process_died(now));
                     self.network.process_stopped(now, node);
                 }
             }
@@ -135,14 +148,15 @@ impl World {
             return;
         } else if how == Stop::PowerLoss {
             // The process has ended already, and its machine loses its power now.
-            slot.disk.power_lost(now);
+            slot.disks.each().for_each(|disk| disk.power_lost(now));
             self.network.power_lost(now, node);
         }
         if lost_disk {
-            self.slots[index].disk.replaced(now);
+            self.slots[index].disks.each().for_each(|disk| disk.replaced(now));
+            self.slots[index].replacements += 1;
         }
         self.say(WorldEvent::NodeStopped { node, how, lost_disk });
-        let damaged = self.slots[index].disk.damage_closed_files();
+        let damaged = self.slots[index].disks.damage_closed_files();
         self.say_damaged(node, damaged);
         self.director.stopped(now, node, how, &self.names);
     }
@@ -177,7 +191,7 @@ impl World {
         let now = self.now;
         let slot = &mut self.slots[index];
         let node = slot.id;
-        let hit = slot.disk.begin(now, id, fault);
+        let hit = slot.disks.begin(now, id, fault);
         self.look_at_disk(index);
         if matches!(fault, DiskFault::LyingFlush | DiskFault::BitRot(_) | DiskFault::BitRotOfRead(_)) {
             self.say(WorldEvent::DiskDamaged { node, hit, done: None });
@@ -191,7 +205,7 @@ impl World {
     }
 
     pub(super) fn look_at_disk(&mut self, index: NodeIndex) {
-        if let Some(due) = self.slots[index].disk.next_due() {
+        if let Some(due) = self.slots[index].disks.next_due() {
             self.look_at(index, due);
         }
     }

@@ -357,8 +357,9 @@ impl World {
             && concerned != 0
         {
             let now = slot.clock.now(self.now);
+            let (disk, other_disks) = (&slot.disks.first, &slot.disks.others[..]);
             let inside =
-                Inside { node: slot.id, state: node, disk: &slot.disk, now, events: &effects.events };
+                Inside { node: slot.id, state: node, disk, other_disks, now, events: &effects.events };
             inspector.inspect(self.now, concerned, inside);
         }
         self.batch.add(self.now, slot.id, slot.nth, input, &mut effects.events);
@@ -379,8 +380,8 @@ impl World {
             self.network.send(now, id, outgoing);
         }
         if !effects.disk.is_empty() {
-            slot.disk.perform(now, effects.disk.drain(..));
-            if let Some(due) = slot.disk.next_due() {
+            slot.disks.perform(now, effects.disk.drain(..));
+            if let Some(due) = slot.disks.next_due() {
                 self.look_at(index, due);
             }
         }
@@ -444,12 +445,12 @@ impl World {
         while let Some(index) = self.agenda.take_due(self.now) {
             let slot = &mut self.slots[index];
             let mut replies = std::mem::take(&mut self.scratch.replies);
-            slot.disk.advance(self.now, &mut replies);
+            slot.disks.advance(self.now, &mut replies);
             for (nth, (at, reply)) in replies.drain(..).enumerate() {
                 slot.receive_disk(at, nth as u64, reply);
             }
             self.scratch.replies = replies;
-            if let Some(due) = self.slots[index].disk.next_due() {
+            if let Some(due) = self.slots[index].disks.next_due() {
                 self.look_at(index, due);
             }
             if self.slots[index].life != Life::Down {

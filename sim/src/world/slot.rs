@@ -3,7 +3,8 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use trial_model::{
-    disk::DiskReply,
+    config::Release,
+    disk::{DiskId, DiskReply},
     event::RecordTag,
     machine::{Input, NodeSetup},
     node::{Node, Role},
@@ -11,13 +12,13 @@ use trial_model::{
     rng::Rng,
     threads::RequestCosts,
     time::{Instant, Now},
-    units::NodeId,
+    units::{DirectoryId, NodeId},
 };
 
 use super::SimulatedNode;
 use crate::{
     trace::digest::Chain,
-    world::{clock::NodeClock, disk::Disk},
+    world::{clock::NodeClock, disk::Disks},
 };
 
 /// The state of a node's process.
@@ -35,7 +36,9 @@ pub enum Life {
 pub struct Slot {
     pub id: NodeId,
     pub clock: NodeClock,
-    pub disk: Disk,
+    pub disks: Disks,
+    /// How often its disks were replaced by empty ones.
+    pub replacements: u32,
     /// The hash chain over the node's steps.
     pub chain: Chain,
     pub life: Life,
@@ -86,7 +89,8 @@ impl Slot {
         Slot {
             id,
             clock,
-            disk,
+            disks: Disks::like(disk, if let Role::Broker(it) = &role { it.disks().len() } else { 1 }),
+            replacements: 0,
             chain: Chain::default(),
             life: Life::Down,
             incarnation: 0,
@@ -119,13 +123,33 @@ impl Slot {
             Some(setup) => node.with_quotas(Arc::clone(setup)),
             None => node,
         };
+        let node = match &self.role {
+            Role::Controller(it) if it.controller_quorum_initial_controllers > 0 => {
+                node.with_directory(DirectoryId::of(self.id, self.replacements))
+            }
+            _ => node,
+        };
         if self.level_changes { node.in_changing_cluster() } else { node }
+    }
+
+    /// The next process runs this version of Kafka.
+    pub fn install(&mut self, release: Release) {
+        match &mut self.role {
+            Role::Broker(it) => it.kafka_version = release,
+            Role::Controller(it) => it.kafka_version = release,
+            _ => {}
+        }
+    }
+
+    /// The disk of a broker's log directory.
+    pub fn disk_named(&self, dir: &str) -> Option<DiskId> {
+        if let Role::Broker(it) = &self.role { it.disk_named(dir) } else { None }
     }
 
     /// Draws random values from another seed from now on. The current process keeps its seed.
     pub fn reseed(&mut self, seed: u64) {
         self.seed = seed;
-        self.disk.reseed(seed);
+        self.disks.reseed(seed);
     }
 
     /// Starts a process.

@@ -102,6 +102,10 @@ pub struct Fuzz {
     /// Put every random cluster on ZooKeeper, instead of one in eight. On by itself if --plant names a bug of ZooKeeper.
     #[arg(long, conflicts_with = "files")]
     zookeeper: bool,
+    /// Put an operator to work in every random cluster, instead of one in eight: moves, log directories, voters,
+    /// upgrades and settings. On by itself if --plant names a bug of operators.
+    #[arg(long, conflicts_with_all = ["files", "zookeeper"])]
+    operators: bool,
     /// Encode each message in Kafka's wire format and decode it again. A run fails if this changes a message.
     #[arg(long)]
     wire: bool,
@@ -523,6 +527,7 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
                 (campaign.racks, "racks"),
                 (campaign.quotas, "quotas"),
                 (campaign.zookeeper, "ZooKeeper"),
+                (campaign.operators, "operators"),
             ];
             let parts: Vec<&str> = parts.into_iter().filter(|(has, _)| *has).map(|(_, part)| part).collect();
             let with = match parts.as_slice() {

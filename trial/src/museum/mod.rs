@@ -66,6 +66,11 @@ pub fn need_zookeeper(bugs: Museum) -> bool {
             || stories().iter().any(|it| it.area == "ZooKeeper" && bugs.has(it.bug.0)))
 }
 
+/// Whether only the work of an operator shows one of these bugs, according to their area.
+pub fn need_operators(bugs: Museum) -> bool {
+    bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "operators" && bugs.has(it.bug.0))
+}
+
 /// Whether only quotas show one of these bugs.
 pub fn need_quotas(bugs: Museum) -> bool {
     bugs.bugs().any(|bug| bug.caught_by() == "quotas_are_kept")
@@ -92,7 +97,7 @@ mod tests {
 
     use super::*;
 
-    const AREAS: [&str; 10] = [
+    const AREAS: [&str; 11] = [
         "replication",
         "in-sync replicas",
         "log",
@@ -103,6 +108,7 @@ mod tests {
         "consumer groups",
         "transactions",
         "ZooKeeper",
+        "operators",
     ];
 
     #[test]

@@ -17,8 +17,8 @@ use trial_sim::trace::{
 };
 
 use super::{
-    moment::Moment, queues::Queues, sentences, transactions::Transactions, waiting::Waiting,
-    zookeeper::ZooKeeper,
+    moment::Moment, operators::Operators, queues::Queues, sentences, transactions::Transactions,
+    waiting::Waiting, zookeeper::ZooKeeper,
 };
 use crate::report::words::seconds;
 
@@ -65,6 +65,7 @@ pub(super) struct Teller {
     waiting: Waiting,
     queues: Queues,
     zookeeper: ZooKeeper,
+    operators: Operators,
 }
 
 impl Teller {
@@ -105,8 +106,10 @@ impl Teller {
         self.queues.event(at, node, event, names, |broker| !self.silent.contains_key(&broker));
         self.waiting.event(at, node, event, names, &self.transactions);
         self.learn(at, node, event);
+        let of_operators = self.operators.event(at, node, event, names);
         let on_zookeeper = self.zookeeper.event(at, node, event, names);
-        if let Some(moment) = on_zookeeper.unwrap_or_else(|| sentences::moment(self, at, node, event, names))
+        if let Some(moment) = on_zookeeper
+            .unwrap_or_else(|| of_operators.or_else(|| sentences::moment(self, at, node, event, names)))
         {
             self.tell(moment);
         }
@@ -182,6 +185,12 @@ impl Teller {
             }
             (Stop::Halted(HaltReason::Shutdown), None) => {
                 Some(Moment::new(at, 50, "", name, " has shut down."))
+            }
+            (Stop::Halted(HaltReason::UnknownMetadataVersion), _) => {
+                let text = format!(
+                    "{name} ends itself: its version of Kafka does not know the cluster's metadata.version."
+                );
+                Some(Moment::sentence(at, 95, text).repeated())
             }
             (Stop::Halted(HaltReason::DiskFailed), _) => {
                 Some(Moment::new(at, 90, "", name, " ends itself, because its disk has failed."))

@@ -16,6 +16,8 @@ pub fn is_landmark(event: &Event) -> bool {
             | Event::IsrShrunk { .. }
             | Event::IsrExpanded { .. }
             | Event::ReplicasMoved { .. }
+            | Event::LogDirFailed { .. }
+            | Event::LogPlaced { from: Some(_), .. }
             | Event::Truncated { .. }
             | Event::ControllerActivated { .. }
             | Event::ZooKeeperSessionExpired { .. }

@@ -93,11 +93,15 @@ impl Sorter {
     /// The settings that Trial simulates.
     fn sort(&mut self, owner: KeyOwner, settings: &[WrittenSetting]) -> Settings {
         let mut simulated = Settings::new();
+        let has_disks = settings.iter().any(|it| it.key == "log.dirs" && it.value.contains(','));
         for setting in settings {
             let key = setting.key.as_str();
             // A variable of a container image keeps its name as key.
             let is_of_image = key.starts_with("KAFKA_");
-            let support = if is_of_image { KeySupport::NotSimulated } else { owner.support(key) };
+            // The path of a single directory says nothing about a cluster.
+            let is_a_path = !has_disks && matches!(key, "log.dirs" | "metadata.log.dir");
+            let support =
+                if is_of_image || is_a_path { KeySupport::NotSimulated } else { owner.support(key) };
             // Trial has no tiered storage. Topics have the key, but only with `false`.
             let is_tiered =
                 key == "remote.storage.enable" && setting.value.trim().eq_ignore_ascii_case("true");

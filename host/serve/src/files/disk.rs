@@ -2,6 +2,8 @@
 //!
 //! Each node has a thread that carries out its operations in the order of the requests. The model needs this order only
 //! within each file. A write is done when the operating system has the data, a flush when the device has it.
+//!
+//! The first log directory of a broker is its data directory. The others are in there: `disk-2`, `disk-3`.
 
 use std::{
     collections::HashMap,
@@ -18,7 +20,7 @@ use std::{
 
 use bytes::Bytes;
 use trial_model::disk::{
-    Content, Dir, DiskDone, DiskError, DiskOp, DiskReply, DiskRequest, DiskWork, FileName,
+    Content, Dir, DiskDone, DiskError, DiskId, DiskOp, DiskReply, DiskRequest, DiskWork, FileName,
 };
 use trial_wire::TopicNames;
 
@@ -58,14 +60,27 @@ impl FileDisk {
     ) -> io::Result<FileDisk> {
         let (work, operations) = mpsc::channel::<DiskWork>();
         let thread = std::thread::Builder::new().name("disk".into()).spawn(move || {
-            let mut files = OpenFiles::new(directory.path.clone(), names);
+            let mut disks: HashMap<DiskId, OpenFiles> = HashMap::new();
+            let open = |disk: DiskId| {
+                let root = if disk.is_first() {
+                    directory.path.clone()
+                } else {
+                    directory.path.join(disk.to_string())
+                };
+                // If this fails, so does the first operation.
+                let _ = fs::create_dir(&root).and_then(|()| system::sync_directory(&directory.path));
+                OpenFiles::new(root, names.clone())
+            };
             for work in operations {
                 for request in work {
                     if killed.load(Ordering::Acquire) {
                         break;
                     }
                     let DiskRequest { tag, file, op } = request;
-                    let outcome = files.perform(file, op).map_err(|error| disk_error(file, &error, &trouble));
+                    let files = disks.entry(file.disk).or_insert_with(|| open(file.disk));
+                    let outcome = files
+                        .perform(file.on(DiskId::FIRST), op)
+                        .map_err(|error| disk_error(file, &error, &trouble));
                     reply(DiskReply { tag, file, outcome });
                 }
             }

@@ -20,10 +20,11 @@ use crate::system;
 /// which older programs cannot read. Since format 3 committed offsets have the id of their topic, and groups are spread
 /// over the partitions of `__consumer_offsets` as in Kafka. Since format 4 a cluster has an id besides its name. Since
 /// format 5 logs may contain transactions, and producer snapshots are Kafka's. Since format 6 the metadata log may contain
-/// the level of a feature, and since format 7 racks and quotas.
-const FORMAT: &str = "7";
+/// the level of a feature, since format 7 racks and quotas, and since format 8 versions, log directories, voters
+/// and the settings of running brokers.
+const FORMAT: &str = "8";
 /// Older formats that can still be opened. Opening a directory marks it with the current format.
-const WITH_ID: [&str; 3] = ["4", "5", "6"];
+const WITH_ID: [&str; 4] = ["4", "5", "6", "7"];
 /// The same for formats without an id. The cluster keeps its name as its id.
 const WITHOUT_ID: [&str; 3] = ["1", "2", "3"];
 const LOCK: &str = ".lock";
@@ -76,7 +77,7 @@ impl StartError {
         StartError::Bind { address: format!("{host}:{port}"), source }
     }
 
-    fn io(path: &Path) -> impl FnOnce(io::Error) -> StartError {
+    pub(crate) fn io(path: &Path) -> impl FnOnce(io::Error) -> StartError {
         let path = path.to_owned();
         move |source| StartError::Io { path, source }
     }

@@ -3,6 +3,7 @@
 pub mod paths;
 pub mod home;
 pub mod cluster_id;
+pub mod directory_id;
 pub mod disk;
 pub mod trouble;
 pub mod named_links;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use trial_model::{
-    disk::{Dir, FileKind, FileName, Suffix},
+    disk::{Dir, DiskId, FileKind, FileName, Suffix},
     units::{LeaderEpoch, Offset, TopicId, TopicPartition},
 };
 
@@ -56,7 +56,7 @@ pub(crate) fn file_named(dir: Dir, name: &str) -> Option<FileName> {
         "currentEpoch" => FileKind::CurrentEpoch,
         _ => numbered(stem)?,
     };
-    let file = FileName { dir, kind, suffix };
+    let file = FileName { dir, kind, suffix, disk: DiskId::FIRST };
     // Only the exact name is accepted: `1.log` is not `00000000000000000001.log`.
     (file.to_string().rsplit('/').next() == Some(name)).then_some(file)
 }
@@ -75,6 +75,7 @@ fn numbered(stem: &str) -> Option<FileKind> {
     let offset = Offset(number.parse().ok()?);
     match kind {
         "log" => Some(FileKind::Segment(offset)),
+        "placed" => Some(FileKind::Placement(offset.0)),
         "index" => Some(FileKind::OffsetIndex(offset)),
         "timeindex" => Some(FileKind::TimeIndex(offset)),
         "txnindex" => Some(FileKind::TransactionIndex(offset)),
@@ -114,7 +115,7 @@ mod tests {
         let orders = TopicPartition::new(TopicId(3), 12);
         for dir in [Dir::Root, Dir::Log(orders), Dir::Log(TopicPartition::METADATA)] {
             for (kind, suffix) in kinds.iter().flat_map(|kind| suffixes.map(|suffix| (*kind, suffix))) {
-                let file = FileName { dir, kind, suffix };
+                let file = FileName { dir, kind, suffix, disk: DiskId::FIRST };
                 let path = file.to_string();
                 let name = path.rsplit('/').next().unwrap_or(&path);
                 assert_eq!(file_named(dir, name), Some(file), "{path}");

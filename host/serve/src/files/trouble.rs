@@ -9,7 +9,7 @@ use std::{
 
 use trial_model::{
     disk::{DiskError, FileName},
-    event::{DamageReason, Event, LogDamage},
+    event::{DamageReason, Event, HaltReason, LogDamage},
 };
 
 /// How many damaged places of one log are described.
@@ -24,11 +24,13 @@ pub(crate) struct DiskTrouble {
     errors: Mutex<HashMap<String, String>>,
     /// Why the node has ended.
     failure: OnceLock<String>,
+    /// Why the last operation has failed.
+    last: Mutex<Option<String>>,
 }
 
 impl DiskTrouble {
     pub(crate) fn new(root: PathBuf) -> DiskTrouble {
-        DiskTrouble { root, errors: Mutex::default(), failure: OnceLock::new() }
+        DiskTrouble { root, errors: Mutex::default(), failure: OnceLock::new(), last: Mutex::default() }
     }
 
     /// Notes an error of the system. The node may end because of it.
@@ -42,12 +44,18 @@ impl DiskTrouble {
         self.failure.get().map(String::as_str)
     }
 
-    /// Takes an event of the node. Calls `tell` with a sentence for each place where a log is damaged.
+    /// Takes an event of the node. Calls `tell` with a sentence for each place where a log is damaged, and for a log
+    /// directory that fails.
     pub(crate) fn hear(&self, event: &Event, mut tell: impl FnMut(&str)) {
+        let last = || self.last.lock().unwrap_or_else(PoisonError::into_inner).take();
         match event {
             Event::DiskFailed { file, error } => {
-                let _ = self.failure.set(self.reason(file, *error));
+                *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(self.reason(file, *error));
             }
+            Event::LogDirFailed { disk } => {
+                tell(&format!("goes on without {disk}: {}", last().unwrap_or_default()))
+            }
+            Event::Halted { why: HaltReason::DiskFailed } => drop(last().map(|why| self.failure.set(why))),
             Event::Recovered { partition, damage, .. } if !damage.is_empty() => {
                 let directory = partition.to_string();
                 let name = link_to(&self.root, &directory).unwrap_or(directory);
@@ -201,6 +209,7 @@ mod tests {
                     .insert(file.into(), said.into());
             }
             trouble.hear(&Event::DiskFailed { file: file.into(), error }, |_| ());
+            trouble.hear(&Event::Halted { why: HaltReason::DiskFailed }, |_| ());
             trouble.failure().unwrap_or_default().replace(&root, "DIR")
         };
         assert_eq!(

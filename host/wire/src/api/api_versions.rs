@@ -1,7 +1,6 @@
 //! ApiVersions (API key 18, KIP-35, KIP-511): the supported APIs and the levels of features.
 //!
-//! The node answers with the level of `transaction.version`, the only feature that can change. All other parts of the
-//! response are constant and are added here.
+//! The node answers with the levels of the features and with its version of Kafka. The APIs follow from that.
 
 use std::ops::RangeInclusive;
 
@@ -10,9 +9,9 @@ use kacrab_protocol::generated::{
     api_versions_response::{ApiVersion, ApiVersionsResponseData, FinalizedFeatureKey, SupportedFeatureKey},
 };
 use trial_model::protocol::{
-    ErrorCode, Exchange,
+    ErrorCode, Exchange, Unhashed,
     api::ApiVersions,
-    features::{ApiVersionsRequest, ApiVersionsResponse, FEATURES, Feature, TRANSACTION_VERSION},
+    features::{ApiVersionsRequest, ApiVersionsResponse, FEATURES, FeatureLevels, TRANSACTION_VERSION},
     transactions::TransactionVersion,
 };
 
@@ -23,6 +22,7 @@ use crate::{
     convert::{offset_number, some_offset, string},
     frame::{FrameError, impl_messages},
     refusal::{InjectedError, PLACEHOLDER, Refused, Refusing, inject},
+    releases,
     versions::{Listener, SupportedApi, supported},
 };
 
@@ -30,10 +30,6 @@ impl_messages!(ApiVersionsRequestData, ApiVersionsResponseData);
 
 /// `UNSUPPORTED_VERSION`.
 const UNSUPPORTED: i16 = 35;
-/// KIP-966. A cluster can be without it.
-const ELIGIBLE_LEADERS: &str = "eligible.leader.replicas.version";
-/// KIP-853. A cluster with fixed voters has level 0.
-const CHANGING_VOTERS: &str = "kraft.version";
 /// The first version that lists supported features whose lowest level is 0. Some clients that use earlier versions
 /// cannot parse them (KAFKA-17492).
 const LISTS_LEVEL_ZERO: i16 = 4;
@@ -64,31 +60,35 @@ impl Codec for ApiVersions {
         Ok(ApiVersionsRequest)
     }
 
-    /// Adds the APIs of the listener that was asked, and the features that never change.
+    /// Adds the APIs of the listener that was asked.
     fn write_response(
         response: &ApiVersionsResponse,
         call: &Call,
-        book: &ClusterBook,
+        _: &ClusterBook,
     ) -> ApiVersionsResponseData {
         let listener = match &call.echo {
             Echo::Listener(listener) => *listener,
             _ => Listener::Broker,
         };
-        let listed = FEATURES.iter().filter(|it| it.lowest > 0 || call.version >= LISTS_LEVEL_ZERO);
-        let supported_feature = |it: &Feature| SupportedFeatureKey {
-            name: string(it.name),
-            min_version: it.lowest as i16,
-            max_version: it.highest as i16,
+        let release = *response.release;
+        let listed =
+            releases::supported_features(release).filter(|it| it.1 > 0 || call.version >= LISTS_LEVEL_ZERO);
+        let supported_feature = |(name, min_version, max_version)| SupportedFeatureKey {
+            name: string(name),
+            min_version,
+            max_version,
             ..Default::default()
         };
-        let level = |it: &Feature| match it.name {
-            ELIGIBLE_LEADERS => i16::from(book.eligible_leader_replicas),
-            CHANGING_VOTERS => 0,
-            TRANSACTION_VERSION => i16::from(response.transaction_version.level()),
-            _ => it.highest as i16,
-        };
+        let levels = response.levels.iter().map(|(feature, level)| match feature.name {
+            TRANSACTION_VERSION => (feature.name, response.transaction_version.level().into()),
+            name => (name, level as i16),
+        });
         // Features of level 0 are left out.
-        let enabled = FEATURES.iter().map(|it| (it.name, level(it))).filter(|(_, level)| *level > 0);
+        let enabled = levels.filter(|(_, level)| *level > 0);
+        let of_release = |api: ApiVersion| ApiVersion {
+            max_version: releases::last_version(api.api_key, api.max_version, release),
+            ..api
+        };
         let finalized = |(name, level): (&str, i16)| FinalizedFeatureKey {
             name: string(name),
             min_version_level: level,
@@ -96,7 +96,7 @@ impl Codec for ApiVersions {
             ..Default::default()
         };
         ApiVersionsResponseData {
-            api_keys: supported(listener).iter().map(api_version).collect(),
+            api_keys: supported(listener).iter().map(api_version).map(of_release).collect(),
             supported_features: listed.map(supported_feature).collect(),
             finalized_features_epoch: offset_number(response.epoch),
             finalized_features: enabled.map(finalized).collect(),
@@ -109,11 +109,18 @@ impl Codec for ApiVersions {
     }
 
     fn read_response(data: ApiVersionsResponseData, _: &mut Call) -> Result<ApiVersionsResponse, FrameError> {
-        let level = data.finalized_features.iter().find(|it| it.name.as_str() == TRANSACTION_VERSION);
-        let level = level.map_or(0, |it| it.max_version_level);
+        let finalized = |name: &str| data.finalized_features.iter().find(|it| it.name.as_str() == name);
+        let level = |name: &str| finalized(name).map_or(0, |it| it.max_version_level);
+        let levels = FEATURES
+            .map(|it| if it.name == TRANSACTION_VERSION { it.highest } else { level(it.name) as u16 });
         Ok(ApiVersionsResponse {
             epoch: some_offset(data.finalized_features_epoch),
-            transaction_version: TransactionVersion::from_level(level.into()).unwrap_or_default(),
+            transaction_version: TransactionVersion::from_level(level(TRANSACTION_VERSION).into())
+                .unwrap_or_default(),
+            levels: Unhashed(FeatureLevels(levels)),
+            release: Unhashed(releases::release(
+                data.supported_features.iter().map(|it| (it.name.as_str(), it.max_version)),
+            )),
         })
     }
 
@@ -140,7 +147,12 @@ impl Codec for ApiVersions {
         use crate::tests::samples::*;
 
         let request = ApiVersionsRequest;
-        let response = ApiVersionsResponse { epoch: Some(Offset(44)), transaction_version: V2 };
+        let response = ApiVersionsResponse {
+            epoch: Some(Offset(44)),
+            transaction_version: V2,
+            levels: Unhashed(FeatureLevels([0, 1, 1, 25, 2])),
+            release: Unhashed(trial_model::config::Release::V4_1),
+        };
         vec![(request, response)]
     }
 }

@@ -7,15 +7,17 @@ use kacrab_protocol::generated::{
     broker_heartbeat_response::BrokerHeartbeatResponseData,
 };
 use trial_model::protocol::{
+    Rare,
     api::BrokerHeartbeat,
     broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerStanding},
 };
 
-use super::{Caller, Codec, Instead};
+use super::{Caller, Codec, Instead, since};
 use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
+    directories,
     frame::{FrameError, impl_messages},
 };
 
@@ -40,6 +42,7 @@ impl Codec for BrokerHeartbeat {
             metadata_end: some_offset(data.current_metadata_offset.saturating_add(1)).unwrap_or_default(),
             want_fence: data.want_fence,
             want_shutdown: data.want_shut_down,
+            offline_log_dirs: Rare(directories::disks(&data.offline_log_dirs)),
         })
     }
 
@@ -60,9 +63,10 @@ impl Codec for BrokerHeartbeat {
 
     fn write_request(
         request: &BrokerHeartbeatRequest,
-        _: &mut Call,
+        call: &mut Call,
         _: &ClusterBook,
     ) -> BrokerHeartbeatRequestData {
+        let offline = if call.version >= 1 { *request.offline_log_dirs } else { Default::default() };
         BrokerHeartbeatRequestData {
             broker_id: request.broker.0 as i32,
             broker_epoch: request.broker_epoch.0 as i64,
@@ -70,6 +74,7 @@ impl Codec for BrokerHeartbeat {
             current_metadata_offset: offset_number(request.metadata_end.before()),
             want_fence: request.want_fence,
             want_shut_down: request.want_shutdown,
+            offline_log_dirs: directories::of_log_dirs(request.broker, offline),
             ..Default::default()
         }
     }
@@ -86,6 +91,11 @@ impl Codec for BrokerHeartbeat {
         Ok(BrokerHeartbeatResponse { result: result(data.error_code, standing) })
     }
 
+    /// Failed log directories since 1 (KIP-858).
+    fn carrying(request: &BrokerHeartbeatRequest) -> RangeInclusive<i16> {
+        since(i16::from(!request.offline_log_dirs.is_empty()))
+    }
+
     #[cfg(test)]
     fn samples() -> Vec<(BrokerHeartbeatRequest, BrokerHeartbeatResponse)> {
         use crate::tests::samples::*;
@@ -96,6 +106,7 @@ impl Codec for BrokerHeartbeat {
             metadata_end: Offset(45),
             want_fence: false,
             want_shutdown: true,
+            offline_log_dirs: Rare([trial_model::disk::DiskId(1)].into_iter().collect()),
         };
         let response = BrokerHeartbeatResponse {
             result: Ok(BrokerStanding { caught_up: true, fenced: false, may_shut_down: true }),

@@ -5,12 +5,13 @@ use std::ops::RangeInclusive;
 use kacrab_protocol::{
     KafkaString, KafkaUuid,
     generated::{
-        broker_registration_request::{BrokerRegistrationRequestData, Listener},
+        broker_registration_request::{BrokerRegistrationRequestData, Feature, Listener},
         broker_registration_response::BrokerRegistrationResponseData,
     },
 };
 use trial_model::{
     protocol::{
+        Rare,
         api::BrokerRegistration,
         broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse},
     },
@@ -22,7 +23,9 @@ use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
+    directories,
     frame::{FrameError, impl_messages},
+    releases,
 };
 
 impl_messages!(BrokerRegistrationRequestData, BrokerRegistrationResponseData);
@@ -52,6 +55,10 @@ impl Codec for BrokerRegistration {
             incarnation: Incarnation(data.incarnation_id.least_significant_bits()),
             previous_broker_epoch: broker_epoch(data.previous_broker_epoch),
             rack: text_or_null(data.rack.as_ref()),
+            release: Rare(releases::release(
+                data.features.iter().map(|it| (it.name.as_str(), it.max_supported_version)),
+            )),
+            log_dirs: Rare(directories::disks(&data.log_dirs)),
         })
     }
 
@@ -80,11 +87,20 @@ impl Codec for BrokerRegistration {
             ..Default::default()
         };
         let previous = request.previous_broker_epoch.filter(|_| call.version >= 3);
+        let feature = |(name, min_supported_version, max_supported_version)| Feature {
+            name: string(name),
+            min_supported_version,
+            max_supported_version,
+            ..Default::default()
+        };
+        let log_dirs = if call.version >= 2 { *request.log_dirs } else { Default::default() };
         BrokerRegistrationRequestData {
             broker_id: request.broker.0 as i32,
             cluster_id: string(&book.cluster),
             incarnation_id: KafkaUuid::from_parts(0, request.incarnation.0),
             listeners: vec![listener],
+            features: releases::supported_features(*request.release).map(feature).collect(),
+            log_dirs: directories::of_log_dirs(request.broker, log_dirs),
             previous_broker_epoch: broker_epoch_number(previous),
             rack: request.rack.as_deref().map(string),
             ..Default::default()
@@ -99,9 +115,13 @@ impl Codec for BrokerRegistration {
         Ok(BrokerRegistrationResponse { result: result(data.error_code, epoch) })
     }
 
-    /// The previous broker epoch since 3 (KIP-966).
+    /// Log directories since 2 (KIP-858), the previous broker epoch since 3 (KIP-966).
     fn carrying(request: &BrokerRegistrationRequest) -> RangeInclusive<i16> {
-        since(if request.previous_broker_epoch.is_some() { 3 } else { 0 })
+        since(if request.previous_broker_epoch.is_some() {
+            3
+        } else {
+            2 * i16::from(!request.log_dirs.is_empty())
+        })
     }
 
     #[cfg(test)]
@@ -113,6 +133,8 @@ impl Codec for BrokerRegistration {
             incarnation: Incarnation(u64::MAX - 1),
             previous_broker_epoch: Some(BrokerEpoch(8)),
             rack: Some("r1".into()),
+            release: Rare(trial_model::config::Release::V3_9),
+            log_dirs: Rare([0, 2].map(trial_model::disk::DiskId).into_iter().collect()),
         };
         let response = BrokerRegistrationResponse { result: Ok(BrokerEpoch(8)) };
         vec![(request, response)]

@@ -217,6 +217,8 @@ mod tests {
         let call = Call::new(DescribeCluster::KEY, 1, 1);
         let described = |leader| {
             let response = DescribeQuorumResponse {
+                observer_directories: Default::default(),
+                voter_directories: Default::default(),
                 error: None,
                 epoch: LeaderEpoch(3),
                 leader,

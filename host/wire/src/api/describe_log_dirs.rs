@@ -1,4 +1,4 @@
-//! DescribeLogDirs (API key 35, KIP-113). A broker has one directory.
+//! DescribeLogDirs (API key 35, KIP-113).
 
 use std::ops::RangeInclusive;
 
@@ -11,7 +11,7 @@ use kacrab_protocol::generated::{
 use trial_model::protocol::{
     TopicName,
     api::DescribeLogDirs,
-    log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse, DescribedLog},
+    log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse, DescribedLog, DescribedLogDir},
 };
 
 use super::{Caller, Codec, Instead};
@@ -54,27 +54,33 @@ impl Codec for DescribeLogDirs {
         _: &Call,
         book: &ClusterBook,
     ) -> DescribeLogDirsResponseData {
-        let logs = response.logs.iter().flatten().map(|log| {
-            let data = DescribeLogDirsPartition {
-                partition_index: log.partition.partition as i32,
-                partition_size: i64::try_from(log.size).unwrap_or(i64::MAX),
-                offset_lag: i64::try_from(log.lag).unwrap_or(i64::MAX),
+        let describe = |dir: &DescribedLogDir| {
+            let logs = dir.logs.iter().flatten().map(|log| {
+                let data = DescribeLogDirsPartition {
+                    partition_index: log.partition.partition as i32,
+                    partition_size: i64::try_from(log.size).unwrap_or(i64::MAX),
+                    offset_lag: i64::try_from(log.lag).unwrap_or(i64::MAX),
+                    is_future_key: log.is_future,
+                    ..Default::default()
+                };
+                (&log.partition.topic, data)
+            });
+            let topics = by_topic(logs).into_iter().map(|(name, partitions)| DescribeLogDirsTopic {
+                name: string(name.as_str()),
+                partitions,
                 ..Default::default()
-            };
-            (&log.partition.topic, data)
-        });
-        let topics = by_topic(logs).into_iter().map(|(name, partitions)| DescribeLogDirsTopic {
-            name: string(name.as_str()),
-            partitions,
-            ..Default::default()
-        });
-        let only = DescribeLogDirsResult {
-            error_code: error_of(&response.logs),
-            log_dir: string(&book.log_dir),
-            topics: topics.collect(),
-            ..Default::default()
+            });
+            DescribeLogDirsResult {
+                error_code: error_of(&dir.logs),
+                log_dir: string(dir.name.as_deref().unwrap_or(&book.log_dir)),
+                topics: topics.collect(),
+                ..Default::default()
+            }
         };
-        DescribeLogDirsResponseData { results: vec![only], ..Default::default() }
+        DescribeLogDirsResponseData {
+            results: response.dirs.iter().map(describe).collect(),
+            ..Default::default()
+        }
     }
 
     fn write_request(
@@ -98,17 +104,20 @@ impl Codec for DescribeLogDirs {
         data: DescribeLogDirsResponseData,
         _: &mut Call,
     ) -> Result<DescribeLogDirsResponse, FrameError> {
-        let mut logs = Vec::new();
-        for topic in data.results.iter().flat_map(|directory| &directory.topics) {
-            let name = TopicName(text(&topic.name));
-            logs.extend(topic.partitions.iter().map(|log| DescribedLog {
-                partition: named(&name, log.partition_index),
-                size: u64::try_from(log.partition_size).unwrap_or(0),
-                lag: u64::try_from(log.offset_lag).unwrap_or(0),
-            }));
-        }
-        let failed = data.results.iter().find_map(|directory| error(directory.error_code));
-        Ok(DescribeLogDirsResponse { logs: failed.map_or(Ok(logs), Err) })
+        let describe = |dir: &DescribeLogDirsResult| {
+            let logs = dir.topics.iter().flat_map(|topic| {
+                let name = TopicName(text(&topic.name));
+                topic.partitions.iter().map(move |log| DescribedLog {
+                    partition: named(&name, log.partition_index),
+                    size: u64::try_from(log.partition_size).unwrap_or(0),
+                    lag: u64::try_from(log.offset_lag).unwrap_or(0),
+                    is_future: log.is_future_key,
+                })
+            });
+            let name = Some(text(&dir.log_dir)).filter(|name| !name.is_empty());
+            DescribedLogDir { name, logs: result(dir.error_code, logs.collect()) }
+        };
+        Ok(DescribeLogDirsResponse { dirs: data.results.iter().map(describe).collect() })
     }
 
     fn inject(data: &mut DescribeLogDirsResponseData, error: &InjectedError) {
@@ -121,7 +130,10 @@ impl Codec for DescribeLogDirs {
 
         let request = DescribeLogDirsRequest { partitions: Some(vec![orders(0), orders(2)]) };
         let response = DescribeLogDirsResponse {
-            logs: Ok(vec![DescribedLog { partition: orders(2), size: 77, lag: 3 }]),
+            dirs: vec![DescribedLogDir {
+                name: Some("/b".into()),
+                logs: Ok(vec![DescribedLog { partition: orders(2), size: 77, lag: 3, is_future: true }]),
+            }],
         };
         vec![(request, response)]
     }

@@ -24,6 +24,7 @@ use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
+    directories,
     frame::{FrameError, impl_messages},
     messages,
     quorum::{TOPIC, only_partition, topics},
@@ -75,8 +76,14 @@ impl Codec for DescribeQuorum {
         book: &ClusterBook,
     ) -> DescribeQuorumResponseData {
         let replica = |node: NodeId, end: Option<Offset>| {
-            let fetches = response.fetches.get(&node);
+            let directories =
+                if end.is_some() { &response.voter_directories } else { &response.observer_directories };
+            // The fetches of a controller that has a new disk are those of the observer.
+            let fetches =
+                response.fetches.get(&node).filter(|_| end.is_none() || !response.observers.contains(node));
+            let directory = directories.get(&node).copied().filter(|_| call.version >= 2);
             describe_response::ReplicaState {
+                replica_directory_id: directories::uuid(directory.unwrap_or_default()),
                 replica_id: node.0 as i32,
                 log_end_offset: offset_number(end.or(fetches.map(|fetches| fetches.end))),
                 last_fetch_timestamp: timestamp_number(fetches.map(|fetches| fetches.last)),
@@ -133,6 +140,12 @@ impl Codec for DescribeQuorum {
             Some((node(replica.replica_id)?, fetches))
         });
         let fetches = Unhashed(fetches.collect());
+        let directories = |replicas: &[describe_response::ReplicaState]| {
+            let each = replicas.iter().filter_map(|it| {
+                Some((node(it.replica_id)?, directories::directory(it.replica_directory_id)))
+            });
+            Unhashed(each.filter(|(_, directory)| *directory != Default::default()).collect())
+        };
         let voters = reported.current_voters.iter();
         let voters =
             voters.filter_map(|voter| Some((node(voter.replica_id)?, some_offset(voter.log_end_offset)?)));
@@ -144,12 +157,14 @@ impl Codec for DescribeQuorum {
             voters: voters.collect(),
             observers: reported.observers.iter().filter_map(|observer| node(observer.replica_id)).collect(),
             fetches,
+            voter_directories: directories(&reported.current_voters),
+            observer_directories: directories(&reported.observers),
         })
     }
 
-    /// The times of the replicas' fetches since 1 (KIP-836).
+    /// The times of the replicas' fetches since 1 (KIP-836), their disks since 2 (KIP-853).
     fn carrying(_: &DescribeQuorumRequest) -> RangeInclusive<i16> {
-        since(1)
+        since(2)
     }
 
     fn inject(data: &mut DescribeQuorumResponseData, error: &InjectedError) {
@@ -169,6 +184,8 @@ impl Codec for DescribeQuorum {
             voters: vec![(C1, Offset(45))],
             observers: set(&[1, 2]),
             fetches: Unhashed([(C1, fetches(45, Some(7))), (B1, fetches(44, None))].into_iter().collect()),
+            voter_directories: Unhashed([(C1, trial_model::units::DirectoryId::of(C1, 0))].into()),
+            observer_directories: Unhashed::default(),
         };
         vec![(request, response)]
     }

@@ -12,7 +12,7 @@ use kacrab_protocol::generated::{
 };
 use trial_model::{
     protocol::{
-        ErrorCode, PartitionRef, TopicRef,
+        ErrorCode, PartitionRef, Rare, TopicRef,
         api::Fetch,
         fetch::{EpochEnd, FetchRequest, FetchResponse, PartitionFetch, PartitionFetched, ReplicaState},
         transactions::{AbortedTransaction, FetchedTransactions, IsolationLevel},
@@ -29,6 +29,7 @@ use crate::{
     book::ClusterBook,
     call::{Call, Echo},
     convert::*,
+    directories,
     frame::{FrameError, impl_messages},
     refusal::{InjectedError, NamedParts, PLACEHOLDER, Refused, Refusing, RequestParts, inject, replace},
     session::{FetchSession, SessionCheck},
@@ -74,6 +75,8 @@ impl Codec for Fetch {
             15.. => (data.replica_state.replica_id, data.replica_state.replica_epoch),
             _ => (data.replica_id, -1),
         };
+        let first = data.topics.first().and_then(|topic| topic.partitions.first());
+        let directory = first.map(|it| directories::directory(it.replica_directory_id)).unwrap_or_default();
         let mut partitions = Vec::new();
         for topic in data.topics {
             let topic_ref = call.foreign_ids.topic(by_id, &topic.topic, topic.topic_id);
@@ -97,6 +100,7 @@ impl Codec for Fetch {
             replica: node(replica.0).map(|replica_id| ReplicaState {
                 replica: replica_id,
                 broker_epoch: broker_epoch(replica.1),
+                directory: Rare(directory),
             }),
             max_wait: millis(data.max_wait_ms),
             min_bytes: bytes(data.min_bytes),
@@ -168,6 +172,9 @@ impl Codec for Fetch {
                 last_fetched_epoch: epoch_number(requested.last_fetched_epoch.filter(|_| call.version >= 12)),
                 log_start_offset: offset_number(requested.log_start),
                 partition_max_bytes: bytes_number(requested.max_bytes),
+                replica_directory_id: directories::uuid(
+                    request.replica.map(|it| *it.directory).unwrap_or_default(),
+                ),
                 ..Default::default()
             };
             (requested.partition.topic.clone(), data)
@@ -183,7 +190,7 @@ impl Codec for Fetch {
             ForgottenTopic { topic, topic_id, partitions, ..Default::default() }
         });
         let (id, state) = match request.replica {
-            Some(ReplicaState { replica, broker_epoch }) => {
+            Some(ReplicaState { replica, broker_epoch, .. }) => {
                 (replica.0 as i32, broker_epoch_number(broker_epoch))
             }
             None => (-1, -1),
@@ -309,7 +316,11 @@ impl Codec for Fetch {
                 max_bytes: 1 << 20,
             };
             FetchRequest {
-                replica: Some(ReplicaState { replica: B1, broker_epoch: Some(BrokerEpoch(8)) }),
+                replica: Some(ReplicaState {
+                    directory: Default::default(),
+                    replica: B1,
+                    broker_epoch: Some(BrokerEpoch(8)),
+                }),
                 max_wait: MS(500),
                 min_bytes: 1,
                 max_bytes: 10 << 20,

@@ -17,6 +17,7 @@ use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
+    directories,
     frame::{FrameError, impl_messages},
     quorum::TOPIC,
 };
@@ -40,6 +41,7 @@ impl Codec for FetchSnapshot {
         let requested = requested.next().ok_or(FrameError::Malformed)?;
         Ok(FetchSnapshotRequest {
             replica: some_node(data.replica_id)?,
+            directory: trial_model::protocol::Rare(directories::directory(requested.replica_directory_id)),
             current_leader_epoch: epoch(requested.current_leader_epoch).ok_or(FrameError::Malformed)?,
             snapshot: snapshot(requested.snapshot_id.epoch, requested.snapshot_id.end_offset)?,
             // A negative position becomes one past the end. Both get the error `PositionOutOfRange`.
@@ -82,7 +84,7 @@ impl Codec for FetchSnapshot {
 
     fn write_request(
         request: &FetchSnapshotRequest,
-        _: &mut Call,
+        call: &mut Call,
         book: &ClusterBook,
     ) -> FetchSnapshotRequestData {
         let partition = PartitionSnapshot {
@@ -93,6 +95,11 @@ impl Codec for FetchSnapshot {
                 ..Default::default()
             },
             position: request.position as i64,
+            replica_directory_id: directories::uuid(if call.version >= 1 {
+                *request.directory
+            } else {
+                Default::default()
+            }),
             ..Default::default()
         };
         FetchSnapshotRequestData {
@@ -122,11 +129,17 @@ impl Codec for FetchSnapshot {
         })
     }
 
+    /// The replica's disk since 1 (KIP-853).
+    fn carrying(request: &FetchSnapshotRequest) -> RangeInclusive<i16> {
+        super::since(i16::from(request.directory != Default::default()))
+    }
+
     #[cfg(test)]
     fn samples() -> Vec<(FetchSnapshotRequest, FetchSnapshotResponse)> {
         use crate::tests::samples::*;
 
         let request = FetchSnapshotRequest {
+            directory: Default::default(),
             replica: B1,
             current_leader_epoch: E3,
             snapshot: EpochEnd { epoch: LeaderEpoch(2), end: Offset(44) },

@@ -33,6 +33,7 @@ mod create_acls;
 mod delete_acls;
 mod describe_configs;
 mod alter_configs;
+mod alter_replica_log_dirs;
 mod describe_log_dirs;
 mod sasl_authenticate;
 mod create_partitions;
@@ -57,13 +58,18 @@ pub(crate) mod describe_cluster;
 mod describe_producers;
 mod broker_registration;
 mod broker_heartbeat;
+mod unregister_broker;
 mod describe_transactions;
 mod list_transactions;
 mod allocate_producer_ids;
 mod consumer_group_heartbeat;
 mod consumer_group_describe;
+mod controller_registration;
+mod assign_replicas_to_dirs;
 mod list_config_resources;
 mod describe_topic_partitions;
+mod add_raft_voter;
+mod remove_raft_voter;
 
 use std::{convert::Infallible, ops::RangeInclusive};
 
@@ -111,6 +117,7 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<delete_acls::DeleteAcls>(),
     Entry::of::<api::DescribeConfigs>(),
     Entry::of::<api::AlterConfigs>(),
+    Entry::of::<api::AlterReplicaLogDirs>(),
     Entry::of::<api::DescribeLogDirs>(),
     Entry::of::<sasl_authenticate::SaslAuthenticate>(),
     Entry::of::<api::CreatePartitions>(),
@@ -135,13 +142,18 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<api::DescribeProducers>(),
     Entry::of::<api::BrokerRegistration>(),
     Entry::of::<api::BrokerHeartbeat>(),
+    Entry::of::<api::UnregisterBroker>(),
     Entry::of::<api::DescribeTransactions>(),
     Entry::of::<api::ListTransactions>(),
     Entry::of::<api::AllocateProducerIds>(),
     Entry::of::<api::ConsumerGroupHeartbeat>(),
     Entry::of::<api::ConsumerGroupDescribe>(),
-    Entry::of::<list_config_resources::ListConfigResources>(),
+    Entry::of::<api::ControllerRegistration>(),
+    Entry::of::<api::AssignReplicasToDirs>(),
+    Entry::of::<api::ListConfigResources>(),
     Entry::of::<api::DescribeTopicPartitions>(),
+    Entry::of::<api::AddRaftVoter>(),
+    Entry::of::<api::RemoveRaftVoter>(),
 ];
 
 /// Every version since `first`.

@@ -8,6 +8,7 @@ use kacrab_protocol::generated::{
 };
 use trial_model::{
     protocol::{
+        Rare,
         api::Vote,
         fetch::EpochEnd,
         quorum::{VoteRequest, VoteResponse},
@@ -20,6 +21,7 @@ use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
+    directories,
     frame::{FrameError, impl_messages},
     quorum::{only_partition, some_epoch, topics},
 };
@@ -48,6 +50,7 @@ impl Codec for Vote {
             candidate: some_node(requested.replica_id)?,
             last: last.map_or(no_log, |epoch| EpochEnd { epoch, end: offset(requested.last_offset) }),
             pre_vote: requested.pre_vote,
+            voter_directory: Rare(directories::directory(requested.voter_directory_id)),
         })
     }
 
@@ -69,6 +72,11 @@ impl Codec for Vote {
             last_offset_epoch: request.last.epoch.0 as i32,
             last_offset: request.last.end.0 as i64,
             pre_vote: request.pre_vote && call.version >= 2,
+            voter_directory_id: directories::uuid(if call.version >= 1 {
+                *request.voter_directory
+            } else {
+                Default::default()
+            }),
             ..Default::default()
         };
         VoteRequestData {
@@ -89,9 +97,9 @@ impl Codec for Vote {
         })
     }
 
-    /// Pre-votes since 2 (KIP-996).
+    /// The voter's disk since 1 (KIP-853), pre-votes since 2 (KIP-996).
     fn carrying(request: &VoteRequest) -> RangeInclusive<i16> {
-        since(if request.pre_vote { 2 } else { 0 })
+        since(if request.pre_vote { 2 } else { i16::from(request.voter_directory != Rare::default()) })
     }
 
     #[cfg(test)]
@@ -103,6 +111,7 @@ impl Codec for Vote {
             candidate: C1,
             last: EpochEnd { epoch: LeaderEpoch(2), end: Offset(44) },
             pre_vote: true,
+            voter_directory: Rare(trial_model::units::DirectoryId::of(C1, 1)),
         };
         let response = VoteResponse { error: None, epoch: E3, leader: Some(C1), granted: true };
         vec![(request, response)]

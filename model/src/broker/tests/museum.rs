@@ -52,7 +52,7 @@ fn fetch_as_3(
         max_bytes: 1 << 20,
     };
     let request = FetchRequest {
-        replica: Some(ReplicaState { replica: B3, broker_epoch: None }),
+        replica: Some(ReplicaState { directory: Default::default(), replica: B3, broker_epoch: None }),
         max_wait: Duration::ZERO,
         min_bytes: 0,
         max_bytes: 1 << 20,

@@ -87,6 +87,8 @@ impl OnZooKeeper {
 impl Broker {
     /// Makes this a broker on ZooKeeper, whose servers are `NodeSetup::voters`. `config` is for its controller.
     pub(crate) fn use_zookeeper(&mut self, config: ControllerConfig) {
+        // On ZooKeeper a broker uses only its first disk.
+        (self.log_dirs, self.checkpoints) = (None, super::Checkpoints::on(1));
         self.metadata.image = Image::on_zookeeper();
         self.zookeeper = Some(Box::new(OnZooKeeper {
             controller: ZooKeeperController::new(&self.setup, &self.config, config),
@@ -169,7 +171,12 @@ impl Broker {
         effects: &mut Effects,
     ) {
         match &mut self.zookeeper {
-            Some(_) if request.api() == ApiKey::DescribeQuorum => {
+            Some(_)
+                if matches!(
+                    request.api(),
+                    ApiKey::DescribeQuorum | ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter
+                ) =>
+            {
                 self.answer(caller, request.refused(ErrorCode::UnsupportedVersion), effects);
             }
             Some(own) if caller.node.role() == NodeRole::Broker => own.controller.serve(caller, request),

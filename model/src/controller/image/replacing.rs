@@ -63,7 +63,15 @@ impl Image {
         let (incarnation, clean) = (Incarnation(epoch.0), true);
         self.set_broker(
             broker,
-            BrokerImage { epoch, incarnation, clean, fenced: false, in_controlled_shutdown: false, rack },
+            BrokerImage {
+                epoch,
+                incarnation,
+                clean,
+                fenced: false,
+                in_controlled_shutdown: false,
+                rack,
+                details: Default::default(),
+            },
         );
     }
 
@@ -115,6 +123,7 @@ impl Image {
         let (added, replicas) = (stable_hash(&(4u8, partition, &state)), state.replicas.clone());
         let before = core::mem::replace(place, state);
         for gone in before.replicas.iter().filter(|it| !replicas.contains(it)) {
+            self.forget_directory(*gone, partition);
             let held = self.held_by.entry(*gone).or_default();
             if held.remove(&partition) && held.is_empty() {
                 self.held_by.remove(gone);
@@ -171,10 +180,13 @@ impl Image {
     /// Takes exactly these quotas, features and settings of the cluster.
     pub(crate) fn put_settings(&mut self, settings: &[Record]) {
         for former in self.settings() {
-            if let Record::ClientQuota(quota) = &former
-                && !settings.contains(&former)
-            {
-                self.set_quota(&ClientQuotaRecord { limit: None, ..quota.clone() });
+            match &former {
+                _ if settings.contains(&former) => {}
+                Record::ClientQuota(quota) => {
+                    drop(self.set_quota(&ClientQuotaRecord { limit: None, ..quota.clone() }))
+                }
+                Record::Setting(owner, key, _) => drop(self.set_setting(owner, key, None)),
+                _ => {}
             }
         }
         for record in settings {

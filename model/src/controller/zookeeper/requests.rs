@@ -70,6 +70,7 @@ impl ZooKeeperController {
             _ => None,
         };
         let mut context = Context {
+            quorum: None,
             config: &self.config,
             museum: self.museum,
             sessions: &Sessions::default(),
@@ -99,7 +100,10 @@ impl ZooKeeperController {
                     continue;
                 }
                 Change::Config(topic) => drop(configured.insert(TopicPartition::new(*topic, 0))),
-                Change::ClusterConfig | Change::FeatureLevel { .. } | Change::Quota(_) => has_settings = true,
+                Change::ClusterConfig
+                | Change::FeatureLevel { .. }
+                | Change::Quota(_)
+                | Change::Setting(..) => has_settings = true,
                 _ => {}
             }
             active.report(change, last.zxid, effects);
@@ -184,8 +188,14 @@ impl Active {
                     let data = ProducerIdData { version: 1, broker: broker.0, block_start, block_end };
                     writes.push(vec![ZnodeWrite::set(PRODUCER_IDS, znodes::encode(&data), None)]);
                 }
-                Change::ClusterConfig | Change::FeatureLevel { .. } | Change::Quota(_) => has_settings = true,
-                Change::Nothing | Change::Broker { .. } => {}
+                Change::ClusterConfig
+                | Change::FeatureLevel { .. }
+                | Change::Quota(_)
+                | Change::Setting(..) => has_settings = true,
+                Change::Nothing
+                | Change::Broker { .. }
+                | Change::BrokerUnregistered(_)
+                | Change::Directory(..) => {}
             }
         }
         let topics: FlatSet<TopicId> = grown.iter().chain(configured.iter()).copied().collect();

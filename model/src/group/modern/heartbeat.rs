@@ -191,7 +191,9 @@ impl Coordinator {
         cx: &CoordinatorContext<'_>,
     ) -> Option<RebalanceReason> {
         let rebalances = self.update_epoch(next, rebalances, cx.metadata);
-        if next.after.may_assign(cx.now.wall, self.settings.modern_assignment_interval) {
+        let interval =
+            cx.time_of(next.id, "consumer.assignment.interval.ms", self.settings.modern_assignment_interval);
+        if next.after.may_assign(cx.now.wall, interval) {
             next.compute_target_if_outdated(cx.metadata, cx.now.wall);
         }
         next.reconcile(member, owned, cx.metadata, &self.planted_bugs());
@@ -294,7 +296,11 @@ impl Coordinator {
             error: None,
             member: Some(request.member.clone()),
             epoch: current.epoch,
-            interval: self.settings.modern_heartbeat_interval,
+            interval: cx.time_of(
+                id,
+                "consumer.heartbeat.interval.ms",
+                self.settings.modern_heartbeat_interval,
+            ),
             assignment: includes_assignment.then(|| by_topic(current.assigned.keys().copied())),
         };
         Ok(PlannedUpdate {
@@ -302,7 +308,7 @@ impl Coordinator {
             records: next.records,
             answer: Response::ConsumerGroupHeartbeat(answer),
             instance: request.instance.clone(),
-            session: self.settings.modern_session_timeout,
+            session: cx.time_of(id, "consumer.session.timeout.ms", self.settings.modern_session_timeout),
             joins: is_new || replaces.is_some(),
             replaces,
             rebalances,

@@ -183,7 +183,9 @@ impl Coordinator {
             let mut records = Vec::new();
             for (member, subscription) in &group.members {
                 let classic = subscription.classic.as_ref().map(|it| it.session_timeout);
-                let due = cx.now.monotonic + classic.unwrap_or(self.settings.modern_session_timeout);
+                let modern =
+                    cx.time_of(&id, "consumer.session.timeout.ms", self.settings.modern_session_timeout);
+                let due = cx.now.monotonic + classic.unwrap_or(modern);
                 self.timers.set(due, Timer::Session(id.clone(), member.clone()));
                 let current = group.current(member);
                 if current.state == super::MemberState::UnrevokedPartitions

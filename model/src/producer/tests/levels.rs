@@ -29,7 +29,12 @@ fn told(script: &mut Script<Producer>, epoch: u64, transaction_version: Transact
     assert!(script.unanswered(ApiKey::ApiVersions) > 0, "the client has opened no connection");
     while script.unanswered(ApiKey::ApiVersions) > 0 {
         let question = script.question(ApiKey::ApiVersions);
-        let response = ApiVersionsResponse { epoch: Some(Offset(epoch)), transaction_version };
+        let response = ApiVersionsResponse {
+            levels: Default::default(),
+            release: Default::default(),
+            epoch: Some(Offset(epoch)),
+            transaction_version,
+        };
         script.answer(&question, Response::ApiVersions(response));
     }
 }

@@ -2,7 +2,8 @@
 
 use super::{ApiVersions, Exchange};
 use crate::{
-    protocol::{ErrorCode, transactions::TransactionVersion},
+    config::Release,
+    protocol::{ErrorCode, Unhashed, features::FeatureLevels, transactions::TransactionVersion},
     units::Offset,
 };
 
@@ -10,7 +11,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ApiVersionsRequest;
 
-/// The response to ApiVersions. The APIs are not part of it, because all nodes of the model speak the same versions.
+/// The response to ApiVersions. The APIs are not part of it: they follow from the node's version of Kafka.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ApiVersionsResponse {
     /// The offset of the last metadata record that the node has applied: `finalizedFeaturesEpoch`. A client believes the
@@ -18,6 +19,10 @@ pub struct ApiVersionsResponse {
     pub epoch: Option<Offset>,
     /// The level of `transaction.version`.
     pub transaction_version: TransactionVersion,
+    /// The levels of the other features. That of `transaction.version` has no meaning here.
+    pub levels: Unhashed<FeatureLevels>,
+    /// The node's version of Kafka.
+    pub release: Unhashed<Release>,
 }
 
 impl Exchange for ApiVersions {
@@ -26,6 +31,11 @@ impl Exchange for ApiVersions {
 
     /// This response has no error: it tells nothing. Kafka's format has a field for it, which `host/wire` fills.
     fn refused(_: &ApiVersionsRequest, _: ErrorCode) -> ApiVersionsResponse {
-        ApiVersionsResponse { epoch: None, transaction_version: TransactionVersion::V0 }
+        ApiVersionsResponse {
+            epoch: None,
+            transaction_version: TransactionVersion::V0,
+            levels: Unhashed::default(),
+            release: Unhashed::default(),
+        }
     }
 }

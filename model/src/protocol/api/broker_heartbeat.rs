@@ -3,7 +3,8 @@
 
 use super::{BrokerHeartbeat, Exchange, Party, Route};
 use crate::{
-    protocol::ErrorCode,
+    disk::DiskSet,
+    protocol::{ErrorCode, Rare},
     units::{BrokerEpoch, NodeId, Offset},
 };
 
@@ -20,6 +21,8 @@ pub struct BrokerHeartbeatRequest {
     pub want_fence: bool,
     /// Whether the broker asks to shut down. The controller first moves its leaderships away.
     pub want_shutdown: bool,
+    /// Its log directories that have failed (KIP-858).
+    pub offline_log_dirs: Rare<DiskSet>,
 }
 
 /// The controller's response.

@@ -5,7 +5,9 @@ use core::hash::{Hash, Hasher};
 
 use super::{BrokerRegistration, Exchange, Party, Route};
 use crate::{
-    protocol::ErrorCode,
+    config::Release,
+    disk::DiskSet,
+    protocol::{ErrorCode, Rare},
     units::{BrokerEpoch, Incarnation, NodeId},
 };
 
@@ -20,13 +22,18 @@ pub struct BrokerRegistrationRequest {
     pub previous_broker_epoch: Option<BrokerEpoch>,
     /// Its `broker.rack`.
     pub rack: Option<Arc<str>>,
+    /// Its version of Kafka, which stands for the levels of features that it supports.
+    pub release: Rare<Release>,
+    /// Its log directories that work, if it has several (KIP-858).
+    pub log_dirs: Rare<DiskSet>,
 }
 
 /// Without a rack, only the other fields are hashed: a run without racks keeps its digest.
 impl Hash for BrokerRegistrationRequest {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let BrokerRegistrationRequest { broker, incarnation, previous_broker_epoch, rack } = self;
-        (broker, incarnation, previous_broker_epoch).hash(state);
+        let BrokerRegistrationRequest { broker, incarnation, previous_broker_epoch, rack, release, log_dirs } =
+            self;
+        (broker, incarnation, previous_broker_epoch, release, log_dirs).hash(state);
         if let Some(rack) = rack {
             rack.hash(state);
         }

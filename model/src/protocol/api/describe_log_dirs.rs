@@ -1,6 +1,6 @@
 //! DescribeLogDirs 35: the logs on a broker's disk and their sizes. KIP-113.
 
-use alloc::vec::Vec;
+use alloc::{sync::Arc, vec::Vec};
 
 use super::{DescribeLogDirs, Exchange};
 use crate::protocol::{ErrorCode, NamedPartition};
@@ -12,10 +12,19 @@ pub struct DescribeLogDirsRequest {
     pub partitions: Option<Vec<NamedPartition>>,
 }
 
-/// The logs that the broker has, ordered by partition.
+/// The broker's log directories.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DescribeLogDirsResponse {
-    /// The logs, or why the directory cannot be described.
+    /// The directories, in the order of their disks.
+    pub dirs: Vec<DescribedLogDir>,
+}
+
+/// One log directory.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct DescribedLogDir {
+    /// Its path in `log.dirs`. `None` for the only directory of a broker.
+    pub name: Option<Arc<str>>,
+    /// Its logs, ordered by partition, or why it cannot be described.
     pub logs: Result<Vec<DescribedLog>, ErrorCode>,
 }
 
@@ -28,6 +37,8 @@ pub struct DescribedLog {
     pub size: u64,
     /// How many committed records are missing at its end, as far as the broker knows.
     pub lag: u64,
+    /// Whether it is a copy that will replace the log in another directory (KIP-113).
+    pub is_future: bool,
 }
 
 impl Exchange for DescribeLogDirs {
@@ -35,6 +46,6 @@ impl Exchange for DescribeLogDirs {
     type Response = DescribeLogDirsResponse;
 
     fn refused(_: &DescribeLogDirsRequest, error: ErrorCode) -> DescribeLogDirsResponse {
-        DescribeLogDirsResponse { logs: Err(error) }
+        DescribeLogDirsResponse { dirs: [DescribedLogDir { name: None, logs: Err(error) }].into() }
     }
 }

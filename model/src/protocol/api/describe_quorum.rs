@@ -7,7 +7,7 @@ use crate::{
     flat::FlatMap,
     protocol::{ErrorCode, Unhashed},
     time::Timestamp,
-    units::{LeaderEpoch, NodeId, NodeSet, Offset},
+    units::{DirectoryId, LeaderEpoch, NodeId, NodeSet, Offset},
 };
 
 /// Asks for the state of the quorum.
@@ -31,6 +31,10 @@ pub struct DescribeQuorumResponse {
     pub observers: NodeSet,
     /// How far these voters and observers have fetched, and when, as far as the leader knows.
     pub fetches: Unhashed<FlatMap<NodeId, ReplicaFetches>>,
+    /// The disks of the voters, in a quorum that can change (KIP-853).
+    pub voter_directories: Unhashed<FlatMap<NodeId, DirectoryId>>,
+    /// The disks of the controllers among the observers. A controller with a new disk is a voter and an observer.
+    pub observer_directories: Unhashed<FlatMap<NodeId, DirectoryId>>,
 }
 
 /// What the quorum leader knows of a replica from its fetches (KIP-836).
@@ -60,6 +64,8 @@ impl Exchange for DescribeQuorum {
             voters: Vec::new(),
             observers: NodeSet::new(),
             fetches: Unhashed::default(),
+            voter_directories: Unhashed::default(),
+            observer_directories: Unhashed::default(),
         }
     }
 

@@ -11,11 +11,11 @@ use core::{
 use super::{Exchange, Fetch, PER_PARTITION, Party, Route};
 use crate::{
     protocol::{
-        ErrorCode, LeaderHint, PartitionRef,
+        ErrorCode, LeaderHint, PartitionRef, Rare,
         transactions::{FetchedTransactions, IsolationLevel},
     },
     record::batch::{Batch, Batches},
-    units::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition},
+    units::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
 /// The replica that sends a fetch.
@@ -26,6 +26,8 @@ pub struct ReplicaState {
     /// Its broker epoch, which distinguishes a restarted follower from its former process (KIP-903). `None`
     /// for voters and observers of the metadata log.
     pub broker_epoch: Option<BrokerEpoch>,
+    /// The disk of a controller in a quorum that can change (KIP-853).
+    pub directory: Rare<DirectoryId>,
 }
 
 /// Reads several partitions.

@@ -13,6 +13,8 @@ use crate::{
 pub struct FetchSnapshotRequest {
     /// The node that reads.
     pub replica: NodeId,
+    /// Its disk, in a quorum that can change (KIP-853).
+    pub directory: crate::protocol::Rare<crate::units::DirectoryId>,
     /// The quorum epoch that the node knows.
     pub current_leader_epoch: LeaderEpoch,
     /// The snapshot: its end offset, and the epoch of its last record.

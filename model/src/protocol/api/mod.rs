@@ -33,6 +33,7 @@ pub mod write_txn_markers;
 pub mod txn_offset_commit;
 pub mod describe_configs;
 pub mod alter_configs;
+pub mod alter_replica_log_dirs;
 pub mod describe_log_dirs;
 pub mod create_partitions;
 pub mod delete_groups;
@@ -53,12 +54,18 @@ pub mod fetch_snapshot;
 pub mod describe_producers;
 pub mod broker_registration;
 pub mod broker_heartbeat;
+pub mod unregister_broker;
 pub mod describe_transactions;
 pub mod list_transactions;
 pub mod allocate_producer_ids;
 pub mod consumer_group_heartbeat;
 pub mod consumer_group_describe;
+pub mod controller_registration;
+pub mod assign_replicas_to_dirs;
+pub mod list_config_resources;
 pub mod describe_topic_partitions;
+pub mod add_raft_voter;
+pub mod remove_raft_voter;
 pub mod zookeeper;
 pub mod zab;
 
@@ -361,6 +368,8 @@ apis! {
     DescribeConfigs = 32 "DESCRIBE_CONFIGS",
     /// Replaces all settings of topics and brokers.
     AlterConfigs = 33 "ALTER_CONFIGS",
+    /// Moves replicas to other log directories of their broker.
+    AlterReplicaLogDirs = 34 "ALTER_REPLICA_LOG_DIRS",
     /// Returns the sizes of a broker's logs.
     DescribeLogDirs = 35 "DESCRIBE_LOG_DIRS",
     /// Adds partitions to topics.
@@ -401,6 +410,8 @@ apis! {
     BrokerRegistration = 62 "BROKER_REGISTRATION",
     /// Keeps a broker's session alive.
     BrokerHeartbeat = 63 "BROKER_HEARTBEAT",
+    /// Removes the registration of a broker.
+    UnregisterBroker = 64 "UNREGISTER_BROKER",
     /// Describes transactional ids.
     DescribeTransactions = 65 "DESCRIBE_TRANSACTIONS",
     /// Lists the transactional ids that a broker coordinates.
@@ -411,8 +422,18 @@ apis! {
     ConsumerGroupHeartbeat = 68 "CONSUMER_GROUP_HEARTBEAT",
     /// Describes KIP-848 groups.
     ConsumerGroupDescribe = 69 "CONSUMER_GROUP_DESCRIBE",
+    /// Tells which levels of features a controller supports.
+    ControllerRegistration = 70 "CONTROLLER_REGISTRATION",
+    /// Tells which log directories have a broker's replicas.
+    AssignReplicasToDirs = 73 "ASSIGN_REPLICAS_TO_DIRS",
+    /// Lists what has settings.
+    ListConfigResources = 74 "LIST_CONFIG_RESOURCES",
     /// Describes topics and their partitions.
     DescribeTopicPartitions = 75 "DESCRIBE_TOPIC_PARTITIONS",
+    /// Adds a voter to the metadata quorum.
+    AddRaftVoter = 80 "ADD_RAFT_VOTER",
+    /// Removes a voter from the metadata quorum.
+    RemoveRaftVoter = 81 "REMOVE_RAFT_VOTER",
     /// All messages between a client of ZooKeeper and its server. The key is Trial's own.
     ZooKeeper = 1000 "ZOOKEEPER",
     /// All messages between ZooKeeper's servers. The key is Trial's own.

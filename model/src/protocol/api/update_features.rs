@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use super::{Exchange, Party, Route, UpdateFeatures};
 use crate::protocol::{ErrorCode, admin::AdminCall};
+use crate::{config::MetadataVersion, protocol::features::METADATA_VERSION};
 
 /// In which direction the level of a feature may change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -81,7 +82,12 @@ impl AdminCall for UpdateFeatures {
     fn in_words(request: &UpdateFeaturesRequest) -> String {
         let change = |update: &FeatureUpdate| {
             let verb = if update.upgrade_type == UpgradeType::Upgrade { "upgrade" } else { "downgrade" };
-            format!("{verb} {} to {}", update.feature, update.level)
+            match (update.feature.as_str(), u16::try_from(update.level)) {
+                (METADATA_VERSION, Ok(level)) => {
+                    format!("{verb} {METADATA_VERSION} to {}", MetadataVersion(level))
+                }
+                (feature, _) => format!("{verb} {feature} to {}", update.level),
+            }
         };
         request.updates.iter().map(change).collect::<Vec<_>>().join(", ")
     }

@@ -2,8 +2,8 @@
 
 use super::{Exchange, Party, Route, Vote};
 use crate::{
-    protocol::{ErrorCode, fetch::EpochEnd},
-    units::{LeaderEpoch, NodeId},
+    protocol::{ErrorCode, Rare, fetch::EpochEnd},
+    units::{DirectoryId, LeaderEpoch, NodeId},
 };
 
 /// Asks for a vote.
@@ -17,6 +17,8 @@ pub struct VoteRequest {
     pub last: EpochEnd,
     /// Whether this is a pre-vote: it only asks whether the voter would grant its vote (KIP-996).
     pub pre_vote: bool,
+    /// The disk that the candidate knows the voter by (KIP-853).
+    pub voter_directory: Rare<DirectoryId>,
 }
 
 /// The response to a request for a vote.

@@ -143,6 +143,7 @@ impl Cluster {
         let voters: NodeSet = (1..=voters).map(NodeId::controller).collect();
         let ms = Duration::from_millis;
         let config = QuorumConfig {
+            release: Default::default(),
             election_timeout: ms(200),
             first_election_timeout: first,
             election_backoff_max: ms(200),

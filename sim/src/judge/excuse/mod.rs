@@ -42,6 +42,7 @@ mod renumbered_batches;
 mod repeated_epochs;
 mod repeated_requests;
 mod replaced_coordinators;
+mod replaced_moves;
 mod replaced_transaction_coordinators;
 mod returning_copies;
 mod same_names;
@@ -49,6 +50,7 @@ mod shared_epochs;
 mod static_leaders;
 mod trusted_restarts;
 mod unclean_elections;
+mod unregistered_brokers;
 mod unrestored_stores;
 mod untruncated_followers;
 mod unwritten_states;
@@ -116,6 +118,8 @@ excuses! {
     renumbered_batches
     former_epochs
     former_registrations
+    unregistered_brokers
+    replaced_moves
     replaced_coordinators
     lost_group_state
     lost_group_epochs

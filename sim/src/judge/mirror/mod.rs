@@ -11,8 +11,14 @@
 //! - `groups`: the consumer groups.
 //! - `transactions`: the transactions in the logs and at their coordinators.
 //! - `topic_names`: the names of all topics, also of deleted ones.
+//! - `directories`: the log directories of brokers that have several.
+//! - `versions`: the versions of the nodes, and the features of the cluster.
+//! - `per_node`: a table for checks.
 
 mod damage;
+mod directories;
+mod per_node;
+mod versions;
 mod ensemble;
 pub mod groups;
 mod log;
@@ -34,12 +40,15 @@ use trial_model::{
 
 pub use self::{
     damage::DamagedRecords,
+    directories::{Directories, DirectoryTrouble, OwnDirectories},
     ensemble::{Ensemble, EnsembleServer},
     groups::Groups,
     log::{CommittedLog, Compared, DiskLoss, LoggedBatch, Replica},
     partition::{CommittedLoss, HighWatermarkAdvance, LeaderElection, Leadership, LossyReplicas, Partition},
+    per_node::PerNodePartition,
     quorum::{Quorum, Voter},
     transactions::{CoordinatedTransaction, CoordinatedTransactions, LoggedTransactions, TransactionalBatch},
+    versions::Versions,
 };
 use self::{partition::ProcessEnd, topic_names::TopicNames};
 use super::excuse::ThrottledClients;
@@ -53,54 +62,6 @@ use crate::{
 
 /// A map for look-ups. Its order is arbitrary, so nothing may depend on it.
 pub type Lookup<K, V> = FxHashMap<K, V>;
-
-/// A value for each partition that a node knows.
-///
-/// The values of one topic lie side by side, because a client learns of thousands of partitions at a time.
-#[derive(Clone, Debug)]
-pub struct PerNodePartition<V> {
-    /// For each node and topic, the values by partition number.
-    topics: Vec<Vec<Option<V>>>,
-    /// The index in `topics` for each node and topic.
-    places: Lookup<(NodeId, TopicId), u32>,
-    /// The entry that was used last. The next one is often the same.
-    last: ((NodeId, TopicId), u32),
-}
-
-impl<V> Default for PerNodePartition<V> {
-    fn default() -> PerNodePartition<V> {
-        PerNodePartition { topics: Vec::new(), places: Lookup::default(), last: Default::default() }
-    }
-}
-
-impl<V> PerNodePartition<V> {
-    /// The value for a node and a partition.
-    pub fn get(&self, node: NodeId, of: TopicPartition) -> Option<&V> {
-        let place = *self.places.get(&(node, of.topic))?;
-        self.topics[place as usize].get(of.partition as usize)?.as_ref()
-    }
-
-    /// The place of the value for a node and a partition, to read or change it.
-    pub fn entry(&mut self, node: NodeId, of: TopicPartition) -> &mut Option<V> {
-        let key = (node, of.topic);
-        if self.last.0 != key || self.topics.is_empty() {
-            self.last = (key, self.place(key));
-        }
-        let topic = &mut self.topics[self.last.1 as usize];
-        let at = of.partition as usize;
-        if topic.len() <= at {
-            topic.resize_with((at + 1).next_power_of_two(), || None);
-        }
-        &mut topic[at]
-    }
-
-    fn place(&mut self, key: (NodeId, TopicId)) -> u32 {
-        *self.places.entry(key).or_insert_with(|| {
-            self.topics.push(Vec::new());
-            self.topics.len() as u32 - 1
-        })
-    }
-}
 
 /// The process of a broker, controller or client.
 #[derive(Clone, Debug, Default)]
@@ -146,6 +107,8 @@ pub struct Broker {
     pub fenced: bool,
     /// Whether it is in controlled shutdown, according to the controllers.
     pub leaving: bool,
+    /// Whether an operator has removed its newest registration.
+    pub unregistered: bool,
 }
 
 impl Broker {
@@ -170,6 +133,10 @@ pub struct Cluster {
     pub ensemble: Ensemble,
     /// The consumer groups.
     pub groups: Groups,
+    /// The log directories.
+    pub directories: Directories,
+    /// The versions and the features.
+    pub versions: Versions,
     /// The transactional ids, according to their coordinators.
     pub transactions: CoordinatedTransactions,
     /// The newest metadata record that a controller has reported: its offset, and the controller that reported it
@@ -183,6 +150,8 @@ pub struct Cluster {
     pub disturbed: Instant,
     /// The clients that brokers have throttled.
     pub throttled: ThrottledClients,
+    /// When a replica last waited for the quota of replication.
+    pub replica_throttled: Option<Instant>,
     /// The ids of the active faults.
     pub faults: Vec<String>,
 }
@@ -195,6 +164,7 @@ impl Cluster {
         };
         Cluster {
             throttled: ThrottledClients::default(),
+            replica_throttled: None,
             brokers: vec![Broker::default(); most(&mut setup.brokers.iter().copied())],
             clients: vec![Process::default(); most(&mut setup.clients.iter().map(|client| client.node))],
             partitions: Vec::new(),
@@ -203,6 +173,8 @@ impl Cluster {
             quorum: Quorum::new(&setup.controllers),
             ensemble: Ensemble::default(),
             groups: Groups::default(),
+            directories: Directories::default(),
+            versions: Versions::default(),
             transactions: CoordinatedTransactions::default(),
             truth: (Offset::ZERO, NodeId(0)),
             truth_at: Instant::ZERO,
@@ -268,6 +240,20 @@ impl Cluster {
     /// Whether a broker's current process is the registered one and is not fenced.
     pub fn serves(&self, node: NodeId) -> bool {
         self.broker(node).is_some_and(Broker::serves)
+    }
+
+    /// Whether a broker serves, and its replica of a partition is not in a directory that has failed.
+    pub fn serves_replica(&self, node: NodeId, partition: TopicPartition) -> bool {
+        self.serves(node) && !self.directories.is_offline(node, partition)
+    }
+
+    /// What is left to do about the directories of the brokers that serve.
+    pub fn directory_troubles(&self) -> impl Iterator<Item = (NodeId, DirectoryTrouble)> {
+        let state = |id| self.partition(id).filter(|it| !it.deleted)?.truth.as_ref();
+        let serving = self.brokers().filter(|(_, broker)| broker.serves());
+        serving.flat_map(move |(node, _)| {
+            self.directories.troubles(node, state).into_iter().map(move |it| (node, it))
+        })
     }
 
     /// A partition or the metadata log. `None` if no event has mentioned it.
@@ -365,6 +351,8 @@ impl Cluster {
 
     /// Processes an event of a node.
     pub fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
+        self.directories.apply(node, event);
+        self.versions.apply(node, event);
         match event {
             Event::Truncated { partition, from, to, why, .. } => {
                 // A starting node may find a snapshot that became durable right before it crashed. No event has
@@ -471,10 +459,20 @@ impl Cluster {
             Event::BrokerRegistered { .. }
             | Event::BrokerFenced { .. }
             | Event::BrokerUnfenced { .. }
+            | Event::BrokerUnregistered { .. }
             | Event::BrokerLeaving { .. } => self.registration(now, node, event),
+            Event::ReplicaThrottled { .. } => self.replica_throttled = Some(now),
             Event::ClientThrottled { of, time } => self.throttled.note(of, now + *time),
-            Event::ProducerIdsAllocated { at, .. } | Event::QuotaChanged { at, .. } => {
+            Event::ProducerIdsAllocated { at, .. }
+            | Event::QuotaChanged { at, .. }
+            | Event::SettingChanged { at, .. }
+            | Event::DirectoryAssigned { at, .. }
+            | Event::DirectoriesOnline { at, .. } => {
                 self.news(now, node, *at);
+            }
+            Event::ReplicasMoved { partition, moved, at, .. } if self.news(now, node, *at) => {
+                let is_over = moved.adding.is_empty() && moved.removing.is_empty();
+                self.partition_mut(*partition).moving = (!is_over).then(|| moved.clone());
             }
             Event::FeatureLevelChanged { feature, level, at, .. } => {
                 self.transactions.cannot_write |=
@@ -521,6 +519,7 @@ impl Cluster {
             | Event::QuorumRoleChanged { .. }
             | Event::QuorumLeaderElected { .. }
             | Event::QuorumHighWatermarkAdvanced { .. }
+            | Event::VotersChanged { .. }
             | Event::SnapshotWritten { .. }
             | Event::SnapshotLoaded { .. } => self.quorum.apply(now, node, event),
             Event::TransactionsLoaded { .. }
@@ -603,6 +602,7 @@ impl Cluster {
             Event::BrokerRegistered { broker, at, .. }
             | Event::BrokerFenced { broker, at, .. }
             | Event::BrokerUnfenced { broker, at, .. }
+            | Event::BrokerUnregistered { broker, at, .. }
             | Event::BrokerLeaving { broker, at, .. } => (*broker, *at),
             _ => return,
         };
@@ -617,8 +617,10 @@ impl Cluster {
                 }
                 broker.lives.push((*epoch, *incarnation));
                 (broker.registered, broker.fenced, broker.leaving) = (Some(*epoch), true, false);
+                broker.unregistered = false;
             }
             Event::BrokerFenced { .. } => broker.fenced = true,
+            Event::BrokerUnregistered { .. } => (broker.fenced, broker.unregistered) = (true, true),
             Event::BrokerUnfenced { .. } => (broker.fenced, broker.leaving) = (false, false),
             Event::BrokerLeaving { .. } => broker.leaving = true,
             _ => {}
@@ -634,6 +636,7 @@ impl Cluster {
         }
         match event {
             WorldEvent::NodeStarted { node } => {
+                self.versions.started(*node);
                 if let Some(process) = self.process_mut(*node) {
                     let lives = process.lives + 1;
                     *process = Process {
@@ -690,6 +693,7 @@ impl Cluster {
         self.quorum.stopped(node, end);
         self.ensemble.stopped(node, lost_disk);
         self.groups.stopped(now, node);
+        self.directories.stopped(node);
     }
 }
 

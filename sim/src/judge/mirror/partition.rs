@@ -1,7 +1,7 @@
 //! One partition, according to the controllers' metadata and to the events of its replicas.
 
 use trial_model::{
-    event::{Event, PartitionState, ReplicaRole, TruncateReason},
+    event::{Event, MovedReplicas, PartitionState, ReplicaRole, TruncateReason},
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
@@ -126,6 +126,8 @@ pub struct Partition {
     pub truth: Option<PartitionState>,
     /// When that state was reported.
     pub truth_since: Instant,
+    /// The reassignment that is under way.
+    pub moving: Option<Box<MovedReplicas>>,
     /// The newest elections, oldest first.
     pub elected: Vec<LeaderElection>,
     /// All replicas that have reported an event, by node.
@@ -194,6 +196,7 @@ impl Partition {
             deleted: false,
             truth: None,
             truth_since: Instant::ZERO,
+            moving: None,
             elected: Vec::new(),
             replicas: Vec::new(),
             committed_log: CommittedLog::default(),

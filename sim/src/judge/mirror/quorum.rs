@@ -3,7 +3,7 @@
 use trial_model::{
     event::{Event, QuorumRole, ReplicaRole},
     time::Instant,
-    units::{LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition},
+    units::{DirectoryId, LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition},
 };
 
 use super::{HighWatermarkAdvance, Leadership, Partition, Process, partition::ProcessEnd};
@@ -26,6 +26,10 @@ pub struct Voter {
     pub high_watermark: Offset,
     /// The quorum epoch in which it is the active controller, if it is.
     pub active: Option<LeaderEpoch>,
+    /// If the voters can change (KIP-853): those in its log, each with its disk.
+    pub known: Option<Vec<(NodeId, DirectoryId)>>,
+    /// The id of its own disk in that case.
+    pub disk: DirectoryId,
 }
 
 /// The controllers and the metadata log.
@@ -39,6 +43,8 @@ pub struct Quorum {
     pub snapshots: Vec<(NodeId, Offset)>,
     /// The newest elections of quorum leaders: epoch, leader, votes, and the end of the leader's log.
     pub elections: Vec<(LeaderEpoch, NodeId, NodeSet, Offset)>,
+    /// If the voters can change: those with which the newest record was committed.
+    committers: Option<Vec<(NodeId, DirectoryId)>>,
 }
 
 impl Quorum {
@@ -53,14 +59,16 @@ impl Quorum {
                 leader: None,
                 high_watermark: Offset::ZERO,
                 active: None,
+                known: None,
+                disk: DirectoryId::default(),
             })
             .collect();
         voters.sort_by_key(|voter| voter.node);
         let log = Partition::new(TopicPartition::METADATA, TopicRules::default());
-        Quorum { voters, log, snapshots: Vec::new(), elections: Vec::new() }
+        Quorum { voters, log, snapshots: Vec::new(), elections: Vec::new(), committers: None }
     }
 
-    /// One controller, if it is a voter.
+    /// One controller.
     pub fn voter(&self, node: NodeId) -> Option<&Voter> {
         self.voters.iter().find(|voter| voter.node == node)
     }
@@ -69,14 +77,42 @@ impl Quorum {
         self.voters.iter_mut().find(|voter| voter.node == node)
     }
 
+    /// The voters with which the newest record was committed. The other controllers are observers.
+    pub fn members(&self) -> NodeSet {
+        self.nodes_of(self.committers.as_deref())
+    }
+
+    /// The voters in the log of a controller.
+    pub fn members_for(&self, controller: NodeId) -> NodeSet {
+        self.nodes_of(self.voter(controller).and_then(|it| it.known.as_deref()))
+    }
+
+    fn nodes_of(&self, set: Option<&[(NodeId, DirectoryId)]>) -> NodeSet {
+        set.map_or_else(
+            || self.voters.iter().map(|it| it.node).collect(),
+            |set| set.iter().map(|it| it.0).collect(),
+        )
+    }
+
     /// The number of voters in a majority.
     pub fn majority(&self) -> usize {
-        self.voters.len() / 2 + 1
+        self.committers.as_ref().map_or(self.voters.len(), Vec::len) / 2 + 1
+    }
+
+    /// Whether a majority of a set of voters has a property. A controller on another disk is no member.
+    fn has_majority(&self, set: Option<&[(NodeId, DirectoryId)]>, has: impl Fn(&Voter) -> bool) -> bool {
+        let members = self.voters.iter().filter(|it| set.is_none_or(|set| set.contains(&(it.node, it.disk))));
+        members.filter(|it| has(it)).count() > set.map_or(self.voters.len(), <[_]>::len) / 2
+    }
+
+    /// Whether enough voters run to elect a leader.
+    pub fn can_elect(&self) -> bool {
+        self.has_majority(self.committers.as_deref(), |it| it.process.is_running())
     }
 
     /// A leader that a majority follows, counting the leader itself.
     pub fn leader(&self) -> Option<&Voter> {
-        self.voters.iter().find(|voter| self.leads(voter) && self.with(voter) >= self.majority())
+        self.voters.iter().find(|voter| self.leads(voter) && self.is_followed(voter))
     }
 
     /// Whether a voter believes that it leads. Its process exists, but may be paused.
@@ -84,19 +120,14 @@ impl Quorum {
         voter.process.alive && voter.role == QuorumRole::Leader
     }
 
-    /// The number of voters that support a leader: the leader itself, and followers in its epoch that run and are not
-    /// paused.
-    pub fn with(&self, leader: &Voter) -> usize {
-        self.voters
-            .iter()
-            .filter(|voter| {
-                voter.node == leader.node
-                    || (voter.process.is_running()
-                        && voter.role == QuorumRole::Follower
-                        && voter.epoch == leader.epoch
-                        && voter.leader == Some(leader.node))
-            })
-            .count()
+    /// Whether a majority of the voters in its log supports a leader: the leader itself, and followers in its epoch that run
+    /// and are not paused.
+    pub fn is_followed(&self, leader: &Voter) -> bool {
+        self.has_majority(leader.known.as_deref(), |voter| {
+            let follows = (voter.role, voter.epoch, voter.leader)
+                == (QuorumRole::Follower, leader.epoch, Some(leader.node));
+            voter.node == leader.node || (voter.process.is_running() && follows)
+        })
     }
 
     /// The end of the newest snapshot that `node` has reported.
@@ -137,6 +168,9 @@ impl Quorum {
                     voter.high_watermark = *to;
                 }
                 if *leader && node.role() == NodeRole::Controller {
+                    if *to > self.log.high_watermark {
+                        self.committers = self.voter(node).and_then(|it| it.known.clone());
+                    }
                     let counted = NodeSet::new();
                     self.log.advance_high_watermark(HighWatermarkAdvance {
                         at: now,
@@ -148,6 +182,14 @@ impl Quorum {
                     });
                 } else {
                     self.log.grown.clear();
+                }
+            }
+            Event::VotersChanged { voters, own, .. } => {
+                if self.committers.is_none() && !voters.is_empty() {
+                    self.committers = Some(voters.clone());
+                }
+                if let Some(voter) = self.voter_mut(node) {
+                    (voter.known, voter.disk) = (Some(voters.clone()), *own);
                 }
             }
             Event::ControllerActivated { epoch, .. } => {

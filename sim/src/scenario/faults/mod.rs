@@ -11,6 +11,7 @@ pub mod crash;
 pub mod lose_disk;
 pub mod restart;
 pub mod shutdown;
+pub mod upgrade;
 pub mod pause;
 pub mod slow_node;
 pub mod cut;
@@ -26,6 +27,7 @@ pub mod slow_disk;
 pub mod slow_log;
 pub mod disk_error;
 pub mod full_disk;
+pub mod fail_dir;
 pub mod lying_flush;
 pub mod bit_rot;
 pub mod damage_file;
@@ -49,6 +51,7 @@ pub use self::{
     delay_messages::DelayMessages,
     disk_error::{DiskErrorKind, FailDisk},
     drop_messages::DropMessages,
+    fail_dir::FailDir,
     fields::{OnNode, ShiftClock, SlowNode},
     flaky_link::FlakyLink,
     heal::Heal,
@@ -58,6 +61,7 @@ pub use self::{
     reset::BetweenNodes,
     slow_link::SlowLink,
     slow_log::SlowLog,
+    upgrade::Upgrade,
     when::{EventPattern, Fault, Trigger, When},
 };
 use super::{
@@ -196,6 +200,8 @@ faults! {
     Restart = 4 "restart",
     /// Shuts a process down in an orderly way (SIGTERM). Once it has ended, it starts again after the fault's `for`.
     Shutdown = 5 "shutdown",
+    /// Shuts nodes down, one after the other, and starts each with another version of Kafka after the fault's `for`.
+    Upgrade = 27 "upgrade",
     /// Stops a process without ending it, as a long garbage collection does.
     Pause = 6 "pause",
     /// Slows a process down: each of its steps takes longer.
@@ -226,6 +232,8 @@ faults! {
     DiskError = 17 "disk_error",
     /// Fills a disk, so that writes fail.
     FullDisk = 18 "full_disk",
+    /// Lets one log directory of a broker fail. It stays offline until the broker starts again.
+    FailDir = 28 "fail_dir",
     /// Lets a disk acknowledge flushes without doing them. A power loss then loses data that counted as safe.
     LyingFlush = 19 "lying_flush",
     /// Flips one bit of a stored file.

@@ -1,16 +1,14 @@
 //! `alter_topic`: changes settings of a topic.
 
-use std::collections::BTreeMap;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use trial_model::protocol::{
-    admin::AdminRequest,
-    configs::{ConfigChange, ConfigOwner, IncrementalAlterConfigsRequest},
-};
+use trial_model::protocol::{admin::AdminRequest, configs::ConfigOwner};
 
-use super::{ClusterChange, Mistake, Operation, Part, Parts, kind};
-use crate::scenario::names::Setting;
+use super::{
+    ClusterChange, Mistake, Operation, Part, Parts,
+    fields::{SettingChanges, altering, no_change},
+    kind,
+};
 
 /// Changes settings of a topic.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -19,22 +17,14 @@ pub struct AlterTopic {
     /// Name of the topic.
     pub topic: String,
     /// The settings to change. `null` removes a setting, so that the default applies again.
-    pub config: BTreeMap<String, Option<Setting>>,
+    pub config: SettingChanges,
 }
 
 impl Operation for kind::AlterTopic {
     type Fields = AlterTopic;
 
     fn request(it: &AlterTopic) -> AdminRequest {
-        let change = |(key, value): (&String, &Option<Setting>)| {
-            let change = value.as_ref().map_or(ConfigChange::Delete, |it| ConfigChange::Set(it.0.clone()));
-            (key.clone(), change)
-        };
-        let owner = ConfigOwner::Topic(it.topic.as_str().into());
-        AdminRequest::IncrementalAlterConfigs(IncrementalAlterConfigsRequest {
-            resources: vec![(owner, it.config.iter().map(change).collect())],
-            validate_only: false,
-        })
+        altering(ConfigOwner::Topic(it.topic.as_str().into()), &it.config)
     }
 
     fn parts(it: &mut AlterTopic) -> Parts<'_> {
@@ -46,11 +36,6 @@ impl Operation for kind::AlterTopic {
     }
 
     fn mistake(it: &AlterTopic) -> Option<Mistake> {
-        it.config.is_empty().then(|| Mistake {
-            key: "config",
-            title: "it changes no setting".into(),
-            label: "expected at least one setting".into(),
-            unknown: None,
-        })
+        no_change(&it.config)
     }
 }

@@ -11,8 +11,13 @@ pub mod create_partitions;
 pub mod delete_records;
 pub mod elect_leaders;
 pub mod reassign;
+pub mod move_all;
+pub mod move_log;
+pub mod change_voter;
+pub mod unregister_broker;
 pub mod describe_topic;
 pub mod alter_topic;
+pub mod alter_settings;
 pub mod delete_group;
 pub mod delete_offsets;
 pub mod upgrade_feature;
@@ -52,6 +57,8 @@ pub enum Part<'a> {
     Partitions(&'a mut Vec<PartitionName>),
     /// A consumer group that must exist.
     Group(&'a mut String),
+    /// The number of a broker that must exist.
+    Broker(&'a mut u32),
     /// A topic that the action creates.
     NewTopic(&'a mut Topic),
 }
@@ -74,8 +81,18 @@ pub enum ClusterChange<'a> {
     UncleanLeaders(Option<&'a [PartitionName]>),
     /// A partition may get replicas on the brokers with these numbers.
     Replicas(&'a [u32]),
-    /// The features of the cluster may have other levels.
-    Features,
+    /// Brokers may get or lose any replica, or their registration.
+    Brokers,
+    /// The broker with this number may have a replica in this directory.
+    LogDir(u32, &'a str),
+    /// The controller with this number may become a voter or an observer.
+    Voter(u32),
+    /// Brokers may have these settings.
+    BrokerSettings(&'a BTreeMap<String, Option<Setting>>),
+    /// A group may have these settings.
+    GroupSettings(&'a BTreeMap<String, Option<Setting>>),
+    /// The feature with this name may have another level.
+    Feature(&'a str),
     /// An entity may have these limits.
     Quota(&'a Quota),
 }
@@ -175,10 +192,28 @@ operations! {
     Reassign = "reassign",
     /// Takes a partition that is being moved back to its former replicas.
     CancelReassignment = "cancel_reassignment",
+    /// Moves all replicas off a broker, in batches.
+    Evacuate = "evacuate",
+    /// Spreads the replicas evenly over the brokers that run, in batches.
+    Spread = "spread",
+    /// Moves a replica to another log directory of its broker.
+    MoveLog = "move_log",
+    /// Removes the registration of a broker.
+    UnregisterBroker = "unregister_broker",
+    /// Makes a controller a voter, as `kafka-metadata-quorum add-controller` does.
+    AddController = "add_controller",
+    /// Makes a voter an observer, as `kafka-metadata-quorum remove-controller` does.
+    RemoveController = "remove_controller",
+    /// Removes the former disk of a controller from the voters, and adds its new one.
+    ReplaceController = "replace_controller",
     /// Asks for the state of a topic's partitions.
     DescribeTopic = "describe_topic",
     /// Changes settings of a topic while it is used.
     AlterTopic = "alter_topic",
+    /// Changes settings of running brokers.
+    AlterBrokers = "alter_brokers",
+    /// Changes settings of a consumer group.
+    AlterGroup = "alter_group",
     /// Raises the level of a feature, as `kafka-features upgrade` does.
     UpgradeFeature = "upgrade_feature",
     /// Lowers the level of a feature, as `kafka-features downgrade` does.

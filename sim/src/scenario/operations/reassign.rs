@@ -6,12 +6,16 @@ use trial_model::{
     protocol::{
         admin::{AdminRequest, REQUEST_TIMEOUT},
         api::alter_partition_reassignments::AlterPartitionReassignmentsRequest,
+        procedure::MoveGoal,
     },
     units::NodeId,
 };
 
-use super::{ClusterChange, Operation, Part, Parts, kind};
-use crate::scenario::names::PartitionName;
+use super::{
+    ClusterChange, Mistake, Operation, Part, Parts, kind,
+    move_all::{moving, standstill},
+};
+use crate::scenario::{names::PartitionName, values::Bandwidth};
 
 /// Moves the replicas of a partition, as `kafka-reassign-partitions --execute` does.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -21,6 +25,10 @@ pub struct Reassign {
     pub partition: PartitionName,
     /// The numbers of the brokers that are to have it, the preferred leader first.
     pub replicas: Vec<u32>,
+    /// How fast each broker may send and fetch it, such as `"1MB/s"`. The operator then waits for the end, and removes the
+    /// throttle. Default: no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub throttle: Option<Bandwidth>,
 }
 
 /// Takes a partition back to the replicas that it had, as `kafka-reassign-partitions --cancel` does.
@@ -43,7 +51,15 @@ impl Operation for kind::Reassign {
     type Fields = Reassign;
 
     fn request(it: &Reassign) -> AdminRequest {
-        request(&it.partition, Some(it.replicas.iter().copied().map(NodeId::broker).collect()))
+        let replicas = it.replicas.iter().copied().map(NodeId::broker).collect();
+        match it.throttle {
+            None => request(&it.partition, Some(replicas)),
+            throttle => moving(MoveGoal::Replicas(it.partition.named(), replicas), None, throttle),
+        }
+    }
+
+    fn mistake(it: &Reassign) -> Option<Mistake> {
+        standstill(None, it.throttle)
     }
 
     fn parts(it: &mut Reassign) -> Parts<'_> {

@@ -15,8 +15,8 @@ impl Operation for kind::UpgradeFeature {
         Vec::new()
     }
 
-    fn change(_: &FeatureLevel) -> Option<ClusterChange<'_>> {
-        Some(ClusterChange::Features)
+    fn change(it: &FeatureLevel) -> Option<ClusterChange<'_>> {
+        Some(ClusterChange::Feature(&it.feature))
     }
 
     fn mistake(it: &FeatureLevel) -> Option<Mistake> {

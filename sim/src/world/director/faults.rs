@@ -6,7 +6,7 @@ use trial_model::{
     command::NodeCommand,
     protocol::ApiKey,
     time::Instant,
-    units::{NodeId, NodeSet},
+    units::{NodeId, NodeSet, Ratio},
 };
 
 use super::{
@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     scenario::{
+        faults::{FailDir, Upgrade, upgrade},
         file::{Action, BitRot, DamageFile, DiskErrorKind, Fault},
         values::{Api, Selector, Spread},
     },
@@ -172,6 +173,8 @@ impl<'a> FaultBuilder<'a> {
                 self.disk(&it.node, verb, DiskFault::Errors { on, chance: it.chance.0 });
             }
             Action::FullDisk(it) => self.disk(&it.node, "full disk on", DiskFault::Full),
+            Action::FailDir(it) => self.fail_dir(it),
+            Action::Upgrade(it) => self.upgrade(it, lasts),
             Action::LyingFlush(it) => self.disk(&it.node, "lying flushes on", DiskFault::LyingFlush),
             Action::BitRot(it) => self.bit_rot(it),
             Action::DamageFile(it) => self.damage_file(it),
@@ -224,6 +227,32 @@ impl<'a> FaultBuilder<'a> {
             self.begin.push(Control::BeginDisk(node, id, fault));
             self.undo.push(Control::EndDisk(node, id));
         }
+    }
+
+    fn fail_dir(&mut self, it: &FailDir) {
+        self.choose(&it.node, &format!("{} {} on", if it.full { "fill" } else { "fail" }, it.dir));
+        let errors = [OpKind::Read, OpKind::Write, OpKind::Flush]
+            .map(|on| DiskFault::Errors { on, chance: Ratio(1, 1) });
+        for node in self.nodes.clone() {
+            for fault in if it.full { &[DiskFault::Full][..] } else { &errors } {
+                let id = self.id.take();
+                self.begin.push(Control::BeginDir(node, it.dir.clone(), id, *fault));
+                self.undo.push(Control::EndDisk(node, id));
+            }
+        }
+    }
+
+    fn upgrade(&mut self, it: &Upgrade, lasts: Option<Duration>) {
+        self.choose(&it.node, &format!("install Kafka {} on", it.to.0));
+        let every = it.every.unwrap_or(upgrade::EVERY);
+        if self.nodes.len() > 1 {
+            self.what += &format!(", one every {every}");
+        }
+        let (to, down) = (it.release().unwrap_or_default(), lasts.unwrap_or(upgrade::DOWN));
+        let turns = (0..)
+            .zip(&self.nodes)
+            .map(|(nth, &node)| (every.0.saturating_mul(nth), Control::Upgrade { node, to, down }));
+        self.later.extend(turns);
     }
 
     fn bit_rot(&mut self, it: &BitRot) {

@@ -4,6 +4,7 @@
 //! - `plan`: the faults, and when they begin and end.
 //! - `presence`: the clients that a failover moves, and the mirror.
 //! - `triggers`: counts the events that faults wait for.
+//! - `repairs`: what an operator mends once faults are over.
 //! - `faults`: what the world does for each kind of fault.
 //! - `links`: which links a fault of the network hits, in words.
 //! - `nemesis`: faults that the seed draws.
@@ -13,6 +14,7 @@
 mod faults;
 mod links;
 mod producer;
+mod repairs;
 pub mod nemesis;
 pub mod plan;
 pub mod presence;
@@ -23,11 +25,12 @@ pub mod workload;
 
 use std::time::Duration;
 
-use trial_model::{command::NodeCommand, event::Event, time::Instant, units::NodeId};
+use trial_model::{command::NodeCommand, config::Release, event::Event, time::Instant, units::NodeId};
 
 use self::{
     plan::Plan,
     presence::Presence,
+    repairs::Repairs,
     view::ClusterView,
     workload::{BuiltInClients, ClientTask, Workload},
 };
@@ -71,6 +74,17 @@ pub enum Control {
     DriftClock(NodeId, Option<i32>),
     /// Begins a fault of a disk.
     BeginDisk(NodeId, FaultId, DiskFault),
+    /// Begins a fault of the disk with this log directory, if the broker has it.
+    BeginDir(NodeId, String, FaultId, DiskFault),
+    /// Installs a version of Kafka, and shuts the process down.
+    Upgrade {
+        /// The node.
+        node: NodeId,
+        /// The version of its next process.
+        to: Release,
+        /// How long after its end it starts again.
+        down: Duration,
+    },
     /// Ends a fault of a disk.
     EndDisk(NodeId, FaultId),
     /// Damages a file.
@@ -139,6 +153,7 @@ pub struct Director {
     waited: bool,
     stop_at_first: bool,
     presence: Presence,
+    repairs: Repairs,
     /// While the audit waits for a mirror: how much of the settle phase it is to have.
     audit_waits: Option<Duration>,
     /// Whether the cluster was at rest at the last look.
@@ -174,6 +189,7 @@ impl Director {
             waited: false,
             stop_at_first,
             presence: Presence::default(),
+            repairs: Repairs::default(),
             audit_waits: None,
             at_rest: false,
         }
@@ -277,8 +293,15 @@ impl Director {
     /// settle phase. The run ends when the cluster has settled again after an audit of at least a second. In the
     /// overtime, the run also ends when more time cannot help.
     pub fn looked(&mut self, now: Instant, recovery: Recovery, names: &RunNames) -> Vec<Control> {
+        let mut controls = self.repairs.due(&self.view);
         // A cluster whose topics were never created also looks settled, but is not.
-        let at_rest = recovery == Recovery::Settled && self.workload.has_its_topics(names);
+        let at_rest =
+            recovery == Recovery::Settled && self.workload.has_its_topics(names) && !self.repairs.are_open();
+        controls.extend(self.go_on(now, recovery, at_rest));
+        controls
+    }
+
+    fn go_on(&mut self, now: Instant, recovery: Recovery, at_rest: bool) -> Vec<Control> {
         if !at_rest && now >= self.next_probe {
             self.workload.probe_again(now + LOOK_EVERY);
             self.next_probe = now + PROBE_EVERY;
@@ -354,6 +377,7 @@ impl Director {
     pub fn observe(&mut self, now: Instant, node: NodeId, events: &[Event], names: &RunNames) {
         for event in events {
             self.view.observe(node, event);
+            self.repairs.observe(node, event);
             if self.phase != Phase::Chaos {
                 self.workload.observe(node, event);
             }
@@ -364,6 +388,7 @@ impl Director {
     /// A process has started.
     pub fn started(&mut self, now: Instant, node: NodeId, names: &RunNames) {
         self.view.started(node);
+        self.repairs.started(node);
         self.workload.started(node, now);
         self.plan.observe_world(now, WorldKind::Start, node, &self.view, names);
     }

@@ -171,6 +171,10 @@ impl Plan {
                 Due::Begin(fault) => self.begin(fault, now, view, names, out),
                 Due::End(number) => self.end(number, now, out),
                 Due::Do(Control::Start(node)) if stays_away(node) => {}
+                Due::Do(control @ Control::Upgrade { node, down, .. }) if view.is_alive(node) => {
+                    self.returning.insert(node, down);
+                    out.push(control);
+                }
                 Due::Do(control) => out.push(control),
             }
         }
@@ -217,7 +221,8 @@ impl Plan {
         let built = FaultBuilder::build(&planned.fault, planned.fired, now, context);
         let FaultBuilder { nodes, what, begin, undo, later, returns, heals, is_idle, sides, .. } = built;
         let lasts = planned.fault.lasts.map(|lasts| lasts.0);
-        let has_effect = heals.is_some() || (!is_idle && begin.iter().any(hits_something));
+        let has_effect =
+            heals.is_some() || !later.is_empty() || (!is_idle && begin.iter().any(hits_something));
         let id = planned.fault.id.clone();
         let of_network = planned.fault.act.about().disturbs == Disturbed::Network;
         if let Some(after) = returns {

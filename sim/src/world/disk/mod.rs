@@ -5,12 +5,14 @@
 //! - `names`: the names of files, and which of them are on the platter.
 //! - `fault`: the faults of disks.
 //! - `damage`: damaged files.
+//! - `several`: all disks of a node.
 
 mod damage;
 mod fault;
 mod files;
 mod inode;
 mod names;
+mod several;
 
 use std::{cmp::Reverse, collections::BinaryHeap, time::Duration};
 
@@ -26,6 +28,7 @@ use self::files::{FileId, Files};
 pub use self::{
     damage::{DamageDone, DamagedAt, DamagedLogs, FileDamage, whole_batches},
     fault::{DiskFault, OpKind, RotIn},
+    several::Disks,
 };
 use crate::{
     scenario::damage::Damage,

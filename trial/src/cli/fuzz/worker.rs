@@ -62,6 +62,7 @@ pub fn main(it: &FuzzWorker, output: &mut Output) -> Exit {
         racks: false,
         quotas: false,
         zookeeper: false,
+        operators: false,
         wire: false,
         without: it.without_check.iter().map(|check| check.0).collect(),
         museum: it.plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0)),

@@ -321,15 +321,15 @@ impl Memory {
             );
         }
         let log = &quorum.log;
-        let flushed: NodeSet = quorum
-            .voters
+        let members = quorum.members_for(scene.node);
+        let majority = members.len() / 2 + 1;
+        let flushed: NodeSet = members
             .iter()
-            .map(|voter| voter.node)
             .filter(|node| log.replica(*node).is_some_and(|replica| replica.flushed >= to))
             .collect();
         // A voter that lost its disk since may have had the records when it was counted.
         let lost = log.replicas.iter().any(|replica| replica.lost_to.is_some() || replica.deceived);
-        if flushed.len() >= quorum.majority() || lost || to <= from {
+        if flushed.len() >= majority || lost || to <= from {
             return None;
         }
         let names: Vec<String> = flushed.iter().map(|node| scene.name(node)).collect();
@@ -338,7 +338,7 @@ impl Memory {
             Mistake::CommittedUnflushed,
             None,
             what,
-            format!("{who} had flushed them: {} of {} must", quorum.majority(), quorum.voters.len()),
+            format!("{who} had flushed them: {majority} of {} must", members.len()),
             format!("{who} flushed {to}"),
             None,
         )

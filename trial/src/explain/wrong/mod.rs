@@ -168,6 +168,10 @@ pub(super) fn committed_at(event: &Event) -> Option<trial_model::units::Offset> 
         | Event::ProducerIdsAllocated { at, .. }
         | Event::FeatureLevelChanged { at, .. }
         | Event::QuotaChanged { at, .. }
+        | Event::SettingChanged { at, .. }
+        | Event::DirectoryAssigned { at, .. }
+        | Event::DirectoriesOnline { at, .. }
+        | Event::BrokerUnregistered { at, .. }
         | Event::TopicCreated { at, .. }
         | Event::TopicDeleted { at, .. } => Some(*at),
         _ => None,

@@ -543,6 +543,7 @@ fn recover(scene: &Scene<'_>, id: TopicPartition) -> Option<Wrong> {
         Stop::Crash => "crashed",
         Stop::PowerLoss => "lost power",
         Stop::Halted(HaltReason::DiskFailed) => "halted after a disk failure",
+        Stop::Halted(HaltReason::UnknownMetadataVersion) => "halted because it was too old",
         Stop::Halted(HaltReason::Shutdown) => return None,
     };
     scene.wrong(

@@ -396,6 +396,8 @@ impl CourseThread {
             Control::JumpClock(..)
             | Control::DriftClock(..)
             | Control::BeginDisk(..)
+            | Control::BeginDir(..)
+            | Control::Upgrade { .. }
             | Control::DamageFile(..) => return None,
             // The caller has handled these.
             Control::Say(_)

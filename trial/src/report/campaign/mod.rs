@@ -130,6 +130,9 @@ pub struct CampaignSettings {
     /// True if every random cluster has ZooKeeper.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub zookeeper: bool,
+    /// True if an operator is at work in every random cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub operators: bool,
     /// True if messages are encoded in Kafka's wire format.
     #[serde(default)]
     pub wire: bool,
@@ -568,6 +571,7 @@ pub(crate) mod tests {
                 racks: false,
                 quotas: false,
                 zookeeper: false,
+                operators: false,
                 wire: false,
                 without: Vec::new(),
                 canary: false,

@@ -1,6 +1,6 @@
 //! Checks faults and the nemesis: do they have targets, and do they have an effect?
 
-use super::{Checker, Problem, topology};
+use super::{Checker, Problem, servers, topology};
 use crate::scenario::{
     file::{Action, DamageFile, Fault, Length, Nemesis, Part},
     text::JsonLocation,
@@ -107,8 +107,11 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
             | Part::Harder(_) => {}
         }
     }
-    if let Action::DamageFile(damage) = &fault.act {
-        check_damage(it, fault, damage, at);
+    match &fault.act {
+        Action::DamageFile(damage) => check_damage(it, fault, damage, at),
+        Action::FailDir(fail) => servers::needs_dir(it, &fail.node, &fail.dir, at.key("dir")),
+        Action::Upgrade(upgrade) => servers::upgrade(it, upgrade, at),
+        _ => {}
     }
 }
 

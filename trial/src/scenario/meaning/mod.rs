@@ -17,6 +17,7 @@ mod properties;
 mod quotas;
 mod require;
 mod second_cluster;
+mod servers;
 
 use super::{
     diagnostic::{self, Problem, SHOWN},
@@ -32,6 +33,7 @@ pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
     let mut it = Checker::new(scenario, root);
     it.head();
     topology::check(&mut it);
+    servers::check(&mut it);
     workload::check(&mut it);
     faults::check(&mut it);
     triggers::check(&mut it);

@@ -1,13 +1,16 @@
 //! Checks operators and their actions.
 
-use trial_model::config::{BrokerConfig, TopicConfig};
+use trial_model::{
+    config::{BrokerConfig, TopicConfig},
+    protocol::features::TRANSACTION_VERSION,
+};
 use trial_sim::scenario::operations::{ClusterChange, Part};
 
-use super::{Checker, Problem, quotas, topology, workload};
+use super::{Checker, Problem, quotas, servers, topology, workload};
 use crate::scenario::{
     file::{Admin, AdminAction, Config},
     text::JsonLocation,
-    values::Setting,
+    values::{Selector, Setting},
 };
 
 pub fn check(it: &mut Checker<'_>, admin: &Admin, at: JsonLocation<'_>) {
@@ -52,10 +55,14 @@ fn check_action(it: &mut Checker<'_>, action: &AdminAction, at: JsonLocation<'_>
             Part::Partition(partition) => it.needs_partition(partition, here, &title),
             Part::Partitions(partitions) => workload::all_partitions(it, partitions, here, &title),
             Part::Group(group) => it.needs_group(group, here, &title),
+            Part::Broker(broker) => needs_broker(it, *broker, here),
             Part::NewTopic(_) => {}
         }
     }
     if let Some(change) = action.change() {
+        if it.scenario.topology.has_zookeeper() && needs_kraft(change) {
+            return it.report_at(at, format!("`{}` needs KRaft", action.name()), "not with ZooKeeper");
+        }
         check_change(it, change, at);
     }
     if let Some(mistake) = action.mistake() {
@@ -65,9 +72,25 @@ fn check_action(it: &mut Checker<'_>, action: &AdminAction, at: JsonLocation<'_>
     }
 }
 
+fn needs_kraft(change: ClusterChange<'_>) -> bool {
+    use ClusterChange::{BrokerSettings, Brokers, Feature, GroupSettings, LogDir, Voter};
+    matches!(change, Brokers | LogDir(..) | Voter(_) | BrokerSettings(_) | GroupSettings(_))
+        || matches!(change, Feature(name) if name != TRANSACTION_VERSION)
+}
+
+fn needs_broker(it: &mut Checker<'_>, broker: u32, at: JsonLocation<'_>) {
+    let brokers = it.scenario.topology.brokers;
+    if !(1..=brokers).contains(&broker) {
+        it.report_at(
+            at,
+            format!("there is no broker {broker}; there are brokers 1 to {brokers}"),
+            "unknown broker",
+        );
+    }
+}
+
 /// Reports wanted replicas that the controller would refuse.
 fn check_replicas(it: &mut Checker<'_>, replicas: &[u32], at: JsonLocation<'_>) {
-    let brokers = it.scenario.topology.brokers;
     if it.scenario.topology.has_zookeeper() {
         it.report_at(
             at,
@@ -78,10 +101,8 @@ fn check_replicas(it: &mut Checker<'_>, replicas: &[u32], at: JsonLocation<'_>) 
         it.report_at(at, "a partition needs at least one replica", "name a broker by its number");
     }
     for (nth, broker) in replicas.iter().enumerate() {
-        if !(1..=brokers).contains(broker) {
-            let title = format!("there is no broker {broker}; there are brokers 1 to {brokers}");
-            it.report_at(at.nth(nth), title, "unknown broker");
-        } else if replicas[..nth].contains(broker) {
+        needs_broker(it, *broker, at.nth(nth));
+        if replicas[..nth].contains(broker) {
             it.report_at(at.nth(nth), format!("broker {broker} is listed twice"), "second time");
         }
     }
@@ -123,6 +144,15 @@ fn check_change(it: &mut Checker<'_>, change: ClusterChange<'_>, at: JsonLocatio
         }
         ClusterChange::Replicas(replicas) => check_replicas(it, replicas, at.key("replicas")),
         ClusterChange::Quota(quota) => quotas::check_quota(it, quota, at),
-        ClusterChange::NoTopic(_) | ClusterChange::UncleanLeaders(_) | ClusterChange::Features => {}
+        ClusterChange::LogDir(broker, dir) => {
+            servers::needs_dir(it, &Selector::Broker(broker), dir, at.key("dir"))
+        }
+        ClusterChange::Voter(controller) => servers::needs_voter(it, controller, at.key("controller")),
+        ClusterChange::BrokerSettings(config) => servers::dynamic_settings(it, config, at.key("config")),
+        ClusterChange::GroupSettings(config) => servers::group_settings(it, config, at.key("config")),
+        ClusterChange::NoTopic(_)
+        | ClusterChange::UncleanLeaders(_)
+        | ClusterChange::Feature(_)
+        | ClusterChange::Brokers => {}
     }
 }

@@ -62,6 +62,8 @@ pub struct Campaign {
     pub quotas: bool,
     /// Whether every drawn cluster has ZooKeeper; otherwise some have.
     pub zookeeper: bool,
+    /// Whether an operator is at work in every drawn cluster; otherwise in some.
+    pub operators: bool,
     /// Whether drawn clusters encode every message in Kafka's wire format.
     pub wire: bool,
     /// Planted bugs, in addition to those that the scenarios plant.
@@ -236,7 +238,17 @@ impl Campaign {
     pub fn search(&self) -> Search {
         let series = Series { base: self.base, shard: self.shard, runs: self.limits.runs };
         let Campaign {
-            unlimited, groups, transactions, damage, costs, racks, quotas, zookeeper, wire, ..
+            unlimited,
+            groups,
+            transactions,
+            damage,
+            costs,
+            racks,
+            quotas,
+            zookeeper,
+            operators,
+            wire,
+            ..
         } = *self;
         let wanted = DrawOptions {
             unlimited,
@@ -247,6 +259,7 @@ impl Campaign {
             racks,
             quotas,
             zookeeper,
+            operators,
             wire,
             ..DrawOptions::default()
         };
@@ -438,6 +451,7 @@ mod tests {
             racks: false,
             quotas: false,
             zookeeper: false,
+            operators: false,
             wire: false,
             museum: Museum::default(),
             without: BTreeSet::new(),

@@ -94,6 +94,7 @@ impl Corpus {
                 && (!options.racks || it.scenario.topology.racks.is_some())
                 && (!options.quotas || !it.scenario.topology.quotas.is_empty())
                 && (!options.zookeeper || it.scenario.topology.has_zookeeper())
+                && (!options.operators || super::operators::has_operator(&it.scenario))
         };
         let changed = |it: &KeptScenario| {
             let mut it = it.clone();

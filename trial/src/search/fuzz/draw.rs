@@ -16,8 +16,8 @@ use trial_sim::{
 
 use super::{
     altering, cleaning, damaging, defaults, dice::Dice, faults::FaultTargets, forgetting, impatient,
-    kinds::FaultKind, members, older_clients, processors, quotas, racks, sprint::Corner, tempo::Tempo,
-    threads, transactions, upgrading, workload::workload, zookeeper,
+    kinds::FaultKind, members, older_clients, operators, processors, quotas, racks, sprint::Corner,
+    tempo::Tempo, threads, transactions, upgrading, workload::workload, zookeeper,
 };
 use crate::scenario::{
     self, Scenario,
@@ -55,6 +55,8 @@ pub struct DrawOptions {
     pub quotas: bool,
     /// Whether every cluster has ZooKeeper; otherwise some have.
     pub zookeeper: bool,
+    /// Whether an operator is at work in every cluster; otherwise in some.
+    pub operators: bool,
     /// Whether every message is encoded in Kafka's wire format.
     pub wire: bool,
 }
@@ -134,8 +136,17 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
     if may_have(options.quotas) {
         quotas::add_quotas(&mut scenario, options.quotas, times, &mut Dice::new(seed, "quotas"));
     }
-    if may_have(options.zookeeper) {
+    if may_have(options.zookeeper) && (options.zookeeper || !options.operators) {
         zookeeper::add_zookeeper(&mut scenario, options.zookeeper, times, &mut Dice::new(seed, "zookeeper"));
+    }
+    if may_have(options.operators) {
+        operators::add_operators(
+            &mut scenario,
+            &shape,
+            options.operators,
+            times,
+            &mut Dice::new(seed, "operators"),
+        );
     }
     let text = scenario.to_string();
     let mut scenario = scenario::load(&text, &[])
@@ -468,6 +479,7 @@ mod tests {
                     damage: index % 7 == 0,
                     costs: index % 11 == 0,
                     zookeeper: index % 17 == 0,
+                    operators: index % 19 == 0,
                     racks: index % 11 == 0,
                     quotas: index % 11 == 0,
                     wire: index % 11 == 0,

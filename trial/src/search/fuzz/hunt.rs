@@ -75,6 +75,7 @@ pub fn hunt(
         racks: false,
         quotas: museum::need_quotas(Museum::CLOSED.with(bug)),
         zookeeper: museum::need_zookeeper(Museum::CLOSED.with(bug)),
+        operators: museum::need_operators(Museum::CLOSED.with(bug)),
         wire: false,
         museum,
         without: BTreeSet::new(),

@@ -18,6 +18,7 @@ mod transactions;
 mod processors;
 mod older_clients;
 mod racks;
+mod operators;
 mod zookeeper;
 mod quotas;
 mod upgrading;

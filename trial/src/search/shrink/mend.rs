@@ -130,7 +130,7 @@ fn has_its_partitions(action: &mut AdminAction, exists: impl Fn(&PartitionName) 
     action.parts().iter().all(|(_, part)| match part {
         operations::Part::Partition(it) => exists(it),
         operations::Part::Partitions(named) => named.iter().all(&exists),
-        operations::Part::Topic(_) | operations::Part::Group(_) | operations::Part::NewTopic(_) => true,
+        _ => true,
     })
 }
 
@@ -201,9 +201,7 @@ fn is_about(action: &mut AdminAction, topic: &str) -> bool {
     action.parts().iter().any(|(_, part)| match part {
         operations::Part::Topic(name) => *name == topic,
         operations::Part::NewTopic(new) => new.name == topic,
-        operations::Part::Partition(_) | operations::Part::Partitions(_) | operations::Part::Group(_) => {
-            false
-        }
+        _ => false,
     })
 }
 

@@ -1,0 +1,52 @@
+//! What a node says that runs an older version of Kafka: its versions of APIs, and its levels of features.
+
+use trial_model::{
+    config::{MetadataVersion, Release},
+    protocol::features::{FEATURES, METADATA_VERSION},
+};
+
+/// The versions of APIs that are newer than Kafka 3.9: the key, the version, and the release that brought it. From the
+/// message files in `kafka-clients`.
+const NEWER: [(i16, i16, Release); 23] = [
+    (0, 12, Release::V4_0),
+    (0, 13, Release::V4_1),
+    (1, 18, Release::V4_1),
+    (2, 10, Release::V4_0),
+    (2, 11, Release::V4_2),
+    (3, 13, Release::V4_0),
+    (8, 10, Release::V4_2),
+    (9, 10, Release::V4_2),
+    (15, 6, Release::V4_0),
+    (26, 5, Release::V4_0),
+    (27, 2, Release::V4_2),
+    (28, 5, Release::V4_0),
+    (35, 5, Release::V4_3),
+    (45, 1, Release::V4_1),
+    (52, 2, Release::V4_0),
+    (57, 2, Release::V4_0),
+    (60, 2, Release::V4_0),
+    (63, 2, Release::V4_3),
+    (66, 2, Release::V4_1),
+    (68, 1, Release::V4_0),
+    (69, 1, Release::V4_0),
+    (74, 1, Release::V4_1),
+    (80, 1, Release::V4_2),
+];
+
+/// The last version of an API in a release, if `newest` is that of the newest release.
+pub(crate) fn last_version(key: i16, newest: i16, release: Release) -> i16 {
+    let unknown = NEWER.iter().filter(|(of, _, since)| *of == key && *since > release);
+    unknown.map(|(_, version, _)| version - 1).fold(newest, i16::min)
+}
+
+/// The features that a release knows, each with its lowest and its highest level.
+pub(crate) fn supported_features(release: Release) -> impl Iterator<Item = (&'static str, i16, i16)> {
+    let all = FEATURES.iter().map(move |it| (it.name, it.lowest as i16, it.highest_in(release) as i16));
+    all.filter(|(.., highest)| *highest > 0)
+}
+
+/// The release of a node, by the names and highest levels of its features. A node that names none has the newest.
+pub(crate) fn release<'a>(mut features: impl Iterator<Item = (&'a str, i16)>) -> Release {
+    let highest = features.find(|(name, _)| *name == METADATA_VERSION).map(|(_, level)| level.max(0) as u16);
+    highest.map_or(Release::NEWEST, |level| Release::knowing(MetadataVersion(level)).unwrap_or(Release::V3_9))
+}

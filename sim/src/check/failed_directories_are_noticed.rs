@@ -1,0 +1,55 @@
+//! Do the controllers learn of a log directory that has failed? (`L-dir`)
+
+use super::{Check, CheckInfo, Coordination, Finding, Hears, Scene, Unsettled, Violation, liveness};
+use crate::judge::mirror::DirectoryTrouble;
+
+pub(super) const INFO: CheckInfo = liveness(
+    "failed_directories_are_noticed",
+    "L-dir",
+    "The controllers learn of every log directory that has failed, and its replicas neither lead nor stay in sync (KIP-858).",
+)
+.only_under(Coordination::KRaft);
+
+struct FailedDirectoriesAreNoticed;
+
+pub(super) fn check() -> Box<dyn Check> {
+    Box::new(FailedDirectoriesAreNoticed)
+}
+
+impl Check for FailedDirectoriesAreNoticed {
+    fn hears(&self) -> Hears {
+        Hears::default()
+    }
+
+    fn unsettled(&self, scene: Scene<'_>) -> Option<Unsettled> {
+        scene.cluster.directory_troubles().find_map(|(node, trouble)| match trouble {
+            DirectoryTrouble::Unknown(disk) => {
+                let what = format!("the controllers do not know that {disk} of {node} has failed");
+                Some(Violation::new(Finding::FailedDirectoryUnknown, what).by(node))
+            }
+            DirectoryTrouble::InService(id) => {
+                let what = format!(
+                    "the replica of {} on {node} is offline, but counts as in sync",
+                    scene.cluster.called(id)
+                );
+                Some(Violation::new(Finding::OfflineReplicaInService, what).in_partition(id).by(node))
+            }
+            DirectoryTrouble::Moving(..) | DirectoryTrouble::Misplaced(..) => None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn the_metadata_loses_the_directory_and_its_replica() {
+        let mut bench = Bench::of(INFO.name).begun();
+        bench.has_disks(2, &[0, 1]).loses_dir(2, 1).phase(Phase::Settle);
+        assert!(bench.unsettled()[0].contains("disk-2 of broker-2 has failed"));
+        assert!(bench.has_disks(2, &[0]).unsettled()[0].contains("is offline, but counts as in sync"));
+        assert_eq!(bench.shrink(1, 0, &[1, 3]).unsettled().len(), 0);
+    }
+}

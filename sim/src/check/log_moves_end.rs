@@ -1,0 +1,61 @@
+//! Does every move between log directories end? (`L-log-move`)
+
+use super::{Check, CheckInfo, Coordination, Finding, Hears, Scene, Unsettled, Violation, liveness};
+use crate::judge::mirror::DirectoryTrouble;
+
+pub(super) const INFO: CheckInfo = liveness(
+    "log_moves_end",
+    "L-log-move",
+    "A move between the log directories of a broker ends or is given up, and the controllers learn the directory of each replica (KIP-113, KIP-858).",
+)
+.only_under(Coordination::KRaft);
+
+struct LogMovesEnd;
+
+pub(super) fn check() -> Box<dyn Check> {
+    Box::new(LogMovesEnd)
+}
+
+impl Check for LogMovesEnd {
+    fn hears(&self) -> Hears {
+        Hears::default()
+    }
+
+    fn unsettled(&self, scene: Scene<'_>) -> Option<Unsettled> {
+        scene.cluster.directory_troubles().find_map(|(node, trouble)| {
+            let (finding, id, what) = match trouble {
+                DirectoryTrouble::Moving(id, to) => (
+                    Finding::LogMoveNeverEnds,
+                    id,
+                    format!("{node} still copies {} to its {to}", scene.cluster.called(id)),
+                ),
+                DirectoryTrouble::Misplaced(id, disk) => {
+                    let what = format!(
+                        "the controllers do not know that {node} has {} on its {disk}",
+                        scene.cluster.called(id)
+                    );
+                    (Finding::ReplicaInOtherDirectory, id, what)
+                }
+                DirectoryTrouble::Unknown(_) | DirectoryTrouble::InService(_) => return None,
+            };
+            Some(Violation::new(finding, what).in_partition(id).by(node))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn the_copy_ends_and_the_metadata_has_its_directory() {
+        let mut bench = Bench::of(INFO.name).begun();
+        let moving =
+            trial_model::event::Event::LogMoving { partition: P, to: Some(trial_model::disk::DiskId(1)) };
+        bench.places(2, 0).assigns(2, 0).say(b(2), moving).phase(Phase::Settle);
+        assert!(bench.unsettled()[0].contains("still copies"));
+        assert!(bench.places(2, 1).unsettled()[0].contains("do not know"));
+        assert_eq!(bench.assigns(2, 1).unsettled().len(), 0);
+    }
+}
