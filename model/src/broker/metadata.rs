@@ -400,7 +400,10 @@ impl Broker {
 
     /// Deletes a replica that is no longer assigned to this broker, or whose topic was deleted.
     pub(super) fn delete_replica(&mut self, now: Now, partition: TopicPartition, effects: &mut Effects) {
-        self.replicas.offline.remove(&partition);
+        // Its files stay in the directory that has failed. The next process deletes them.
+        if self.replicas.offline.remove(&partition) {
+            effects.note(Event::ReplicaStopped { partition, deleted: true });
+        }
         if let Some(log) = self.stop_replica(now, partition, ErrorCode::NotLeaderOrFollower, effects) {
             self.drop_log_move(partition, effects);
             log.delete(&mut effects.disk);

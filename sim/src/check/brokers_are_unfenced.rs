@@ -31,7 +31,6 @@ impl Check for BrokersAreUnfenced {
                 && !ends
                 && (!broker.serves() || broker.leaving)
                 && !broker.is_shut_out()
-                && !broker.was_unregistered()
         })?;
         let state = broker.state.map_or("state unknown".into(), |state| state.to_string());
         let (what, finding) = if broker.epoch.is_none() || broker.epoch != broker.registered {

@@ -47,6 +47,10 @@ impl Check for CommitsFollowProcessing {
                 if *to > done.0 {
                     *done = (*to, scene.at);
                 }
+                // The consumer has fetched from a former leader, so it has not seen the election that lost the records.
+                if matches!(event, Event::PositionMoved { why: SeekReason::Truncated, .. }) {
+                    done.1 = Instant::ZERO;
+                }
             }
             Event::CommitSent { group, partition, offset, why, .. } => {
                 let member = scene.setup.client(node).and_then(|client| client.member.as_ref());

@@ -6,7 +6,7 @@ use crate::judge::mirror::DirectoryTrouble;
 pub(super) const INFO: CheckInfo = liveness(
     "failed_directories_are_noticed",
     "L-dir",
-    "The controllers learn of every log directory that has failed, and its replicas neither lead nor stay in sync (KIP-858).",
+    "The controllers learn of every log directory that has failed, and its replicas do not lead (KIP-858).",
 )
 .only_under(Coordination::KRaft);
 
@@ -29,7 +29,7 @@ impl Check for FailedDirectoriesAreNoticed {
             }
             DirectoryTrouble::InService(id) => {
                 let what = format!(
-                    "the replica of {} on {node} is offline, but counts as in sync",
+                    "the replica of {} on {node} is offline, but is the leader",
                     scene.cluster.called(id)
                 );
                 Some(Violation::new(Finding::OfflineReplicaInService, what).in_partition(id).by(node))
@@ -47,9 +47,9 @@ mod tests {
     #[test]
     fn the_metadata_loses_the_directory_and_its_replica() {
         let mut bench = Bench::of(INFO.name).begun();
-        bench.has_disks(2, &[0, 1]).loses_dir(2, 1).phase(Phase::Settle);
+        bench.elect(2, 1, &[1, 2, 3]).has_disks(2, &[0, 1]).loses_dir(2, 1).phase(Phase::Settle);
         assert!(bench.unsettled()[0].contains("disk-2 of broker-2 has failed"));
-        assert!(bench.has_disks(2, &[0]).unsettled()[0].contains("is offline, but counts as in sync"));
-        assert_eq!(bench.shrink(1, 0, &[1, 3]).unsettled().len(), 0);
+        assert!(bench.has_disks(2, &[0]).unsettled()[0].contains("is offline, but is the leader"));
+        assert_eq!(bench.elect(1, 2, &[1, 3]).unsettled().len(), 0);
     }
 }

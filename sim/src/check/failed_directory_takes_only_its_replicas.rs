@@ -1,11 +1,6 @@
 //! Does a failed log directory take its own replicas offline, and no others? (`WB-Dir`)
 
-use std::collections::BTreeSet;
-
-use trial_model::{
-    event::{Event, EventKind},
-    units::{NodeId, TopicPartition},
-};
+use trial_model::event::{Event, EventKind};
 
 use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Name, Scene, Violation, safety};
 
@@ -16,45 +11,30 @@ pub(super) const INFO: CheckInfo = safety(
 )
 .only_under(Coordination::KRaft);
 
-/// The replicas that a reassignment has removed at some time. Their brokers may get them anew.
-#[derive(Default)]
-struct FailedDirectoryTakesOnlyItsReplicas {
-    removed: BTreeSet<(NodeId, TopicPartition)>,
-}
+struct FailedDirectoryTakesOnlyItsReplicas;
 
 pub(super) fn check() -> Box<dyn Check> {
-    Box::<FailedDirectoryTakesOnlyItsReplicas>::default()
+    Box::new(FailedDirectoryTakesOnlyItsReplicas)
 }
 
 impl Check for FailedDirectoryTakesOnlyItsReplicas {
     fn hears(&self) -> Hears {
-        Hears {
-            before: &[EventKind::ReplicaOffline, EventKind::LogPlaced, EventKind::ReplicasMoved],
-            ..Hears::default()
-        }
+        Hears { before: &[EventKind::ReplicaOffline, EventKind::LogPlaced], ..Hears::default() }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let (node, own) = (scene.node, scene.cluster.directories.of(scene.node));
         let (finding, id, what) = match (event, own) {
-            (Event::ReplicasMoved { partition, moved, .. }, _) => {
-                let others = scene.setup.brokers.iter().filter(|it| !moved.replicas.contains(it));
-                return self.removed.extend(others.map(|broker| (*broker, *partition)));
-            }
             (Event::ReplicaOffline { partition, disk }, Some(own))
                 if !own.failed.contains(*own.places.get(partition).unwrap_or(disk)) =>
             {
                 (Finding::HealthyReplicaOffline, *partition, "offline although its log directory works")
             }
-            (Event::LogPlaced { partition, .. }, Some(own))
-                if own.offline.contains(partition) && !self.removed.contains(&(node, *partition)) =>
-            {
-                (
-                    Finding::OfflineReplicaCreatedAgain,
-                    *partition,
-                    "as an empty log, in place of the one in a failed directory",
-                )
-            }
+            (Event::LogPlaced { partition, .. }, Some(own)) if own.offline.contains(partition) => (
+                Finding::OfflineReplicaCreatedAgain,
+                *partition,
+                "as an empty log, in place of the one in a failed directory",
+            ),
             _ => return,
         };
         found.report(INFO.name, |n| {

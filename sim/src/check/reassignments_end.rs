@@ -5,7 +5,7 @@ use trial_model::event::{Event, EventKind};
 use super::{
     Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, liveness,
 };
-use crate::judge::mirror::Partition;
+use crate::judge::mirror::{Broker, Partition};
 
 pub(super) const INFO: CheckInfo = liveness(
     "reassignments_end",
@@ -28,8 +28,7 @@ pub(super) fn check() -> Box<dyn Check> {
 pub(super) fn can_end(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(moving) = &partition.moving else { return true };
     let mut wanted = moving.replicas.iter().filter(|it| !moving.removing.contains(**it));
-    let is_out =
-        |node| scene.cluster.broker(node).is_some_and(|it| it.is_shut_out() || it.was_unregistered());
+    let is_out = |node| scene.cluster.broker(node).is_some_and(Broker::is_shut_out);
     !partition.moves_for_ever()
         && super::partitions_have_leaders::can_be_led(scene, partition)
         && wanted.all(|node| {
@@ -51,7 +50,9 @@ impl Check for ReassignmentsEnd {
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, _found: &mut Found) {
-        if let Event::IsrExpanded { partition, at, .. } = event
+        if let Event::IsrExpanded { partition, from, state, at, .. } = event
+ // An election that replaces the ISR ends no move, in Kafka neither.
+&& state.leader.is_some_and(|leader| from.contains(leader))
             && scene.cluster.truth == (*at, scene.node)
         {
             self.grown.push(*partition);

@@ -452,7 +452,7 @@ findings! {
     }
     failed_directories_are_noticed {
         FailedDirectoryUnknown "the controllers do not know of a failed directory" []
-        OfflineReplicaInService "an offline replica of {partition} is in sync" []
+        OfflineReplicaInService "an offline replica of {partition} is its leader" []
     }
     log_moves_end {
         LogMoveNeverEnds "{node} never ends the copy of a log" []

@@ -99,6 +99,7 @@ const DAMAGE: Checks = &[
     "log_offsets_increase",
     "recovery_keeps_flushed",
     "recovery_keeps_undamaged",
+    "failed_directory_takes_only_its_replicas",
     "single_leader_per_epoch",
     "controller_state_is_valid",
     "single_controller_per_epoch",
@@ -129,7 +130,13 @@ pub fn can_follow(earlier: &str, later: &str) -> bool {
     }
     let reach: &[Checks] = match earlier {
         _ if DAMAGE.contains(&earlier) => return true,
-        "no_panics" | "one_isr_proposal_in_flight" | "metadata_never_goes_back" => &[],
+        "no_panics"
+        | "one_isr_proposal_in_flight"
+        | "metadata_never_goes_back"
+        | "reassignments_keep_min_insync"
+        | "dynamic_settings_apply"
+        | "brokers_support_the_features" => &[],
+        "only_lagging_replicas_are_throttled" => &[CLIENTS, &["consumers_reach_the_end", "isr_is_full"]],
         "epoch_cache_matches_log" => &[&["replicas_agree", "follower_high_watermark_is_shared"]],
         "follower_high_watermark_is_shared" => {
             &[REPLICAS, &["reads_stay_in_bound", "high_watermark_in_bounds", "end_offsets_never_decrease"]]

@@ -178,6 +178,7 @@ lessons! {
     "22-zookeeper-is-down"
     "23-the-coordinator-assigns"
     "24-a-partition-moves"
+    "25-a-rolling-upgrade"
 }
 
 /// All lessons, each with its name.

@@ -139,15 +139,15 @@ impl Story {
         (Story { teller: teller.clone() }, StoryReader(teller))
     }
 
-    /// The `most` moments that matter most, in the order of time. They begin with the first fault. Without faults, they
-    /// begin once the topics are there.
+    /// The `most` moments that matter most, in the order of time. They begin with the first fault, or with
+    /// an operator's work. Without both, they begin once the topics are there.
     pub fn moments(&self, ending: &Ending, most: usize) -> Vec<Moment> {
         let teller = self.teller.lock().unwrap_or_else(PoisonError::into_inner);
         let mut moments = teller.moments();
         let known_at_end = ending.told_faults(most).iter().chain(&ending.losses);
         let known_at_end = known_at_end.chain(&ending.objections).chain(&ending.violations);
         moments.extend(known_at_end.cloned());
-        let first_fault = ending.faults.iter().map(|fault| fault.at).min();
+        let first_fault = ending.faults.iter().map(|fault| fault.at).chain(teller.operators.since).min();
         let begins = first_fault.unwrap_or(teller.topics_created());
         moments.retain(|moment| moment.at >= begins);
         moment::choose(moments, most)

@@ -17,6 +17,8 @@ pub(super) struct Operators {
     voters_at: Option<Offset>,
     /// Whether a broker has registered. The records before that give a new cluster its first features.
     has_begun: bool,
+    /// When an operator first moved something, or changed the voters or a feature.
+    pub(super) since: Option<Instant>,
 }
 
 impl Operators {
@@ -32,6 +34,11 @@ impl Operators {
         let of = |weight, before: String, partition, after: &str| {
             Some(Moment::new(at, weight, &before, names.partition_name(partition), after))
         };
+        if matches!(event, Event::AdminStep { .. } | Event::ReplicasMoved { .. })
+            || self.has_begun && matches!(event, Event::FeatureLevelChanged { .. })
+        {
+            self.since.get_or_insert(at);
+        }
         let (weight, text) = match event {
             Event::BrokerRegistered { .. } => {
                 self.has_begun = true;
@@ -64,7 +71,7 @@ impl Operators {
                 let voters: Vec<String> = voters.iter().map(|(voter, _)| names.node_name(*voter)).collect();
                 (90, format!("The voters are now {}.", voters.join(", ")))
             }
-            Event::AdminStep { step, .. } if step != "begins" => (68, format!("{} goes on: {step}.", me())),
+            Event::AdminStep { step, .. } if step != "begins" => (87, format!("{} goes on: {step}.", me())),
             _ => return None,
         };
         Some(Moment::sentence(at, weight, text))

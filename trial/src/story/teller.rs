@@ -61,11 +61,13 @@ pub(super) struct Teller {
     touched: BTreeMap<NodeId, Instant>,
     /// Brokers that are about to end themselves because they could not register, and for how long they tried.
     gives_up: BTreeMap<NodeId, u64>,
+    /// Nodes that could not read the metadata. The settle phase shuts them down, to give them a newer version.
+    too_old: Vec<NodeId>,
     transactions: Transactions,
     waiting: Waiting,
     queues: Queues,
     zookeeper: ZooKeeper,
-    operators: Operators,
+    pub(super) operators: Operators,
 }
 
 impl Teller {
@@ -139,7 +141,7 @@ impl Teller {
             }
             Event::BrokerStateChanged { state: BrokerState::ShuttingDown } => {
                 // A fault can ask for a shutdown. Otherwise such a broker has given up.
-                let asked = self.touched.get(&node) == Some(&at);
+                let asked = self.touched.get(&node) == Some(&at) || self.too_old.contains(&node);
                 let tried = self.unregistered.remove(&node).filter(|_| !asked);
                 self.gives_up.extend(tried.map(|since| (node, at.0.saturating_sub(since.0))));
             }
@@ -187,6 +189,7 @@ impl Teller {
                 Some(Moment::new(at, 50, "", name, " has shut down."))
             }
             (Stop::Halted(HaltReason::UnknownMetadataVersion), _) => {
+                self.too_old.push(node);
                 let text = format!(
                     "{name} ends itself: its version of Kafka does not know the cluster's metadata.version."
                 );

@@ -118,7 +118,7 @@ impl LogCopy {
         match request.op {
             DiskOp::Rename(suffix) => self.changed.extend([request.file, request.file.with(suffix)]),
             DiskOp::Replace(_) | DiskOp::Truncate(_) | DiskOp::Remove => {
-                drop(self.changed.insert(request.file))
+                self.changed.insert(request.file);
             }
             _ => {}
         }

@@ -50,7 +50,6 @@ mod shared_epochs;
 mod static_leaders;
 mod trusted_restarts;
 mod unclean_elections;
-mod unregistered_brokers;
 mod unrestored_stores;
 mod untruncated_followers;
 mod unwritten_states;
@@ -118,7 +117,6 @@ excuses! {
     renumbered_batches
     former_epochs
     former_registrations
-    unregistered_brokers
     replaced_moves
     replaced_coordinators
     lost_group_state

@@ -27,7 +27,7 @@ pub struct OwnDirectories {
 pub enum DirectoryTrouble {
     /// The metadata has a directory that has failed.
     Unknown(DiskId),
-    /// A replica is offline, but leads or is in sync.
+    /// A replica is offline, but the metadata has it as the leader.
     InService(TopicPartition),
     /// A log is being copied.
     Moving(TopicPartition, DiskId),
@@ -61,7 +61,7 @@ impl Directories {
                 own.offline.remove(&partition);
             }
             Event::ReplicaOffline { partition, .. } => {
-                drop(self.own.entry(node).or_default().offline.insert(partition))
+                self.own.entry(node).or_default().offline.insert(partition);
             }
             Event::LogMoving { partition, to } => {
                 let copies = &mut self.own.entry(node).or_default().copies;
@@ -69,7 +69,10 @@ impl Directories {
                 copies.extend(to.map(|to| (partition, to)));
             }
             Event::ReplicaStopped { partition, deleted: true } => {
-                self.own.get_mut(&node).map(|own| own.places.remove(&partition));
+                if let Some(own) = self.own.get_mut(&node) {
+                    own.places.remove(&partition);
+                    own.offline.remove(&partition);
+                }
             }
             Event::DirectoriesOnline { broker, disks, at, .. }
                 if self.online.get(&broker).is_none_or(|it| it.0 < at) =>
@@ -113,9 +116,8 @@ impl Directories {
         let Some(own) = self.of(broker) else { return Vec::new() };
         let online = self.online.get(&broker).map(|it| it.1).unwrap_or_default();
         let unknown = own.failed.iter().filter(|disk| online.contains(*disk)).map(DirectoryTrouble::Unknown);
-        // Without eligible leader replicas, the last member stays in the ISR.
-        let serves =
-            |it: &PartitionState| it.leader == Some(broker) || (it.isr.contains(broker) && it.isr.len() > 1);
+        // It may be in the ISR while the leader has no more records, as in Kafka.
+        let serves = |it: &PartitionState| it.leader == Some(broker);
         let in_service = own.offline.iter().copied().filter(|id| state(*id).is_some_and(serves));
         let moving = own.copies.iter().map(|(id, to)| DirectoryTrouble::Moving(*id, *to));
         let misplaced = own.places.iter().filter(|(id, disk)| {

@@ -107,8 +107,6 @@ pub struct Broker {
     pub fenced: bool,
     /// Whether it is in controlled shutdown, according to the controllers.
     pub leaving: bool,
-    /// Whether an operator has removed its newest registration.
-    pub unregistered: bool,
 }
 
 impl Broker {
@@ -487,6 +485,11 @@ impl Cluster {
                     self.partitions.iter_mut().for_each(|partition| partition.registers(node));
                 }
             }
+            // A broker that cannot read the note of its shutdown in every directory registers as after a crash.
+            Event::LogDirFailed { .. } if self.broker(node).is_some_and(|it| it.epoch.is_none()) => {
+                let replicas = self.partitions.iter_mut().flat_map(|it| &mut it.replicas);
+                replicas.filter(|it| it.node == node).for_each(|it| (it.unclean, it.returned) = (true, true));
+            }
             Event::BrokerEpochReceived { epoch } => {
                 if let Some(broker) = self.broker_mut(node) {
                     broker.epoch = Some(*epoch);
@@ -617,10 +620,9 @@ impl Cluster {
                 }
                 broker.lives.push((*epoch, *incarnation));
                 (broker.registered, broker.fenced, broker.leaving) = (Some(*epoch), true, false);
-                broker.unregistered = false;
             }
             Event::BrokerFenced { .. } => broker.fenced = true,
-            Event::BrokerUnregistered { .. } => (broker.fenced, broker.unregistered) = (true, true),
+            Event::BrokerUnregistered { .. } => (broker.registered, broker.fenced) = (None, true),
             Event::BrokerUnfenced { .. } => (broker.fenced, broker.leaving) = (false, false),
             Event::BrokerLeaving { .. } => broker.leaving = true,
             _ => {}
@@ -684,6 +686,8 @@ impl Cluster {
             is_noted = broker.epoch.is_some();
             (broker.state, broker.epoch) = (None, None);
         }
+        // Nor can it note that in a directory that has failed.
+        is_noted &= self.directories.of(node).is_none_or(|own| own.failed.is_empty());
         let (unclean, lost_power) =
             (how != Stop::Halted(HaltReason::Shutdown) || !is_noted, how == Stop::PowerLoss);
         let end = ProcessEnd { unclean, lost_power, lost_disk };

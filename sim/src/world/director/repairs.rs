@@ -1,15 +1,16 @@
 //! What an operator mends once faults are over, because Kafka does not.
 //!
 //! A broker whose log directory has failed is restarted, as soon as the cluster has dealt with the failure. A node that is
-//! too old for the features of the cluster gets the newest version.
+//! too old for the features of the cluster gets the newest version. A broker that was unregistered while it ran is killed
+//! and started again, because a process registers only once.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{
     command::NodeCommand,
     config::Release,
     event::Event,
-    units::{NodeId, NodeSet},
+    units::{BrokerEpoch, NodeId, NodeSet, Offset},
 };
 
 use super::{Control, view::ClusterView};
@@ -20,6 +21,10 @@ use crate::judge::mirror::{Directories, Versions};
 pub(super) struct Repairs {
     directories: Directories,
     versions: Versions,
+    /// The epoch of each broker's present process. It is the offset of its registration.
+    epochs: BTreeMap<NodeId, BrokerEpoch>,
+    /// The newest record that removes the registration of a broker.
+    unregistered: BTreeMap<NodeId, Offset>,
     /// The nodes whose next process will be in order.
     restarting: NodeSet,
 }
@@ -29,11 +34,19 @@ impl Repairs {
     pub(super) fn observe(&mut self, node: NodeId, event: &Event) {
         self.directories.apply(node, event);
         self.versions.apply(node, event);
+        match *event {
+            Event::BrokerEpochReceived { epoch } => self.epochs.extend([(node, epoch)]),
+            Event::BrokerUnregistered { broker, at, .. } if self.unregistered.get(&broker) < Some(&at) => {
+                self.unregistered.insert(broker, at);
+            }
+            _ => {}
+        }
     }
 
     pub(super) fn started(&mut self, node: NodeId) {
         self.directories.stopped(node);
         self.versions.started(node);
+        self.epochs.remove(&node);
         self.restarting.remove(node);
     }
 
@@ -48,6 +61,12 @@ impl Repairs {
         for (node, ..) in self.versions.too_old() {
             if self.restarting.insert(node) {
                 controls.push(Control::Upgrade { node, to: Release::NEWEST, down: Duration::ZERO });
+            }
+        }
+        for (&node, at) in &self.unregistered {
+            if self.epochs.get(&node).is_some_and(|epoch| epoch.0 < at.0) && view.is_alive(node) {
+                self.restarting.insert(node);
+                controls.push(Control::Crash { node, power: false, lose_disk: false });
             }
         }
         for node in self.directories.with_failure() {

@@ -173,6 +173,32 @@ mistakes! {
     CommittedIncomplete,
     /// A producer got a new epoch in the middle of a transaction and went on with it.
     RaisedEpochInTransaction,
+    /// A controller ended a reassignment that left too few replicas in sync.
+    EndedMoveEarly,
+    /// A controller did not end a reassignment whose new replicas were in sync.
+    KeptMoveOpen,
+    /// A broker kept a replica that was moved away.
+    KeptMovedReplica,
+    /// A leader held a consumer to the quota of replication.
+    ThrottledConsumer,
+    /// A leader held a follower in the ISR to the quota of replication.
+    ThrottledInSync,
+    /// A broker did not take over a dynamic setting.
+    IgnoredSetting,
+    /// A broker kept a dynamic setting that was removed.
+    KeptRemovedSetting,
+    /// A log directory failed, and the metadata did not follow.
+    IgnoredFailedDirectory,
+    /// A broker created an empty log for a replica that was offline.
+    CreatedOfflineReplica,
+    /// A broker neither ended nor gave up a move between its directories.
+    LeftLogMove,
+    /// A broker gave up a move between its directories, and did not tell the controller.
+    KeptDirectoryUntold,
+    /// A controller registered a broker that lacks a feature of the cluster.
+    RegisteredOldBroker,
+    /// The only voter resigned.
+    ResignedAlone,
     /// Kafka's rules permit the step, but it cost an application records or time: records were lost, deleted unread, read again, or
     /// late.
     LostRecords,

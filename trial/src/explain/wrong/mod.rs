@@ -13,6 +13,7 @@ mod replica;
 mod controller;
 mod client;
 mod omitted;
+mod operated;
 mod records;
 mod registration;
 pub(super) mod outcome;
@@ -89,6 +90,7 @@ fn choose(
     let omitted = loss::lost(record, names, violation)
         .or_else(|| waiting::longest(record, names, violation))
         .or_else(|| omitted::omitted(record, names, violation))
+        .or_else(|| operated::wrong(record, violation))
         .or_else(|| group::omitted(record, names, violation))
         .or_else(|| transactional::reopened(violation, all))
         .or_else(|| coordinator::omitted(record, names, violation))

@@ -211,9 +211,13 @@ impl Work<'_> {
                 (!joins).then(|| (at + 500, json!({ "replace_controller": { "controller": controller } }))),
             );
         }
+        // Two voters never become one: if the leader removes itself then and crashes, no leader is ever elected.
+        let leaves = self.dice.between(1, 3);
         for _ in 0..self.dice.between(2, 7) {
-            let controller = self.dice.between(1, count);
-            let adds = self.dice.one_in(4) == (controller <= first);
+            let controller =
+                if self.dice.one_in(2) { leaves } else { self.dice.between(first + 1, 5).min(count) };
+            let stays = first < 3 || (controller <= first && controller != leaves);
+            let adds = stays || self.dice.one_in(4) == (controller <= first);
             self.step(json!({ if adds { "add_controller" } else { "remove_controller" }: { "controller": controller } }));
         }
         let node = self.dice.one(&["controller:active", "any:controller", "all:controllers"]);
