@@ -108,7 +108,9 @@ fn compare(
     before: &[StoredBatch],
     found: &mut Found,
 ) {
-    let lost = lost(inside.disk_of(id), id, start, end, before);
+    // The broker may have given the log up in the same step, and then no longer knows its disk.
+    let disks = [inside.disk].into_iter().chain(inside.other_disks);
+    let lost = disks.map(|disk| lost(disk, id, start, end, before)).min_by_key(Vec::len).unwrap_or_default();
     let (Some((from, to)), Some(last)) = (lost.first(), before.last()) else { return };
     let node = inside.node;
     found.report(INFO.name, |n| {

@@ -27,8 +27,7 @@ use crate::trace::{
 };
 
 const TICK: Duration = Duration::from_millis(100);
-/// How long a broker remembers what it has copied for throttled replicas, by default.
-const THROTTLE_WINDOWS: Duration = Duration::from_secs(11);
+
 /// The liveness checks that wait for clients, whose timeouts can be longer than the settle phase.
 const HELD_UP_BY_CLIENTS: [&str; 7] = [
     "clients_make_progress",
@@ -155,6 +154,12 @@ impl Judge {
                 Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
+        if self.setup.elr_changes
+            && let Some(partition) = self.cluster.loses_last_candidate(event)
+        {
+            self.found.give_up(vec![partition], &self.setup.demanded);
+            self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
+        }
         self.cluster.apply(at, node, event);
         if self.setup.has_zookeeper() {
             let given_up = self.cluster.newly_trusting(node, event);
@@ -262,11 +267,7 @@ impl Judge {
             // Throttled clients still work, so a follower may lag for a moment.
             Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             // A throttled move takes the time that the operator has chosen.
-            Some(_)
-                if self.cluster.replica_throttled.is_some_and(|last| at.since(last) < THROTTLE_WINDOWS) =>
-            {
-                Recovery::WaitsForClients
-            }
+            Some(_) if self.cluster.throttles_replicas(at) => Recovery::WaitsForClients,
             // All else that is missing can follow from this.
             Some("brokers_are_unfenced" | "zookeeper_elects_leader") => Recovery::WaitsForSessions,
             // The session of the last controller has to expire first.
@@ -289,6 +290,7 @@ impl Judge {
         self.settle_aside();
         self.ask(|check, scene, found| check.finish(scene, found));
         let mut missing: Vec<_> = self.missing(at).collect();
+        missing.retain(|(info, _)| !self.cluster.throttles_replicas(at) || self.setup.demands(info.name));
         if !missing.is_empty() {
             let (info, mut first) = missing.remove(0);
             if !missing.is_empty() {

@@ -39,13 +39,13 @@ impl Broker {
         let Some(dirs) = dirs else { return self.halt(HaltReason::DiskFailed, effects) };
         dirs.failed = dirs.failed.with(disk);
         dirs.may_differ = true;
-        let lost: Vec<TopicPartition> =
-            dirs.places.iter().filter(|(_, at)| **at == disk).map(|(it, _)| *it).collect();
         effects.note(Event::LogDirFailed { disk });
         self.checkpoints.give_up(disk);
         self.end_moves_on(disk, effects);
-        // A move may have ended just now, and taken its log away from the disk.
-        for partition in lost.into_iter().filter(|it| self.disk_of(*it) == disk).collect::<Vec<_>>() {
+        // A move may have ended just now, and taken its log to the disk or away from it.
+        let places = self.log_dirs.iter().flat_map(|dirs| dirs.places.iter());
+        let lost: Vec<TopicPartition> = places.filter(|(_, at)| **at == disk).map(|(it, _)| *it).collect();
+        for partition in lost {
             if self.stop_replica(now, partition, ErrorCode::KafkaStorageError, effects).is_some() {
                 effects.note(Event::ReplicaStopped { partition, deleted: false });
             }

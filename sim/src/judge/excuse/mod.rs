@@ -20,6 +20,7 @@ mod half_rebalances;
 mod late_batches;
 mod late_beginnings;
 mod late_ends;
+mod late_eligible_leaders;
 mod late_identities;
 mod late_markers;
 mod late_metadata;
@@ -54,6 +55,7 @@ mod unrestored_stores;
 mod untruncated_followers;
 mod unwritten_states;
 mod throttled_clients;
+mod throttled_replicas;
 mod wall_clocks;
 
 pub(super) use self::late_metadata::takes_late_metadata;
@@ -102,6 +104,7 @@ excuses! {
     trusted_restarts
     late_metadata
     raised_min_insync
+    late_eligible_leaders
     damaged_files
     misread_epochs
     close_elections
@@ -144,4 +147,5 @@ excuses! {
     shared_epochs
     unwritten_states
     throttled_clients
+    throttled_replicas
 }

@@ -1,0 +1,47 @@
+//! Eligible leader replicas are turned on while a partition has no leader.
+
+use trial_model::{event::Event, units::TopicPartition};
+
+use super::Excuse;
+use crate::judge::mirror::Cluster;
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "eligible leader replicas are turned on while a partition has no leader, and the last member of its ISR then registers after a crash",
+    then: "it leaves the ISR, and the partition has no last known leader either. Only an unclean election gives it a leader again",
+    ticket: "KIP-966",
+};
+
+impl Cluster {
+    /// The partition that an event leaves without any replica that may lead. Call it before the mirror applies the event.
+    pub(in crate::judge) fn loses_last_candidate(&self, event: &Event) -> Option<TopicPartition> {
+        let Event::IsrShrunk { partition, state, .. } = event else { return None };
+        let before = self.partition(*partition)?.truth.as_ref()?;
+        // Only without eligible leader replicas does a partition without a leader keep a member in its ISR.
+        let was_kept = before.leader.is_none() && !before.isr.is_empty();
+        (was_kept && state.isr.is_empty() && state.elr.is_empty()).then_some(*partition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn only_a_partition_that_had_no_leader_before_is_given_up() {
+        let given_up = |leader| {
+            let mut bench = Bench::of("writes_complete").begun();
+            let (state, at) = (Box::new(bench.state(leader, 2, &[1])), bench.next_record());
+            bench.say(c(1), Event::PartitionChanged { partition: P, state, at, active: true });
+            let state = Box::new(bench.state(None, 3, &[]));
+            bench.judge.cluster().loses_last_candidate(&Event::IsrShrunk {
+                partition: P,
+                from: set(&[1]),
+                state,
+                at,
+                active: true,
+            })
+        };
+        assert_eq!((given_up(None), given_up(Some(1))), (Some(P), None));
+    }
+}

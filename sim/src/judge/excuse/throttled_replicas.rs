@@ -1,0 +1,45 @@
+//! The throttle of a reassignment is too low for the run.
+
+use std::time::Duration;
+
+use trial_model::time::Instant;
+
+use super::Excuse;
+use crate::judge::mirror::Cluster;
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "a replica still waits for the quota of replication when the run ends",
+    then: "it stays out of sync for as long as the throttle asks for. The cluster does not settle, and its recovery is not judged",
+    ticket: "KIP-73",
+};
+
+/// How long a broker remembers what it has copied for throttled replicas, by default.
+const WINDOWS: Duration = Duration::from_secs(11);
+
+impl Cluster {
+    /// Whether a replica has waited for the quota of replication shortly before `at`.
+    pub(in crate::judge) fn throttles_replicas(&self, at: Instant) -> bool {
+        self.replica_throttled.is_some_and(|last| at.since(last) < WINDOWS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::event::Event;
+
+    use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn a_replica_may_lag_only_while_it_is_throttled() {
+        let fired = |seconds_later| {
+            let mut bench = Bench::of("isr_is_full").begun();
+            bench.shrink(1, 1, &[1, 2]).phase(Phase::Settle);
+            bench
+                .say(b(1), Event::ReplicaThrottled { partition: P, reader: b(3) })
+                .wait(seconds_later)
+                .finish()
+                .fired()
+        };
+        assert_eq!((fired(1), fired(20)), (0, 1));
+    }
+}
