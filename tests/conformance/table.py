@@ -27,6 +27,12 @@ PROGRAMS = [
 ]
 if not os.environ.get("SHORT"):
     PROGRAMS += ["MirrorMaker 2", "kafka-transactions", "kafka-features", "kafka-dump-log, transactions"]
+    PROGRAMS += [
+        "kafka-features, rolling upgrade", "kafka-configs, brokers", "kafka-configs, groups",
+        "kafka-reassign-partitions --throttle, --verify", "kafka-reassign-partitions --cancel",
+        "reassignment during kill -9", "kafka-log-dirs", "kafka-reassign-partitions, log_dirs",
+        "kafka-metadata-quorum add-controller", "kafka-metadata-quorum remove-controller", "kafka-cluster unregister",
+    ]
 
 
 def read(path):
