@@ -120,9 +120,14 @@ impl Broker {
             ConfigOwner::Topic(name) => self.topic_settings(name),
             ConfigOwner::Broker(id) if *id == self.setup.id => Ok(BrokerConfig::KEYS
                 .iter()
-                .map(|key| {
-                    let read_only = !BrokerConfig::is_dynamic(key.name);
-                    setting(key, read_only, self.broker_values(key.name))
+                .filter_map(|key| {
+                    let mut values = self.broker_values(key.name);
+                    // Kafka tells no default of a throttle. Cruise Control waits until a deleted one is absent.
+                    if BrokerConfig::is_throttle(key.name) {
+                        values.retain(|value| value.by != ConfigOrigin::Default);
+                        values.first()?;
+                    }
+                    Some(setting(key, !BrokerConfig::is_dynamic(key.name), values))
                 })
                 .collect()),
             ConfigOwner::Broker(_) => Err(ErrorCode::InvalidRequest),

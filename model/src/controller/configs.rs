@@ -122,15 +122,16 @@ fn alter_each<T>(
     (records, AlterConfigsResponse { resources: answers })
 }
 
-/// The records that give brokers or a group the settings `after`. Fails with `InvalidConfig` if one is not valid.
+/// The records that give brokers or a group the settings `after`. As in Kafka, a value that is not valid is an
+/// `InvalidRequest` for brokers, and an `InvalidConfig` for a group.
 fn records_of(owner: &ConfigOwner, before: &Settings, after: &Settings) -> Result<Vec<Record>, ErrorCode> {
     let mut config = BrokerConfig::default();
     for (key, value) in after {
-        let of_broker = match owner {
-            ConfigOwner::Group(_) => BrokerConfig::key_for_groups(key).ok_or(ErrorCode::InvalidConfig)?,
-            _ => key,
+        let (of_broker, error) = match owner {
+            ConfigOwner::Group(_) => (BrokerConfig::key_for_groups(key), ErrorCode::InvalidConfig),
+            _ => (Some(key.as_str()), ErrorCode::InvalidRequest),
         };
-        config.set(of_broker, value).map_err(|_| ErrorCode::InvalidConfig)?;
+        config.set(of_broker.ok_or(error)?, value).map_err(|_| error)?;
     }
     if config.time_orders().iter().any(|order| !order.holds()) {
         return Err(ErrorCode::InvalidConfig);
