@@ -72,11 +72,24 @@ pub(crate) enum Echo {
     Transactions(Vec<TransactionalId>),
     /// The listener that an ApiVersions was sent to. The response lists its APIs.
     Listener(Listener),
+    /// A DescribeCluster asks for fenced brokers, too.
+    FencedBrokers,
+    /// The volume of the broker that answers a DescribeLogDirs.
+    Volume(Volume),
     /// The types that a ListConfigResources asks for.
     ResourceTypes(Vec<i8>),
     /// The page that a DescribeTopicPartitions asks for: at most `limit` partitions, starting at the topic and
     /// partition `from`.
     Page { limit: i32, from: Option<(KafkaString, i32)> },
+}
+
+/// The size of the file system that holds a broker's log directories (KIP-827).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Volume {
+    /// Its size.
+    pub total_bytes: u64,
+    /// How much of it the broker can still write.
+    pub usable_bytes: u64,
 }
 
 /// A topic that was refused before the request reached the node.
@@ -144,6 +157,11 @@ impl Call {
         let id = self.foreign_ids.id(id);
         let known = self.named_topics.iter().find(|(_, known)| *known == id);
         known.map_or_else(|| "".into(), |(name, _)| name.clone())
+    }
+
+    /// Gives the response to a DescribeLogDirs the size of the volume. Without this it says that the size is unknown.
+    pub fn set_volume(&mut self, volume: Volume) {
+        self.echo = Echo::Volume(volume);
     }
 
     /// The API key.

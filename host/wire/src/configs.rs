@@ -4,6 +4,7 @@
 //! node.
 
 pub(crate) mod constant;
+pub(crate) mod served;
 
 use kacrab_protocol::KafkaString;
 use trial_model::{

@@ -55,7 +55,7 @@ mod throttle;
 mod tests;
 
 pub use book::{ClusterBook, Endpoint};
-pub use call::Call;
+pub use call::{Call, Volume};
 pub use client::{carrying, read_response, usual_version, write_request};
 pub use directories::directory_text;
 pub use frame::{FrameError, SIZE_BYTES, client_id};

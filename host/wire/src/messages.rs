@@ -43,6 +43,7 @@ pub(crate) fn general(error: ErrorCode) -> String {
         ErrorCode::NotEnoughReplicasAfterAppend => {
             "The records are written, but fewer replicas are in sync than min.insync.replicas asks for."
         }
+        ErrorCode::BrokerIdNotRegistered => "The broker is not registered.",
         ErrorCode::InvalidRequiredAcks => "acks must be 0, 1 or -1 (all).",
         ErrorCode::InvalidGroupId => "The group id is not allowed.",
         ErrorCode::UnknownMemberId => "The group has no such member.",
@@ -268,6 +269,7 @@ pub(crate) fn of_voters(error: ErrorCode) -> String {
             "Another change is not committed yet, or no controller with this directory id has caught up."
         }
         ErrorCode::VoterNotFound => "No voter has this id and this directory id, or it is the last one.",
+        ErrorCode::InconsistentClusterId => "The request names another cluster.",
         ErrorCode::DuplicateVoter => "A voter has this id already. Remove it first.",
         error => return general(error),
     }

@@ -152,8 +152,12 @@ mod tests {
             partitions,
         };
         let racks: Vec<_> = (1..).map(NodeId::broker).zip(racks.iter().map(|it| (*it).into())).collect();
-        let cluster =
-            MetadataResponse { brokers: racks.iter().map(|it| it.0).collect(), racks, topics: vec![topic] };
+        let cluster = MetadataResponse {
+            brokers: racks.iter().map(|it| it.0).collect(),
+            racks,
+            topics: vec![topic],
+            ..MetadataResponse::empty()
+        };
         Some(plan(goal, &cluster).ok()?.iter().map(ToString::to_string).collect())
     }
 

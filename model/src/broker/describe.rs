@@ -53,6 +53,7 @@ impl Broker {
         let response = MetadataResponse {
             brokers: alive().map(|(id, _)| id).collect(),
             racks: alive().filter_map(|(id, broker)| Some((id, broker.rack.clone()?))).collect(),
+            fenced: image.brokers().filter(|(_, broker)| broker.fenced).map(|(id, _)| id).collect(),
             topics,
         };
         self.answer(caller, Response::Metadata(response), effects);

@@ -203,6 +203,7 @@ pub fn metadata(leaders: &[(u32, u32)]) -> Response {
         offline: NodeSet::new(),
     });
     Response::Metadata(MetadataResponse {
+        fenced: Default::default(),
         brokers: [1, 2, 3].map(NodeId::broker).into_iter().collect(),
         racks: vec![],
         topics: vec![TopicMetadata {

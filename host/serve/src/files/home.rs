@@ -258,7 +258,8 @@ mod tests {
         let directory = tempfile::tempdir()?;
         let path = directory.path();
         let properties = path.join(PROPERTIES);
-        let marked = |format| format!("version={format}\ncluster=lab\ncluster.id=lab\nnode.id=broker-1\n");
+        let marked =
+            |format: &str| format!("version={format}\ncluster=lab\ncluster.id=lab\nnode.id=broker-1\n");
         let oldest = WITHOUT_ID.map(|format| format!("version={format}\ncluster.id=lab\nnode.id=broker-1\n"));
         for older in oldest.into_iter().chain(WITH_ID.map(marked)) {
             fs::write(&properties, older)?;
@@ -268,7 +269,7 @@ mod tests {
             assert_eq!(fs::read_to_string(&properties)?, marked(FORMAT), "it has the current format now");
             assert_eq!(cluster_id(path, "lab").as_deref(), Some("lab"));
         }
-        fs::write(&properties, marked("8"))?;
+        fs::write(&properties, marked(&(FORMAT.parse::<u32>()? + 1).to_string()))?;
         let newer = DataDirectory::open(path.to_owned(), "lab", "lab", NodeId::broker(1));
         assert!(matches!(newer, Err(StartError::Foreign { .. })));
         Ok(())

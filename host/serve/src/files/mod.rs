@@ -5,6 +5,7 @@ pub mod home;
 pub mod cluster_id;
 pub mod directory_id;
 pub mod disk;
+pub mod volume;
 pub mod trouble;
 pub mod named_links;
 

@@ -431,7 +431,12 @@ impl PendingRequest {
     /// Makes the frame for the client from the node's response. There is no response if a request fault has kept the
     /// request from the node, or if the request asks for none.
     fn respond(self, response: Option<Response>, server: &Server) -> Result<ReadyResponse, String> {
-        let PendingRequest { call, names, interference, .. } = self;
+        let PendingRequest { mut call, names, interference, .. } = self;
+        if matches!(response, Some(Response::DescribeLogDirs(_)))
+            && let Some(volume) = crate::files::volume::of(&server.book.log_dir)
+        {
+            call.set_volume(volume);
+        }
         let delay = interference.as_ref().map_or(Duration::ZERO, |interference| interference.delay);
         let frame = match (interference, response) {
             (Some(interference), response) => interference.write(&call, response, &server.book),

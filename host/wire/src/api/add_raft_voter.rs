@@ -35,12 +35,12 @@ impl Codec for AddRaftVoter {
 
     fn read_request(
         data: AddRaftVoterRequestData,
-        _: &mut Call,
+        call: &mut Call,
         Caller { book, .. }: Caller<'_>,
     ) -> Result<AddRaftVoterRequest, Instead<AddRaftVoterResponseData>> {
         if data.cluster_id.as_ref().is_some_and(|id| id.as_str() != book.cluster) {
-            let error_code = ErrorCode::InconsistentClusterId.code();
-            return Err(Instead::Answer(AddRaftVoterResponseData { error_code, ..Default::default() }));
+            let response = AddRaftVoterResponse { error: Some(ErrorCode::InconsistentClusterId) };
+            return Err(Instead::Answer(Self::write_response(&response, call, book)));
         }
         // The listeners are not needed: all nodes know the addresses of all controllers.
         Ok(AddRaftVoterRequest {
@@ -70,7 +70,8 @@ impl Codec for AddRaftVoter {
     ) -> AddRaftVoterRequestData {
         let (host, port) = book.endpoint(request.voter);
         AddRaftVoterRequestData {
-            cluster_id: Some(string(&book.cluster)),
+            // A client may not know it.
+            cluster_id: (!book.cluster.is_empty()).then(|| string(&book.cluster)),
             timeout_ms: millis_number(request.timeout),
             voter_id: request.voter.0 as i32,
             voter_directory_id: directories::uuid(request.directory),

@@ -153,7 +153,9 @@ impl Codec for ApiVersions {
             levels: Unhashed(FeatureLevels([0, 1, 1, 25, 2])),
             release: Unhashed(trial_model::config::Release::V4_1),
         };
-        vec![(request, response)]
+        // Versions without features are tried with the last sample. They cannot tell an older release.
+        let newest = ApiVersionsResponse { release: Unhashed::default(), ..response.clone() };
+        vec![(request, response), (ApiVersionsRequest, newest)]
     }
 }
 

@@ -1,4 +1,4 @@
-//! DescribeCluster (API key 60, KIP-700, KIP-919): brokers describe the brokers, controllers the controllers.
+//! DescribeCluster (API key 60, KIP-700, KIP-919, KIP-1073): brokers describe the brokers, controllers the controllers.
 
 use std::{ops::RangeInclusive, sync::Arc};
 
@@ -18,7 +18,7 @@ use trial_model::{
 use super::{Caller, Codec, Instead, metadata::controller_stand_in};
 use crate::{
     book::ClusterBook,
-    call::Call,
+    call::{Call, Echo},
     convert::*,
     frame::impl_messages,
     permissions,
@@ -55,6 +55,9 @@ impl Codec for DescribeCluster {
         Caller { listener, .. }: Caller<'_>,
     ) -> Result<Request, Instead<DescribeClusterResponseData>> {
         call.wants_cluster_operations = data.include_cluster_authorized_operations;
+        if data.include_fenced_brokers {
+            call.echo = Echo::FencedBrokers;
+        }
         let (error, why) = match (listener, data.endpoint_type) {
             (Listener::Broker, BROKERS) => {
                 let request = MetadataRequest { topics: Some(Vec::new()), allow_auto_topic_creation: false };
@@ -104,10 +107,12 @@ fn write_brokers(
     call: &Call,
     book: &ClusterBook,
 ) -> DescribeClusterResponseData {
-    DescribeClusterResponseData {
-        controller_id: controller_stand_in(response, call),
-        ..describe(BROKERS, response.brokers.iter().map(|node| (node, response.rack_of(node))), call, book)
-    }
+    let serving = response.brokers.iter().map(|node| (node, response.rack_of(node)));
+    let fenced = response.fenced.iter().filter(|_| matches!(call.echo, Echo::FencedBrokers));
+    let mut data =
+        describe(BROKERS, serving.chain(fenced.map(|node| (node, book.racks.get(&node)))), call, book);
+    data.brokers.iter_mut().skip(response.brokers.len()).for_each(|broker| broker.is_fenced = true);
+    DescribeClusterResponseData { controller_id: controller_stand_in(response, call), ..data }
 }
 
 /// The response of a controller. The active controller is -1 if this controller knows no leader of the quorum.
@@ -204,6 +209,25 @@ mod tests {
         // Version 0 has no endpoint type, so the request is for brokers.
         assert_eq!(asked(Listener::Controller, BROKERS, 0), Err(INVALID_REQUEST));
         assert_eq!(asked(Listener::Controller, 3, 1), Err(UNSUPPORTED));
+    }
+
+    #[test]
+    fn fenced_brokers_are_described_only_on_request() {
+        let [brokers, fenced] = [1, 2].map(|nth| [NodeId::broker(nth)].into_iter().collect());
+        let response = MetadataResponse { brokers, fenced, ..MetadataResponse::empty() };
+        let described = |include_fenced_brokers| {
+            let data = DescribeClusterRequestData {
+                endpoint_type: BROKERS,
+                include_fenced_brokers,
+                ..Default::default()
+            };
+            let mut call = Call::new(DescribeCluster::KEY, 2, 1);
+            assert!(read::<DescribeCluster>(Listener::Broker, data, &mut call).is_ok());
+            let brokers = write_brokers(&response, &call, &ClusterBook::default()).brokers;
+            brokers.iter().map(|it| (it.broker_id, it.is_fenced)).collect::<Vec<_>>()
+        };
+        assert_eq!(described(false), [(1, false)]);
+        assert_eq!(described(true), [(1, false), (2, true)]);
     }
 
     #[test]

@@ -29,7 +29,7 @@ use crate::{
     book::ClusterBook,
     call::{Call, Echo},
     configs::{
-        check, constant, kind_number, known, message, refused, resource, source, source_number,
+        check, constant, kind_number, known, message, refused, resource, served, source, source_number,
         write_resource,
     },
     convert::*,
@@ -81,7 +81,7 @@ impl Codec for DescribeConfigs {
     fn write_response(
         response: &DescribeConfigsResponse,
         call: &Call,
-        _: &ClusterBook,
+        book: &ClusterBook,
     ) -> DescribeConfigsResponseData {
         let (with_synonyms, documentation) = match &call.echo {
             Echo::Configs { synonyms, documentation, .. } => (*synonyms, *documentation),
@@ -117,12 +117,13 @@ impl Codec for DescribeConfigs {
         };
         let reported = response.resources.iter().map(|(resource, result)| {
             let (resource_type, resource_name) = write_resource(resource);
+            let entries = result.iter().flat_map(|entries| served::complete(resource, entries, call, book));
             DescribeConfigsResult {
                 error_code: error_of(result),
                 error_message: message(resource, result, call),
                 resource_type,
                 resource_name,
-                configs: result.iter().flatten().map(|it| setting(resource, it)).collect(),
+                configs: entries.map(|it| setting(resource, &it)).collect(),
                 ..Default::default()
             }
         });
@@ -188,7 +189,8 @@ impl Codec for DescribeConfigs {
             })
         };
         let resources = data.results.iter().map(|reported| {
-            let settings = reported.configs.iter().map(setting).collect::<Result<_, FrameError>>()?;
+            let of_nodes = reported.configs.iter().filter(|it| !served::is_added(it.name.as_str()));
+            let settings = of_nodes.map(setting).collect::<Result<_, FrameError>>()?;
             let of = resource(reported.resource_type, &reported.resource_name)
                 .map_err(|_| FrameError::Malformed)?;
             Ok((of, result(reported.error_code, settings)))

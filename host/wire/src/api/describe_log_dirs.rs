@@ -17,7 +17,7 @@ use trial_model::protocol::{
 use super::{Caller, Codec, Instead};
 use crate::{
     book::ClusterBook,
-    call::Call,
+    call::{Call, Echo},
     convert::*,
     frame::{FrameError, impl_messages},
     refusal::{InjectedError, inject},
@@ -51,7 +51,7 @@ impl Codec for DescribeLogDirs {
     /// The sizes of the disk are left out: -1 means that they are not known.
     fn write_response(
         response: &DescribeLogDirsResponse,
-        _: &Call,
+        call: &Call,
         book: &ClusterBook,
     ) -> DescribeLogDirsResponseData {
         let describe = |dir: &DescribedLogDir| {
@@ -70,8 +70,17 @@ impl Codec for DescribeLogDirs {
                 partitions,
                 ..Default::default()
             });
+            // The sizes exist since version 4. A failed directory has none.
+            let [total_bytes, usable_bytes] = match call.echo {
+                Echo::Volume(it) if call.version >= 4 && dir.logs.is_ok() => {
+                    [it.total_bytes, it.usable_bytes].map(|bytes| i64::try_from(bytes).unwrap_or(i64::MAX))
+                }
+                _ => [-1, -1],
+            };
             DescribeLogDirsResult {
                 error_code: error_of(&dir.logs),
+                total_bytes,
+                usable_bytes,
                 log_dir: string(dir.name.as_deref().unwrap_or(&book.log_dir)),
                 topics: topics.collect(),
                 ..Default::default()

@@ -154,6 +154,7 @@ impl Codec for Metadata {
         let brokers = data.brokers.iter().filter_map(|broker| Some((node(broker.node_id)?, &broker.rack)));
         let brokers = brokers.filter(|(broker, _)| broker.role() == NodeRole::Broker);
         Ok(MetadataResponse {
+            fenced: Default::default(),
             brokers: brokers.clone().map(|(broker, _)| broker).collect(),
             racks: brokers
                 .filter_map(|(broker, rack)| Some((broker, text_or_null(rack.as_ref())?)))
@@ -201,6 +202,7 @@ impl Codec for Metadata {
             allow_auto_topic_creation: true,
         };
         let response = MetadataResponse {
+            fenced: Default::default(),
             brokers: set(&[1, 2]),
             racks: vec![(B1, "r1".into())],
             topics: vec![

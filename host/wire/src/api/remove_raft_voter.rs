@@ -35,12 +35,12 @@ impl Codec for RemoveRaftVoter {
 
     fn read_request(
         data: RemoveRaftVoterRequestData,
-        _: &mut Call,
+        call: &mut Call,
         Caller { book, .. }: Caller<'_>,
     ) -> Result<RemoveRaftVoterRequest, Instead<RemoveRaftVoterResponseData>> {
         if data.cluster_id.as_ref().is_some_and(|id| id.as_str() != book.cluster) {
-            let error_code = ErrorCode::InconsistentClusterId.code();
-            return Err(Instead::Answer(RemoveRaftVoterResponseData { error_code, ..Default::default() }));
+            let response = RemoveRaftVoterResponse { error: Some(ErrorCode::InconsistentClusterId) };
+            return Err(Instead::Answer(Self::write_response(&response, call, book)));
         }
         Ok(RemoveRaftVoterRequest {
             voter: some_node(data.voter_id)?,
@@ -66,7 +66,8 @@ impl Codec for RemoveRaftVoter {
         book: &ClusterBook,
     ) -> RemoveRaftVoterRequestData {
         RemoveRaftVoterRequestData {
-            cluster_id: Some(string(&book.cluster)),
+            // A client may not know it.
+            cluster_id: (!book.cluster.is_empty()).then(|| string(&book.cluster)),
             voter_id: request.voter.0 as i32,
             voter_directory_id: directories::uuid(request.directory),
             ..Default::default()

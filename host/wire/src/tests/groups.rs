@@ -230,7 +230,8 @@ fn an_unknown_group_is_dead_and_since_version_6_an_error() {
 fn internal_topics_are_marked() {
     let topic = |name: &str| TopicMetadata { name: Some(name.into()), ..topic_metadata() };
     let topics: Vec<_> = ["__consumer_offsets", "a"].map(topic).into();
-    let response = MetadataResponse { brokers: set(&[1]), racks: vec![], topics: topics.clone() };
+    let response =
+        MetadataResponse { brokers: set(&[1]), topics: topics.clone(), ..MetadataResponse::empty() };
     let reported = api::Metadata::write_response(&response, &Call::new(3, 12, 1), &book());
     assert_eq!(reported.topics.iter().map(|topic| topic.is_internal).collect::<Vec<_>>(), [true, false]);
     let eligible = vec![(set(&[]), set(&[]))];

@@ -23,6 +23,7 @@ fn ms(millis: u64) -> Instant {
 
 fn metadata_response(id: u64, leader: u32, epoch: u32) -> MetadataResponse {
     MetadataResponse {
+        fenced: Default::default(),
         brokers: [1, 2, 3].map(NodeId::broker).into_iter().collect(),
         racks: vec![],
         topics: vec![TopicMetadata {

@@ -19,20 +19,30 @@ pub struct MetadataRequest {
 }
 
 /// The metadata as the responding broker knows it. It may be outdated.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Eq)]
 pub struct MetadataResponse {
     /// The registered brokers that are not fenced, in order.
     pub brokers: NodeSet,
     /// The `broker.rack` of those brokers that have one, in order.
     pub racks: Vec<(NodeId, Arc<str>)>,
+    /// The registered brokers that are fenced. Only the frames of DescribeCluster tell them (KIP-1073).
+    pub fenced: NodeSet,
     /// The topics in the order of the request; in the order of their names if all were requested.
     pub topics: Vec<TopicMetadata>,
 }
 
-/// Without racks, only the other fields are hashed: a run without racks keeps its digest.
+/// Compares what a Metadata frame carries, which leaves out the fenced brokers.
+impl PartialEq for MetadataResponse {
+    fn eq(&self, other: &MetadataResponse) -> bool {
+        let MetadataResponse { brokers, racks, topics, fenced: _ } = self;
+        (brokers, racks, topics) == (&other.brokers, &other.racks, &other.topics)
+    }
+}
+
+/// Without racks, only brokers and topics are hashed: a run without racks keeps its digest.
 impl Hash for MetadataResponse {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let MetadataResponse { brokers, racks, topics } = self;
+        let MetadataResponse { brokers, racks, topics, fenced: _ } = self;
         (brokers, topics).hash(state);
         if !racks.is_empty() {
             racks.hash(state);
@@ -92,7 +102,12 @@ impl Exchange for Metadata {
 impl MetadataResponse {
     /// No brokers and no topics.
     pub fn empty() -> MetadataResponse {
-        MetadataResponse { brokers: NodeSet::new(), racks: Vec::new(), topics: Vec::new() }
+        MetadataResponse {
+            brokers: NodeSet::new(),
+            racks: Vec::new(),
+            fenced: NodeSet::new(),
+            topics: Vec::new(),
+        }
     }
 
     /// The rack of a broker, if it has one.
