@@ -3,6 +3,7 @@
 //! Only the judge changes this mirror, once for every event. The mirror contains no rules. If two nodes contradict each
 //! other, it keeps what a check needs to notice the contradiction.
 //!
+//! - `nodes`: processes, and the registrations of brokers.
 //! - `partition`: one partition, by the controller's metadata and by its replicas' events.
 //! - `log`: the logs of the replicas, and the committed log.
 //! - `damage`: the records that damaged files have taken from replicas.
@@ -22,6 +23,7 @@ mod versions;
 mod ensemble;
 pub mod groups;
 mod log;
+mod nodes;
 mod partition;
 mod quorum;
 mod topic_names;
@@ -33,9 +35,7 @@ use trial_model::{
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
     protocol::features::TRANSACTION_VERSION,
     time::Instant,
-    units::{
-        BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition,
-    },
+    units::{LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
 };
 
 pub use self::{
@@ -44,13 +44,14 @@ pub use self::{
     ensemble::{Ensemble, EnsembleServer},
     groups::Groups,
     log::{CommittedLog, Compared, DiskLoss, LoggedBatch, Replica},
+    nodes::{Broker, Process},
     partition::{CommittedLoss, HighWatermarkAdvance, LeaderElection, Leadership, LossyReplicas, Partition},
     per_node::PerNodePartition,
     quorum::{Quorum, Voter},
     transactions::{CoordinatedTransaction, CoordinatedTransactions, LoggedTransactions, TransactionalBatch},
     versions::Versions,
 };
-use self::{partition::ProcessEnd, topic_names::TopicNames};
+use self::{nodes::LIVES, partition::ProcessEnd, topic_names::TopicNames};
 use super::excuse::ThrottledClients;
 use crate::{
     judge::setup::{JudgeSetup, TopicRules},
@@ -62,59 +63,6 @@ use crate::{
 
 /// A map for look-ups. Its order is arbitrary, so nothing may depend on it.
 pub type Lookup<K, V> = FxHashMap<K, V>;
-
-/// The process of a broker, controller or client.
-#[derive(Clone, Debug, Default)]
-pub struct Process {
-    /// Whether the process exists.
-    pub alive: bool,
-    /// Whether it is paused.
-    pub paused: bool,
-    /// When it last started, ended, was paused or continued.
-    pub since: Instant,
-    /// Why the previous process of this node ended.
-    pub ended: Option<Stop>,
-    /// How many processes the node has had.
-    pub lives: u32,
-    /// The end of the metadata that it has applied.
-    pub applied: Offset,
-}
-
-impl Process {
-    /// Whether the process exists and is not paused.
-    pub fn is_running(&self) -> bool {
-        self.alive && !self.paused
-    }
-}
-
-/// How many registrations of a broker are remembered.
-const LIVES: usize = 16;
-
-/// A broker, according to its own events and those of the controllers.
-#[derive(Clone, Debug, Default)]
-pub struct Broker {
-    /// Its process.
-    pub process: Process,
-    /// Its lifecycle state.
-    pub state: Option<BrokerState>,
-    /// The broker epoch that the controller has given to its current process.
-    pub epoch: Option<BrokerEpoch>,
-    /// The broker epoch of its newest registration, according to the controllers.
-    pub registered: Option<BrokerEpoch>,
-    /// The newest registrations, with the incarnation id of the process that registered.
-    pub(in crate::judge) lives: Vec<(BrokerEpoch, Incarnation)>,
-    /// Whether it is fenced, according to the controllers.
-    pub fenced: bool,
-    /// Whether it is in controlled shutdown, according to the controllers.
-    pub leaving: bool,
-}
-
-impl Broker {
-    /// Whether its current process is the registered one and is not fenced. Only then may it lead or be in sync.
-    pub fn serves(&self) -> bool {
-        self.process.alive && self.epoch.is_some() && self.epoch == self.registered && !self.fenced
-    }
-}
 
 /// The state of the whole cluster.
 pub struct Cluster {

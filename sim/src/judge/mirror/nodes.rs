@@ -1,0 +1,62 @@
+//! The processes of all nodes, and the registrations of brokers.
+
+use trial_model::{
+    event::BrokerState,
+    time::Instant,
+    units::{BrokerEpoch, Incarnation, Offset},
+};
+
+use crate::trace::world_event::Stop;
+
+/// The process of a broker, controller or client.
+#[derive(Clone, Debug, Default)]
+pub struct Process {
+    /// Whether the process exists.
+    pub alive: bool,
+    /// Whether it is paused.
+    pub paused: bool,
+    /// When it last started, ended, was paused or continued.
+    pub since: Instant,
+    /// Why the previous process of this node ended.
+    pub ended: Option<Stop>,
+    /// How many processes the node has had.
+    pub lives: u32,
+    /// The end of the metadata that it has applied.
+    pub applied: Offset,
+}
+
+impl Process {
+    /// Whether the process exists and is not paused.
+    pub fn is_running(&self) -> bool {
+        self.alive && !self.paused
+    }
+}
+
+/// How many registrations of a broker are remembered.
+pub(super) const LIVES: usize = 16;
+
+/// A broker, according to its own events and those of the controllers.
+#[derive(Clone, Debug, Default)]
+pub struct Broker {
+    /// Its process.
+    pub process: Process,
+    /// Its lifecycle state.
+    pub state: Option<BrokerState>,
+    /// The broker epoch that the controller has given to its current process.
+    pub epoch: Option<BrokerEpoch>,
+    /// The broker epoch of its newest registration, according to the controllers.
+    pub registered: Option<BrokerEpoch>,
+    /// The newest registrations, with the incarnation id of the process that registered.
+    pub(in crate::judge) lives: Vec<(BrokerEpoch, Incarnation)>,
+    /// Whether it is fenced, according to the controllers.
+    pub fenced: bool,
+    /// Whether it is in controlled shutdown, according to the controllers.
+    pub leaving: bool,
+}
+
+impl Broker {
+    /// Whether its current process is the registered one and is not fenced. Only then may it lead or be in sync.
+    pub fn serves(&self) -> bool {
+        self.process.alive && self.epoch.is_some() && self.epoch == self.registered && !self.fenced
+    }
+}
