@@ -5,8 +5,8 @@ set -uo pipefail
 . "$(dirname "$0")/programs.sh"
 export PREFIX=maintained- DATA=$DATA/maintained PORT=$((PORT + 70))
 BOOTSTRAP=127.0.0.1:$PORT,127.0.0.1:$((PORT + 1))
-# Throttles are measured over two seconds, so that a move feels them at once.
-export OPTIONS="--brokers 4 --set log.dirs=/a,/b --set controller.quorum.initial.controllers=2 --set replication.quota.window.num=2"
+# Throttles are measured over ten minutes. So a throttled move stands still after its first fetch, also on a slow machine.
+export OPTIONS="--brokers 4 --set log.dirs=/a,/b --set controller.quorum.initial.controllers=2 --set replication.quota.window.num=600"
 node=$(dirname "$0")/../node
 for name in controller-{1,2,3} broker-{1,2,3,4}; do OPTIONS="$OPTIONS --set kafka.version=3.9" "$node" start "$name"; done
 
@@ -44,7 +44,7 @@ serving() { cluster list-endpoints | grep -c 127.0.0.1; }
 registered() { cluster list-endpoints --include-fenced-brokers | awk 'NR > 1 { print $1, $5 }' | sort | paste -sd ,; }
 all_brokers="1 unfenced,2 unfenced,3 unfenced,4 unfenced"
 
-# 8 MB of numbered records. One fetch takes a megabyte, and the throttles of these tests let less through in a minute.
+# 8 MB of numbered records. One fetch takes a megabyte.
 records() { seq -f '%0999.0f' "${1:-8000}"; }
 fill() {
   topics --create --topic "$1" --replica-assignment "$2" || return 1
@@ -145,7 +145,7 @@ is_under_way() {
 }
 throttled() {
   fill throttled 1:2 && write_plan throttled '"replicas":[3,2]' || return 1
-  reassign --execute --throttle 10000 "${plan[@]}" && is_under_way throttled 3 || return 1
+  reassign --execute --throttle 100 "${plan[@]}" && is_under_way throttled 3 || return 1
   same "$(reassign --list | tail -n 1)" "throttled-0: replicas: 3,2,1. adding: 3. removing: 1." || return 1
   prints "is still in progress" reassign --verify "${plan[@]}" || return 1
   # Two rates for each of three brokers, and two lists of replicas.
@@ -159,7 +159,7 @@ tries "kafka-reassign-partitions --throttle, --verify" throttled
 
 cancelled() {
   fill cancelled 1:2 && write_plan cancelled '"replicas":[3,2]' || return 1
-  reassign --execute --throttle 10000 "${plan[@]}" && is_under_way cancelled 3 || return 1
+  reassign --execute --throttle 100 "${plan[@]}" && is_under_way cancelled 3 || return 1
   prints "Successfully cancelled partition reassignment for: cancelled-0" reassign --cancel "${plan[@]}" || return 1
   # As in Kafka, the replicas that stay keep the order of the plan.
   same "$(replicas cancelled)" "2,1 1,2" || return 1
@@ -171,7 +171,7 @@ tries "kafka-reassign-partitions --cancel" cancelled
 # Both replicas move, so that in the end all records are read from copies.
 killed() {
   fill killed 1:2 && write_plan killed '"replicas":[3,4]' || return 1
-  reassign --execute --throttle 10000 "${plan[@]}" && is_under_way killed 3 || return 1
+  reassign --execute --throttle 100 "${plan[@]}" && is_under_way killed 3 || return 1
   # A broker that copies, the leader, and the active controller.
   for name in broker-3 broker-1 "controller-$(($(voters Leader) - 10000))"; do
     "$node" kill "$name" && becomes "3,4,1,2 1,2" replicas killed || return 1
@@ -202,7 +202,7 @@ between_directories() {
   write_plan shifted '"replicas":[1,2],"log_dirs":["/c","any"]'
   refused LogDirNotFoundException reassign --execute "${plan[@]}" || return 1
   write_plan shifted '"replicas":[1,2],"log_dirs":["'"$to"'","any"]'
-  reassign --execute --replica-alter-log-dirs-throttle 10000 "${plan[@]}" || return 1
+  reassign --execute --replica-alter-log-dirs-throttle 100 "${plan[@]}" || return 1
   prints "^$to [0-9]* future" logs shifted 1 || return 1
   prints "shifted-0-1 is still in progress" reassign --verify "${plan[@]}" || return 1
   reassign --execute --additional --replica-alter-log-dirs-throttle 100000000 "${plan[@]}" || return 1

@@ -154,7 +154,7 @@ impl Codec for ApiVersions {
             release: Unhashed(trial_model::config::Release::V4_1),
         };
         // Versions without features are tried with the last sample. They cannot tell an older release.
-        let newest = ApiVersionsResponse { release: Unhashed::default(), ..response.clone() };
+        let newest = ApiVersionsResponse { release: Unhashed::default(), ..response };
         vec![(request, response), (ApiVersionsRequest, newest)]
     }
 }
