@@ -143,6 +143,8 @@ is_under_way() {
   becomes yes has_begun "$1" "$2" || return 1
   [ "$(size "$1" "$2")" -lt 8000000 ] || { echo "broker $2 has all records in spite of the throttle"; return 1; }
 }
+# The brokers forget the bytes of earlier moves, which would leave no room for the first fetch of the next.
+forget_rates() { restart broker-1 broker-3 && becomes 4 serving; }
 throttled() {
   fill throttled 1:2 && write_plan throttled '"replicas":[3,2]' || return 1
   reassign --execute --throttle 100 "${plan[@]}" && is_under_way throttled 3 || return 1
@@ -158,7 +160,7 @@ throttled() {
 tries "kafka-reassign-partitions --throttle, --verify" throttled
 
 cancelled() {
-  fill cancelled 1:2 && write_plan cancelled '"replicas":[3,2]' || return 1
+  forget_rates && fill cancelled 1:2 && write_plan cancelled '"replicas":[3,2]' || return 1
   reassign --execute --throttle 100 "${plan[@]}" && is_under_way cancelled 3 || return 1
   prints "Successfully cancelled partition reassignment for: cancelled-0" reassign --cancel "${plan[@]}" || return 1
   # As in Kafka, the replicas that stay keep the order of the plan.
@@ -170,7 +172,7 @@ tries "kafka-reassign-partitions --cancel" cancelled
 
 # Both replicas move, so that in the end all records are read from copies.
 killed() {
-  fill killed 1:2 && write_plan killed '"replicas":[3,4]' || return 1
+  forget_rates && fill killed 1:2 && write_plan killed '"replicas":[3,4]' || return 1
   reassign --execute --throttle 100 "${plan[@]}" && is_under_way killed 3 || return 1
   # A broker that copies, the leader, and the active controller.
   for name in broker-3 broker-1 "controller-$(($(voters Leader) - 10000))"; do
