@@ -239,8 +239,10 @@ impl<'a> PartitionChangeBuilder<'a> {
         if !self.elr_enabled {
             return None;
         }
-        if let (Some(isr), Some(leader)) = (&record.isr, state.leader)
-            && isr.is_empty()
+        // A replica that is offline may still be in the ISR when the leader goes.
+        let is_leaderless = record.new_epoch.is_some_and(|it| it.leader.is_none());
+        if let Some(leader) = state.leader
+            && (is_leaderless || record.isr.as_ref().is_some_and(NodeSet::is_empty))
         {
             let last = [leader].into_iter().collect();
             return if state.last_known_elr == last { None } else { Some(last) };

@@ -57,7 +57,10 @@ pub(super) fn alter(
             None => {
                 let is_old =
                     |it: &NodeId| state.moving.as_ref().is_none_or(|moving| !moving.adding.contains(*it));
-                let can_elect = state.replicas.iter().any(|it| is_old(it) && view.is_active(*it));
+                let can_elect = state
+                    .replicas
+                    .iter()
+                    .any(|it| is_old(it) && view.is_active(*it) && !view.image.is_offline(*it, partition));
                 cancelled(state, can_elect && view.settings(partition.topic).unclean)?
             }
         };

@@ -267,7 +267,10 @@ impl Judge {
             // Throttled clients still work, so a follower may lag for a moment.
             Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             // A throttled move takes the time that the operator has chosen.
-            Some(_) if self.cluster.throttles_replicas(at) => Recovery::WaitsForClients,
+            Some(_) if self.cluster.has_slow_moves(at) => Recovery::WaitsForClients,
+            Some(_) if self.missing(at).any(|(info, _)| info.name == "operators_finish") => {
+                Recovery::WaitsForClients
+            }
             // All else that is missing can follow from this.
             Some("brokers_are_unfenced" | "zookeeper_elects_leader") => Recovery::WaitsForSessions,
             // The session of the last controller has to expire first.
@@ -290,7 +293,7 @@ impl Judge {
         self.settle_aside();
         self.ask(|check, scene, found| check.finish(scene, found));
         let mut missing: Vec<_> = self.missing(at).collect();
-        missing.retain(|(info, _)| !self.cluster.throttles_replicas(at) || self.setup.demands(info.name));
+        missing.retain(|(info, _)| !self.cluster.has_slow_moves(at) || self.setup.demands(info.name));
         if !missing.is_empty() {
             let (info, mut first) = missing.remove(0);
             if !missing.is_empty() {

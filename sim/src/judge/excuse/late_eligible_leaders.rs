@@ -6,19 +6,19 @@ use super::Excuse;
 use crate::judge::mirror::Cluster;
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "eligible leader replicas are turned on while a partition has no leader, and the last member of its ISR then registers after a crash",
-    then: "it leaves the ISR, and the partition has no last known leader either. Only an unclean election gives it a leader again",
+    happens: "eligible leader replicas are turned on while a partition has no leader, and the last member of its ISR then leaves it",
+    then: "the partition has no last known leader. If that replica has crashed, only an unclean election gives it a leader again",
     ticket: "KIP-966",
 };
 
 impl Cluster {
-    /// The partition that an event leaves without any replica that may lead. Call it before the mirror applies the event.
+    /// The partition that an event leaves without an ISR and without a last known leader. Call it before the mirror applies the event.
     pub(in crate::judge) fn loses_last_candidate(&self, event: &Event) -> Option<TopicPartition> {
         let Event::IsrShrunk { partition, state, .. } = event else { return None };
         let before = self.partition(*partition)?.truth.as_ref()?;
         // Only without eligible leader replicas does a partition without a leader keep a member in its ISR.
         let was_kept = before.leader.is_none() && !before.isr.is_empty();
-        (was_kept && state.isr.is_empty() && state.elr.is_empty()).then_some(*partition)
+        (was_kept && state.isr.is_empty()).then_some(*partition)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The throttle of a reassignment is too low for the run.
+//! An operator's moves take longer than the run.
 
 use std::time::Duration;
 
@@ -8,18 +8,21 @@ use super::Excuse;
 use crate::judge::mirror::Cluster;
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "a replica still waits for the quota of replication when the run ends",
-    then: "it stays out of sync for as long as the throttle asks for. The cluster does not settle, and its recovery is not judged",
+    happens: "when the run ends, a replica still waits for the quota of replication, or an operator has just begun the next batch of moves",
+    then: "the replica stays out of sync until it has copied the log. The cluster does not settle, and its recovery is not judged",
     ticket: "KIP-73",
 };
 
 /// How long a broker remembers what it has copied for throttled replicas, by default.
 const WINDOWS: Duration = Duration::from_secs(11);
+/// How long a replica may need for a whole log: half of the usual settle phase.
+const COPY: Duration = Duration::from_secs(30);
 
 impl Cluster {
-    /// Whether a replica has waited for the quota of replication shortly before `at`.
-    pub(in crate::judge) fn throttles_replicas(&self, at: Instant) -> bool {
+    /// Whether a replica has waited for the quota of replication shortly before `at`, or has begun to move after the faults.
+    pub(in crate::judge) fn has_slow_moves(&self, at: Instant) -> bool {
         self.replica_throttled.is_some_and(|last| at.since(last) < WINDOWS)
+            || self.moved_late.is_some_and(|last| at.since(last) < COPY)
     }
 }
 

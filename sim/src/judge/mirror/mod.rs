@@ -98,6 +98,8 @@ pub struct Cluster {
     pub throttled: ThrottledClients,
     /// When a replica last waited for the quota of replication.
     pub replica_throttled: Option<Instant>,
+    /// When a reassignment last began after the chaos phase.
+    pub moved_late: Option<Instant>,
     /// The ids of the active faults.
     pub faults: Vec<String>,
 }
@@ -111,6 +113,7 @@ impl Cluster {
         Cluster {
             throttled: ThrottledClients::default(),
             replica_throttled: None,
+            moved_late: None,
             brokers: vec![Broker::default(); most(&mut setup.brokers.iter().copied())],
             clients: vec![Process::default(); most(&mut setup.clients.iter().map(|client| client.node))],
             partitions: Vec::new(),
@@ -418,6 +421,9 @@ impl Cluster {
             }
             Event::ReplicasMoved { partition, moved, at, .. } if self.news(now, node, *at) => {
                 let is_over = moved.adding.is_empty() && moved.removing.is_empty();
+                if !is_over && self.phase.0 > Phase::Chaos {
+                    self.moved_late = Some(now);
+                }
                 self.partition_mut(*partition).moving = (!is_over).then(|| moved.clone());
             }
             Event::FeatureLevelChanged { feature, level, at, .. } => {
