@@ -53,7 +53,8 @@ fn features_that_cannot_change_are_reported() {
     };
     for (feature, level, expected) in [
         ("transaction.versions", 2, "did you mean `transaction.version`"),
-        ("metadata.version", 30, "only `transaction.version` can change"),
+        ("kraft.version", 1, "keeps its level while a cluster runs"),
+        ("metadata.version", 31, "has no level 31"),
         ("transaction.version", 3, "expected 0 to 2"),
         ("transaction.version", 1, "no problem"),
     ] {

@@ -89,6 +89,13 @@ mod tests {
     #[test]
     fn every_simulated_key_is_kafkas_or_trials_own() {
         let own = [
+            // Kafka has the three rates only as dynamic settings.
+            "follower.replication.throttled.rate",
+            "leader.replication.throttled.rate",
+            "replica.alter.log.dirs.io.max.bytes.per.second",
+            "controller.quorum.initial.controllers",
+            "kafka.version",
+            "metadata.version",
             "controller.quorum.first.election.timeout.ms",
             "eligible.leader.replicas.enable",
             "log.cache.bytes",

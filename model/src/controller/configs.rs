@@ -365,7 +365,8 @@ mod tests {
         }
         let twice = replace(&mut cluster, &[("retention.ms", "8"), ("retention.ms", "9")]);
         assert_eq!(twice, Err(ErrorCode::InvalidRequest));
-        let resources = vec![(ConfigOwner::Broker(broker(1)), Vec::new())];
+        let fixed = vec![("broker.rack".into(), "a".into())];
+        let resources = vec![(ConfigOwner::Broker(broker(1)), fixed)];
         let request = AlterConfigsRequest { resources, validate_only: false };
         let own = answered(&mut cluster, Request::AlterConfigs(request));
         assert_eq!(own, Err(ErrorCode::InvalidRequest));
@@ -441,7 +442,7 @@ mod tests {
             (all.clone(), key, ConfigChange::Delete, ErrorCode::InvalidConfig),
             (all.clone(), key, ConfigChange::Set("0".into()), ErrorCode::InvalidConfig),
             (all.clone(), key, ConfigChange::Append("2".into()), ErrorCode::InvalidConfig),
-            (all.clone(), "log.retention.ms", ConfigChange::Set("2".into()), ErrorCode::InvalidRequest),
+            (all.clone(), "broker.rack", ConfigChange::Set("2".into()), ErrorCode::InvalidRequest),
             (ConfigOwner::Broker(broker(1)), key, ConfigChange::Set("2".into()), ErrorCode::InvalidConfig),
         ] {
             let refused = change_of(&mut cluster, resource.clone(), key, operation.clone());

@@ -251,7 +251,7 @@ mod tests {
             ("transaction.versions", 1, "no such feature"),
             ("group.version", 2, "levels 0 to 1"),
             ("group.version", -1, "levels 0 to 1"),
-            ("metadata.version", 29, "while the cluster runs"),
+            ("metadata.version", 29, "has a newer format"),
         ] {
             let other = (other, level_of_other, UpgradeType::SafeDowngrade);
             let response = ask(&mut cluster, &[down, other], false);

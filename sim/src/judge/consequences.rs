@@ -18,7 +18,7 @@ const CONSEQUENCES: &[(&str, &[&str])] = &[
     ("no_truncation_below_high_watermark", &["isr_members_agree", "candidates_have_all_committed"]),
     ("unclean_replica_is_excluded", &["candidates_have_all_committed"]),
     ("recovery_keeps_flushed", &["candidates_have_all_committed"]),
-    ("failed_directory_takes_only_its_replicas", &["candidates_have_all_committed"]),
+    ("failed_directory_takes_only_its_replicas", &["log_offsets_increase", "candidates_have_all_committed"]),
     (
         "recovery_keeps_undamaged",
         &["log_offsets_increase", "unclean_replica_is_excluded", "candidates_have_all_committed"],

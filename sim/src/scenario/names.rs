@@ -541,7 +541,10 @@ impl Serialize for Setting {
             (Ok(yes), _) => s.serialize_bool(yes),
             (_, Ok(number)) if number.to_string() == self.0 => s.serialize_i64(number),
             _ => match self.0.parse::<f64>() {
-                Ok(number) if format!("{number:?}") == self.0 && number.is_finite() => {
+                // A file's 4.0 is read as 4, so such a text stays a text.
+                Ok(number)
+                    if format!("{number:?}") == self.0 && number.is_finite() && !self.0.ends_with(".0") =>
+                {
                     s.serialize_f64(number)
                 }
                 _ => s.serialize_str(&self.0),

@@ -92,6 +92,14 @@ const WITNESSED: &[Bug] = &[
     Bug::WatchMissedByStalePzxid,
     Bug::DeposedControllerWrites,
     Bug::StaleControllerObeyed,
+    Bug::MoveEndsBelowMinIsr,
+    Bug::MoveWaitsForUnmovedReplica,
+    Bug::InSyncReplicaThrottled,
+    Bug::RemovedSettingStays,
+    Bug::DirFailureNotReplayed,
+    Bug::OfflineReplicaCreatedAgain,
+    Bug::LogMoveFencedByEpoch,
+    Bug::UnlistedFeatureNotChecked,
 ];
 
 /// The path of the witness that shows a planted bug, if there is one.

@@ -243,7 +243,7 @@ impl<'a> FaultBuilder<'a> {
     }
 
     fn upgrade(&mut self, it: &Upgrade, lasts: Option<Duration>) {
-        self.choose(&it.node, &format!("install Kafka {} on", it.to.0));
+        self.choose(&it.node, &format!("install Kafka {} on", it.release().unwrap_or_default()));
         let every = it.every.unwrap_or(upgrade::EVERY);
         if self.nodes.len() > 1 {
             self.what += &format!(", one every {every}");

@@ -155,7 +155,10 @@ fn named(noticed: &NoticedEvent<'_>, violation: &Violation, plain: &Wrong) -> Op
             })?;
             answer(noticed, client, told, violation, plain)
         }
-        _ => None,
+        (finding, _) => {
+            let (mistake, _, rule) = super::operated::rule(finding).filter(|it| it.1(event))?;
+            Some(Wrong { mistake, but: rule.into(), mark: rule.into(), ..plain.clone() })
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use super::{super::record::CausalTrace, Mistake, Place, Wrong};
 /// What a finding says about its cause: the mistake, its event, and the rule that it breaks.
 type Rule = (Mistake, fn(&Event) -> bool, &'static str);
 
-fn rule(finding: Finding) -> Option<Rule> {
+pub(super) fn rule(finding: Finding) -> Option<Rule> {
     let moved = |it: &Event| matches!(it, Event::ReplicasMoved { .. });
     let throttled = |it: &Event| matches!(it, Event::ReplicaThrottled { .. });
     let applied = |it: &Event| matches!(it, Event::SettingsApplied {});

@@ -4,13 +4,14 @@ use trial_model::{
     config::{BrokerConfig, ConfigValue, Release},
     units::NodeId,
 };
-use trial_sim::{
-    scenario::{faults::Upgrade, operations::fields::SettingChanges},
-    simulate::{broker_config, controller_config},
-};
+use trial_sim::scenario::{faults::Upgrade, operations::fields::SettingChanges};
 
 use super::{Checker, Problem, config, topology::SERVERS};
-use crate::scenario::{file::Config, text::JsonLocation, values::Selector};
+use crate::scenario::{
+    file::{Config, Topology},
+    text::JsonLocation,
+    values::Selector,
+};
 
 const FIRST_VOTERS: &str = "controller.quorum.initial.controllers";
 /// The keys that mean nothing to a cluster on ZooKeeper.
@@ -61,7 +62,12 @@ pub fn check(it: &mut Checker<'_>) {
 }
 
 fn first_voters(it: &Checker<'_>) -> u32 {
-    controller_config(&it.scenario.topology, NodeId::controller(1)).controller_quorum_initial_controllers
+    it.scenario
+        .topology
+        .controller_config
+        .get(FIRST_VOTERS)
+        .and_then(|count| count.0.parse().ok())
+        .unwrap_or(0)
 }
 
 /// Reports a version that does not exist.
@@ -74,6 +80,18 @@ pub fn upgrade(it: &mut Checker<'_>, upgrade: &Upgrade, at: JsonLocation<'_>) {
     }
 }
 
+/// The settings of a broker, without the wrong ones. Those are reported where they stand.
+fn settings_of(topology: &Topology, broker: NodeId) -> BrokerConfig {
+    let mut config = BrokerConfig::default();
+    let own = topology.node_config.get(&broker.to_string());
+    topology
+        .broker_config
+        .iter()
+        .chain(own.into_iter().flatten())
+        .for_each(|(key, value)| drop(config.set(key, &value.0)));
+    config
+}
+
 /// Reports a log directory that none of the brokers which a selector may mean has.
 pub fn needs_dir(it: &mut Checker<'_>, brokers: &Selector, dir: &str, at: JsonLocation<'_>) {
     let topology = &it.scenario.topology;
@@ -82,7 +100,7 @@ pub fn needs_dir(it: &mut Checker<'_>, brokers: &Selector, dir: &str, at: JsonLo
     }
     let meant = (1..=topology.brokers.min(SERVERS))
         .filter(|nth| !matches!(brokers, Selector::Broker(one) if one != nth));
-    let configs: Vec<BrokerConfig> = meant.map(|nth| broker_config(topology, NodeId::broker(nth))).collect();
+    let configs: Vec<BrokerConfig> = meant.map(|nth| settings_of(topology, NodeId::broker(nth))).collect();
     let dirs: Vec<_> = configs.iter().flat_map(BrokerConfig::disks).collect();
     if configs.is_empty() || dirs.iter().any(|known| *known.name == *dir) {
         return;

@@ -329,8 +329,9 @@ mod tests {
             (0..many).map(|nth| draw(nth_seed(1, nth), DrawOptions::default())).collect();
         assert!(drawn.iter().all(is_sound));
         // Some clusters have no followers, and then sometimes no valid story.
-        // Damaged files and a rack that fails are part of the cluster. So are the troubles of ZooKeeper.
-        let is_own = |id: &str| !id.starts_with('d') && !id.starts_with("zk") && id != "rack";
+        // Damaged files and a rack that fails are part of the cluster. So are the troubles of ZooKeeper and of operators.
+        let is_own =
+            |id: &str| !id.starts_with('d') && !id.starts_with("zk") && !id.starts_with("op") && id != "rack";
         let own = |it: &Scenario| it.faults.iter().filter(|fault| is_own(&fault.id)).count();
         assert!(drawn.iter().all(|it| own(it) <= 5));
         assert!(drawn.iter().filter(|it| own(it) == 0).count() as u64 * 10 < many);

@@ -32,12 +32,13 @@ mod tests {
     use crate::search::fuzz::draw::{DrawOptions, draw, is_sound};
 
     #[test]
-    fn only_campaigns_with_transactions_change_the_level() {
+    fn only_campaigns_with_transactions_have_this_operator() {
         for (transactions, expected) in [(false, 0..=0), (true, 30..=80)] {
             let options = DrawOptions { transactions, ..DrawOptions::default() };
             let drawn = (0..200).map(|index| draw(nth_seed(1, index), options));
-            let changed =
-                drawn.filter(|it| it.changes_features()).inspect(|it| assert!(is_sound(it), "{it:?}"));
+            let changed = drawn
+                .filter(|it| it.workload.iter().any(|actor| actor.name() == "upgrader"))
+                .inspect(|it| assert!(is_sound(it), "{it:?}"));
             let changed = changed.count();
             assert!(expected.contains(&changed), "{changed} of 200");
         }
