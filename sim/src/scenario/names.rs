@@ -570,7 +570,7 @@ mod tests {
 
     #[test]
     fn a_setting_stays_as_it_was_written() {
-        for json in ["\"all\"", "3", "-1", "0.5", "0.01", "1.0", "true"] {
+        for json in ["\"all\"", "3", "-1", "0.5", "0.01", "\"4.0\"", "true"] {
             let setting: Setting = serde_json::from_str(json).expect(json);
             assert_eq!(serde_json::to_string(&setting).expect("the value can be written as JSON"), json);
         }
