@@ -299,7 +299,7 @@ impl Found {
         (self.excused, self.demanded) = (checks, demanded.to_vec());
     }
 
-    fn is_given_up(&self, violation: &Violation) -> bool {
+    pub(super) fn is_given_up(&self, violation: &Violation) -> bool {
         (self.excused.contains(&violation.check)
             || violation.partition.is_some_and(|it| self.given_up.contains(&it)))
             && self.demanded.iter().all(|it| it != violation.check)

@@ -259,7 +259,10 @@ impl Judge {
 
     /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for.
     pub fn recovery(&self, at: Instant) -> Recovery {
-        let mut missing = self.missing(at).map(|(info, _)| info.name);
+        // A partition that can never get a leader again would keep the run going until its last instant.
+        let is_open =
+            |(_, it): &(CheckInfo, Unsettled)| !self.setup.elr_changes || !self.found.is_given_up(it);
+        let mut missing = self.missing(at).filter(is_open).map(|(info, _)| info.name);
         match missing.next() {
             None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,

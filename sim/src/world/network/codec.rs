@@ -278,8 +278,18 @@ impl Checked<'_> {
     }
 }
 
-/// Copies what nodes do not read from the frame: the details of a refused batch, and the synonyms of a setting.
+/// Copies what nodes do not read from the frame: the details of a refused batch, the synonyms of a setting, and the fetches
+/// of a quorum.
 fn take_texts_over(decoded: &mut Response, sent: &Response) {
+    // The frame has the fetches of the listed replicas only, and a row also for a voter that has never fetched.
+    if let (Response::DescribeQuorum(decoded), Response::DescribeQuorum(sent)) = (&mut *decoded, sent)
+        && decoded
+            .fetches
+            .iter()
+            .all(|(node, it)| it.last.0 < 0 || sent.fetches.get(node).is_some_and(|own| own.last == it.last))
+    {
+        decoded.fetches = sent.fetches.clone();
+    }
     // Kafka lists only some synonyms of a setting, and spells defaults in the topic's units. The origin of the value that
     // counts must arrive, and so must a value that the topic sets itself.
     if let (Response::DescribeConfigs(decoded), Response::DescribeConfigs(sent)) = (&mut *decoded, sent) {
