@@ -73,6 +73,8 @@ class Forms {
   /** Some keys say more than their types. @param {string} key @param {Schema} schema @param {string} topic */
   named(key, schema, topic) {
     if (key === 'topic') return topic;
+    if (key === 'dir') return '/data/b';
+    if (key === 'to' && this.resolve(schema).type === 'Setting') return '4.3';
     if (key === 'sides') return [['broker-1'], ['rest']];
     if (key === 'to' && this.resolve(schema).type === 'Selector') return `followers:${topic}-0`;
     if (key === 'ppm') return 200;
@@ -211,8 +213,14 @@ class Forms {
       const [kind] = Object.keys(option.properties ?? {});
       const before = typeof value === 'object' && value ? Object.values(value)[0] : null;
       const known = kind && this.resolve(option.properties[kind]).schema.properties;
-      for (const key of Object.keys(known ?? {})) if (before?.[key] !== undefined) made[kind][key] = before[key];
+      // `to` is a version in an upgrade, and a node elsewhere.
+      const differs = (/** @type {string} */ key) => key === 'to' && (kind === 'upgrade' || value?.upgrade);
+      for (const key of Object.keys(known ?? {})) if (before?.[key] !== undefined && !differs(key)) made[kind][key] = before[key];
       const edits = [{ path, value: JSON.stringify(made) }];
+      // Only a broker with several directories can lose one.
+      if (made[kind]?.dir && !this.content.topology?.broker_config?.['log.dirs']) {
+        edits.push({ path: ['topology', 'broker_config', 'log.dirs'], value: JSON.stringify('/data/a,/data/b') });
+      }
       // What happens at once has no length.
       const length = path.at(-1) === 'do' && this.catalogue.at_once.includes(kind) ? [{ path: [...path.slice(0, -1), 'for'], value: null }] : [];
       this.change([...edits, ...length], `${name} = ${select.value}`);
