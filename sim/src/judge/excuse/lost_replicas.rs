@@ -8,7 +8,7 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "more disks lose data than `min.insync.replicas` protects from. A broker that shuts down before it is registered again, or with a log directory that has failed, counts, too: the controllers take this for a crash",
+    happens: "more disks lose data than `min.insync.replicas` protects from. A broker that shuts down before it is registered again, or with a log directory that has failed, or that is unregistered, counts, too: the controllers take this for a crash",
     then: "the last known leader leads again, and the records that it lacks are lost",
     ticket: "KIP-966",
 };

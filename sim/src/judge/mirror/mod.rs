@@ -441,8 +441,7 @@ impl Cluster {
             }
             // A broker that cannot read the note of its shutdown in every directory registers as after a crash.
             Event::LogDirFailed { .. } if self.broker(node).is_some_and(|it| it.epoch.is_none()) => {
-                let replicas = self.partitions.iter_mut().flat_map(|it| &mut it.replicas);
-                replicas.filter(|it| it.node == node).for_each(|it| (it.unclean, it.returned) = (true, true));
+                self.counts_as_crashed(node);
             }
             Event::BrokerEpochReceived { epoch } => {
                 if let Some(broker) = self.broker_mut(node) {
@@ -554,6 +553,11 @@ impl Cluster {
         }
     }
 
+    fn counts_as_crashed(&mut self, broker: NodeId) {
+        let replicas = self.partitions.iter_mut().flat_map(|it| &mut it.replicas);
+        replicas.filter(|it| it.node == broker).for_each(|it| (it.unclean, it.returned) = (true, true));
+    }
+
     fn registration(&mut self, now: Instant, node: NodeId, event: &Event) {
         let (id, at) = match event {
             Event::BrokerRegistered { broker, at, .. }
@@ -565,6 +569,10 @@ impl Cluster {
         };
         if !self.news(now, node, at) {
             return;
+        }
+        // Without the former registration, the controllers cannot tell that a shutdown was clean.
+        if matches!(event, Event::BrokerUnregistered { .. }) {
+            self.counts_as_crashed(id);
         }
         let Some(broker) = self.broker_mut(id) else { return };
         match event {
