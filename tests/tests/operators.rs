@@ -1,4 +1,4 @@
-//! Operators move partitions, replace disks and controllers, and upgrade the cluster, whatever dies meanwhile.
+//! Reassignments, log directories, voter changes and upgrades lose no record when nodes fail.
 
 use std::sync::{Arc, Mutex};
 
