@@ -79,10 +79,10 @@ mod tests {
     }
 
     /// The records of a newer generation are lost in a power loss of the coordinator, so an older assignment is valid
-    /// again.
+    /// again. That also holds if the lost records had deleted the group.
     #[test]
     fn a_partition_newer_than_a_restored_generation_waits_for_the_next_rebalance() {
-        for (lost, unsettled) in [(true, 0), (false, 1)] {
+        for (lost, deleted, unsettled) in [(true, false, 0), (true, true, 0), (false, false, 1)] {
             let mut bench = Bench::of("groups_become_stable").begun();
             bench.phase(Phase::Settle).named("orders").coordinates(1, 4);
             bench.group(1, 4, GroupState::CompletingRebalance, 5, &[C1]).wait(1);
@@ -90,6 +90,9 @@ mod tests {
             joins_as_leader(&mut bench);
             bench.group(1, 4, GroupState::CompletingRebalance, 6, &[C1]).wait(1);
             bench.group(1, 4, GroupState::Stable, 6, &[C1]).wait(1);
+            if deleted {
+                bench.group(1, 4, GroupState::Dead, 7, &[]).wait(1);
+            }
             let generation = if lost { 5 } else { 6 };
             bench.coordinates(2, 5).group(2, 5, GroupState::Stable, generation, &[C1]).wait(1);
             let (group, member) = (GROUP.into(), member(C1));

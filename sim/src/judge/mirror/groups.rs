@@ -56,6 +56,8 @@ pub struct Group {
     /// When the assignment of each generation was computed. After a coordinator has lost records, a generation number
     /// can be used again.
     assigned_at: BTreeMap<i32, Instant>,
+    /// The same for the generations before the group was deleted. They return if the record of the deletion is lost.
+    assigned_before_deletion: BTreeMap<i32, Instant>,
     /// The last generation whose leader was asked for an assignment, and when.
     led: (i32, Instant),
     /// The newest generation that was ever stable.
@@ -383,7 +385,7 @@ impl Groups {
             // A later group with the same id is a new group.
             GroupState::Dead => {
                 (group.settled, group.generation) = (0, 0);
-                group.assigned_at.clear();
+                group.assigned_before_deletion.append(&mut group.assigned_at);
             }
             GroupState::Empty | GroupState::Assigning | GroupState::Reconciling => {}
         }
@@ -448,7 +450,8 @@ impl Group {
     /// The group becomes stable. If `makes` is false, the coordinator only repeats what had been settled before.
     fn became_stable(&mut self, now: Instant, generation: i32, makes: bool) {
         let led = if self.led.0 == generation { self.led.1 } else { now };
-        let assigned_at = self.assigned_at.entry(generation).or_insert(led);
+        let restored = self.assigned_before_deletion.get(&generation).filter(|_| !self.is_modern());
+        let assigned_at = self.assigned_at.entry(generation).or_insert(restored.copied().unwrap_or(led));
         if makes {
             *assigned_at = led;
         }
@@ -479,6 +482,7 @@ fn new_group(id: GroupId, now: Instant) -> Group {
         rosters: Vec::new(),
         since: now,
         assigned_at: BTreeMap::new(),
+        assigned_before_deletion: BTreeMap::new(),
         led: (0, now),
         settled: 0,
         standings: Vec::new(),
