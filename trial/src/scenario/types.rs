@@ -17,7 +17,10 @@ const MOST: usize = 20;
 
 /// Converts the value to a scenario, or reports its type errors.
 pub fn scenario(value: &Value, root: JsonLocation<'_>, source: &str) -> Result<Scenario, Vec<Problem>> {
-    if let Ok(scenario) = Scenario::deserialize(value) {
+    // This shortcut is a second copy of all code that reads a scenario. A browser would have to load it.
+    if !cfg!(target_family = "wasm")
+        && let Ok(scenario) = Scenario::deserialize(value)
+    {
         return Ok(scenario);
     }
     // The entries of long lists are read one by one: serde stops at the first error, and reading everything again for
