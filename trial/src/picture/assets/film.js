@@ -233,7 +233,7 @@ class Reel {
 
   /** @param {number[]} nodes */
   byName(nodes) {
-    return nodes.sort((a, b) => this.nameOf(a).localeCompare(this.nameOf(b), 'en', { numeric: true }));
+    return nodes.sort((a, b) => byNameOrder(this.nameOf(a), this.nameOf(b)));
   }
 
   /** @param {FilmNode['role']} role */

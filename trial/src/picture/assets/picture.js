@@ -88,7 +88,7 @@ class ClusterPicture {
     const { pick } = this.parts;
     const names = film.partitions.map(({ name }) => name);
     const name = this.reel?.name ?? '';
-    pick.replaceChildren(...[...names].sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).map(it => element('option', {}, it)));
+    pick.replaceChildren(...[...names].sort(byNameOrder).map(it => element('option', {}, it)));
     pick.hidden = names.length < 2;
     this.use(new Reel(film, Math.max(0, names.indexOf(name))));
   }

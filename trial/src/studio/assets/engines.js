@@ -75,6 +75,8 @@ function simulatorWorker() {
 
 /** Runs in a worker, too. @param {string} packed in base64 */
 function unpackSimulator(packed) {
+  const { fromBase64 } = /** @type {{ fromBase64?: (text: string) => Uint8Array }} */ (Uint8Array);
+  if (fromBase64) return unpackLzma(fromBase64(packed));
   const text = atob(packed);
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);

@@ -91,7 +91,7 @@ function ownersTable(run, owners) {
   const all = partitions
     .map((_, nth) => nth)
     .filter(nth => owned.has(nth) || topics.has(partitions[nth].name.replace(/-\d+$/, '')));
-  all.sort((a, b) => partitions[a].name.localeCompare(partitions[b].name, 'en', { numeric: true }));
+  all.sort((a, b) => byNameOrder(partitions[a].name, partitions[b].name));
   const by = (/** @type {number} */ nth) => owners.filter(owner => owner.partitions.includes(nth));
   const shown = all.length > MOST_PARTITIONS ? all.filter(nth => by(nth).length !== 1) : all;
   const rows = shown.map(nth => {

@@ -45,7 +45,7 @@ function ownerRows(run, states) {
   const { partitions } = run.about.state;
   const name = (/** @type {OwnerRow} */ row) => partitions[row.partition].name;
   return [...rows.values()].sort(
-    (a, b) => a.group - b.group || name(a).localeCompare(name(b), 'en', { numeric: true }),
+    (a, b) => a.group - b.group || byNameOrder(name(a), name(b)),
   );
 }
 

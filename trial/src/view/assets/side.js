@@ -38,7 +38,7 @@ class Side {
       .sort(
         (a, b) =>
           Number(partitions[a].internal) - Number(partitions[b].internal) ||
-          partitions[a].name.localeCompare(partitions[b].name, 'en', { numeric: true }),
+          byNameOrder(partitions[a].name, partitions[b].name),
       );
     const select = this.part('partition');
     select.append(...order.map(nth => element('option', { value: String(nth) }, partitions[nth].name)));

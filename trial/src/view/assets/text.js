@@ -60,8 +60,16 @@ function duration(micros) {
   return `${(micros / 1e6).toFixed(2)} s`;
 }
 
-/** @param {number} number */
-const grouped = number => number.toLocaleString('en');
+// The next two do without `Intl`: its first use takes a tenth of a second on a phone.
+
+/** A whole number with commas. @param {number} number */
+const grouped = number => String(number).replace(/(?<!\.\d*)\B(?=(\d{3})+(?!\d))/g, ',');
+
+/** Orders names by their letters and numbers: `c-9` comes before `c-10`. @param {string} one @param {string} other */
+function byNameOrder(one, other) {
+  const [a, b] = [one, other].map(name => name.toLowerCase().replace(/\d+/g, digits => digits.padStart(20, '0')));
+  return a < b ? -1 : Number(a > b);
+}
 
 /**
  * An element with its content. Strings become text, never markup.
