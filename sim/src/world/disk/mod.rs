@@ -353,6 +353,8 @@ impl Disk {
     /// The process has ended. For each file, a random number of its pending operations is still carried out, the
     /// earliest first. The next operation may be carried out in part. There are no replies, and the next process
     /// does not wait for any of this.
+    ///
+    /// The removal of a directory keeps its place: it comes after earlier operations there, and later ones wait for it.
     pub fn process_died(&mut self, now: Instant) {
         let mut waiting: Vec<PendingOperation> =
             std::mem::take(&mut self.waiting).into_iter().flatten().collect();
@@ -360,7 +362,10 @@ impl Disk {
         self.free.clear();
         self.removals.clear();
         self.files.forget_busy_dirs();
-        waiting.sort_unstable_by_key(|w| (w.request.file, w.nth));
+        let is_removal = |it: &PendingOperation| it.request.op == DiskOp::RemoveDir;
+        let removals: Vec<(Dir, u64)> =
+            waiting.iter().filter(|it| is_removal(it)).map(|it| (it.request.file.dir, it.nth)).collect();
+        waiting.sort_unstable_by_key(|w| (is_removal(w), w.request.file, w.nth));
         let mut waiting = waiting.into_iter().peekable();
         while let Some(first) = waiting.next() {
             let name = first.request.file;
@@ -370,11 +375,13 @@ impl Disk {
             }
             let done = self.loss.below(of_file.len() as u64 + 1) as usize;
             let torn = self.loss.chance(Ratio(1, 4));
-            for (nth, PendingOperation { file, replaces, request, .. }) in of_file.into_iter().enumerate() {
-                if nth < done {
+            for (nth, operation) in of_file.into_iter().enumerate() {
+                let may_begin = !removals.iter().any(|(dir, at)| *dir == name.dir && *at < operation.nth);
+                let PendingOperation { file, replaces, request, .. } = operation;
+                if may_begin && nth < done {
                     // There is no process left that could learn of an error.
                     let _ = self.try_carry_out(now, file, name, request.op);
-                } else if nth == done && torn {
+                } else if may_begin && nth == done && torn {
                     self.carry_out_in_part(now, file, name, request.op);
                 }
                 for file in [file].into_iter().chain(replaces) {

@@ -293,6 +293,22 @@ fn synced_names_are_not_lost() {
 }
 
 #[test]
+fn a_crash_leaves_a_directory_with_its_old_files_or_none_of_it() {
+    let mut seen = std::collections::BTreeSet::new();
+    for seed in 0..100 {
+        let mut bench = Bench::seeded(seed);
+        bench.write(SEGMENT, "old");
+        bench.ask(NEXT_SEGMENT, append("late"));
+        bench.ask(SEGMENT, DiskOp::RemoveDir);
+        bench.ask(SEGMENT, append("of the next log"));
+        bench.disk.process_died(bench.now);
+        assert!(bench.text(SEGMENT).is_some() || bench.disk.files().is_empty(), "seed {seed}");
+        seen.insert(bench.text(SEGMENT));
+    }
+    assert_eq!(seen, [None, Some("old".into())].into());
+}
+
+#[test]
 fn a_recreated_directory_survives_the_removal_of_the_old_one() {
     for seed in 0..100 {
         let mut bench = Bench::seeded(seed);
