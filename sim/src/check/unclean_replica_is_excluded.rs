@@ -73,7 +73,7 @@ fn look(scene: Scene<'_>, partition: &Partition, node: NodeId, finding: Finding,
         || scene.excuses_replica(partition, node)
         || !replica.lossy
         || replica.opaque
-        || replica.agreed >= partition.high_watermark
+        || partition.first_undamaged(node, replica.agreed) >= partition.high_watermark
     {
         return;
     }
