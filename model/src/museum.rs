@@ -693,6 +693,45 @@ museum! {
     /// KAFKA-15860: a snapshot of the metadata lacks the registrations of the controllers.
     ControllersMissingInSnapshot = "controllers-missing-in-snapshot", "KAFKA-15860", "metadata_images_agree",
         "a node that loads a snapshot forgets the versions of the controllers";
+    /// A mutant: a broker that shuts down does not ask the controller to move its partitions.
+    ShutdownSkipsHandover = "shutdown-skips-handover", "none: a mutant", "planned_operations_are_brief",
+        "writes wait until the session of the broker has expired";
+    /// A mutant: a broker that leads nothing may shut down, and stays in every ISR.
+    FollowerStopsUnfenced = "follower-stops-unfenced", "none: a mutant", "planned_operations_are_brief",
+        "writes with acks=all wait until the session of the broker has expired";
+    /// A mutant: a new coordinator gives the members that it has loaded no time to find it.
+    LoadedSessionsExpire = "loaded-sessions-expire", "none: a mutant", "members_leave_for_a_reason",
+        "all members lose their partitions when the coordinator moves";
+    /// A mutant: the session of a member expires while it waits for the coordinator's answer.
+    WaitingMemberExpires = "waiting-member-expires", "none: a mutant", "members_leave_for_a_reason",
+        "healthy members are thrown out during a long rebalance";
+    /// A mutant: ListOffsets tells the high watermark to consumers with `read_committed`, too.
+    LatestIgnoresTransactions = "latest-ignores-transactions", "none: a mutant", "resets_follow_the_policy",
+        "a consumer starts in the middle of an open transaction";
+    /// A mutant: a consumer whose position is out of range goes to the end, whatever `auto.offset.reset` says.
+    OutOfRangeResetsToLatest = "out-of-range-resets-to-latest", "none: a mutant", "resets_follow_the_policy",
+        "a consumer skips records that the log still has";
+    /// A mutant: retention takes the first timestamp of a segment for its age.
+    RetentionByFirstTimestamp = "retention-by-first-timestamp", "none: a mutant", "only_old_records_expire",
+        "records are deleted before retention.ms is over";
+    /// KAFKA-4682: a committed offset expires by its age, even while the group reads its topic.
+    OffsetsExpireInActiveGroup = "offsets-expire-in-active-group", "KAFKA-4682", "only_unused_offsets_expire",
+        "a group forgets its place in a partition without new records";
+    /// A mutant: a broker that shuts down does not save the log start offsets.
+    LogStartNotSavedAtShutdown = "log-start-not-saved-at-shutdown", "none: a mutant", "deleted_records_stay_deleted",
+        "deleted records can be read again";
+    /// A mutant: a transactional id expires while its transaction is open.
+    OpenTransactionIdExpires = "open-transaction-id-expires", "none: a mutant", "no_hanging_transactions",
+        "the transaction never ends in its partitions";
+    /// A mutant: every look for silent producers forgets all producers.
+    ProducersExpireAtEveryCheck = "producers-expire-at-every-check", "none: a mutant", "producer_state_matches_log",
+        "a retry is appended a second time";
+    /// A mutant: the quorum leader refuses a voter whose log has become shorter in the same epoch.
+    EmptiedVoterIgnored = "emptied-voter-ignored", "none: a mutant", "voters_catch_up",
+        "a controller with a new disk never catches up";
+    /// A mutant: a consumer that is closed commits at once, while the application still processes records.
+    CloseCommitsUnprocessed = "close-commits-unprocessed", "none: a mutant", "commits_follow_processing",
+        "records are committed and never processed";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

@@ -1,5 +1,6 @@
 //! Runs a scenario: builds its cluster, lets an engine run it, and collects the result.
 
+mod calm;
 mod judging;
 mod links;
 mod two_clusters;

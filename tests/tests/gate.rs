@@ -43,6 +43,7 @@ fn witness(check: &'static str) -> Result<(), Failed> {
         Some(WitnessProblem::Silent) => {
             return Err(format!("{check} says nothing; {:?}", shown.others).into());
         }
+        Some(WitnessProblem::OtherDecision) => return Err("the wrong decision is not that of the bug".into()),
         Some(WitnessProblem::Anyway(other)) => {
             return Err(format!("violated also without the bug: {}: {}", other.check, other.headline).into());
         }

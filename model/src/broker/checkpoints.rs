@@ -13,6 +13,7 @@ use crate::{
     flat::FlatMap,
     log::checkpoints::{AtomicFile, encode_offsets},
     machine::Effects,
+    museum::Bug,
     partition::Partition,
     time::Now,
     units::{Offset, TopicPartition},
@@ -171,7 +172,10 @@ impl Broker {
     pub(super) fn save_all(&mut self, effects: &mut Effects) {
         self.save_each(Partition::high_watermark, |files| &mut files.high_watermarks, effects);
         self.save_each(|partition| partition.log.flushed(), |files| &mut files.recovery_points, effects);
-        self.save_each(|partition| partition.log.start(), |files| &mut files.log_starts, effects);
+        // BUG(log-start-not-saved-at-shutdown, none: a mutant): leaves the log starts to the next periodic checkpoint.
+        if !self.museum().has(Bug::LogStartNotSavedAtShutdown) {
+            self.save_each(|partition| partition.log.start(), |files| &mut files.log_starts, effects);
+        }
     }
 
     pub(super) fn on_checkpoint_disk(&mut self, now: Now, reply: &DiskReply, effects: &mut Effects) {

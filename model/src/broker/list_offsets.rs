@@ -91,6 +91,8 @@ impl Broker {
         let end = match (consumer, isolation) {
             (false, _) => partition.log.written(),
             (true, IsolationLevel::ReadUncommitted) => partition.high_watermark(),
+            // BUG(latest-ignores-transactions, none: a mutant): does not look at the isolation level.
+            (true, _) if self.museum().has(Bug::LatestIgnoresTransactions) => partition.high_watermark(),
             (true, IsolationLevel::ReadCommitted) => {
                 partition.log.last_stable_offset(partition.high_watermark())
             }

@@ -9,6 +9,7 @@ use super::{Broker, startup::encode_marker};
 use crate::{
     event::{BrokerState, HaltReason},
     machine::Effects,
+    museum::Bug,
     time::Now,
 };
 
@@ -28,7 +29,9 @@ impl Broker {
     /// running. In a controlled shutdown the logs stay open until the broker's leaderships have moved or a
     /// timeout passes.
     pub(super) fn begin_shutdown(&mut self, now: Now, effects: &mut Effects) {
-        let controlled = self.config.controlled_shutdown_enable;
+        // BUG(shutdown-skips-handover, none: a mutant): closes its logs at once.
+        let controlled =
+            self.config.controlled_shutdown_enable && !self.museum().has(Bug::ShutdownSkipsHandover);
         let before = self.lifecycle.state();
         if self.lifecycle.begin_shutdown(controlled, now.monotonic) {
             self.close_logs(effects);

@@ -264,7 +264,9 @@ impl Consumer {
             return halt(effects);
         }
         group.wait(until);
-        if group.poll_loop.is_polling() {
+        // BUG(close-commits-unprocessed, none: a mutant): does not wait until the records of the last poll are processed.
+        let is_working = matches!(group.poll_loop.state, ApplicationState::Working(_));
+        if group.poll_loop.is_polling() || is_working && self.museum.has(Bug::CloseCommitsUnprocessed) {
             if self.config.enable_auto_commit {
                 self.commit_and(now, NextStep::Leave);
                 self.send_commits(now, effects);

@@ -235,6 +235,10 @@ impl Consumer {
     /// Resets the position as `auto.offset.reset` says.
     pub(super) fn reset(&mut self, at: PartitionIndex, why: SeekReason, effects: &mut Effects) {
         let to = match self.config.auto_offset_reset {
+            // BUG(out-of-range-resets-to-latest, none: a mutant): uses the setting only for the first position.
+            _ if why == SeekReason::OutOfRange && self.museum.has(Bug::OutOfRangeResetsToLatest) => {
+                ResetTarget::Fixed(OffsetSpec::Latest)
+            }
             AutoOffsetReset::Earliest => ResetTarget::Fixed(OffsetSpec::Earliest),
             AutoOffsetReset::Latest => ResetTarget::Fixed(OffsetSpec::Latest),
             AutoOffsetReset::ByDuration(than) => ResetTarget::Younger(than),

@@ -161,6 +161,12 @@ pub(super) fn heartbeat(
             Some(failure) => directories::take_offline(view, broker, *request.offline_log_dirs, failure),
             None => Vec::new(),
         },
+        // BUG(follower-stops-unfenced, none: a mutant): has no leaderships to move, and so does nothing.
+        BrokerControlState::ShutdownNow
+            if now == BrokerControlState::Unfenced && view.museum.has(Bug::FollowerStopsUnfenced) =>
+        {
+            Vec::new()
+        }
         BrokerControlState::Fenced | BrokerControlState::ShutdownNow => fence(view, broker),
         BrokerControlState::Unfenced => unfence(view, broker, registration.epoch),
         BrokerControlState::ControlledShutdown => begin_controlled_shutdown(view, broker, registration),

@@ -369,6 +369,8 @@ impl Coordinator {
             Some(group) => super::describing::subscribed(group),
             None => state.consumer(group_id).map(|modern| modern.reads(cx.metadata)),
         };
+        // BUG(offsets-expire-in-active-group, KAFKA-4682): does not ask whether the group reads the topic.
+        let subscribed = subscribed.filter(|_| !self.museum.has(Bug::OffsetsExpireInActiveGroup));
         let unread = |partition: &NamedPartition| {
             subscribed.as_ref().is_none_or(|topics| !topics.contains(&partition.topic))
                 && !self.pending_offsets.contains(group_id, partition)

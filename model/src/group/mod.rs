@@ -349,7 +349,10 @@ impl Coordinator {
             }
             for (member, it) in &group.members {
                 let timer = Timer::Session(id.clone(), member.clone());
-                self.timers.set(cx.now.monotonic + it.session_timeout, timer);
+                // BUG(loaded-sessions-expire, none: a mutant): has had no heartbeat, and takes the session for expired.
+                let is_over = self.museum.has(Bug::LoadedSessionsExpire);
+                let left = if is_over { Duration::from_millis(1) } else { it.session_timeout };
+                self.timers.set(cx.now.monotonic + left, timer);
             }
             self.classic.insert(id.clone(), group);
             self.report_state(&id, cx);

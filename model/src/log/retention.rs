@@ -1,10 +1,11 @@
 //! Deleting the oldest segments, and the log's timers.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::Log;
+use super::{Log, segment::Segment};
 use crate::{
     disk::{Content, DiskOp, DiskWork, FileKind, FileName, Suffix},
     event::{Event, LogStartReason},
@@ -107,7 +108,10 @@ impl Log {
     /// Forgets the producers that have been silent for `producer.id.expiration.ms`.
     pub fn expire_producers(&mut self, now: Now) {
         if self.config.producers && !self.is_truncating() {
-            self.producers.expire(now.wall, self.config.producer_id_expiration_ms);
+            // BUG(producers-expire-at-every-check, none: a mutant): does not ask how long a producer has been silent.
+            let is_hasty = self.museum.has(Bug::ProducersExpireAtEveryCheck);
+            let after = if is_hasty { Duration::ZERO } else { self.config.producer_id_expiration_ms };
+            self.producers.expire(now.wall, after);
         }
     }
 
@@ -117,7 +121,10 @@ impl Log {
         let Some(retention) = self.config.retention_ms else { return self.start };
         let retention = i64::try_from(retention.as_millis()).unwrap_or(i64::MAX);
         let young = |max: i64| now.wall.0.saturating_sub(max) <= retention;
-        let kept = self.segments.iter().find(|segment| segment.newest_time().is_none_or(|at| young(at.0)));
+        // BUG(retention-by-first-timestamp, none: a mutant): looks at the oldest record of a segment.
+        let by_first = self.museum.has(Bug::RetentionByFirstTimestamp);
+        let time = |it: &Segment| it.first_timestamp.filter(|_| by_first).or(it.newest_time());
+        let kept = self.segments.iter().find(|segment| time(segment).is_none_or(|at| young(at.0)));
         kept.map_or(self.end, |segment| segment.base)
     }
 

@@ -118,6 +118,8 @@ pub enum NodeCommand {
     Worked(ConnectionId, Duration),
     /// A mirror or its relay: the other one hands this over.
     Relayed(Relayed),
+    /// Producer: ask for the metadata of these topics with one request. A send would ask for one topic, and wait.
+    LookUp(Vec<TopicName>),
 }
 
 impl NodeCommand {

@@ -185,6 +185,11 @@ impl Producer {
                 self.flush_up_to = self.accumulator.newest();
                 self.update_all_queue_states(now.monotonic);
             }
+            NodeCommand::LookUp(topics) => {
+                for topic in &topics {
+                    self.view.topic(topic);
+                }
+            }
             NodeCommand::Shutdown => {
                 self.closing = true;
                 self.update_all_queue_states(now.monotonic);

@@ -113,6 +113,14 @@ impl Quorum {
         if pending.fetch.last_fetched_epoch.is_some_and(|last| last > epoch) {
             return Err(ErrorCode::InvalidRequest);
         }
+        // BUG(emptied-voter-ignored, none: a mutant): trusts that the flushed log of a voter only grows.
+        if self.museum.has(Bug::EmptiedVoterIgnored)
+            && let (Role::Leader(leader), Some(voter)) = (&self.role, pending.replica)
+            && leader.voters.get(&voter).is_some_and(|it| it.end > Some(Offset::ZERO))
+            && pending.fetch.fetch_offset == Offset::ZERO
+        {
+            return Err(ErrorCode::InvalidRequest);
+        }
         self.check_leader_epoch(epoch)
     }
 

@@ -7,6 +7,7 @@ use super::{
     state::{ChangeReply, TransactionChange, TransactionMetadata},
 };
 use crate::{
+    museum::Bug,
     protocol::{ErrorCode, transactions::TransactionState},
     time::{Instant, earliest},
 };
@@ -57,7 +58,10 @@ impl TransactionCoordinator {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let oldest = cx.now.wall.0.saturating_sub(expiration);
         let unused = |it: &TransactionMetadata| {
-            let idle = !it.state.is_prepared() && it.state != TransactionState::Ongoing;
+            // BUG(open-transaction-id-expires, none: a mutant): takes a transaction without news for an unused id.
+            let is_open =
+                it.state == TransactionState::Ongoing && !cx.museum.has(Bug::OpenTransactionIdExpires);
+            let idle = !it.state.is_prepared() && !is_open;
             idle && it.updated.0 <= oldest
         };
         let unused = self.shard.committed().iter().filter(|(_, it)| unused(it)).map(|(id, _)| id.clone());

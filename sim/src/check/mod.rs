@@ -19,9 +19,12 @@ mod commits_are_fenced;
 mod commits_follow_processing;
 mod committed_metadata_is_durable;
 mod committed_offsets_are_kept;
+mod only_unused_offsets_expire;
 mod committed_offsets_never_go_back;
 mod committed_records_exist;
 mod compaction_keeps_newest;
+mod only_old_records_expire;
+mod deleted_records_stay_deleted;
 mod consumers_reach_the_end;
 mod controller_is_active;
 mod controller_state_is_valid;
@@ -32,6 +35,7 @@ mod epoch_and_offset_name_one_record;
 mod epoch_cache_matches_log;
 mod epochs_increase;
 mod fenced_members_were_replaced;
+mod members_leave_for_a_reason;
 mod follower_high_watermark_is_shared;
 mod generations_only_grow;
 mod groups_become_stable;
@@ -74,6 +78,7 @@ mod quorum_leader_has_all_committed;
 mod quorum_leader_has_majority;
 mod quorum_roles_are_valid;
 mod reads_never_go_back;
+mod resets_follow_the_policy;
 mod reads_stay_in_bound;
 mod rebalances_are_bounded;
 mod recovery_keeps_flushed;
@@ -93,6 +98,7 @@ mod transactions_end_one_way;
 mod unclean_replica_is_excluded;
 mod voters_catch_up;
 mod writes_are_available;
+mod planned_operations_are_brief;
 mod writes_complete;
 mod zookeeper_has_one_history;
 mod zookeeper_commits_are_durable;
@@ -203,6 +209,8 @@ checks! {
     recovery_keeps_undamaged
     log_offsets_increase
     compaction_keeps_newest
+    only_old_records_expire
+    deleted_records_stay_deleted
     reads_stay_in_bound
     producer_state_matches_log
     producer_ids_are_unique
@@ -231,6 +239,7 @@ checks! {
     sends_keep_their_order
     no_skipped_records
     reads_never_go_back
+    resets_follow_the_policy
     acked_records_are_read
     end_offsets_never_decrease
     no_phantom_records
@@ -249,11 +258,13 @@ checks! {
     stable_groups_are_reconciled
     commits_are_fenced
     committed_offsets_are_kept
+    only_unused_offsets_expire
     committed_offsets_never_go_back
     groups_begin_where_they_committed
     commits_follow_processing
     groups_process_every_record
     fenced_members_were_replaced
+    members_leave_for_a_reason
     results_count_once
     mirror_skips_nothing
     stores_count_once
@@ -278,6 +289,7 @@ checks! {
     reassignments_end
     writes_complete
     writes_are_available
+    planned_operations_are_brief
     coordinators_are_there
     no_hanging_transactions
     groups_become_stable

@@ -103,6 +103,7 @@ fn wrong(group: &ModernGroup, image: &Image) -> Option<(String, Option<TopicPart
                 return Some((twice("is assigned to", other, member), Some(*at)));
             }
         }
+        let subscribed = std::cell::LazyCell::new(|| wants.ids_in(group.resolved(), image));
         for at in group.target(member) {
             if let Some(other) = targets.insert(at, member) {
                 return Some((twice("is to be assigned to", other, member), Some(at)));
@@ -110,7 +111,7 @@ fn wrong(group: &ModernGroup, image: &Image) -> Option<(String, Option<TopicPart
             // The subscriptions to a deleted topic are unknown.
             let is_known = image.topic(at.topic).is_some();
             let newest = group.assignment_epoch() == group.epoch();
-            if newest && is_known && !wants.ids_in(group.resolved(), image).contains(&at.topic) {
+            if newest && is_known && !subscribed.contains(&at.topic) {
                 return Some((format!("{member} is not subscribed to its topic"), Some(at)));
             }
         }

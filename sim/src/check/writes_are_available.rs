@@ -103,6 +103,13 @@ mod tests {
     }
 
     #[test]
+    fn a_crash_does_not_count_as_an_active_fault_for_ever() {
+        let mut bench = Bench::with(INFO.name, |setup| setup.stops = ["kill".into()].into()).begun();
+        bench.world(WorldEvent::FaultBegan { id: "kill".into(), nodes: Some(set(&[3])) });
+        assert_eq!(bench.stop(b(3), Stop::Crash).fence(3).send(P1, 0).wait(60).fired(), 1);
+    }
+
+    #[test]
     fn during_a_fault_or_without_enough_replicas_writes_may_wait() {
         let mut bench = Bench::of(INFO.name).begun();
         bench.world(WorldEvent::FaultBegan { id: "cut".into(), nodes: None }).send(P1, 0).wait(60);

@@ -176,6 +176,12 @@ findings! {
             "the log of {partition} on {node} is out of order: a clean restart moves the log's end from to"
             ["log" "wrong"]
     }
+    deleted_records_stay_deleted {
+        LogStartGoesBack "{node} has deleted records of {partition} again after a shutdown" []
+    }
+    only_old_records_expire {
+        YoungRecordsExpire "{node} deletes records of {partition} before their retention is over" []
+    }
     compaction_keeps_newest {
         CleanedWrongly "{node} cleans {partition} otherwise than it may" ["wrong" "log"]
     }
@@ -304,6 +310,12 @@ findings! {
     no_skipped_records {
         ConsumerSkipsRecord "{node} jumps over a record of {partition}" ["jumped" "over"]
     }
+    resets_follow_the_policy {
+        ResetSkipsRecords "{node} is reset behind the start of {partition}" []
+        ResetBeforeTheEnd "{node} is reset before the end of {partition}" []
+        ResetIntoTransaction "{node} is reset into an open transaction in {partition}" []
+        ResetWithoutPolicy "{node} is reset in {partition} although it must not be" []
+    }
     reads_never_go_back {
         ConsumerGoesBack "{node} goes back in {partition}" ["position" "read"]
     }
@@ -368,6 +380,10 @@ findings! {
     commits_are_fenced {
         CommitNotFenced "{node} takes a commit of {group} from who may not commit" ["commit" "wrong"]
     }
+    only_unused_offsets_expire {
+        UsedOffsetExpires "the offset of {group} in {partition} expires while the group reads there" []
+        YoungOffsetExpires "the offset of {group} in {partition} expires before its retention is over" []
+    }
     committed_offsets_are_kept {
         CommittedOffsetForgotten "{node} is told that {group} has committed nothing in {partition}" ["committed"]
         CommittedOffsetDiffers "{node} is told that {group} is at in {partition}" ["committed"]
@@ -385,6 +401,9 @@ findings! {
     }
     groups_process_every_record {
         RecordNeverProcessed "{group} has lost a record of {partition}" ["lost" "committed"]
+    }
+    members_leave_for_a_reason {
+        SessionExpiresWithoutReason "the session of {node} in {group} expires without a reason" []
     }
     fenced_members_were_replaced {
         FencedByItself "{node} is fenced by its own former process" ["member" "wrong"]
@@ -474,6 +493,9 @@ findings! {
         WriteUnanswered "{detail} of {partition} waits for its answer since" ["waits" "leader" "log"]
         AuditCannotWrite "{partition} has not been written by the audit; it is led" ["log"]
         AuditFindsNoLeader "{partition} has not been written by the audit; nobody leads it" ["log"]
+    }
+    planned_operations_are_brief {
+        HandoverStallsWrites "writes to {partition} wait during a planned operation" []
     }
     writes_are_available {
         HealthyPartitionUnwritable "{partition} cannot be written although it is healthy"

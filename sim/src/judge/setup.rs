@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{
+    config::AutoOffsetReset,
     protocol::produce::Acks,
     quota::QuotaWindows,
     threads::ThreadCounts,
@@ -51,6 +52,12 @@ pub struct ClientInfo {
     pub transactions: Option<TransactionInfo>,
     /// The work of its application, if it never rests.
     pub work: Option<WorkPlan>,
+    /// `auto.offset.reset` of a consumer.
+    pub reset: Option<AutoOffsetReset>,
+    /// How long it may linger and back off before a request goes to a new leader or coordinator.
+    pub backoff: Duration,
+    /// How late a heartbeat may be before the session expires. `None` if it is no member, or if its application stalls.
+    pub spare_session: Option<Duration>,
 }
 
 /// The settings of a transactional producer that decide what it is promised.
@@ -228,6 +235,11 @@ pub struct Patience {
     /// How much longer than its pace a client may take that nothing hinders: time to connect, to find a leader or a
     /// coordinator, and to join a group.
     pub progress: Duration,
+    /// How long the brokers may take to hand a partition over on purpose. `None` if the cluster has troubles without any
+    /// fault, such as lost packets.
+    pub handover: Option<Duration>,
+    /// `offsets.retention.minutes`; zero if clocks drift.
+    pub offsets_retention: Duration,
 }
 
 impl Default for Patience {
@@ -241,6 +253,8 @@ impl Default for Patience {
             rebalance: Duration::from_secs(3),
             clocks: Duration::ZERO,
             progress: Duration::from_secs(10),
+            handover: Some(Duration::from_secs(3)),
+            offsets_retention: Duration::from_secs(7 * 86_400),
         }
     }
 }
@@ -292,6 +306,10 @@ pub struct JudgeSetup {
     pub writes_back: bool,
     /// The brokers that measure quotas in other windows than Kafka's default ones.
     pub quota_windows: Vec<(NodeId, QuotaWindows)>,
+    /// The ids of the faults that end a process, such as `crash`. They have no end of their own.
+    pub stops: BTreeSet<String>,
+    /// The ids of those that are orderly shutdowns.
+    pub shutdowns: BTreeSet<String>,
     /// Checks to leave out.
     pub except: BTreeSet<String>,
     /// The time limits.

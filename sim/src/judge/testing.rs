@@ -98,6 +98,9 @@ fn setup(check: &'static str) -> JudgeSetup {
         transactions: (node == P1)
             .then(|| TransactionInfo { id: TXN.into(), timeout: core::time::Duration::from_secs(60) }),
         work: None,
+        reset: (kind == ClientKind::Consumer).then_some(trial_model::config::AutoOffsetReset::Earliest),
+        backoff: core::time::Duration::from_secs(2),
+        spare_session: (node == C1).then_some(core::time::Duration::from_secs(42)),
     };
     JudgeSetup {
         quota_windows: Vec::new(),

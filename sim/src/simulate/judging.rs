@@ -16,13 +16,13 @@ use trial_model::{
 };
 
 use super::{
-    AllNodes, broker_config, controller_config, processor_config, producer_config, two_clusters, work,
+    AllNodes, broker_config, calm, controller_config, processor_config, producer_config, two_clusters, work,
 };
 use crate::{
     check::{ClientInfo, ClientKind, JudgeSetup, Patience, RackInfo, TopicRules, TransactionInfo},
     scenario::{
         Scenario,
-        file::{self, Actor, ClusterChange, Disturbed, Fault, Part, apply},
+        file::{self, Action, Actor, ClusterChange, Disturbed, Fault, Length, Part, apply},
         min_insync,
         values::{CheckName, Shift},
     },
@@ -78,10 +78,16 @@ pub(super) fn judge_setup(
         required: scenario.require.clone(),
         writes_back: topology.disk.writeback.is_some(),
         quota_windows: quota_windows(topology),
+        stops: faults_that(scenario, |act| act.about().length == Length::Returns),
+        shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),
         except,
         patience: patience(scenario, &broker, &controller),
         keep: 0,
     }
+}
+
+fn faults_that(scenario: &Scenario, fits: impl Fn(&Action) -> bool) -> BTreeSet<String> {
+    scenario.faults.iter().filter(|fault| fits(&fault.act)).map(|fault| fault.id.clone()).collect()
 }
 
 /// The rules of a topic without settings of its own, with all defaults that operators give the brokers.
@@ -171,6 +177,12 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
         }
         _ => false,
     };
+    let reset = match &role {
+        Role::Consumer(config) if node != MIRROR => Some(config.auto_offset_reset),
+        _ => None,
+    };
+    let (backoff, spare_session) =
+        (calm::backoff(&role), calm::spare_session(scenario, all_nodes, node, &role));
     let transactional = match &role {
         Role::Producer(config) => Some(config),
         Role::Processor(config) => Some(&config.producer),
@@ -212,6 +224,9 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
         member,
         transactions,
         work: work::work_plan(scenario, all_nodes, node),
+        reset,
+        backoff,
+        spare_session,
     }
 }
 
@@ -330,8 +345,20 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
         delivery: delivery.max().map_or(defaults.delivery, |longest| longest + Duration::from_secs(30)),
         producer_expiration: expirations.fold(broker.producer_id_expiration_ms, Duration::min),
         clocks: clock_shifts(scenario),
+        handover: calm::handover(scenario, answers),
+        offsets_retention: offsets_retention(scenario),
         ..defaults
     }
+}
+
+/// The shortest `offsets.retention.minutes` of all brokers. Zero if a clock drifts, since time then says little.
+fn offsets_retention(scenario: &Scenario) -> Duration {
+    let topology = &scenario.topology;
+    let drifts = topology.clocks.iter().any(|clock| clock.drift_ppm != 0)
+        || scenario.faults.iter().any(|fault| matches!(fault.act, Action::ClockDrift(_)));
+    let minutes = (1..=topology.brokers)
+        .map(|nth| broker_config(topology, NodeId::broker(nth)).offsets_retention_minutes);
+    Duration::from_secs(60) * minutes.min().filter(|_| !drifts).unwrap_or(0)
 }
 
 /// How far all wall clocks together are moved.

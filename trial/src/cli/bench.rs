@@ -58,7 +58,7 @@ pub struct Bench {
     /// Seed from which the base seeds are derived.
     #[arg(long, default_value = "1")]
     base: SeedArg,
-    /// Fuzzing strategies: all, or some of uniform, ambush, swarm, pct, story, sprint, corpus, guided, portfolio.
+    /// Fuzzing strategies: all, or some of uniform, ambush, swarm, pct, story, sprint, calm, corpus, guided, portfolio.
     #[arg(long, value_name = "A,B|all", default_value = "portfolio", value_delimiter = ',')]
     strategy: Vec<StrategyArg>,
     /// Put consumer groups into every random cluster, instead of one in six.
@@ -124,6 +124,9 @@ pub struct StrategyFigures {
     pub passes: Option<usize>,
     /// The number of runs that failed even without the bug. They do not count as finds.
     pub others: u64,
+    /// How many runs fail only with the bug, but not in its way. They do not count as finds.
+    #[serde(default)]
+    pub foreign: u64,
     /// The first of these runs: kind of failure and seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other: Option<String>,
@@ -387,6 +390,7 @@ fn row(mut hunts: Vec<Hunt>, bases: u64, budget: Duration) -> StrategyFigures {
         check: first.map(|find| find.kind.split('/').next().unwrap_or_default().into()),
         bucket: first.map(|find| find.kind.clone()),
         seed: first.map(|find| Seed(find.seed)),
+        foreign: hunts.iter().map(|hunt| hunt.foreign).sum(),
         others: hunts.iter().map(|hunt| hunt.others.len() as u64).sum(),
         other: hunts
             .iter()
@@ -427,7 +431,13 @@ mod tests {
             crate::search::fuzz::cluster(1, crate::search::fuzz::DrawOptions::default()).0,
         );
         let find = FailingRun { kind: "replicas_agree/3f7a".into(), seed: 7, scenario };
-        Hunt { runs: cpu, cpu: Duration::from_secs(cpu), found: found.then_some(find), others: Vec::new() }
+        Hunt {
+            runs: cpu,
+            cpu: Duration::from_secs(cpu),
+            found: found.then_some(find),
+            others: Vec::new(),
+            foreign: 0,
+        }
     }
 
     #[test]

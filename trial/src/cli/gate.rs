@@ -134,6 +134,9 @@ fn told(problem: &WitnessProblem, shown: &WitnessResult) -> String {
             let others: Vec<&str> = shown.others.iter().copied().collect();
             format!("MISSING: only {} is violated", others.join(", "))
         }
+        WitnessProblem::OtherDecision => {
+            "NOT THE CAUSE: the wrong decision is not that of the planted bug".into()
+        }
         WitnessProblem::Anyway(other) => {
             format!("NOT THE CAUSE: {} is also violated without the planted bug or faults", other.check)
         }
@@ -143,6 +146,7 @@ fn told(problem: &WitnessProblem, shown: &WitnessResult) -> String {
 fn document(check: CheckInfo, scenario: &Scenario, shown: &WitnessResult) -> Value {
     let wrong = shown.wrong.as_ref().map(|wrong| match wrong {
         WitnessProblem::Silent => "silent".to_string(),
+        WitnessProblem::OtherDecision => "other decision".to_string(),
         WitnessProblem::Anyway(other) => format!("anyway: {}", other.check),
     });
     json!({

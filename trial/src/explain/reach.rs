@@ -135,6 +135,8 @@ pub fn can_follow(earlier: &str, later: &str) -> bool {
         | "metadata_never_goes_back"
         | "reassignments_keep_min_insync"
         | "dynamic_settings_apply"
+        | "members_leave_for_a_reason"
+        | "deleted_records_stay_deleted"
         | "brokers_support_the_features" => &[],
         "only_lagging_replicas_are_throttled" => &[CLIENTS, &["consumers_reach_the_end", "isr_is_full"]],
         "epoch_cache_matches_log" => &[&["replicas_agree", "follower_high_watermark_is_shared"]],

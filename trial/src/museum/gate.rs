@@ -100,6 +100,12 @@ const WITNESSED: &[Bug] = &[
     Bug::OfflineReplicaCreatedAgain,
     Bug::LogMoveFencedByEpoch,
     Bug::UnlistedFeatureNotChecked,
+    Bug::ShutdownSkipsHandover,
+    Bug::LoadedSessionsExpire,
+    Bug::OutOfRangeResetsToLatest,
+    Bug::RetentionByFirstTimestamp,
+    Bug::OffsetsExpireInActiveGroup,
+    Bug::LogStartNotSavedAtShutdown,
 ];
 
 /// The path of the witness that shows a planted bug, if there is one.
@@ -128,6 +134,8 @@ pub enum WitnessProblem {
     /// It fails for another reason: the violation remains without the planted bugs, or without the faults if
     /// no bug is planted.
     Anyway(Violation),
+    /// It fails after another wrong decision than that of its planted bug.
+    OtherDecision,
 }
 
 /// The check that a scenario is a witness for, from `"expect": { "violates": CHECK }`.
@@ -167,9 +175,18 @@ pub fn show(
     let others = run.violations.iter().map(|it| it.check).filter(|it| *it != check.name).collect();
     let fired = run.violations.into_iter().find(|violation| violation.check == check.name);
     let anyway = || self::run(&innocent(scenario), engine, without).violations.into_iter().next();
+    // Both engines make the same run, so one explanation is enough.
+    let is_foreign = || match scenario.plant[..] {
+        [bug] if engine == Engine::Direct && super::story(bug).is_some_and(|it| it.decision.is_some()) => {
+            !super::owns::is_failure_of(bug.0, scenario, scenario.seed.unwrap_or(Seed(1)).0)
+        }
+        _ => false,
+    };
     let wrong = match fired {
         None => Some(WitnessProblem::Silent),
-        Some(_) => anyway().map(WitnessProblem::Anyway),
+        Some(_) => anyway()
+            .map(WitnessProblem::Anyway)
+            .or_else(|| is_foreign().then_some(WitnessProblem::OtherDecision)),
     };
     WitnessResult { fired, others, wrong, took: began.elapsed() }
 }

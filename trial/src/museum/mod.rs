@@ -6,6 +6,7 @@ pub mod results;
 pub mod page;
 mod sooner;
 pub mod gate;
+pub mod owns;
 
 use serde::Deserialize;
 use trial_model::museum::{Bug, Museum};
@@ -51,10 +52,13 @@ pub fn story(bug: BugName) -> Option<Story> {
     stories().into_iter().find(|story| story.bug == bug)
 }
 
-/// Whether only clusters with transactions can have one of these bugs, according to their area.
+/// Whether only clusters with transactions can have one of these bugs, according to their area. A mutant has no
+/// story, so its name says it.
 pub fn need_transactions(bugs: Museum) -> bool {
     // Most searches plant nothing, and need not read the stories.
-    bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "transactions" && bugs.has(it.bug.0))
+    bugs != Museum::CLOSED
+        && (bugs.bugs().any(|bug| is_mutant(bug) && bug.slug().contains("transaction"))
+            || stories().iter().any(|it| it.area == "transactions" && bugs.has(it.bug.0)))
 }
 
 /// Whether only clusters on ZooKeeper can have one of these bugs, according to their area or their check.

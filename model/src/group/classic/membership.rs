@@ -73,7 +73,8 @@ impl Coordinator {
             return self.complete_if_all_joined(group_id, cx);
         }
         let Some(member) = group.members.get(id) else { return };
-        if member.is_waiting() {
+        // BUG(waiting-member-expires, none: a mutant): expects heartbeats of a member that waits for an answer.
+        if member.is_waiting() && !self.museum.has(Bug::WaitingMemberExpires) {
             let due = cx.now.monotonic + member.session_timeout;
             return self.timers.set(due, Timer::Session(group_id.clone(), id.clone()));
         }

@@ -14,8 +14,10 @@
 //! - `topic_names`: the names of all topics, also of deleted ones.
 //! - `directories`: the log directories of brokers that have several.
 //! - `versions`: the versions of the nodes, and the features of the cluster.
+//! - `calm`: whether only planned operations have happened.
 //! - `per_node`: a table for checks.
 
+mod calm;
 mod damage;
 mod directories;
 mod per_node;
@@ -39,6 +41,7 @@ use trial_model::{
 };
 
 pub use self::{
+    calm::Calm,
     damage::DamagedRecords,
     directories::{Directories, DirectoryTrouble, OwnDirectories},
     ensemble::{Ensemble, EnsembleServer},
@@ -100,8 +103,10 @@ pub struct Cluster {
     pub replica_throttled: Option<Instant>,
     /// When a reassignment last began after the chaos phase.
     pub moved_late: Option<Instant>,
-    /// The ids of the active faults.
+    /// The ids of the active faults. One that ends a process is over at once.
     pub faults: Vec<String>,
+    /// Whether only planned operations have happened.
+    pub calm: Calm,
 }
 
 impl Cluster {
@@ -130,6 +135,7 @@ impl Cluster {
             phase: (Phase::Chaos, Instant::ZERO),
             disturbed: Instant::ZERO,
             faults: Vec::new(),
+            calm: Calm::default(),
             setup: setup.clone(),
         }
     }
@@ -302,6 +308,12 @@ impl Cluster {
     pub fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
         self.directories.apply(node, event);
         self.versions.apply(node, event);
+        self.follow(now, node, event);
+        self.calm_after(now, node, event);
+    }
+
+    /// One arm for each kind of event.
+    fn follow(&mut self, now: Instant, node: NodeId, event: &Event) {
         match event {
             Event::Truncated { partition, from, to, why, .. } => {
                 // A starting node may find a snapshot that became durable right before it crashed. No event has
@@ -593,6 +605,7 @@ impl Cluster {
 
     /// Processes an event of the simulated world.
     pub fn world(&mut self, now: Instant, event: &WorldEvent) {
+        self.calm_before(now, event);
         match event {
             WorldEvent::PhaseBegan(phase) => self.phase = (*phase, now),
             WorldEvent::DiskDamaged { .. } => {}
@@ -622,6 +635,7 @@ impl Cluster {
                     (process.paused, process.since) = (paused, now);
                 }
             }
+            WorldEvent::FaultBegan { id, .. } if self.setup.stops.contains(id) => {}
             WorldEvent::FaultBegan { id, .. } => self.faults.push(id.clone()),
             WorldEvent::FaultEnded { id } => self.faults.retain(|fault| fault != id),
             WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } => {

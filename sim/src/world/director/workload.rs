@@ -5,7 +5,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BinaryHeap, VecDeque},
+    collections::{BTreeSet, BinaryHeap, VecDeque},
     time::Duration,
 };
 
@@ -79,7 +79,7 @@ enum Behaviour {
     Prober {
         pending: VecDeque<NamedPartition>,
         round: u64,
-        first: Vec<String>,
+        first: BTreeSet<String>,
         compacted: Vec<String>,
     },
 }
@@ -162,7 +162,8 @@ impl BuiltInClients {
 impl Workload {
     /// The workload of a scenario. `seed` decides times and keys.
     pub fn new(scenario: &Scenario, clients: &[Client], built_in: BuiltInClients, seed: u64) -> Workload {
-        let stay: Vec<String> = scenario.topology.topics.iter().map(|topic| topic.name.clone()).collect();
+        let stay: BTreeSet<String> =
+            scenario.topology.topics.iter().map(|topic| topic.name.clone()).collect();
         let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         let mut workload = Workload {
             actors: Vec::new(),
@@ -382,8 +383,12 @@ impl Behaviour {
                     // A topic that is created and deleted during the run may vanish while the prober sends to it. The
                     // send then waits until it times out. So the permanent topics come first.
                     let mut all = every_partition(view, names);
-                    all.sort_by_key(|partition| !first.iter().any(|name| partition.topic.as_str() == name));
+                    all.sort_by_key(|partition| !first.contains(partition.topic.as_str()));
                     pending.extend(all);
+                    if first.len() > MOST_SINGLE_REQUESTS && *round == 0 && !pending.is_empty() {
+                        let topics = first.iter().map(|name| name.as_str().into()).collect();
+                        return (Some(NodeCommand::LookUp(topics)), Some(now));
+                    }
                 }
                 let Some(partition) = pending.pop_front() else { return (None, None) };
                 let number = *round * MOST_PARTITIONS + pending.len() as u64;

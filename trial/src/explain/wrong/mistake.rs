@@ -199,6 +199,18 @@ mistakes! {
     RegisteredOldBroker,
     /// The only voter resigned.
     ResignedAlone,
+    /// A broker ended without having left the ISR.
+    StoppedWithoutHandover,
+    /// A coordinator removed a member that was not silent.
+    ExpiredHealthyMember,
+    /// A consumer was reset to another offset than its settings say.
+    ResetElsewhere,
+    /// A broker deleted records before their retention was over.
+    ExpiredYoungRecords,
+    /// A broker opened a log with records that it had deleted.
+    RestoredDeletedRecords,
+    /// A coordinator let a committed offset expire too early.
+    ExpiredUsedOffset,
     /// Kafka's rules permit the step, but it cost an application records or time: records were lost, deleted unread, read again, or
     /// late.
     LostRecords,

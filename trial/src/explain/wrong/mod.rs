@@ -14,6 +14,7 @@ mod controller;
 mod client;
 mod omitted;
 mod operated;
+mod unfounded;
 mod records;
 mod registration;
 pub(super) mod outcome;

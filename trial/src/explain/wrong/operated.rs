@@ -6,7 +6,7 @@ use trial_sim::check::{Finding, Violation};
 use super::{super::record::CausalTrace, Mistake, Place, Wrong};
 
 /// What a finding says about its cause: the mistake, its event, and the rule that it breaks.
-type Rule = (Mistake, fn(&Event) -> bool, &'static str);
+pub(super) type Rule = (Mistake, fn(&Event) -> bool, &'static str);
 
 pub(super) fn rule(finding: Finding) -> Option<Rule> {
     let moved = |it: &Event| matches!(it, Event::ReplicasMoved { .. });
@@ -58,7 +58,7 @@ pub(super) fn rule(finding: Finding) -> Option<Rule> {
                 |it: &Event| matches!(it, Event::QuorumRoleChanged { role: QuorumRole::Resigned, .. });
             (Mistake::ResignedAlone, resigns, "it is a majority by itself")
         }
-        _ => return None,
+        _ => return super::unfounded::rule(finding),
     })
 }
 

@@ -15,8 +15,8 @@ use trial_sim::{
 };
 
 use super::{
-    altering, cleaning, damaging, defaults, dice::Dice, faults::FaultTargets, forgetting, impatient,
-    kinds::FaultKind, members, older_clients, operators, processors, quotas, racks, sprint::Corner,
+    altering, cleaning, damaging, defaults, dice::Dice, faults::FaultTargets, forgetting, hurried, impatient,
+    kinds::FaultKind, members, older_clients, operators, processors, quotas, racks, spared, sprint::Corner,
     tempo::Tempo, threads, transactions, upgrading, workload::workload, zookeeper,
 };
 use crate::scenario::{
@@ -118,6 +118,19 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
         upgrading::add_upgrading(&mut scenario, &mut Dice::new(seed, "upgrading"));
         impatient::shorten_calls(&mut scenario, &mut Dice::new(seed, "impatient"));
     }
+    hurried::shorten_clocks(&mut scenario, &mut Dice::new(seed, "hurried"));
+    // A minimal cluster has the other parts only on request.
+    with_parts(scenario, &shape, seed, options, options.corner.is_some())
+}
+
+/// Adds the parts that `options` ask for, and those that the seed draws unless `only_asked` is set.
+pub(super) fn with_parts(
+    mut scenario: Value,
+    shape: &Shape,
+    seed: u64,
+    options: DrawOptions,
+    only_asked: bool,
+) -> (Scenario, FaultTargets) {
     if options.unlimited {
         scenario["properties"] = serde_json::to_value(safety()).expect("the value can be written as JSON");
     }
@@ -125,8 +138,7 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
         scenario["wire"] = true.into();
     }
     let times = (shape.begins + 500, shape.chaos * 1_000 - 800);
-    // A minimal cluster has them only on request.
-    let may_have = |always: bool| always || options.corner.is_none();
+    let may_have = |always: bool| always || !only_asked;
     if may_have(options.costs) {
         threads::add_threads(&mut scenario, options.costs, &mut Dice::new(seed, "threads"));
     }
@@ -142,16 +154,21 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
     if may_have(options.operators) {
         operators::add_operators(
             &mut scenario,
-            &shape,
+            shape,
             options.operators,
             times,
             &mut Dice::new(seed, "operators"),
         );
     }
+    if !only_asked {
+        spared::add_faults(&mut scenario, shape, times, &mut Dice::new(seed, "spared"));
+    }
     let text = scenario.to_string();
     let mut scenario = scenario::load(&text, &[])
         .unwrap_or_else(|problems| panic!("the drawn scenario is invalid: {text}\n{problems:#?}"));
-    damaging::add_damage(&mut scenario, options.damage, times, &mut Dice::new(seed, "damage"));
+    if may_have(options.damage) || options.corner.is_some() {
+        damaging::add_damage(&mut scenario, options.damage, times, &mut Dice::new(seed, "damage"));
+    }
     let targets = FaultTargets::of(&scenario);
     (scenario, targets)
 }
@@ -244,6 +261,35 @@ impl Shape {
             last.comes_and_goes = comes_and_goes;
         }
         shape
+    }
+
+    /// A cluster for production with one topic, for one to two and a half minutes.
+    pub(super) fn calm(dice: &mut Dice) -> Shape {
+        let topic = Topic {
+            name: TOPICS[0],
+            partitions: dice.one(&[1, 1, 2, 3]),
+            replication: 3,
+            min_insync: 2,
+            segment: None,
+            flushes: false,
+            refuses_large: false,
+            comes_and_goes: false,
+        };
+        let (controllers, brokers) = (dice.one(&[1, 3, 3]), dice.one(&[3, 3, 4]));
+        Shape {
+            controllers,
+            brokers,
+            topics: vec![topic],
+            chaos: dice.one(&[60, 100, 150]),
+            begins: 10_000,
+            pace: 1,
+            far: false,
+        }
+    }
+
+    /// The number of controllers.
+    pub fn controllers(&self) -> u32 {
+        self.controllers
     }
 
     /// Reduces the cluster to what a test of `corner` needs.

@@ -33,6 +33,8 @@ pub struct Hunt {
     pub found: Option<FailingRun>,
     /// Runs that fail with and without the planted bug: each shows another bug.
     pub others: Vec<FailingRun>,
+    /// How many runs failed only with the bug, but in a way that is not the bug's. It may only have shifted their timing.
+    pub foreign: u64,
 }
 
 /// A failing run.
@@ -46,7 +48,7 @@ pub struct FailingRun {
     pub scenario: Arc<Scenario>,
 }
 
-/// Searches for a planted bug with one run after another. The bug is found when a run fails that passes
+/// Searches for a planted bug with one run after another. The bug is found when a run fails in the bug's way, and passes
 /// without it. Ends early once `budget` of processor time is spent or `going_on` returns false. With
 /// `groups`, every cluster has consumer groups. Every cluster has transactions, or damaged files, if the bug needs them. The strategies
 /// `corpus` and `portfolio` start from `corpus`.
@@ -85,7 +87,7 @@ pub fn hunt(
     };
     let (planted, plain) = (campaign(Museum::CLOSED.with(bug)), campaign(Museum::CLOSED));
     let mut search = planted.search();
-    let mut it = Hunt { runs: 0, cpu: Duration::ZERO, found: None, others: Vec::new() };
+    let mut it = Hunt { runs: 0, cpu: Duration::ZERO, found: None, others: Vec::new(), foreign: 0 };
     while it.cpu < budget && going_on() {
         let here = ThreadTime::now();
         let Some(proposal) = search.propose() else { break };
@@ -96,6 +98,10 @@ pub fn hunt(
         if let Some(Failure::Broken { signature, .. }) = tried.failure {
             let healthy = plain.try_one(&proposal);
             let Some(failure) = healthy.failure else {
+                if !museum::owns::is_failure_of(bug, &tried.scenario, tried.seed) {
+                    it.foreign += 1;
+                    continue;
+                }
                 let (kind, scenario) = (signature.to_string(), tried.scenario);
                 it.found = Some(FailingRun { kind, seed: tried.seed, scenario });
                 break;

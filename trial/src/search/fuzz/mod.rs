@@ -27,6 +27,8 @@ mod cleaning;
 mod defaults;
 mod altering;
 mod forgetting;
+mod hurried;
+mod spared;
 mod kinds;
 mod faults;
 
@@ -34,6 +36,7 @@ mod faults;
 mod pct;
 mod story;
 mod sprint;
+mod calm;
 mod corpus;
 mod guided;
 mod mutate;

@@ -105,13 +105,26 @@ impl SharedSearch {
         self.search.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The next run. Waits for the results that the strategy needs first. `None` if the series is over.
+    /// The next run. Waits for the results that the strategy needs first. `None` if the series is over, or if the
+    /// strategy has panicked in another thread.
     pub fn next(&self) -> Option<ClaimedRun<'_>> {
-        let search = self.lock();
+        let _wakes = WakesOnPanic(&self.result_arrived);
+        let search = self.search.lock().ok()?;
         let wait = |search: &mut Search| search.must_wait() && !search.is_over();
-        let mut search = self.result_arrived.wait_while(search, wait).unwrap_or_else(PoisonError::into_inner);
+        let mut search = self.result_arrived.wait_while(search, wait).ok()?;
         let proposal = search.propose()?;
         Some(ClaimedRun { of: self, proposal, learned: None })
+    }
+}
+
+/// Wakes the threads that wait for the result of a run which was never proposed.
+struct WakesOnPanic<'a>(&'a Condvar);
+
+impl Drop for WakesOnPanic<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.notify_all();
+        }
     }
 }
 

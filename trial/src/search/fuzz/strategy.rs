@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr, sync::Arc};
 
 use super::{
-    Shard,
+    Shard, calm,
     campaign::FinishedRun,
     corpus::{Corpus, CorpusStrategy},
     coverage::Coverage,
@@ -114,6 +114,8 @@ pub enum StrategyKind {
     /// Runs a minimal cluster for a few seconds, with all faults at one log, one partition, one group or the
     /// quorum.
     Sprint,
+    /// Runs a cluster with Kafka's timeouts for minutes, with planned operations and single faults.
+    Calm,
     /// Starts from kept scenarios that once found a bug, and varies them, as AFL does with its corpus.
     Corpus,
     /// Coverage guidance, as in AFL: varies runs that reached something new.
@@ -133,6 +135,7 @@ impl StrategyKind {
         StrategyKind::Pct,
         StrategyKind::Story,
         StrategyKind::Sprint,
+        StrategyKind::Calm,
         StrategyKind::Corpus,
         StrategyKind::Guided,
         StrategyKind::Portfolio,
@@ -147,6 +150,7 @@ impl StrategyKind {
             StrategyKind::Pct => "pct",
             StrategyKind::Story => "story",
             StrategyKind::Sprint => "sprint",
+            StrategyKind::Calm => "calm",
             StrategyKind::Corpus => "corpus",
             StrategyKind::Guided => "guided",
             StrategyKind::Portfolio => "portfolio",
@@ -164,6 +168,7 @@ impl StrategyKind {
             StrategyKind::Pct => Box::new(SeededStrategy { by: self, draw: pct::draw, options }),
             StrategyKind::Story => Box::new(SeededStrategy { by: self, draw: story::draw, options }),
             StrategyKind::Sprint => Box::new(SeededStrategy { by: self, draw: sprint::draw, options }),
+            StrategyKind::Calm => Box::new(SeededStrategy { by: self, draw: calm::draw, options }),
             StrategyKind::Corpus => Box::new(CorpusStrategy::new(options, corpus, series)),
             StrategyKind::Guided => Box::new(Guided::new(options)),
             StrategyKind::Portfolio => Box::new(Portfolio::new(options, corpus, series)),

@@ -1,0 +1,104 @@
+//! Does a committed offset expire only when it may? (`WB-OffsetExpiry`)
+//!
+//! Kafka's documentation of `offsets.retention.minutes`: an offset is "expired and discarded when 1) this retention period has
+//! elapsed after the consumer group loses all its consumers (i.e. becomes empty); 2) this retention period has elapsed since
+//! the last time an offset is committed for the partition and the group is no longer subscribed to the corresponding topic."
+
+use std::time::Duration;
+
+use trial_model::event::{Event, EventKind, ForgetReason, GroupState};
+
+use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+
+pub(super) const INFO: CheckInfo = safety(
+    "only_unused_offsets_expire",
+    "WB-OffsetExpiry",
+    "A committed offset does not expire while its group reads the partition, nor before offsets.retention.minutes have passed since a member committed it (KIP-211).",
+);
+
+/// Wall clocks count whole milliseconds.
+const ROUNDING: Duration = Duration::from_millis(2);
+
+struct OnlyUnusedOffsetsExpire;
+
+pub(super) fn check() -> Box<dyn Check> {
+    Box::new(OnlyUnusedOffsetsExpire)
+}
+
+impl Check for OnlyUnusedOffsetsExpire {
+    fn hears(&self) -> Hears {
+        Hears { before: &[EventKind::OffsetForgotten], ..Hears::default() }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        let Event::OffsetForgotten { group: id, partition, why: ForgetReason::Expired } = event else {
+            return;
+        };
+        let groups = &scene.cluster.groups;
+        let Some(group) = groups.group(id).filter(|it| it.coordinator.2 == scene.node) else { return };
+        if scene.excuses_group(id) || scene.cluster.is_ambiguous(partition.topic) {
+            return;
+        }
+        let reader = groups.holders(id, *partition).find(|it| {
+            group.state == GroupState::Stable
+                && it.generation == group.generation
+                && group.members.contains(&it.member)
+        });
+        let last = group
+            .progress_in(*partition)
+            .and_then(|it| it.commits.iter().rfind(|it| it.told && it.by.is_some()));
+        let patience = &scene.setup.patience;
+        let young =
+            last.filter(|it| scene.at.since(it.at) + patience.clocks + ROUNDING < patience.offsets_retention);
+        let (finding, when) = match (reader, young) {
+            (Some(_), _) => (Finding::UsedOffsetExpires, "while the group reads there"),
+            (None, Some(_)) => (Finding::YoungOffsetExpires, "before its retention is over"),
+            (None, None) => return,
+        };
+        found.report(INFO.name, |n| {
+            let committed = last.map_or("by no member".into(), |it| format!("@{} at {}s", it.offset, it.at));
+            Violation::new(
+                finding,
+                format!("the offset of group {id} in {} expires {when}", Name(n, *partition)),
+            )
+            .in_partition(*partition)
+            .by(scene.node)
+            .of_group(id)
+            .line(Label::Committed, committed)
+            .line(Label::Group, format!("{}, {} members", group.state, group.members.len()))
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    /// The offset expires so many seconds after its commit. It may after 60.
+    fn expires(seconds: u64, is_empty: bool) -> u64 {
+        let mut bench =
+            Bench::with(INFO.name, |setup| setup.patience.offsets_retention = Duration::from_secs(60))
+                .begun();
+        bench.coordinates(1, 4);
+        bench.say(
+            b(1),
+            Event::MemberAdded { group: GROUP.into(), member: member(C1), instance: None, node: C1 },
+        );
+        bench.group(1, 4, GroupState::Stable, 5, &[C1]).owns(C1, 5, &[P]);
+        bench.commit_sent(C1, 3).accepts(1, 4, C1, 5, 3).commit_acked(C1, 3);
+        if is_empty {
+            bench.group(1, 4, GroupState::Empty, 6, &[]);
+        }
+        let why = ForgetReason::Expired;
+        bench
+            .wait(seconds)
+            .say(b(1), Event::OffsetForgotten { group: GROUP.into(), partition: P, why })
+            .fired()
+    }
+
+    #[test]
+    fn an_offset_expires_only_when_it_is_old_and_unused() {
+        assert_eq!([expires(61, true), expires(30, true), expires(61, false)], [0, 1, 1]);
+    }
+}

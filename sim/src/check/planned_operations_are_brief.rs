@@ -1,0 +1,108 @@
+//! Does a planned operation hardly interrupt the writers? (`L-planned`)
+//!
+//! Kafka's documentation, "Graceful shutdown": a server "will migrate any partitions the server is the leader for to other
+//! replicas prior to shutting down. This will make the leadership transfer faster and minimize the time each partition is
+//! unavailable to a few milliseconds."
+
+use trial_model::time::Instant;
+
+use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, liveness};
+use crate::scenario::file::Coordination;
+
+pub(super) const INFO: CheckInfo = liveness(
+    "planned_operations_are_brief",
+    "L-planned",
+    "In a cluster without other trouble, a controlled shutdown, a rolling restart, a preferred election or a change of settings holds writes up for no longer than clients and followers back off. Nothing waits for a timeout.",
+)
+.only_under(Coordination::KRaft);
+
+#[derive(Default)]
+struct PlannedOperationsAreBrief {
+    next: Instant,
+    has_reported: bool,
+}
+
+pub(super) fn check() -> Box<dyn Check> {
+    Box::<PlannedOperationsAreBrief>::default()
+}
+
+impl Check for PlannedOperationsAreBrief {
+    fn hears(&self) -> Hears {
+        Hears { ticks: true, ..Hears::default() }
+    }
+
+    fn tick(&mut self, scene: Scene<'_>, found: &mut Found) {
+        let calm = &scene.cluster.calm;
+        let (Some(handover), Some(planned)) = (scene.setup.patience.handover, calm.planned) else { return };
+        if self.has_reported || scene.at < self.next {
+            return;
+        }
+        self.next = scene.at + std::time::Duration::from_millis(500);
+        for (place, partition) in scene.history.partitions.iter().enumerate() {
+            let Some(sent) = scene.history.oldest_pending(place as u32) else { continue };
+            // A transaction also waits for its coordinator.
+            let Some(client) = scene.setup.client(sent.node).filter(|it| it.transactions.is_none()) else {
+                continue;
+            };
+            let (limit, since) = (handover + client.backoff, sent.at.max(partition.last_ack));
+            let is_planned = calm.leaving.is_some() || planned + limit >= since;
+            let has_worked = partition.last_ack > Instant::ZERO;
+            if !calm.holds_for(sent.node) || !is_planned || !has_worked || scene.at.since(since) <= limit {
+                continue;
+            }
+            self.has_reported = true;
+            return found.report(INFO.name, |n| {
+                let during = calm.leaving.map_or(format!("an election or a change at {planned}s"), |node| {
+                    format!("the shutdown of {}", Name(n, node))
+                });
+                Violation::new(
+                    Finding::HandoverStallsWrites,
+                    format!(
+                        "writes to {} wait for more than {} ms during {during}",
+                        Name(n, partition.id),
+                        limit.as_millis()
+                    ),
+                )
+                .in_partition(partition.id)
+                .by(calm.leaving)
+                .line(
+                    Label::Waits,
+                    format!(
+                        "{} of {}, sent {}s",
+                        scene.history.show(sent.value),
+                        Name(n, sent.node),
+                        sent.at
+                    ),
+                )
+                .line(Label::Last, format!("{}s, the last acknowledged write", partition.last_ack))
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::INFO;
+    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+
+    /// A record waits for so many seconds, while this fault hits broker-2.
+    fn waits(fault: &str, seconds: u64) -> Bench {
+        let mut bench = Bench::with(INFO.name, |setup| setup.shutdowns = ["roll".into()].into()).begun();
+        bench.wait(1).send(P1, 0).ack(P1, 0, 0);
+        bench.world(WorldEvent::FaultBegan { id: fault.into(), nodes: Some(set(&[2])) });
+        bench.send(P1, 1).wait(seconds);
+        bench
+    }
+
+    #[test]
+    fn a_write_must_not_wait_for_a_timeout_during_a_shutdown() {
+        assert_eq!(waits("roll", 4).fired(), 0);
+        assert_eq!(waits("roll", 7).fired(), 1);
+    }
+
+    #[test]
+    fn a_crash_or_a_small_isr_may_take_longer() {
+        assert_eq!(waits("crash", 7).fired(), 0);
+        assert_eq!(waits("roll", 1).shrink(1, 1, &[1]).wait(7).fired(), 0);
+    }
+}

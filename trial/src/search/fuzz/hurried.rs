@@ -1,0 +1,117 @@
+//! Shortens the clocks of minutes, hours and days in some drawn clusters, so that they strike while faults are active.
+//!
+//! Other clusters are drawn exactly as if this file did not exist.
+
+use serde_json::Value;
+
+use super::dice::Dice;
+
+/// One in this many clusters has short clocks.
+const ONE_IN: u64 = 4;
+
+type Keys = &'static [(&'static str, &'static [u64])];
+
+const OF_BROKERS: Keys = &[
+    ("log.roll.ms", &[300, 2_000]),
+    ("log.segment.delete.delay.ms", &[100, 1_000]),
+    ("log.flush.start.offset.checkpoint.interval.ms", &[100, 1_000]),
+    ("producer.id.expiration.check.interval.ms", &[200, 1_000]),
+    ("transactional.id.expiration.ms", &[700, 3_000]),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", &[200, 1_000]),
+    ("offsets.retention.minutes", &[1]),
+    ("offsets.retention.check.interval.ms", &[300, 1_000]),
+    ("initial.broker.registration.timeout.ms", &[5_000]),
+    ("group.consumer.regex.refresh.interval.ms", &[10_000]),
+];
+
+const OF_METADATA: Keys =
+    &[("metadata.log.max.snapshot.interval.ms", &[500, 3_000]), ("metadata.max.retention.ms", &[500, 3_000])];
+
+/// Sets two in three of these keys, if the seed says so. A key that the scenario has stays as it is.
+pub fn shorten_clocks(scenario: &mut Value, dice: &mut Dice) {
+    if !dice.one_in(ONE_IN) {
+        return;
+    }
+    for (of, keys) in
+        [("broker_config", OF_BROKERS), ("broker_config", OF_METADATA), ("controller_config", OF_METADATA)]
+    {
+        let Some(config) = scenario["topology"][of].as_object_mut() else { continue };
+        for (key, value) in dice.settings(3, keys) {
+            config.entry(key).or_insert(value);
+        }
+    }
+    for actor in scenario["workload"].as_array_mut().into_iter().flatten() {
+        if let Some(producer) = actor.get_mut("producer") {
+            producer["config"]["metadata.max.idle.ms"] = 5_000.into();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::config::{
+        BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, ProducerConfig, TopicConfig,
+    };
+
+    use crate::search::fuzz::{DrawOptions, calm, cluster};
+
+    /// Settings of a minute or more at which nothing happens in a simulation: limits, and settings of real sockets.
+    const NO_CLOCKS: &[&str] = &[
+        "connections.max.idle.ms",
+        "group.max.session.timeout.ms",
+        "transaction.max.timeout.ms",
+        "message.timestamp.before.max.ms",
+        "message.timestamp.after.max.ms",
+    ];
+
+    /// The keys whose default is a minute or more.
+    fn long(keys: &[ConfigKey], get: impl Fn(&str) -> Option<String>) -> Vec<&'static str> {
+        let is_long = |key: &&str| {
+            let least = [(".ms", 60_000), (".seconds", 60), (".minutes", 1)]
+                .into_iter()
+                .find(|(unit, _)| key.ends_with(unit));
+            least
+                .zip(get(key).and_then(|it| it.parse::<i64>().ok()))
+                .is_some_and(|((_, least), it)| it >= least)
+        };
+        keys.iter().map(|key| key.name).filter(is_long).collect()
+    }
+
+    #[test]
+    fn every_clock_of_a_minute_or_more_is_drawn() {
+        let mut keys = [
+            long(BrokerConfig::KEYS, |key| BrokerConfig::default().get(key)),
+            long(ControllerConfig::KEYS, |key| ControllerConfig::default().get(key)),
+            long(TopicConfig::KEYS, |key| TopicConfig::default().get(key)),
+            long(ProducerConfig::KEYS, |key| ProducerConfig::default().get(key)),
+            long(ConsumerConfig::KEYS, |key| ConsumerConfig::default().get(key)),
+        ]
+        .concat();
+        assert!(keys.contains(&"offsets.retention.minutes") && keys.contains(&"retention.ms"), "{keys:?}");
+        // A topic's key and the broker's default for it are one clock.
+        let of_broker = |key: &'static str| TopicConfig::broker_key(key).unwrap_or(key);
+        let names = |key: &'static str| {
+            TopicConfig::KEYS
+                .iter()
+                .map(|it| it.name)
+                .filter(move |it| of_broker(it) == of_broker(key))
+                .chain([of_broker(key)])
+        };
+        keys.retain(|key| *key != "log.retention.minutes" && !names(key).any(|it| NO_CLOCKS.contains(&it)));
+        for seed in 0..400 {
+            let options = DrawOptions {
+                transactions: true,
+                groups: true,
+                operators: seed % 4 == 0,
+                ..DrawOptions::default()
+            };
+            let scenario = if seed % 4 == 1 { calm::draw(seed, options) } else { cluster(seed, options).0 };
+            let text = serde_json::to_string(&scenario).expect("the scenario can be written as JSON");
+            keys.retain(|key| !names(key).any(|it| text.contains(&format!("\"{it}\""))));
+            if keys.is_empty() {
+                return;
+            }
+        }
+        panic!("no drawn cluster sets {keys:?}");
+    }
+}
