@@ -195,7 +195,7 @@ impl Broker {
         let (min_bytes, expired) = (session.min_bytes as usize, session.expired);
         let mut room = session.max_bytes.min(self.config.fetch_max_bytes);
         let mut found = ReadOutcomes::new();
-        let (mut bytes, mut urgent) = (0, expired);
+        let (mut bytes, mut urgent, mut held_back) = (0, expired, Vec::new());
         for at in session.changed_partitions() {
             let outcome = reader.read_partition(connection, session, at, room, bytes == 0);
             let has_records = matches!(&outcome, ReadOutcome::Records { batches, .. } if !batches.is_empty());
@@ -207,9 +207,7 @@ impl Broker {
                     .wait(&self.config, self.throttling.now, self.config.leader_replication_throttled_rate)
                     .is_zero()
             {
-                if expired {
-                    effects.note(Event::ReplicaThrottled { partition, reader: session.reader });
-                }
+                held_back.push(Event::ReplicaThrottled { partition, reader: session.reader });
                 continue;
             }
             match &outcome {
@@ -236,6 +234,7 @@ impl Broker {
         }
         let enough = urgent || bytes >= min_bytes.max(1) || min_bytes == 0;
         if enough {
+            effects.events.append(&mut held_back);
             self.build_fetch_response(connection, found, effects);
         }
         !enough

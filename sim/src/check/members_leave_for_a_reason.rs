@@ -42,9 +42,9 @@ impl Check for MembersLeaveForAReason {
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         match event {
-            Event::GroupJoined { member, .. } => drop(self.users.insert(member.clone(), scene.node)),
+            Event::GroupJoined { member, .. } => _ = self.users.insert(member.clone(), scene.node),
             Event::MembershipLost { why: MembershipEnd::Rebalance, .. } => {}
-            Event::MembershipLost { member, .. } => drop(self.users.remove(member)),
+            Event::MembershipLost { member, .. } => _ = self.users.remove(member),
             Event::SettingChanged { of, .. } => self.is_changed |= of.starts_with("group"),
             Event::MemberRemoved { group, member, why } => {
                 let Some(client) = self.users.remove(member).and_then(|node| scene.setup.client(node)) else {
@@ -111,7 +111,7 @@ mod tests {
         for (node, fired) in [(C1, 0), (b(2), 0), (P1, 1)] {
             let fault =
                 WorldEvent::FaultBegan { id: "pause".into(), nodes: Some([node].into_iter().collect()) };
-            assert_eq!(removed(RemovalReason::SessionExpired, |bench| drop(bench.world(fault))), fired);
+            assert_eq!(removed(RemovalReason::SessionExpired, |bench| _ = bench.world(fault)), fired);
         }
     }
 }

@@ -48,7 +48,8 @@ impl Check for OperatorsFinish {
     }
 
     fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
-        if let WorldEvent::NodeStopped { node, .. } = event {
+        // The last step of a process comes after its end.
+        if let WorldEvent::NodeStopped { node, .. } | WorldEvent::NodeStarted { node } = event {
             self.open.retain(|it| it.0 != *node);
         }
     }

@@ -87,7 +87,11 @@ mod tests {
 
     /// A record waits for so many seconds, while this fault hits broker-2.
     fn waits(fault: &str, seconds: u64) -> Bench {
-        let mut bench = Bench::with(INFO.name, |setup| setup.shutdowns = ["roll".into()].into()).begun();
+        let mut bench = Bench::with(INFO.name, |setup| {
+            setup.shutdowns = ["roll".into()].into();
+            setup.clients[0].transactions = None;
+        })
+        .begun();
         bench.wait(1).send(P1, 0).ack(P1, 0, 0);
         bench.world(WorldEvent::FaultBegan { id: fault.into(), nodes: Some(set(&[2])) });
         bench.send(P1, 1).wait(seconds);

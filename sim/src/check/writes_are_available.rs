@@ -46,7 +46,10 @@ impl Check for WritesAreAvailable {
             let alive = scene.cluster.process(sent.node).is_some_and(|process| process.is_running());
             let waited = scene.at.since(sent.at);
             let Some(known) = scene.cluster.partition(partition.id) else { continue };
+            // `no_hanging_transactions` judges a producer that waits for the end of its last transaction.
+            let is_ending = scene.transactional_id_of(sent.node).is_some_and(|it| it.state.is_prepared());
             let healthy = alive
+                && !is_ending
                 && !scene.excuses_waiting(INFO.name, sent.node)
                 && is_writable(scene, known)
                 && known.candidates().any(|node| scene.cluster.serves_replica(node, known.id));

@@ -65,6 +65,8 @@ pub struct Judge {
     clients: Option<(ClientTotals, Vec<u32>)>,
     /// What the user's system may need and did not get, although the scenario does not require it.
     against: Vec<Violation>,
+    /// Whether a partition can never get a leader again.
+    has_stranded: bool,
     checks: Vec<(CheckInfo, Box<dyn Check>)>,
     before: Vec<Vec<u16>>,
     after: Vec<Vec<u16>>,
@@ -113,6 +115,7 @@ impl Judge {
             accounts: Accounts::new(&setup),
             clients: None,
             against: Vec::new(),
+            has_stranded: false,
             checks,
             before,
             after,
@@ -154,9 +157,8 @@ impl Judge {
                 Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
-        if self.setup.elr_changes
-            && let Some(partition) = self.cluster.loses_last_candidate(event)
-        {
+        if let Some(partition) = self.cluster.loses_last_candidate(event) {
+            self.has_stranded = true;
             self.found.give_up(vec![partition], &self.setup.demanded);
             self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
         }
@@ -260,8 +262,7 @@ impl Judge {
     /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for.
     pub fn recovery(&self, at: Instant) -> Recovery {
         // A partition that can never get a leader again would keep the run going until its last instant.
-        let is_open =
-            |(_, it): &(CheckInfo, Unsettled)| !self.setup.elr_changes || !self.found.is_given_up(it);
+        let is_open = |(_, it): &(CheckInfo, Unsettled)| !self.has_stranded || !self.found.is_given_up(it);
         let mut missing = self.missing(at).filter(is_open).map(|(info, _)| info.name);
         match missing.next() {
             None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,

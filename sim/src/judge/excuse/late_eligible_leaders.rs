@@ -1,4 +1,4 @@
-//! Eligible leader replicas are turned on while a partition has no leader.
+//! The ISR of a partition becomes empty after the partition has lost its leader.
 
 use trial_model::{event::Event, units::TopicPartition};
 
@@ -6,8 +6,8 @@ use super::Excuse;
 use crate::judge::mirror::Cluster;
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "eligible leader replicas are turned on while a partition has no leader, and the last member of its ISR then leaves it",
-    then: "the partition has no last known leader. If that replica has crashed, only an unclean election gives it a leader again",
+    happens: "the last member of the ISR leaves a partition that has no leader: eligible leader replicas were turned on meanwhile, or a reassignment has left only an offline replica",
+    then: "the partition has no last known leader among its replicas. If that replica has crashed, only an unclean election gives it a leader again",
     ticket: "KIP-966",
 };
 
@@ -16,7 +16,7 @@ impl Cluster {
     pub(in crate::judge) fn loses_last_candidate(&self, event: &Event) -> Option<TopicPartition> {
         let Event::IsrShrunk { partition, state, .. } = event else { return None };
         let before = self.partition(*partition)?.truth.as_ref()?;
-        // Only without eligible leader replicas does a partition without a leader keep a member in its ISR.
+        // Usually the leader is the last to leave the ISR.
         let was_kept = before.leader.is_none() && !before.isr.is_empty();
         (was_kept && state.isr.is_empty()).then_some(*partition)
     }

@@ -13,7 +13,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Partition {
     /// Whether the replica on `node`, or the leader that it asks, may have wrong offsets for its leader epochs.
-    pub(crate) fn may_misread_epochs(&self, node: NodeId) -> bool {
+    pub fn may_misread_epochs(&self, node: NodeId) -> bool {
         let leads = |it: &NodeId| self.leaderships.last().is_some_and(|last| last.node == *it);
         self.damaged_epochs.iter().any(|it| *it == node || leads(it))
     }

@@ -157,7 +157,7 @@ impl Scene<'_> {
     }
 
     /// What the coordinator knows of a producer's `transactional.id`.
-    pub(super) fn transactional_id_of(&self, producer: NodeId) -> Option<&CoordinatedTransaction> {
+    pub(crate) fn transactional_id_of(&self, producer: NodeId) -> Option<&CoordinatedTransaction> {
         let own = self.setup.client(producer)?.transactions.as_ref()?;
         self.cluster.transactions.all.iter().find(|known| known.id.as_str() == own.id)
     }

@@ -614,6 +614,8 @@ impl Cluster {
         match event {
             WorldEvent::NodeStarted { node } => {
                 self.versions.started(*node);
+                // The last step of a process comes after its end.
+                self.directories.stopped(*node);
                 if let Some(process) = self.process_mut(*node) {
                     let lives = process.lives + 1;
                     *process = Process {

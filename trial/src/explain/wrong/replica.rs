@@ -417,7 +417,8 @@ fn cut(
     };
     let earlier = partition.moved.as_ref().is_some_and(did_not_count)
         || partition.may_be_lacked_in(replica.epoch, to.max(partition.committed_log.need_agree_from()));
-    if given_up || earlier || to.max(partition.committed_log.need_agree_from()) >= committed {
+    let is_misled = partition.may_misread_epochs(scene.node);
+    if given_up || earlier || is_misled || to.max(partition.committed_log.need_agree_from()) >= committed {
         return None;
     }
     let against = scene.marks.get(id);

@@ -23,11 +23,12 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
         actors.extend(members(&shape, &mut dice("members")));
         clients.push("m");
     }
-    let (mut faults, steps) = schedule(&shape, &clients, &mut dice("schedule"));
+    let (mut faults, mut steps) = schedule(&shape, &clients, &mut dice("schedule"));
     // ZooKeeper has no such nodes, and an operator may change the voters.
     if options.zookeeper || options.operators {
         faults.retain(|fault| !fault["do"].to_string().contains("controller"));
     }
+    steps.retain(|step| !options.zookeeper || step["do"].get("alter_brokers").is_none());
     if !steps.is_empty() {
         actors.push(json!({ "admin": { "name": "admin", "steps": steps } }));
     }

@@ -11,8 +11,8 @@ use trial_model::event::EventKind;
 use super::{coverage::Moment, dice::Dice, draw::with, faults::FaultTargets, kinds::FaultKind};
 use crate::scenario::{
     Scenario,
-    file::{EventPattern, Fault, Trigger, When},
-    values::Span,
+    file::{Action, EventPattern, Fault, OnNode, Trigger, When},
+    values::{Selector, Span},
 };
 
 /// Changes the faults of `parent` around a moment of its run. `other` lends faults.
@@ -21,6 +21,10 @@ pub fn mutant(parent: &Scenario, moment: Moment, other: &Scenario, dice: &mut Di
     let bare = Scenario { faults: Vec::new(), ..parent.clone() };
     let at = (moment.at.0 / 1_000_000).clamp(1_500, targets.chaos().saturating_sub(500).max(1_500));
     let mut faults = parent.faults.clone();
+    // Only voters that can change notice an empty disk. Others survive it only without further faults.
+    if !parent.topology.controller_config.contains_key("controller.quorum.initial.controllers") {
+        faults.retain(|fault| !empties_controller(fault));
+    }
     let change = dice.below(8);
     match change {
         // Replaces the faults that begin at a fixed time after the moment. Earlier and triggered faults stay.
@@ -68,7 +72,8 @@ pub fn mutant(parent: &Scenario, moment: Moment, other: &Scenario, dice: &mut Di
         // Adds faults of another run.
         _ => {
             let many = dice.between(1, 3);
-            let borrowed = other.faults.iter().filter(|fault| fault.when.step.is_none());
+            let borrowed =
+                other.faults.iter().filter(|fault| fault.when.step.is_none() && !empties_controller(fault));
             let borrowed: Vec<Fault> = borrowed.cloned().collect();
             for _ in 0..many {
                 if let Some(fault) = borrowed.get(dice.below(borrowed.len() as u64) as usize) {
@@ -80,6 +85,11 @@ pub fn mutant(parent: &Scenario, moment: Moment, other: &Scenario, dice: &mut Di
     }
     // `with` also drops faults that waited for a removed fault.
     with(bare, faults)
+}
+
+/// Whether a controller loses its disk. That may take the majority of another cluster for good.
+fn empties_controller(fault: &Fault) -> bool {
+    matches!(fault.act, Action::LoseDisk(OnNode { node: Selector::Controller(_) }))
 }
 
 /// When a fault begins, in milliseconds; `None` if it waits for an event or another fault.
