@@ -204,7 +204,10 @@ impl LogLoader {
         let in_order = batch.base_offset() >= self.end();
         match segment_use {
             SegmentUse::Recovered => {
-                in_order && self.epochs.latest().is_none_or(|latest| batch.leader_epoch() >= latest)
+                // The epochs file may be damaged, so the batch before counts, too.
+                let before = self.segments.iter().rfind(|it| !it.is_empty()).map(|it| it.last_epoch);
+                in_order
+                    && Some(batch.leader_epoch()) >= self.epochs.latest().min(before.or(self.epochs.latest()))
             }
             SegmentUse::Stays | SegmentUse::Truncated => in_order && batch.end_offset() <= next,
         }
