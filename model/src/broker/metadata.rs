@@ -323,7 +323,10 @@ impl Broker {
         let config = self.topic_config(partition.topic);
         let log = LogConfig::of_partition(&config, &self.config);
         self.log_configured(&log);
-        let log = Log::create(partition, log, Offset::ZERO, now, self.museum(), &mut effects.disk);
+        let log = match self.replicas.deleted.remove(&partition) {
+            Some(deleted) => Log::replace(deleted, log, now, self.museum(), &mut effects.disk),
+            None => Log::create(partition, log, Offset::ZERO, now, self.museum(), &mut effects.disk),
+        };
         let replica = Partition::new(log, Offset::ZERO, config.min_insync_replicas);
         let throttled = Throttled::of(&config, partition.partition, self.setup.id);
         let slot = self.replicas.add(Replica { throttled, ..Replica::new(replica) });
@@ -406,7 +409,7 @@ impl Broker {
         }
         if let Some(log) = self.stop_replica(now, partition, ErrorCode::NotLeaderOrFollower, effects) {
             self.drop_log_move(partition, effects);
-            log.delete(&mut effects.disk);
+            self.replicas.deleted.extend(log.delete(&mut effects.disk).map(|it| (partition, it)));
             self.checkpoints.high_watermarks_changed = true;
             self.checkpoints.recovery_points_changed = true;
             self.checkpoints.log_starts_changed = true;

@@ -74,6 +74,8 @@ pub struct Replicas {
     free: Vec<Slot>,
     /// The partitions whose replica is in a log directory that has failed. They have no slot.
     pub offline: FlatSet<TopicPartition>,
+    /// The logs that were deleted while their disk requests were running.
+    pub deleted: FlatMap<TopicPartition, crate::log::DeletedLog>,
 }
 
 impl Replicas {

@@ -179,6 +179,13 @@ pub struct Log {
     processed: (Offset, Offset),
 }
 
+/// A log that was deleted while its disk requests were running.
+#[derive(Clone, Copy, Debug)]
+pub struct DeletedLog {
+    partition: TopicPartition,
+    last_tag: u64,
+}
+
 impl Log {
     /// An empty log that begins at `start`. Asks the disk to create its files.
     pub fn create(
@@ -189,11 +196,28 @@ impl Log {
         museum: Museum,
         disk: &mut DiskWork,
     ) -> Log {
-        let mut log = Log::of_segments(partition, config, museum, alloc::vec![Segment::new(start)]);
-        log.last_flush = now.monotonic;
-        log.save_partition_metadata(disk);
-        log.create_segment_file(disk);
-        log
+        Log::of_segments(partition, config, museum, alloc::vec![Segment::new(start)]).created(now, disk)
+    }
+
+    /// An empty log in the place of a deleted one. It does not take the replies to that one's requests for its own.
+    pub fn replace(
+        deleted: DeletedLog,
+        config: LogConfig,
+        now: Now,
+        museum: Museum,
+        disk: &mut DiskWork,
+    ) -> Log {
+        let mut log =
+            Log::of_segments(deleted.partition, config, museum, alloc::vec![Segment::new(Offset::ZERO)]);
+        log.disk_queue.continue_after(deleted.last_tag);
+        log.created(now, disk)
+    }
+
+    fn created(mut self, now: Now, disk: &mut DiskWork) -> Log {
+        self.last_flush = now.monotonic;
+        self.save_partition_metadata(disk);
+        self.create_segment_file(disk);
+        self
     }
 
     /// A log of `segments` that are completely on the disk.

@@ -13,7 +13,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::{
-    Log, LogProgress, checkpoints, markers::encode_aborted, segment::Segment, underway::DiskPurpose,
+    DeletedLog, Log, LogProgress, checkpoints, markers::encode_aborted, segment::Segment,
+    underway::DiskPurpose,
 };
 use crate::{
     disk::{
@@ -175,6 +176,9 @@ impl Log {
         events: &mut Vec<Event>,
     ) -> Result<LogProgress, DiskError> {
         let mut progress = LogProgress::default();
+        if self.disk_queue.is_inherited(reply.tag) {
+            return Ok(progress);
+        }
         let purpose = DiskPurpose::of(reply.tag);
         match (&reply.outcome, purpose) {
             (_, DiskPurpose::Load) => {
@@ -251,10 +255,12 @@ impl Log {
     }
 
     /// Removes the log's directory with all its files. This is durable once the root directory has been
-    /// synced.
-    pub fn delete(self, disk: &mut DiskWork) {
+    /// synced. If replies may still come, the next log of the partition needs the result: see [`Log::replace`].
+    pub fn delete(self, disk: &mut DiskWork) -> Option<DeletedLog> {
         let file = self.file(FileKind::PartitionMetadata);
         disk.push(DiskRequest { tag: DiskTag(0), file, op: DiskOp::RemoveDir });
+        let last_tag = self.disk_queue.counter();
+        (!self.disk_queue.is_idle()).then_some(DeletedLog { partition: self.partition, last_tag })
     }
 
     /// The file with the aborted transactions of a segment. `None` if there are none.

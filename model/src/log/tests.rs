@@ -629,3 +629,22 @@ fn a_truncation_before_the_log_start_restarts_the_log_there() {
     let loaded = bench.load(unchecked());
     assert_eq!((loaded.log.start(), loaded.log.end(), loaded.cut), (Offset(4), Offset(6), 0));
 }
+
+#[test]
+fn a_log_takes_no_reply_of_the_deleted_one_before_it_for_its_own() {
+    let (mut disk, mut events) = (TestDisk::default(), Vec::new());
+    let mut append = |log: &mut Log, work: &mut DiskWork| {
+        log.append_leader(at(0), batch(1, 0), LeaderEpoch(0), work, &mut events).expect("the batch is valid");
+        log.flush(work);
+    };
+    let (mut old, mut new) = (DiskWork::new(), DiskWork::new());
+    let mut log = Log::create(PARTITION, tiny(), Offset(0), at(0), Museum::CLOSED, &mut old);
+    append(&mut log, &mut old);
+    let deleted = log.delete(&mut old).expect("requests are running");
+    let mut log = Log::replace(deleted, tiny(), at(0), Museum::CLOSED, &mut new);
+    append(&mut log, &mut new);
+    disk.run(&mut log, &mut old, &mut events);
+    assert_eq!((log.written(), log.flushed()), (Offset(0), Offset(0)));
+    disk.run(&mut log, &mut new, &mut events);
+    assert_eq!((log.written(), log.flushed()), (Offset(1), Offset(1)));
+}

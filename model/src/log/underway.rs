@@ -88,6 +88,8 @@ struct PendingFlush {
 pub(super) struct DiskQueue {
     /// The number of the latest tag.
     counter: u64,
+    /// The tags up to this number are those of a deleted log in the same directory.
+    inherited: u64,
     writes: VecDeque<PendingWrite>,
     flushes: VecDeque<PendingFlush>,
     /// The end of what has been sent to be flushed.
@@ -125,6 +127,7 @@ impl DiskQueue {
     pub(super) fn new(end: Offset) -> DiskQueue {
         DiskQueue {
             counter: 0,
+            inherited: 0,
             writes: VecDeque::new(),
             flushes: VecDeque::new(),
             flush_requested: end,
@@ -139,6 +142,16 @@ impl DiskQueue {
     pub(super) fn tag(&mut self, purpose: DiskPurpose) -> DiskTag {
         self.counter += 1;
         purpose.tag(self.counter)
+    }
+
+    /// Goes on behind the tags of a deleted log.
+    pub(super) fn continue_after(&mut self, number: u64) {
+        (self.counter, self.inherited) = (number, number);
+    }
+
+    /// Whether a reply is for a request of the deleted log.
+    pub(super) fn is_inherited(&self, tag: DiskTag) -> bool {
+        (1..=self.inherited).contains(&(tag.0 & DiskPurpose::NUMBER))
     }
 
     /// The number of the latest tag.
