@@ -48,6 +48,7 @@ mod shown;
 pub use explain::diff;
 #[cfg(not(target_family = "wasm"))]
 pub use live::{faults as real, recording};
+#[cfg(not(target_family = "wasm"))]
 pub use museum::gate;
 pub(crate) use scenario::json;
 #[cfg(not(target_family = "wasm"))]

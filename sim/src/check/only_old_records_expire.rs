@@ -1,6 +1,6 @@
 //! Does retention delete only records that are old enough? (`WB-Retention`)
 //!
-//! Kafka's documentation, "Log", "Deletes": "For time based policies, the record timestamps are considered, with the largest
+//! Kafka's documentation, "Log", "Deletes": "For time-based policies, the record timestamps are considered, with the largest
 //! timestamp in a segment file (order of records is not relevant) defining the retention time for the entire segment."
 
 use std::{collections::VecDeque, time::Duration};

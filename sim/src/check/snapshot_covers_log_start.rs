@@ -30,6 +30,9 @@ struct SnapshotCoversLogStart {
     back: Vec<(NodeId, Offset, Option<Instant>)>,
     /// The snapshot that each node loaded last, and when.
     loaded: Vec<(NodeId, Offset, Instant)>,
+    /// How far each node had applied the metadata when it stopped. A snapshot up to there may have become durable
+    /// without an event.
+    stopped: Vec<(NodeId, Offset)>,
     /// Nodes whose disks may return other bytes than were written.
     damaged: NodeSet,
 }
@@ -54,9 +57,12 @@ impl Check for SnapshotCoversLogStart {
         }
     }
 
-    fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
+    fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
         match event {
-            WorldEvent::NodeStopped { node, .. } => self.back.retain(|(who, ..)| who != node),
+            WorldEvent::NodeStopped { node, .. } => {
+                self.back.retain(|(who, ..)| who != node);
+                self.stopped.extend(scene.cluster.process(*node).map(|it| (*node, it.applied)));
+            }
             WorldEvent::DiskDamaged { node, hit, done }
                 if done.is_none() || hit.is_some_and(|(file, _)| file.dir == METADATA) =>
             {
@@ -69,6 +75,14 @@ impl Check for SnapshotCoversLogStart {
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let node = scene.node;
         let start = match *event {
+            // The node must show such a snapshot by loading it.
+            Event::LogStartMoved { partition, to, .. }
+                if partition.is_metadata()
+                    && scene.cluster.quorum.snapshot(node) < Some(to)
+                    && self.stopped.iter().any(|(who, applied)| *who == node && *applied >= to) =>
+            {
+                return self.back.push((node, to, None));
+            }
             Event::LogStartMoved { partition, to, .. } if partition.is_metadata() => to,
             Event::Recovered { partition, start, .. } if partition.is_metadata() => {
                 if start.0 > 0 {
@@ -77,6 +91,7 @@ impl Check for SnapshotCoversLogStart {
                 start
             }
             Event::SnapshotLoaded { end, .. } | Event::SnapshotWritten { end, .. } => {
+                self.stopped.retain(|(who, _)| *who != node);
                 self.back.retain(|(who, start, _)| *who != node || *start > end);
                 if matches!(event, Event::SnapshotLoaded { .. }) {
                     self.loaded.retain(|(who, ..)| *who != node);
@@ -178,6 +193,20 @@ mod tests {
         assert_eq!(bench.fired(), 0);
         bench.say(c(1), moved(11));
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn a_snapshot_that_became_durable_in_a_crash_must_be_loaded() {
+        for loads in [true, false] {
+            let mut bench = Bench::of(INFO.name);
+            let (end, epoch) = (Offset(10), LeaderEpoch(1));
+            bench.say(c(1), Event::MetadataApplied { end, epoch, fingerprint: 0, from_snapshot: false });
+            bench.stop(c(1), Stop::Crash).start(c(1)).say(c(1), moved(10)).metadata_hw(1, 2, 12, false);
+            if loads {
+                bench.say(c(1), Event::SnapshotLoaded { end, epoch });
+            }
+            assert_eq!(bench.wait(2).fired(), u64::from(!loads));
+        }
     }
 
     #[test]
