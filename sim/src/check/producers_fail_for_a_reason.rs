@@ -145,7 +145,8 @@ impl Check for ProducersFailForAReason {
 
 impl ProducersFailForAReason {
     fn has_reason(&self, scene: Scene<'_>, id: &TransactionalId, error: ErrorCode) -> bool {
-        if scene.excuses_outcomes(INFO.name) {
+        // The last step of a process comes after its end, when its transaction is no longer known.
+        if scene.excuses_outcomes(INFO.name) || !scene.cluster.alive(scene.node) {
             return true;
         }
         let Some(held) = self.held.get(&scene.node) else { return false };

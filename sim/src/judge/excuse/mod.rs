@@ -9,6 +9,7 @@
 mod close_elections;
 mod damaged_files;
 mod deleted_topics;
+mod expired_ids;
 mod fetched_records;
 mod forgotten_deletions;
 mod forgotten_producers;
@@ -143,6 +144,7 @@ excuses! {
     late_ends
     lost_places
     old_timeouts
+    expired_ids
     lowered_version
     shared_epochs
     unwritten_states

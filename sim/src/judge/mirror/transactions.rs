@@ -245,6 +245,8 @@ pub struct CoordinatedTransaction {
 pub struct CoordinatedTransactions {
     /// In the order in which they were first mentioned.
     pub all: Vec<CoordinatedTransaction>,
+    /// The ids that have expired at some time, without an open transaction.
+    pub expired: Vec<TransactionalId>,
     /// The ids of all producers that write transactions.
     pub(super) producers: FxHashSet<ProducerId>,
     /// Whether an operator has lowered `transaction.version` to 0. Coordinators cannot write the states of producers that
@@ -277,6 +279,12 @@ impl CoordinatedTransactions {
             return;
         };
         self.producers.insert(*producer);
+        if *state == TransactionState::Dead
+            && !self.expired.contains(transactional_id)
+            && self.get(transactional_id).is_some_and(|it| it.state != TransactionState::Ongoing)
+        {
+            self.expired.push(transactional_id.clone());
+        }
         let new = CoordinatedTransaction {
             id: transactional_id.clone(),
             by: *by,
