@@ -218,7 +218,8 @@ mod tests {
     fn every_seed_draws_a_valid_cluster_and_many_have_only_planned_operations() {
         let seeds = searched(60, 2_000);
         let is_planned = |seed: &u64| {
-            let (transactions, zookeeper, operators) = (seed % 2 == 0, seed % 10 == 1, seed % 10 == 2);
+            let (transactions, zookeeper, operators) =
+                (seed.is_multiple_of(2), seed % 10 == 1, seed % 10 == 2);
             let options = DrawOptions { transactions, zookeeper, operators, ..DrawOptions::default() };
             draw(*seed, options).faults.iter().all(|fault| matches!(fault.act, Action::Shutdown(_)))
         };
