@@ -17,10 +17,12 @@ const MOST: usize = 20;
 
 /// Converts the value to a scenario, or reports its type errors.
 pub fn scenario(value: &Value, root: JsonLocation<'_>, source: &str) -> Result<Scenario, Vec<Problem>> {
-    // This shortcut is a second copy of all code that reads a scenario. A browser would have to load it.
-    if !cfg!(target_family = "wasm")
-        && let Ok(scenario) = Scenario::deserialize(value)
-    {
+    // Reading without a path is faster, but a second copy of all that code. A browser would have to load it.
+    let whole = match cfg!(target_family = "wasm") {
+        true => serde_path_to_error::deserialize(value).ok(),
+        false => Scenario::deserialize(value).ok(),
+    };
+    if let Some(scenario) = whole {
         return Ok(scenario);
     }
     // The entries of long lists are read one by one: serde stops at the first error, and reading everything again for
