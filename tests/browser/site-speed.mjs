@@ -50,6 +50,7 @@ const IN_THE_PAGE = `(async () => {
     new Uint8Array(memory.buffer, at, request.length).set(request);
     const length = run();
     const answer = JSON.parse(new TextDecoder().decode(new Uint8Array(memory.buffer, output(), length)));
+    if (!answer.run?.acked || !answer.run.faults.length) throw new Error('the run has no records or no fault');
     studio.versions.add({ answer, what: '', took: 0, origin: '' });
     times.push(performance.now() - began);
   }
