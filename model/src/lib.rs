@@ -15,6 +15,7 @@ extern crate std;
 // The contract between a node and the world, and basic types.
 pub mod machine;
 pub use machine::command;
+pub mod near_end;
 pub mod node;
 pub mod event;
 pub mod units;

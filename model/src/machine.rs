@@ -252,6 +252,7 @@ impl Effects {
     }
 
     /// Removes all effects, to reuse the buffers for the next step.
+    #[inline]
     pub fn clear(&mut self) {
         self.mail.clear();
         self.disk.clear();

@@ -29,11 +29,13 @@ impl Rng {
     }
 
     /// 64 random bits.
+    #[inline]
     pub fn next_u64(&mut self) -> u64 {
         self.0.next_u64()
     }
 
     /// A number from `0` up to, but not including, `bound`; zero if `bound` is zero.
+    #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
         // Multiply and shift. The bias is at most `bound` / 2^64, which is negligible.
         ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64

@@ -3,6 +3,8 @@
 //! So an offset can never be compared with an epoch. A name that ends in `end` means one past the last. A
 //! range of a log is a `Range<Offset>`.
 
+mod names;
+
 use alloc::sync::Arc;
 use core::{
     fmt,
@@ -166,7 +168,7 @@ pub struct NodeId(pub u32);
 
 impl Serialize for NodeId {
     fn serialize<S: serde::Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
-        if s.is_human_readable() { s.collect_str(self) } else { s.serialize_u32(self.0) }
+        if s.is_human_readable() { s.serialize_str(self.name().as_str()) } else { s.serialize_u32(self.0) }
     }
 }
 
@@ -267,12 +269,7 @@ impl DirectoryId {
 
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.role() {
-            NodeRole::Broker => write!(f, "broker-{}", self.nth()),
-            NodeRole::Controller if self.is_zookeeper() => write!(f, "zookeeper-{}", self.nth()),
-            NodeRole::Controller => write!(f, "controller-{}", self.nth()),
-            NodeRole::Client => write!(f, "client-{}", self.nth()),
-        }
+        f.write_str(self.name().as_str())
     }
 }
 
@@ -304,17 +301,17 @@ impl TopicPartition {
 
 impl fmt::Display for TopicPartition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.is_metadata() {
-            f.write_str("__cluster_metadata-0")
-        } else {
-            write!(f, "topic#{}-{}", self.topic.0, self.partition)
-        }
+        f.write_str(self.name().as_str())
     }
 }
 
 impl Serialize for TopicPartition {
     fn serialize<S: serde::Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
-        if s.is_human_readable() { s.collect_str(self) } else { (self.topic, self.partition).serialize(s) }
+        if s.is_human_readable() {
+            s.serialize_str(self.name().as_str())
+        } else {
+            (self.topic, self.partition).serialize(s)
+        }
     }
 }
 

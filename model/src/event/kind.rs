@@ -81,6 +81,7 @@ macro_rules! kinds {
 
         impl Event {
             /// The kind of this event.
+            #[inline]
             pub const fn kind(&self) -> EventKind {
                 match self { $(Event::$name { .. } => EventKind::$name,)* }
             }

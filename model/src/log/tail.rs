@@ -55,13 +55,17 @@ impl Tail {
         if self.start()? > offset {
             return None;
         }
-        let first = self.batches.partition_point(|cached| cached.batch.end_offset() <= offset);
+        let first = crate::near_end::partition_point(self.batches.len(), |at| {
+            self.batches[at].batch.end_offset() <= offset
+        });
         Some(self.batches.range(first..))
     }
 
     /// The end of the batch before the one that begins at `base`, if both are in memory.
     pub fn end_before(&self, base: Offset) -> Option<Offset> {
-        let at = self.batches.partition_point(|cached| cached.batch.base_offset() < base);
+        let at = crate::near_end::partition_point(self.batches.len(), |at| {
+            self.batches[at].batch.base_offset() < base
+        });
         self.batches.get(at)?;
         at.checked_sub(1).map(|before| self.batches[before].batch.end_offset())
     }

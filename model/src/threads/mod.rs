@@ -94,6 +94,7 @@ pub(crate) fn give(server: &mut impl Server, costs: RequestCosts) {
 }
 
 /// A step of a server, with its threads.
+#[inline]
 pub(crate) fn step<S: Server>(server: &mut S, now: Now, input: Input, effects: &mut Effects) {
     let Some(mut threads) = server.threads_mut().take() else { return server.step(now, input, effects) };
     threads.step(now, input, effects, &mut |input, effects| server.step(now, input, effects));
@@ -102,6 +103,7 @@ pub(crate) fn step<S: Server>(server: &mut S, now: Now, input: Input, effects: &
 }
 
 /// When a server or one of its threads has something to do.
+#[inline]
 pub(crate) fn deadline<S: Server>(server: &S) -> Option<Instant> {
     earliest(server.deadline(), server.threads().and_then(RequestThreads::deadline))
 }
@@ -312,6 +314,14 @@ impl RequestThreads {
         let mut has_moved = false;
         for nth in 0..self.handlers.len() {
             loop {
+                let can_move = match &self.handlers[nth] {
+                    Handler::Idle => !self.queue.is_empty(),
+                    Handler::Working(until, _) => *until <= now,
+                    Handler::Writing { .. } => false,
+                };
+                if !can_move {
+                    break;
+                }
                 match mem::take(&mut self.handlers[nth]) {
                     Handler::Idle => {
                         let Some(next) = self.queue.pop_front() else { break };

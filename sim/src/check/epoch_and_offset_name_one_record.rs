@@ -2,6 +2,7 @@
 
 use trial_model::{
     event::{Event, EventKind},
+    near_end,
     units::{LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
@@ -45,7 +46,7 @@ impl Check for EpochAndOffsetNameOneRecord {
                 let (names, prune_at) = self.names.entry(id).or_insert_with(|| (KnownBatches::new(), 256));
                 let clash = clash(names, (epoch, base, end), crc, cleaned);
                 if clash.is_none() {
-                    let at = names.partition_point(|(name, _)| *name < (epoch, base));
+                    let at = near_end::partition_point(names.len(), |at| names[at].0 < (epoch, base));
                     if names.get(at).is_none_or(|(name, _)| *name != (epoch, base)) {
                         names.insert(at, ((epoch, base), (end, crc, scene.node)));
                     }
@@ -85,7 +86,7 @@ fn clash(
     crc: u32,
     cleaned: bool,
 ) -> Option<(u32, Option<NodeId>)> {
-    let after = names.partition_point(|(name, _)| *name <= (epoch, base));
+    let after = near_end::partition_point(names.len(), |at| names[at].0 <= (epoch, base));
     let ((known, at), (known_end, known_crc, node)) = names.get(after.checked_sub(1)?)?;
     if *known != epoch
         || *known_end <= base

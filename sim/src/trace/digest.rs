@@ -47,6 +47,7 @@ pub struct Chain {
 
 impl Chain {
     /// Adds one step: its time, and its data.
+    #[inline]
     pub fn step(&mut self, at: Instant, what: &impl Hash) {
         self.mixed.write_u64(at.0);
         what.hash(&mut self.mixed);
@@ -86,6 +87,7 @@ impl Default for Mixed {
 }
 
 /// Multiplies, and folds the upper half of the product into the lower half.
+#[inline]
 fn fold(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);
     product as u64 ^ (product >> 64) as u64
@@ -109,12 +111,15 @@ impl Hasher for Mixed {
         // Includes the length, so that `a` and `a` with a zero byte behind it differ.
         self.write_u64(u64::from_le_bytes(last) ^ (bytes.len() as u64).rotate_right(8));
     }
+    #[inline]
     fn write_u8(&mut self, n: u8) {
         self.write_u64(u64::from(n));
     }
+    #[inline]
     fn write_u16(&mut self, n: u16) {
         self.write_u64(u64::from(n));
     }
+    #[inline]
     fn write_u32(&mut self, n: u32) {
         self.write_u64(u64::from(n));
     }
@@ -122,19 +127,24 @@ impl Hasher for Mixed {
         self.write_u64(n as u64);
         self.write_u64((n >> 64) as u64);
     }
+    #[inline]
     fn write_usize(&mut self, n: usize) {
         self.write_u64(n as u64);
     }
+    #[inline]
     fn write_i16(&mut self, n: i16) {
         self.write_u64(n as u64);
     }
+    #[inline]
     fn write_i32(&mut self, n: i32) {
         self.write_u64(n as u64);
     }
+    #[inline]
     fn write_i64(&mut self, n: i64) {
         self.write_u64(n as u64);
     }
     // The discriminants of enums.
+    #[inline]
     fn write_isize(&mut self, n: isize) {
         self.write_u64(n as u64);
     }

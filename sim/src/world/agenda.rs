@@ -25,11 +25,13 @@ impl Agenda {
     }
 
     /// The node's time.
+    #[inline]
     pub fn of(&self, node: NodeIndex) -> Option<Instant> {
         Some(self.tree[self.leaves + node]).filter(|at| *at != Instant::FOREVER)
     }
 
     /// Sets the node's time. `Instant::FOREVER` removes it.
+    #[inline]
     pub fn set(&mut self, node: NodeIndex, at: Instant) {
         let mut entry = self.leaves + node;
         self.tree[entry] = at;
@@ -44,11 +46,13 @@ impl Agenda {
     }
 
     /// The earliest time of all nodes.
+    #[inline]
     pub fn next(&self) -> Option<Instant> {
         Some(self.tree[1]).filter(|at| *at != Instant::FOREVER)
     }
 
     /// The first node whose time is `now` or earlier. Removes its time.
+    #[inline]
     pub fn take_due(&mut self, now: Instant) -> Option<NodeIndex> {
         if self.tree[1] > now || self.tree[1] == Instant::FOREVER {
             return None;

@@ -46,6 +46,7 @@ struct BatchedStep {
 
 impl Batch {
     /// Adds a step of the current instant. Takes the events out of `events`.
+    #[inline]
     pub fn add(&mut self, at: Instant, node: NodeId, nth: u64, input: InputKind, events: &mut Vec<Event>) {
         let first = self.events.len() as u32;
         self.events.append(events);
@@ -53,6 +54,7 @@ impl Batch {
     }
 
     /// Closes the instant `at`. Returns the index of its first step, for [`Batch::since`].
+    #[inline]
     pub fn close_instant(&mut self, at: Instant) -> usize {
         let first = self.closed;
         match self.steps.len() - first {

@@ -41,6 +41,7 @@ impl NodeClock {
     }
 
     /// What both clocks show at the simulated time `global`, which must not lie before the last change of drift.
+    #[inline]
     pub fn now(&self, global: Instant) -> Now {
         let monotonic = self.monotonic(global);
         let wall = i128::from(monotonic.0) + self.wall_offset;
@@ -55,6 +56,7 @@ impl NodeClock {
     /// The first microsecond of simulated time at which the monotonic clock shows `monotonic` or more. A later change
     /// of drift moves this time. If the clock already showed `monotonic` at the last change of drift, the result is
     /// the time of that change.
+    #[inline]
     pub fn global_of(&self, monotonic: Instant) -> Instant {
         if monotonic == Instant::FOREVER {
             return Instant::FOREVER;
@@ -89,6 +91,7 @@ impl NodeClock {
         self.drift_ppm
     }
 
+    #[inline]
     fn monotonic(&self, global: Instant) -> Instant {
         let passed = global.0.saturating_sub(self.since.0);
         if self.drift_ppm == 0 {

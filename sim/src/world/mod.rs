@@ -133,7 +133,6 @@ struct ThisInstant {
 /// Empty lists that are kept so that their memory is used again.
 #[derive(Default)]
 struct Scratch {
-    deliveries: Vec<Delivery>,
     replies: Vec<(Instant, DiskReply)>,
     controls: Vec<Control>,
 }
@@ -230,17 +229,18 @@ impl World {
 
     /// When something is due next. `None` if the run is over.
     fn next_due(&mut self) -> Option<Instant> {
-        self.next_due_with(self.director.next_due())
+        self.next_due_with(self.director.due())
     }
 
     #[inline]
-    fn next_due_with(&mut self, directed_at: Option<Instant>) -> Option<Instant> {
-        let due = [self.agenda.next(), self.network.next_due(), directed_at, self.next_signal()];
-        due.into_iter().flatten().min().filter(|_| !self.ended)
+    fn next_due_with(&mut self, directed_at: Instant) -> Option<Instant> {
+        let by = |due: Instant, other: Option<Instant>| other.map_or(due, |other| due.min(other));
+        let due = by(by(by(directed_at, self.agenda.next()), self.network.next_due()), self.next_signal());
+        (!self.ended).then_some(due)
     }
 
     fn begin_instant(&mut self) -> Option<Instant> {
-        let directed_at = self.director.next_due();
+        let directed_at = self.director.due();
         let at = self.next_due_with(directed_at)?;
         assert!(
             at > self.now || self.now == Instant::ZERO,
@@ -262,26 +262,36 @@ impl World {
             self.take_signals();
         }
         // Most instants have neither faults nor commands.
-        let directed = directed_at.is_some_and(|due| due <= at);
+        let directed = directed_at <= at;
         if directed {
             self.apply_controls();
         }
         if self.ended {
             return None;
         }
-        self.deliver_mail();
+        if self.network.next_due().is_some_and(|due| due <= at) {
+            self.deliver_mail();
+        }
         if directed {
             self.tell_clients();
         }
         self.wake_sleepers();
-        self.instant.ready.sort_unstable();
-        self.instant.ready.dedup();
+        if self.instant.ready.len() > 1 {
+            self.instant.ready.sort_unstable();
+            self.instant.ready.dedup();
+        }
         Some(at)
     }
 
     /// The current instant.
     pub fn now(&self) -> Instant {
         self.now
+    }
+
+    /// Whether a process ends or starts in this instant.
+    #[inline]
+    pub fn has_other_processes(&self) -> bool {
+        !self.instant.ends.is_empty() || !self.instant.starts.is_empty()
     }
 
     /// The nodes whose processes ended in this instant.
@@ -296,11 +306,13 @@ impl World {
     }
 
     /// The nodes that may have something to do in this instant, in order. Give the list back with `put_back_ready`.
+    #[inline]
     pub fn take_ready(&mut self) -> Vec<NodeIndex> {
         std::mem::take(&mut self.instant.ready)
     }
 
     /// Takes back the list of `take_ready`, so that its memory is used again.
+    #[inline]
     pub fn put_back_ready(&mut self, mut ready: Vec<NodeIndex>) {
         ready.clear();
         if self.instant.ready.is_empty() {
@@ -320,6 +332,7 @@ impl World {
 
     /// The next input of a node in this instant, or `None` if no input is left. `deadline` returns the node's own
     /// deadline. It is called only if no other input waits.
+    #[inline]
     pub fn take_input(
         &mut self,
         index: NodeIndex,
@@ -376,8 +389,8 @@ impl World {
         if let Some(scribe) = &self.scribe {
             scribe.wants(id, &effects.mail, &effects.disk);
         }
-        for outgoing in effects.mail.drain(..) {
-            self.network.send(now, id, outgoing);
+        if !effects.mail.is_empty() {
+            effects.mail.drain(..).for_each(|outgoing| self.network.send(now, id, outgoing));
         }
         if !effects.disk.is_empty() {
             slot.disks.perform(now, effects.disk.drain(..));
@@ -395,6 +408,7 @@ impl World {
     }
 
     /// Adds an input to the node's trace digest. Must be called with every input, before the step.
+    #[inline]
     pub fn note_input(&mut self, index: NodeIndex, input: &Input) {
         self.slots[index].chain.step(self.now, input);
         if let Input::Told(command) = input
@@ -407,6 +421,7 @@ impl World {
         }
     }
 
+    #[inline]
     fn look_at(&mut self, index: NodeIndex, due: Instant) {
         let due = due.max(self.now + TICK);
         if self.agenda.of(index).is_none_or(|scheduled| due < scheduled) {
@@ -415,18 +430,14 @@ impl World {
     }
 
     fn deliver_mail(&mut self) {
-        let mut deliveries = std::mem::take(&mut self.scratch.deliveries);
-        self.network.advance(self.now, &mut deliveries);
-        for Delivery { at, to, from, nth, input } in deliveries.drain(..) {
-            let index = self.index_of(to);
-            let slot = &mut self.slots[index];
-            if slot.life == Life::Down {
-                continue;
+        let World { network, slots, instant, .. } = self;
+        network.deliver(self.now, |Delivery { at, to, from, nth, input }| {
+            let index = index_of(slots, to);
+            if slots[index].life != Life::Down {
+                slots[index].receive(at, from, nth, input);
+                instant.ready.push(index);
             }
-            slot.receive(at, from, nth, input);
-            self.instant.ready.push(index);
-        }
-        self.scratch.deliveries = deliveries;
+        });
     }
 
     fn tell_clients(&mut self) {
@@ -444,12 +455,12 @@ impl World {
     fn wake_sleepers(&mut self) {
         while let Some(index) = self.agenda.take_due(self.now) {
             let slot = &mut self.slots[index];
-            let mut replies = std::mem::take(&mut self.scratch.replies);
-            slot.disks.advance(self.now, &mut replies);
-            for (nth, (at, reply)) in replies.drain(..).enumerate() {
-                slot.receive_disk(at, nth as u64, reply);
+            if slot.disks.next_due().is_some_and(|due| due <= self.now) {
+                slot.disks.advance(self.now, &mut self.scratch.replies);
+                for (nth, (at, reply)) in self.scratch.replies.drain(..).enumerate() {
+                    slot.receive_disk(at, nth as u64, reply);
+                }
             }
-            self.scratch.replies = replies;
             if let Some(due) = self.slots[index].disks.next_due() {
                 self.look_at(index, due);
             }
@@ -460,7 +471,7 @@ impl World {
     }
 
     fn index_of(&self, node: NodeId) -> NodeIndex {
-        self.slots.binary_search_by_key(&node, |slot| slot.id).expect("messages go to nodes of the world")
+        index_of(&self.slots, node)
     }
 
     /// Runs everything that looks at several nodes: triggers, readers, counters and checks.
@@ -498,6 +509,7 @@ impl World {
         self.observing.see(&mut self.batch);
     }
 
+    #[inline]
     fn report_progress(&mut self) {
         if let Some(progress) = &mut self.progress
             && self.now >= self.next_progress
@@ -568,6 +580,11 @@ pub struct Outcome {
     pub settled: Option<Instant>,
     /// Processor time of the observers, if they had a thread of their own.
     pub observed: std::time::Duration,
+}
+
+#[inline]
+fn index_of(slots: &[Slot], node: NodeId) -> NodeIndex {
+    slots.binary_search_by_key(&node, |slot| slot.id).expect("messages go to nodes of the world")
 }
 
 /// Makes brokers create no topic because of this message.

@@ -137,6 +137,7 @@ impl World {
     }
 
     /// When the next signal arrives.
+    #[inline]
     pub(super) fn next_signal(&self) -> Option<Instant> {
         self.gate.as_ref()?.inbox.front().map(|(due, _)| *due)
     }

@@ -168,11 +168,13 @@ impl Slot {
         self.slow = Duration::ZERO;
     }
 
+    #[inline]
     pub fn receive(&mut self, at: Instant, from: NodeId, nth: u64, input: Input) {
         let kind = if matches!(input, Input::Told(_)) { InputOrder::Command } else { InputOrder::Mail };
         self.enqueue((at, kind, from, nth), input);
     }
 
+    #[inline]
     pub fn receive_disk(&mut self, at: Instant, nth: u64, reply: DiskReply) {
         if self.life != Life::Down {
             self.enqueue((at, InputOrder::Disk, self.id, nth), Input::Disk(reply));
@@ -180,6 +182,7 @@ impl Slot {
     }
 
     /// Puts an input into the inbox, in the order of the keys.
+    #[inline]
     fn enqueue(&mut self, key: (Instant, InputOrder, NodeId, u64), input: Input) {
         let waiting = WaitingInput { key, input };
         if self.inbox.back().is_none_or(|last| last.key <= key) {
@@ -191,6 +194,7 @@ impl Slot {
 
     /// The next input at `now`. `Err` means that there is none. `Err(Some(at))`: ask again at `at`, or when an input
     /// arrives earlier. `Err(None)`: only an input or the end of a pause can make the process step.
+    #[inline]
     pub fn take_input(
         &mut self,
         now: Instant,
@@ -219,6 +223,7 @@ impl Slot {
 
     /// When the node's deadline is due in simulated time. A node gets at most one `Input::Deadline` per instant. If the
     /// node then sets a deadline that has already passed, the next `Input::Deadline` comes a microsecond later.
+    #[inline]
     fn deadline_due(&self, deadline: Option<Instant>) -> Option<Instant> {
         let due = self.clock.global_of(deadline?);
         match self.deadline_taken {

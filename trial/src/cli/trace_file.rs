@@ -7,10 +7,15 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+use zstd::zstd_safe::CParameter;
+
 use crate::report::summary::TraceFile;
 
 /// The fastest level of zstd. Higher levels take longer than the run itself.
 const LEVEL: i32 = 1;
+/// A window of 64 KiB and a small table stay in the processor's cache. They save a third of the time, for a file that is
+/// 7 % larger.
+const SMALL: [CParameter; 2] = [CParameter::WindowLog(16), CParameter::HashLog(11)];
 
 /// Writes a trace to its file. Write errors are not returned but stored in the [`TraceOutcome`]. The file is
 /// complete once the writer is dropped.
@@ -40,9 +45,10 @@ impl TraceWriter {
     /// Creates the file, replacing an existing one.
     pub fn create(path: &Path) -> io::Result<(TraceWriter, TraceOutcome)> {
         let file = HashingFile { file: File::create(path)?, hasher: blake3::Hasher::new(), bytes: 0 };
-        let encoder = Some(zstd::Encoder::new(file, LEVEL)?);
+        let mut encoder = zstd::Encoder::new(file, LEVEL)?;
+        SMALL.into_iter().try_for_each(|it| encoder.set_parameter(it))?;
         let outcome = TraceOutcome::default();
-        Ok((TraceWriter { encoder, outcome: outcome.clone() }, outcome))
+        Ok((TraceWriter { encoder: Some(encoder), outcome: outcome.clone() }, outcome))
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use trial_model::{
     event::ReplicaRole,
+    near_end,
     record::batch::ProducerStamp,
     units::{LeaderEpoch, NodeId, Offset},
 };
@@ -86,7 +87,7 @@ pub enum Compared {
 impl CommittedLog {
     /// Compares a batch with the committed log.
     pub fn compare(&self, entry: &LoggedBatch) -> Compared {
-        let at = self.batches.partition_point(|batch| batch.base < entry.base);
+        let at = near_end::partition_point(self.batches.len(), |at| self.batches[at].base < entry.base);
         match self.batches.get(at) {
             Some(batch) if batch.is(entry, self.cleaned) => Compared::Same,
             Some(batch) if batch.base < entry.end => Compared::Other,
@@ -99,7 +100,8 @@ impl CommittedLog {
 
     /// Epoch and CRC of the committed batch that contains `offset`.
     pub fn at(&self, offset: Offset) -> Option<(LeaderEpoch, u32)> {
-        let at = self.batches.partition_point(|batch| batch.base <= offset).checked_sub(1)?;
+        let at = near_end::partition_point(self.batches.len(), |at| self.batches[at].base <= offset)
+            .checked_sub(1)?;
         let batch = self.batches.get(at)?;
         (offset < batch.end()).then_some((batch.epoch, batch.crc))
     }
@@ -274,7 +276,7 @@ impl Replica {
 
     /// The batch that begins at `base`, if it lies beyond `agreed`.
     pub fn entry(&self, base: Offset) -> Option<&LoggedBatch> {
-        let at = self.tail.partition_point(|entry| entry.base < base);
+        let at = near_end::partition_point(self.tail.len(), |at| self.tail[at].base < base);
         self.tail.get(at).filter(|entry| entry.base == base)
     }
 

@@ -20,20 +20,21 @@ pub struct Called<'a> {
 }
 
 impl Called<'_> {
-    /// The JSON text for `text` if that is a name of the model and has a replacement.
-    fn spell(&mut self, text: &[u8]) -> Option<&[u8]> {
-        if !text.starts_with(b"topic#") && !text.starts_with(b"client-") {
-            return None;
+    /// Appends the replacement of `text` to `line`, if that is a name of the model and has one.
+    fn spell(&mut self, text: &str, line: &mut Vec<u8>) -> bool {
+        if !text.starts_with("topic#") && !text.starts_with("client-") {
+            return false;
         }
-        if !self.before.contains_key(text) {
-            let name = str::from_utf8(text).ok().and_then(|text| name_of(text, self.names))?;
-            if name.as_bytes() == text {
-                // The topic has no name yet. It may get one later, so nothing is remembered.
-                return None;
-            }
-            self.before.insert(text.into(), serde_json::to_vec(&name).ok()?);
+        if let Some(spelled) = self.before.get(text.as_bytes()) {
+            line.extend_from_slice(spelled);
+            return true;
         }
-        self.before.get(text).map(Vec::as_slice)
+        // A topic without a name may get one later, so nothing is remembered of it.
+        let Some(name) = name_of(text, self.names).filter(|name| name != text) else { return false };
+        let start = line.len();
+        quote(line, &name);
+        self.before.insert(text.into(), line[start..].into());
+        true
     }
 }
 
@@ -82,17 +83,11 @@ pub fn quote_display(line: &mut Vec<u8>, value: &(impl Display + ?Sized)) {
 }
 
 /// Appends a number to `line`.
-pub fn number(line: &mut Vec<u8>, mut number: u64) {
-    // The longest has twenty digits.
-    let mut digits = [0; 20];
-    let mut first = digits.len();
-    loop {
-        first -= 1;
-        digits[first] = b'0' + (number % 10) as u8;
-        number /= 10;
-        if number == 0 {
-            return line.extend_from_slice(&digits[first..]);
-        }
+#[inline]
+pub fn number(line: &mut Vec<u8>, number: u64) {
+    match number {
+        0..10 => line.push(b'0' + number as u8),
+        _ => line.extend_from_slice(itoa::Buffer::new().format(number).as_bytes()),
     }
 }
 
@@ -120,18 +115,6 @@ fn append(line: &mut Vec<u8>, value: &(impl Display + ?Sized)) {
 }
 
 impl Spelling<'_> {
-    /// Ends the string whose opening quotation mark is at `start`, or writes a replacement for it.
-    fn end_text(&mut self, start: usize) {
-        if let Some(called) = &mut self.called
-            && let Some(spelled) = called.spell(&self.line[start + 1..])
-        {
-            self.line.truncate(start);
-            self.line.extend_from_slice(spelled);
-        } else {
-            end_quote(self.line, start);
-        }
-    }
-
     /// Begins an enum's variant that has a value, and returns the text that ends it. For the outermost enum both are
     /// empty.
     fn begin_variant(&mut self, variant: &str) -> &'static [u8] {
@@ -154,6 +137,7 @@ pub struct Parts<'a, 'b> {
 }
 
 impl<'a, 'b> Parts<'a, 'b> {
+    #[inline]
     fn begin(
         out: &'a mut Spelling<'b>,
         variant: Option<&str>,
@@ -164,6 +148,7 @@ impl<'a, 'b> Parts<'a, 'b> {
         Parts { out, is_first: true, ends: [end, after] }
     }
 
+    #[inline]
     fn next(&mut self) {
         if !std::mem::take(&mut self.is_first) {
             self.out.line.push(b',');
@@ -175,6 +160,7 @@ impl<'a, 'b> Parts<'a, 'b> {
         value.serialize(&mut *self.out)
     }
 
+    #[inline]
     fn field(&mut self, key: &'static str, value: &(impl Serialize + ?Sized)) -> Result<(), Error> {
         self.next();
         // Names of fields need no escapes.
@@ -184,8 +170,9 @@ impl<'a, 'b> Parts<'a, 'b> {
         value.serialize(&mut *self.out)
     }
 
+    #[inline]
     fn close(self) -> Result<(), Error> {
-        self.ends.iter().for_each(|end| self.out.line.extend_from_slice(end));
+        self.ends.iter().flat_map(|end| *end).for_each(|byte| self.out.line.push(*byte));
         Ok(())
     }
 }
@@ -241,6 +228,7 @@ impl<'a, 'b> Serializer for &'a mut Spelling<'b> {
         serde_json::to_writer(&mut *self.line, &value)
     }
 
+    #[inline]
     fn serialize_bool(self, value: bool) -> Result<(), Error> {
         self.line.extend_from_slice(if value { b"true" } else { b"false" });
         Ok(())
@@ -251,19 +239,14 @@ impl<'a, 'b> Serializer for &'a mut Spelling<'b> {
     }
 
     fn serialize_str(self, text: &str) -> Result<(), Error> {
-        let start = self.line.len();
-        self.line.push(b'"');
-        self.line.extend_from_slice(text.as_bytes());
-        self.end_text(start);
+        if !self.called.as_mut().is_some_and(|called| called.spell(text, self.line)) {
+            quote(self.line, text);
+        }
         Ok(())
     }
 
     fn collect_str<T: Display + ?Sized>(self, value: &T) -> Result<(), Error> {
-        let start = self.line.len();
-        self.line.push(b'"');
-        append(self.line, value);
-        self.end_text(start);
-        Ok(())
+        self.serialize_str(&value.to_string())
     }
 
     fn serialize_bytes(self, bytes: &[u8]) -> Result<(), Error> {
@@ -382,6 +365,7 @@ parts! {
 impl ser::SerializeStruct for Parts<'_, '_> {
     type Ok = ();
     type Error = Error;
+    #[inline]
     fn serialize_field<T: Serialize + ?Sized>(&mut self, key: &'static str, value: &T) -> Result<(), Error> {
         self.field(key, value)
     }
@@ -393,6 +377,7 @@ impl ser::SerializeStruct for Parts<'_, '_> {
 impl ser::SerializeStructVariant for Parts<'_, '_> {
     type Ok = ();
     type Error = Error;
+    #[inline]
     fn serialize_field<T: Serialize + ?Sized>(&mut self, key: &'static str, value: &T) -> Result<(), Error> {
         self.field(key, value)
     }

@@ -231,14 +231,19 @@ impl Director {
 
     /// When something has to happen next.
     pub fn next_due(&self) -> Option<Instant> {
+        Some(self.due())
+    }
+
+    /// The same. There is always such a time, because every phase ends.
+    #[inline]
+    pub(super) fn due(&self) -> Instant {
         if !self.started {
-            return Some(Instant::ZERO);
+            return Instant::ZERO;
         }
         let (plan, presence) = (self.plan.next_due(), self.presence.next_due());
-        [Some(self.phase().1), self.until, self.next_look, plan, presence, self.workload.next_due()]
-            .into_iter()
-            .flatten()
-            .min()
+        [self.until, self.next_look, plan, presence, self.workload.next_due()]
+            .iter()
+            .fold(self.phase().1, |due, other| due.min(other.unwrap_or(Instant::FOREVER)))
     }
 
     /// What the world has to do at `now`, in order.

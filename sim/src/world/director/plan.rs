@@ -140,6 +140,7 @@ impl Plan {
     }
 
     /// When something is due next.
+    #[inline]
     pub fn next_due(&self) -> Option<Instant> {
         self.agenda.first_key_value().map(|((due, _), _)| *due)
     }

@@ -49,6 +49,7 @@ impl Presence {
         }
     }
 
+    #[inline]
     pub(super) fn next_due(&self) -> Option<Instant> {
         self.agenda.front().map(|(due, _)| *due)
     }

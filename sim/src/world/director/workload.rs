@@ -231,6 +231,7 @@ impl Workload {
     }
 
     /// When the next command or the next late process is due at the earliest.
+    #[inline]
     pub fn next_due(&self) -> Option<Instant> {
         let command = self.agenda.peek().map(|Reverse((due, _))| *due);
         trial_model::time::earliest(command, self.late.last().map(|(due, _)| *due))

@@ -161,6 +161,7 @@ impl Disk {
     }
 
     /// When `advance` must be called next.
+    #[inline]
     pub fn next_due(&self) -> Option<Instant> {
         self.due.peek().map(|Reverse((at, ..))| *at)
     }

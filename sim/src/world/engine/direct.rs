@@ -26,19 +26,10 @@ impl Nodes {
     /// Lets the nodes take their steps in the instant that has begun.
     #[inline]
     pub(in crate::world) fn step(&mut self, world: &mut World) {
+        if world.has_other_processes() {
+            self.replace_processes(world);
+        }
         let Nodes { nodes, effects } = self;
-        for index in world.take_ended_nodes() {
-            // A process that ends in the instant of its start has no node yet.
-            if let Some(node) = nodes.get_mut(index) {
-                *node = None;
-            }
-        }
-        for (index, node) in world.take_starts() {
-            if nodes.len() <= index {
-                nodes.resize_with(index + 1, || None);
-            }
-            nodes[index] = Some(node);
-        }
         let ready = world.take_ready();
         for &index in &ready {
             while let Some(node) = nodes.get_mut(index).and_then(Option::as_mut)
@@ -52,5 +43,22 @@ impl Nodes {
             }
         }
         world.put_back_ready(ready);
+    }
+
+    #[cold]
+    fn replace_processes(&mut self, world: &mut World) {
+        let nodes = &mut self.nodes;
+        for index in world.take_ended_nodes() {
+            // A process that ends in the instant of its start has no node yet.
+            if let Some(node) = nodes.get_mut(index) {
+                *node = None;
+            }
+        }
+        for (index, node) in world.take_starts() {
+            if nodes.len() <= index {
+                nodes.resize_with(index + 1, || None);
+            }
+            nodes[index] = Some(node);
+        }
     }
 }

@@ -223,6 +223,7 @@ impl Network {
     }
 
     /// When `advance` must be called next.
+    #[inline]
     pub fn next_due(&self) -> Option<Instant> {
         self.queue.next_due()
     }
@@ -230,6 +231,12 @@ impl Network {
     /// Processes everything that is due up to `now`, and appends the inputs for nodes to `deliveries`: ordered by
     /// time, then by receiver. Inputs from one peer to one receiver are ordered by `nth`.
     pub fn advance(&mut self, now: Instant, deliveries: &mut Vec<Delivery>) {
+        self.deliver(now, |delivery| deliveries.push(delivery));
+    }
+
+    /// The same, but passes each input to `take`.
+    #[inline]
+    pub(super) fn deliver(&mut self, now: Instant, mut take: impl FnMut(Delivery)) {
         while let Some(Due { at, owner, origin, what }) = self.queue.pop_due(now) {
             let me = self.place(owner);
             let power = self.machines[me].power;
@@ -253,7 +260,7 @@ impl Network {
             };
             if let Some(input) = input {
                 link.inputs += 1;
-                deliveries.push(Delivery { at, to: owner, from, nth: link.inputs, input });
+                take(Delivery { at, to: owner, from, nth: link.inputs, input });
             }
         }
     }

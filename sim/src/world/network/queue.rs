@@ -131,6 +131,7 @@ pub(super) struct Queue {
 
 impl Queue {
     /// Schedules `what` for `owner` at `at`. `nth` is the count of what `origin` has created.
+    #[inline]
     pub(super) fn push(&mut self, at: Instant, owner: NodeId, origin: NodeId, nth: u64, what: Occurrence) {
         let slot = match self.free.pop() {
             Some(slot) => {
@@ -145,10 +146,12 @@ impl Queue {
         self.heap.push(Reverse((Key::new(at, owner, origin, nth), slot)));
     }
 
+    #[inline]
     pub(super) fn next_due(&self) -> Option<Instant> {
         self.heap.peek().map(|Reverse((key, _))| key.at())
     }
 
+    #[inline]
     pub(super) fn pop_due(&mut self, now: Instant) -> Option<Due> {
         if self.next_due()? > now {
             return None;

@@ -3,7 +3,7 @@
 //! The measurement is a trace reader. A run without one pays nothing.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -13,6 +13,7 @@ use trial_model::{
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeRole, Offset, TopicPartition},
 };
+use trial_sim::judge::mirror::Lookup;
 use trial_sim::trace::{
     Reader, Step, is_chatter, is_echo,
     names::RunNames,
@@ -93,9 +94,9 @@ struct CoverageReader {
     faults: BTreeMap<String, u32>,
     seen: Arc<Mutex<Coverage>>,
     /// When each feature was first seen, and the event that showed it.
-    reached: HashMap<u64, (Instant, Option<(EventKind, u32)>)>,
+    reached: Lookup<u64, (Instant, Option<(EventKind, u32)>)>,
     landmarks: Landmarks,
-    counts: BTreeMap<EventKind, u32>,
+    counts: Lookup<EventKind, u32>,
     /// The last event of each node. Very frequent events (`is_chatter`) do not count.
     of_node: BTreeMap<NodeId, u64>,
     /// The last event about each partition, and the node that emitted it. Very frequent events do not count.
@@ -104,7 +105,7 @@ struct CoverageReader {
     /// The brokers that consider themselves leader of a partition.
     leading: BTreeMap<TopicPartition, BTreeMap<NodeId, LeaderEpoch>>,
     /// The last known end of each replica's log, and whether the log was truncated since its last append.
-    logs: BTreeMap<(TopicPartition, NodeId), (Offset, bool)>,
+    logs: Lookup<(TopicPartition, NodeId), (Offset, bool)>,
     /// How each node last stopped.
     died: BTreeMap<NodeId, Stop>,
     down: BTreeSet<NodeId>,
