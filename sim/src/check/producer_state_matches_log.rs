@@ -1,9 +1,9 @@
 //! Are the sequence numbers of every producer in the log without gaps or repetitions? (`WB-Producer`)
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{
-    event::{Event, EventKind},
+    event::{Event, EventKind, ReplicaRole},
     log::batch::ProducerStamp,
     time::Instant,
     units::{NodeId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition},
@@ -11,6 +11,7 @@ use trial_model::{
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 use crate::judge::mirror::{LoggedBatch, Lookup, Partition};
+use crate::world::clock::EPOCH;
 
 pub(super) const INFO: CheckInfo = safety(
     "producer_state_matches_log",
@@ -18,11 +19,15 @@ pub(super) const INFO: CheckInfo = safety(
     "In the committed log the sequence numbers of a producer epoch have no gaps and no repetitions (KIP-98).",
 );
 
+/// Kafka's default of `producer.id.expiration.ms`.
+const NEVER: Duration = Duration::from_secs(86_400);
+
 #[derive(Clone, Copy)]
 struct LastBatch {
     epoch: ProducerEpoch,
     next: Sequence,
     end: Offset,
+    /// The batch's timestamp, from which its producer expires. A batch may be committed long after it.
     at: Instant,
     /// Whether this part of the log was already compacted when the batch was committed. Batches around it may then be
     /// missing.
@@ -37,6 +42,8 @@ struct LastBatch {
 #[derive(Default)]
 struct ProducerStateMatchesLog {
     partitions: Lookup<TopicPartition, (usize, BTreeMap<ProducerId, LastBatch>)>,
+    /// The timestamps of batches that are not committed yet, by their CRC. Empty if no producer can expire.
+    stamped: Lookup<u32, Instant>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -47,12 +54,27 @@ impl Check for ProducerStateMatchesLog {
     fn hears(&self) -> Hears {
         Hears {
             // A leader that begins with a higher high watermark than the last one commits records, too.
-            after: &[EventKind::HighWatermarkAdvanced, EventKind::LeaderStarted, EventKind::LogCleaned],
+            after: &[
+                EventKind::HighWatermarkAdvanced,
+                EventKind::LeaderStarted,
+                EventKind::LogCleaned,
+                EventKind::Appended,
+            ],
             ..Hears::default()
         }
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        if let Event::Appended { role, producer, crc, max_timestamp, .. } = event {
+            if *role == ReplicaRole::Leader
+                && producer.is_some()
+                && scene.setup.patience.producer_expiration < NEVER
+            {
+                let since_start = u64::try_from(max_timestamp.0.saturating_sub(EPOCH.0)).unwrap_or(0);
+                self.stamped.insert(*crc, scene.at.min(Instant::ZERO + Duration::from_millis(since_start)));
+            }
+            return;
+        }
         let Some(partition) = event.partition().and_then(|id| scene.cluster.partition(id)) else { return };
         if let Event::LogCleaned { to, .. } = event {
             return self.cleaned(scene.node, partition, *to);
@@ -94,8 +116,8 @@ impl ProducerStateMatchesLog {
         }
         let next = stamp.base_sequence.plus(entry.end - entry.base);
         let cleaned = entry.base < partition.committed_log.cleaned.max(partition.committed_log.copied);
-        let now =
-            LastBatch { epoch: stamp.epoch, next, end: entry.end, at: scene.at, cleaned, superseded: false };
+        let at = self.stamped.remove(&entry.crc).unwrap_or(scene.at);
+        let now = LastBatch { epoch: stamp.epoch, next, end: entry.end, at, cleaned, superseded: false };
         let Some(last) = producers.insert(stamp.id, now) else { return };
         // A replica rebuilds producer state from records. Once all records of a producer are deleted, a new replica
         // does not know the producer and accepts any sequence number, also a repeated one (KIP-360).
@@ -192,6 +214,18 @@ mod tests {
             let (from, to, why) = (Offset(0), Offset(start), LogStartReason::DeleteRecords);
             bench.say(b(1), Event::LogStartMoved { partition: P, from, to, why });
             commit(&mut bench, 1, 0, 0);
+            assert_eq!(bench.fired(), fired);
+        }
+    }
+
+    /// The batches have the timestamp of the run's start, and are committed much later.
+    #[test]
+    fn a_producer_expires_by_the_timestamp_of_its_batch() {
+        for (committed_after, fired) in [(29, 0), (20, 1)] {
+            let expiration = super::Duration::from_secs(30);
+            let mut bench = Bench::with(INFO.name, |it| it.patience.producer_expiration = expiration).begun();
+            commit(bench.wait(committed_after), 0, 0, 0);
+            commit(bench.wait(2), 1, 1, 2);
             assert_eq!(bench.fired(), fired);
         }
     }
