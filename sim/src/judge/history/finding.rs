@@ -152,7 +152,7 @@ impl History {
     /// Finds a record with this value that was sent to another topic with the same name. A producer that knows its
     /// topic by name sends again to the new id. Records that were acknowledged or failed are not sent again. But before
     /// `transaction.version` 2 a transactional producer names only the topic, and does not know which one has acknowledged
-    /// the record.
+    /// the record. And its first attempt may arrive at the new topic after the old one has acknowledged the second.
     pub(super) fn find_in_namesakes(
         &mut self,
         id: TopicPartition,
@@ -164,9 +164,15 @@ impl History {
             let at = self.valued(topic, value)?;
             let sent = &self.records[at as usize];
             let open = matches!(sent.outcome, SendOutcome::InFlight | SendOutcome::Unknown);
-            let open = open || (sent.transaction.is_some() && sent.acked_at == Some(offset));
+            let is_newer = topic < id.topic && sent.outcome == SendOutcome::Acked;
+            let open = open || (sent.transaction.is_some() && (sent.acked_at == Some(offset) || is_newer));
             (open && self.are_namesakes(id, self.partitions[sent.place as usize].id)).then_some(at)
         })?;
+        let sent = &mut self.records[at as usize];
+        if sent.outcome == SendOutcome::Acked && sent.acked_at != Some(offset) {
+            // The acknowledgement says nothing about the new topic.
+            (sent.outcome, sent.acked_at) = (SendOutcome::Unknown, None);
+        }
         self.follow(at, id);
         Some(at)
     }
