@@ -82,12 +82,19 @@ const GROUPS: Checks = &[
     "commits_are_fenced",
     "committed_offsets_are_kept",
     "fenced_members_were_replaced",
+    "members_leave_for_a_reason",
+    "only_unused_offsets_expire",
     "coordinators_are_there",
     "groups_become_stable",
 ];
 /// Clients that wait for ever.
-const CLIENTS: Checks =
-    &["writes_complete", "writes_are_available", "clients_recover", "clients_make_progress"];
+const CLIENTS: Checks = &[
+    "writes_complete",
+    "writes_are_available",
+    "planned_operations_are_brief",
+    "clients_recover",
+    "clients_make_progress",
+];
 
 /// The checks of damage to a log or to the metadata. Coordinators keep their state in logs, so every promise can break
 /// afterwards, and nodes may panic.
@@ -116,9 +123,17 @@ const DAMAGE: Checks = &[
     "brokers_obey_newest_controller",
 ];
 
+/// What the servers of ZooKeeper promise by themselves.
+const ZOOKEEPER: Checks = &["zookeeper_has_one_history", "zookeeper_commits_are_durable"];
+
 /// Whether a check asks for something to happen once the faults are over.
 pub fn is_liveness(check: &str) -> bool {
     CATALOGUE.iter().any(|it| it.name == check && it.kind == Kind::Liveness)
+}
+
+/// Whether a check sees only what comes of a bug in the end: a panic, a wait, or what an application gets.
+pub fn is_far_from_cause(check: &str) -> bool {
+    check == "no_panics" || is_liveness(check) || RECORDS.contains(&check) || READING.contains(&check)
 }
 
 /// Whether the promise of `later` can break because that of `earlier` is broken, with no other broken promise in between.
@@ -126,7 +141,10 @@ pub fn can_follow(earlier: &str, later: &str) -> bool {
     if is_liveness(earlier) {
         let place = |check: &str| CATALOGUE.iter().position(|it| it.name == check);
         let waits = is_liveness(later) && place(earlier) <= place(later);
-        return waits || ["acked_records_are_read", "groups_process_every_record"].contains(&later);
+        let of_groups = earlier == "groups_become_stable" && later == "members_leave_for_a_reason";
+        return waits
+            || of_groups
+            || ["acked_records_are_read", "groups_process_every_record"].contains(&later);
     }
     let reach: &[Checks] = match earlier {
         _ if DAMAGE.contains(&earlier) => return true,
@@ -176,6 +194,8 @@ pub fn can_break(mistake: Mistake, check: &str) -> bool {
     let reach: &[Checks] = match mistake {
         // What a user's system needs can be lost in any way.
         _ if CATALOGUE.iter().all(|it| it.name != check) => return true,
+        // No other node can make ZooKeeper break a promise.
+        _ if ZOOKEEPER.contains(&check) && mistake != Noticed => return false,
         EpochStartNotRecorded => &[&["epoch_cache_matches_log", "replicas_agree"]],
         CommittedUnflushed | CommittedEarlierEpochs | VotedTwice => &[QUORUM],
         CampaignedAsObserver | LedWithoutElection => &[QUORUM, &["quorum_roles_are_valid"]],

@@ -15,13 +15,20 @@ use self::faces::FACES;
 use super::fuzz::FinishedRun;
 use crate::explain::{
     is_decision,
-    reach::{can_follow, is_liveness},
+    reach::{can_follow, is_far_from_cause, is_liveness},
 };
 
 /// A kind is rare beside one that has this many times its runs.
 const RARE: u64 = 4;
+/// So few runs cannot show whether an effect is typical of a bug. The effect gets its own bucket when more runs show it.
+const STRAY: u64 = 2;
+
 /// This check fails with any liveness check, and is reported before it.
 const UNREAD: &str = "acked_records_are_read";
+
+/// Wrong decisions that are concluded from what did not happen. Another node's bug can look the same.
+const INFERRED: &[&str] =
+    &["expired-healthy-member", "held-up-shutdown", "left-fenced", "stopped-without-handover"];
 
 /// What the runs of a campaign say about each kind of failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,7 +135,13 @@ impl KindsSeen {
         // Each of its runs shows the other kind, too. That says nothing if many runs do.
         let always = by.checks().any(|check| seen.always_shows(check));
         let many = self.runs / if is_decision(kind) { RARE } else { 2 };
-        if always && is_rare && by.runs() < many {
+        // Two wrong decisions can meet in one run by chance.
+        if always && is_rare && by.runs() < many && (runs > 1 || !is_decision(kind)) {
+            return true;
+        }
+        let follows = |check: &str| by.checks().any(|earlier| can_follow(earlier, check));
+        let is_vague = INFERRED.contains(&kind) || !is_decision(kind) && seen.checks().all(is_far_from_cause);
+        if runs <= STRAY && is_rare && is_vague && seen.checks().all(follows) {
             return true;
         }
         if is_decision(kind) {
@@ -139,10 +152,11 @@ impl KindsSeen {
             let fewest = if is_liveness(check_of(noticed)) { runs.saturating_mul(RARE) } else { *runs };
             check_of(noticed) != UNREAD && by.noticed.get(noticed).is_some_and(|there| *there >= fewest)
         };
-        if (is_decision(other) || kind.contains('/')) && seen.noticed.iter().any(is_explained) {
+        let can_explain =
+            is_decision(other) || kind.contains('/') || seen.checks().all(|it| it == "no_panics");
+        if can_explain && seen.noticed.iter().any(is_explained) {
             return true;
         }
-        let follows = |check: &str| by.checks().any(|earlier| can_follow(earlier, check));
         // A cluster that does not recover is not always in the same state when the run ends.
         let is_stuck = |it: &KindSeen| it.checks().all(|check| is_liveness(check) || check == UNREAD);
         is_rare
@@ -281,6 +295,42 @@ pub(crate) mod tests {
         assert_eq!(same(&[leaderless(), unstable(9)]), NONE);
         // A group does not keep the controllers from electing a leader.
         assert_eq!(same(&[Kind("no-quorum-leader", 1, "quorum_elects_leader", &[]), unstable(20)]), NONE);
+    }
+
+    #[test]
+    fn a_stray_effect_joins_a_bug_that_can_lead_to_it_until_more_runs_show_it() {
+        let damaged = || Kind("metadata-images-differ", 20, "metadata_images_agree", &[]);
+        let fenced = |runs| Kind("broker-stays-fenced", runs, "brokers_are_unfenced", &[]);
+        assert_eq!(same(&[damaged(), fenced(2)]), ["broker-stays-fenced is metadata-images-differ"]);
+        assert_eq!(same(&[damaged(), fenced(3)]), NONE);
+        // A wrong decision is a bug of its own, and a consumer fences no broker.
+        assert_eq!(same(&[damaged(), Kind("kept-directory-untold", 1, "log_moves_end", &[])]), NONE);
+        assert_eq!(same(&[Kind("consumer-goes-back", 20, "reads_never_go_back", &[]), fenced(1)]), NONE);
+    }
+
+    #[test]
+    fn two_wrong_decisions_that_met_once_stay_apart() {
+        let joined = Kind("joined-ended-transaction", 11, "no_hanging_transactions", &[]);
+        let with = &[("no_hanging_transactions", 1)];
+        assert_eq!(
+            same(&[joined, Kind("throttled-in-sync", 1, "only_lagging_replicas_are_throttled", with)]),
+            NONE
+        );
+    }
+
+    #[test]
+    fn a_panic_joins_the_violation_that_comes_before_it_in_most_runs() {
+        let mut seen = campaign(
+            100,
+            &[
+                Kind("appends-before-log-end", 60, "log_offsets_increase", &[]),
+                Kind("run-panicked-shard", 8, "no_panics", &[]),
+            ],
+        );
+        assert!(seen.same(|_| true).is_empty());
+        let before = seen.kinds.get_mut("appends-before-log-end").expect("the campaign has this kind");
+        before.noticed.insert("no_panics/0000".into(), 20);
+        assert_eq!(seen.same(|_| true)["run-panicked-shard"], "appends-before-log-end");
     }
 
     #[test]

@@ -29,7 +29,7 @@ mod queues;
 use std::collections::BTreeMap;
 
 use trial_model::{
-    event::Event,
+    event::{Event, PartitionState},
     time::Instant,
     units::{NodeId, NodeRole, TopicPartition},
 };
@@ -41,7 +41,7 @@ use trial_sim::{
 use self::judged::NoticedEvent;
 pub use self::mistake::Mistake;
 pub(super) use self::search::WrongSearch;
-use super::record::{CausalTrace, StepId};
+use super::record::{CausalTrace, StepId, TraceEntry};
 
 /// A place in a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,6 +89,7 @@ fn choose(
     all: &[Wrong],
 ) -> Option<Wrong> {
     let omitted = loss::lost(record, names, violation)
+        .or_else(|| outcome::proven(record, names, violation))
         .or_else(|| waiting::longest(record, names, violation))
         .or_else(|| omitted::omitted(record, names, violation))
         .or_else(|| operated::wrong(record, violation))
@@ -155,6 +156,28 @@ fn itself(
     let (at, step) = (violation.at, record.entries[entry].step()?);
     let noticed = NoticedEvent { record, names, at, node, step, event, entry, against: None };
     Some(judged::decision(&noticed, violation))
+}
+
+/// The newest committed state of each partition that these events report.
+fn committed_states(entries: &[TraceEntry]) -> BTreeMap<TopicPartition, &PartitionState> {
+    let mut newest = BTreeMap::new();
+    for (_, event) in entries.iter().filter_map(TraceEntry::event) {
+        match event {
+            Event::LeaderElected { partition, state, .. }
+            | Event::IsrShrunk { partition, state, .. }
+            | Event::IsrExpanded { partition, state, .. }
+            | Event::PartitionChanged { partition, state, .. } => {
+                // A controller that starts again reports old records once more.
+                let known: &mut &PartitionState = newest.entry(*partition).or_insert(&**state);
+                if known.partition_epoch < state.partition_epoch {
+                    *known = state;
+                }
+            }
+            Event::TopicDeleted { topic, .. } => newest.retain(|it, _| it.topic != *topic),
+            _ => {}
+        }
+    }
+    newest
 }
 
 /// The offset of the metadata record that an event reports.

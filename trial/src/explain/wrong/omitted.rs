@@ -19,6 +19,9 @@ use super::{
 };
 use crate::report::words::seconds;
 
+/// A leader that has not proposed again within this time has given up.
+const RETRY_WITHIN: std::time::Duration = std::time::Duration::from_secs(5);
+
 pub(super) fn omitted(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Option<Wrong> {
     match violation.check {
         "isr_is_full" | "writes_complete" | "writes_are_available" => {
@@ -29,7 +32,7 @@ pub(super) fn omitted(record: &CausalTrace, names: &RunNames, violation: &Violat
         }
         "brokers_are_unfenced" => registration::unknown(record, names).or_else(|| heartbeat(record, names)),
         "recovery_keeps_flushed" => lost(record, names, violation),
-        "shutdown_completes" => leave(record, names),
+        "shutdown_completes" => leave(record, names, violation.node?),
         "snapshot_covers_log_start" => snapshot(record, names, violation),
         "clients_recover" | "consumers_reach_the_end" => {
             metadata(record, names, violation).or_else(|| records::refused(record, names, violation))
@@ -143,7 +146,13 @@ fn proposal(record: &CausalTrace, names: &RunNames, id: TopicPartition) -> Optio
     let dead = record.entries[nth..].iter().any(
         |entry| matches!(&entry.what, EventSource::Done(WorldEvent::NodeStopped { node: of, .. }) if *of == node),
     );
-    if later || dead {
+    // A leader reports no event when it sends the same proposal again.
+    let failed_at = record.entries[nth].at;
+    let is_proposal =
+        |got: &MessageContent| matches!(got, MessageContent::Proposal { partition, .. } if *partition == id);
+    let resent = record.steps.iter().any(|step| step.at > failed_at && step.got.iter().any(is_proposal));
+    let had_time = record.entries.last().is_some_and(|last| last.at.since(failed_at) >= RETRY_WITHIN);
+    if later || dead || resent || !had_time {
         return None;
     }
     let proposed = record.entries[..nth].iter().rposition(
@@ -248,10 +257,13 @@ fn heartbeat(record: &CausalTrace, names: &RunNames) -> Option<Wrong> {
 }
 
 /// A controller that does not let a broker shut down although it leads no partition any more.
-fn leave(record: &CausalTrace, names: &RunNames) -> Option<Wrong> {
-    let (asked, broker, at) =
+fn leave(record: &CausalTrace, names: &RunNames, broker: NodeId) -> Option<Wrong> {
+    if super::committed_states(&record.entries).values().any(|state| state.leader == Some(broker)) {
+        return None;
+    }
+    let (asked, at) =
         record.entries.iter().enumerate().rev().find_map(|(nth, entry)| match entry.event()?.1 {
-            Event::BrokerLeaving { broker, at, .. } => Some((nth, *broker, *at)),
+            Event::BrokerLeaving { broker: of, at, .. } if *of == broker => Some((nth, *at)),
             _ => None,
         })?;
     // The last metadata record that moved a leadership away from it.

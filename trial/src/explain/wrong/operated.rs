@@ -72,6 +72,9 @@ pub(super) fn wrong(record: &CausalTrace, violation: &Violation) -> Option<Wrong
         let is_by = violation.node.is_none_or(|it| it == node || it.role() != node.role());
         (is_there && is_by).then_some((nth, entry.at, node))
     })?;
+    if !super::unfounded::is_shown(mistake, &record.entries[..nth], violation) {
+        return None;
+    }
     let (what, partition) = (violation.headline.clone(), violation.partition);
     Some(Wrong {
         mistake,

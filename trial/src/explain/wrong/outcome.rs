@@ -26,6 +26,13 @@ pub(in crate::explain) fn place(record: &CausalTrace, violation: &Violation) -> 
     shown(record, violation).map(|shown| shown.nth)
 }
 
+/// A skip that no decision of another node can explain.
+pub(super) fn proven(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Option<Wrong> {
+    let is_skip = violation.finding == Finding::ConsumerSkipsRecord;
+    let was_fetched = is_skip && is_inside_batch(record, violation.partition?, violation.offset?);
+    was_fetched.then(|| wrong(record, names, violation)).flatten()
+}
+
 /// The mistake, in words.
 pub(super) fn wrong(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Option<Wrong> {
     let Shown { nth, node, event, against } = shown(record, violation)?;
@@ -69,6 +76,7 @@ fn shown<'a>(record: &'a CausalTrace, violation: &Violation) -> Option<Shown<'a>
     let (id, offset) = (violation.partition?, violation.offset?);
     match violation.finding {
         Finding::ConsumerSkipsRecord => skipped(record, violation.node?, id, offset),
+        Finding::AckedRecordGone => unread(record, id, offset),
         Finding::SentInOtherOrder => out_of_order(record, violation.node?, id, offset),
         Finding::TwoResults => again(record, id, offset),
         _ => None,
@@ -92,6 +100,28 @@ fn skipped(record: &CausalTrace, reader: NodeId, id: TopicPartition, next: Offse
         }
         None
     })
+}
+
+/// The last reader of a partition, the audit, has passed over a record that the log has.
+fn unread(record: &CausalTrace, id: TopicPartition, missed: Offset) -> Option<Shown<'_>> {
+    let (last_reader, _) =
+        latest_about(record, id).find(|(_, event)| matches!(event, Event::Delivered { .. }))?;
+    skipped(record, last_reader, id, missed).filter(|_| is_inside_batch(record, id, missed))
+}
+
+/// Whether a consumer that got the record before `offset` got this one, too: both are in one batch, which was never compacted.
+fn is_inside_batch(record: &CausalTrace, id: TopicPartition, offset: Offset) -> bool {
+    let base = latest_about(record, id).find_map(|(_, event)| match event {
+        Event::Appended { base, end, .. } if (*base..*end).contains(&offset) => Some(*base),
+        _ => None,
+    });
+    base.is_some_and(|base| base < offset)
+        && !latest_about(record, id).any(|(_, it)| matches!(it, Event::LogCleaned { .. }))
+}
+
+/// The events about a partition, the latest first.
+fn latest_about(record: &CausalTrace, id: TopicPartition) -> impl Iterator<Item = (NodeId, &Event)> {
+    record.entries.iter().rev().filter_map(|it| it.event()).filter(move |(_, it)| it.partition() == Some(id))
 }
 
 /// The append of the record at `late`, which stands behind a record that its producer sent later.

@@ -44,6 +44,8 @@ pub(super) struct Memory {
     followed: BTreeMap<(NodeId, TopicPartition), Told<LeaderEpoch>>,
     /// When a leader last found that a follower's log has diverged.
     diverged: BTreeMap<(NodeId, TopicPartition), Instant>,
+    /// The brokers that have not appended since they shut down in order. A power loss then takes nothing from them.
+    closed: NodeSet,
 }
 
 /// What an event said, and when.
@@ -55,6 +57,9 @@ struct Told<T> {
 
 impl Memory {
     pub(super) fn world(&mut self, event: &WorldEvent) {
+        if let WorldEvent::NodeStopped { node, how: Stop::Halted(HaltReason::Shutdown), .. } = event {
+            self.closed.insert(*node);
+        }
         if let WorldEvent::NodeStopped { node, lost_disk: true, .. } = event {
             self.logs.retain(|(of, _), _| of != node);
         }
@@ -77,8 +82,13 @@ impl Memory {
             Event::ReadServed { partition, replica: true, epoch, reader, .. } if !partition.is_metadata() => {
                 serve(scene, *partition, *epoch, *reader)
             }
-            Event::Recovered { partition, clean: true, .. } => recover(scene, *partition),
+            Event::Recovered { partition, clean: true, .. } if !self.closed.contains(scene.node) => {
+                recover(scene, *partition)
+            }
             Event::Appended { partition, role, base, end, producer, .. } => {
+                if !partition.is_metadata() {
+                    self.closed.remove(scene.node);
+                }
                 self.append(scene, *partition, *role, (*base, *end), *producer)
             }
             Event::DuplicateAnswered { partition, producer, base } => {

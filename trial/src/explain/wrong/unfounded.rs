@@ -1,9 +1,10 @@
 //! Steps that are lawful only with a reason, and had none: an expiry, a reset, the end of a broker.
 
 use trial_model::event::{BrokerState, Event};
-use trial_sim::check::Finding;
+use trial_sim::check::{Finding, Violation};
 
-use super::{Mistake, operated::Rule};
+use super::{Mistake, committed_states, operated::Rule};
+use crate::explain::record::TraceEntry;
 
 pub(super) fn rule(finding: Finding) -> Option<Rule> {
     Some(match finding {
@@ -42,4 +43,15 @@ pub(super) fn rule(finding: Finding) -> Option<Rule> {
         ),
         _ => return None,
     })
+}
+
+/// Whether the events `before` a step show that it broke its rule. Writes also wait if the broker did leave the ISR.
+pub(super) fn is_shown(mistake: Mistake, before: &[TraceEntry], violation: &Violation) -> bool {
+    match (mistake, violation.partition, violation.node) {
+        (Mistake::StoppedWithoutHandover, Some(id), Some(broker)) => {
+            committed_states(before).get(&id).is_some_and(|state| state.isr.contains(broker))
+        }
+        (Mistake::StoppedWithoutHandover, ..) => false,
+        _ => true,
+    }
 }

@@ -422,10 +422,17 @@ fn record_failure(
     of_kind.times += 1;
     // Among runs with equally many faults, the first of the series is kept. The order in which runs end is
     // random.
-    if (here.faults(), here.index) < (of_kind.best.faults(), of_kind.best.index) {
+    if rank(&here, failure) < rank(&of_kind.best, &of_kind.failure) {
         of_kind.best = here;
         of_kind.failure = failure.clone();
     }
+}
+
+/// Orders the runs of a bucket. Any bug can leave records unread, so such a run may show another one besides.
+fn rank(run: &BestRun, failure: &Failure) -> (bool, usize, u64) {
+    let is_vague =
+        matches!(failure, Failure::Broken { signature, .. } if signature.check() == "acked_records_are_read");
+    (is_vague, run.faults(), run.index)
 }
 
 #[cfg(test)]

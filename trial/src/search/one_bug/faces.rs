@@ -36,6 +36,15 @@ pub const FACES: &[Faces] = &[
         ],
     },
     Faces { causes: &[], effects: &["no-active-controller", "no-quorum-leader"] },
+    // A node leads the quorum that no majority has elected.
+    Faces {
+        causes: &["campaigned-as-observer", "led-without-election", "voted-twice"],
+        effects: &["elected-by-minority", "leader-was-no-candidate", "two-quorum-leaders"],
+    },
+    Faces {
+        causes: &["campaigned-as-observer", "led-without-election"],
+        effects: &["two-records-in-one-epoch"],
+    },
     // A broker does not get its metadata.
     Faces {
         causes: &[],
@@ -45,14 +54,24 @@ pub const FACES: &[Faces] = &[
             "brokers-behind",
             "left-fenced",
             "still-shutting-down",
+            "voter-behind",
         ],
     },
+    // The controller's picture of a broker is out of date.
+    Faces {
+        causes: &["deposed-controller-writes", "kept-leader-after-unclean-shutdown"],
+        effects: &["leader-fenced"],
+    },
+    Faces { causes: &["deposed-controller-writes"], effects: &["added-fenced-broker"] },
+    Faces { causes: &["kept-old-registration"], effects: &["missed-restart"] },
+    Faces { causes: &["kept-fenced-in-isr"], effects: &["fenced-in-sync", "last-in-sync-fenced"] },
     // A partition takes no writes.
     Faces {
         causes: &[],
         effects: &[
             "audit-cannot-write",
             "audit-finds-no-leader",
+            "handover-stalls-writes",
             "healthy-partition-unwritable",
             "leader-does-not-lead",
             "no-leader-elected",
@@ -85,25 +104,47 @@ pub const FACES: &[Faces] = &[
             "proposed-lagging-replica",
         ],
     },
+    // A leader forgets a proposal that the controller may have accepted.
+    Faces { causes: &["two-isr-proposals"], effects: &["committed-without-waiting"] },
+    // A replica that was moved away goes on with its work.
+    Faces { causes: &["kept-moved-replica"], effects: &["appended-when-deposed"] },
+    Faces { causes: &["kept-moved-replica"], effects: &["left-log-move"] },
     Faces {
         causes: &["truncated-committed"],
         effects: &["truncates-below-own-high-watermark", "truncates-committed"],
     },
+    Faces { causes: &["truncated-committed"], effects: &["appended-after-other-records"] },
     Faces { causes: &["reported-as-durable", "recovered-as-flushed"], effects: &["flushed-records-gone"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["snapshot-missing", "snapshot-unreadable"] },
+    Faces { causes: &["snapshot-not-durable"], effects: &["metadata-images-differ"] },
     // A retry is not recognised.
     Faces {
         causes: &["appended-twice", "renumbered-appended", "sent-without-sequence"],
-        effects: &["appended-out-of-order", "record-read-twice", "sent-in-other-order", "sequence-repeated"],
+        effects: &[
+            "appended-out-of-order",
+            "record-read-twice",
+            "sent-in-other-order",
+            "sequence-repeated",
+            "sequence-skipped",
+            "batch-of-old-producer-epoch",
+            "producer-epoch-begins-in-middle",
+        ],
     },
     // A batch has other records than when it was first sent.
     Faces {
         causes: &["reused-sequence"],
         effects: &["reads-failed-record", "reads-record-never-sent", "reads-record-of-other-partition"],
     },
+    Faces { causes: &["reused-sequence"], effects: &["sent-before-answer"] },
+    Faces { causes: &["answered-wrong-offset"], effects: &["acked-elsewhere", "two-records-acked"] },
+    // A member reads a partition that it has given up.
+    Faces { causes: &[], effects: &["reads-after-last-commit", "two-owners"] },
     // A consumer passes over records, and its group commits offsets behind them.
     Faces { causes: &[], effects: &["commits-too-early", "record-never-processed", "skipped-records"] },
-    Faces { causes: &[], effects: &["consumer-stands-still", "did-not-read", "reads-nothing"] },
+    Faces {
+        causes: &[],
+        effects: &["acked-record-unread", "consumer-stands-still", "did-not-read", "reads-nothing"],
+    },
     // A member commits an offset that is not its position.
     Faces { causes: &[], effects: &["commits-too-early", "committed-offset-goes-back"] },
     // A coordinator forgets a part of its log.
@@ -113,6 +154,8 @@ pub const FACES: &[Faces] = &[
             "committed-offset-differs",
             "committed-offset-forgotten",
             "coordinator-differs-from-log",
+            "expired-used-offset",
+            "fenced-by-itself",
             "group-generation-goes-back",
             "member-generation-goes-back",
         ],
@@ -147,6 +190,10 @@ pub const FACES: &[Faces] = &[
         causes: &["aborted-without-fencing", "completed-open-transaction", "raised-epoch-in-transaction"],
         effects: &["ended-other-transaction", "joined-ended-transaction"],
     },
+    Faces {
+        causes: &["aborted-without-fencing", "raised-epoch-in-transaction"],
+        effects: &["committed-incomplete"],
+    },
     // An application reads what a transaction has not committed.
     Faces {
         causes: &["accepted-former-member", "served-open-transaction", "told-unstable-offset"],
@@ -156,6 +203,8 @@ pub const FACES: &[Faces] = &[
         causes: &["served-open-transaction"],
         effects: &["reads-aborted-record", "reads-uncommitted-record"],
     },
+    // No marker ends a transaction that the coordinator does not know.
+    Faces { causes: &["joined-ended-transaction"], effects: &["left-transaction-open"] },
     // A coordinator does not go on with a transaction.
     Faces { causes: &[], effects: &["left-transaction-open", "producer-stuck"] },
 ];
