@@ -732,6 +732,12 @@ museum! {
     /// A mutant: a consumer that is closed commits at once, while the application still processes records.
     CloseCommitsUnprocessed = "close-commits-unprocessed", "none: a mutant", "commits_follow_processing",
         "records are committed and never processed";
+    /// A mutant: the producer's sender thread loses a wake-up that comes just before it sleeps.
+    SenderMissesWakeup = "sender-misses-wakeup", "none: a mutant", "writes_are_available",
+        "the last records are never sent";
+    /// A mutant: the heartbeat thread is switched on just before it sleeps, and does not notice.
+    HeartbeatThreadMissesWakeup = "heartbeat-thread-misses-wakeup", "none: a mutant", "members_leave_for_a_reason",
+        "the session of a healthy member expires";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

@@ -2,8 +2,9 @@
 //!
 //! `cluster_view` knows the brokers and the leaders, `in_flight` has the connections and the requests without
 //! a response, `backoff` computes the waiting time after a failure, and `pattern` matches topic names with
-//! regular expressions.
+//! regular expressions. `background` is the thread beside the application's.
 
+pub mod background;
 pub mod backoff;
 pub mod in_flight;
 pub mod pattern;

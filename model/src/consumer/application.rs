@@ -72,6 +72,16 @@ impl PollLoop {
         self.state == ApplicationState::Polling
     }
 
+    /// Whether the application is in no call of the consumer.
+    pub fn is_elsewhere(&self) -> bool {
+        matches!(self.state, ApplicationState::Working(_) | ApplicationState::Away)
+    }
+
+    /// When the application will have processed its records.
+    pub fn works_until(&self) -> Option<Instant> {
+        if let ApplicationState::Working(until) = self.state { Some(until) } else { None }
+    }
+
     /// Adds records that a poll returns.
     pub fn add_records(&mut self, partition: TopicPartition, from: Offset, to: Offset, records: u32) {
         self.given.push((partition, from, to));

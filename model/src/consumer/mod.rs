@@ -20,6 +20,7 @@
 //! - `zookeeper`: members without a coordinator, as in Kafka 0.8 (`group.protocol=zookeeper`).
 //! - `committing` and `committed`: OffsetCommit and OffsetFetch.
 //! - `processing`: for applications that commit their offsets together with their output.
+//! - `stalled`: the application alone, while the background thread stands still.
 
 pub mod positions;
 mod lookups;
@@ -34,6 +35,7 @@ mod application;
 mod committing;
 mod committed;
 mod processing;
+mod stalled;
 pub mod classic;
 mod modern;
 mod zookeeper;
@@ -49,6 +51,7 @@ use smallvec::SmallVec;
 use crate::{
     client::{
         NamedPartition,
+        background::BackgroundThread,
         backoff::Backoff,
         cluster_view::{ClusterView, TopicIndex},
         in_flight::InFlight,
@@ -154,6 +157,7 @@ pub struct Consumer {
     group: Option<group::Group>,
     /// What a processor needs to know beside the events. `None` for other applications.
     notes: Option<processing::Notes>,
+    background: BackgroundThread,
 }
 
 impl Consumer {
@@ -193,6 +197,7 @@ impl Consumer {
             next_in_turn: FlatMap::new(),
             reconnects_at: None,
             notes: None,
+            background: BackgroundThread::default(),
             config,
         }
     }
@@ -422,6 +427,46 @@ impl Consumer {
         }
     }
 
+    #[inline]
+    fn handle(&mut self, now: Now, input: Input, effects: &mut Effects) {
+        match input {
+            Input::Told(command) => self.on_command(now, *command, effects),
+            Input::Response { from, channel: Channel::MAIN, correlation, response } => {
+                if let Some(asked) = self.net.answered(from, correlation) {
+                    let response = self.net.obey(now.monotonic, from, *response);
+                    self.on_response(now, from, asked, response, effects);
+                }
+            }
+            Input::Disconnected { peer, channel: Channel::MAIN, .. } => {
+                self.disconnected(now, peer, effects);
+            }
+            Input::Response { from, channel: Channel::GROUP, correlation, response } => {
+                if let Some(group) = &mut self.group
+                    && let Some(sent) = group.net.answered(from, correlation)
+                {
+                    let response = group.net.obey(now.monotonic, from, *response);
+                    self.group_answered(now, sent, response, effects);
+                }
+            }
+            Input::Disconnected { peer, channel: Channel::GROUP, .. } => {
+                self.group_disconnected(now, peer, effects);
+            }
+            Input::Response { from, channel: Channel::ZOOKEEPER, correlation, response } => {
+                if let (Some(own), Response::ZooKeeper(it)) =
+                    (self.group.as_mut().and_then(|it| it.zookeeper()), *response)
+                {
+                    own.client.on_response(now.monotonic, from, correlation, it, effects);
+                }
+            }
+            Input::Disconnected { peer, channel: Channel::ZOOKEEPER, .. } => {
+                if let Some(own) = self.group.as_mut().and_then(|it| it.zookeeper()) {
+                    own.client.on_disconnected(now.monotonic, peer, effects);
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// The end of every step: handles what is due, and sends the requests that are possible now.
     fn make_progress(&mut self, now: Now, effects: &mut Effects) {
         while let Some((peer, lost)) = self.net.time_out(now.monotonic, effects) {
@@ -464,46 +509,17 @@ impl Consumer {
 
 impl Machine for Consumer {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
-        match input {
-            Input::Told(command) => self.on_command(now, *command, effects),
-            Input::Response { from, channel: Channel::MAIN, correlation, response } => {
-                if let Some(asked) = self.net.answered(from, correlation) {
-                    let response = self.net.obey(now.monotonic, from, *response);
-                    self.on_response(now, from, asked, response, effects);
-                }
-            }
-            Input::Disconnected { peer, channel: Channel::MAIN, .. } => {
-                self.disconnected(now, peer, effects);
-            }
-            Input::Response { from, channel: Channel::GROUP, correlation, response } => {
-                if let Some(group) = &mut self.group
-                    && let Some(sent) = group.net.answered(from, correlation)
-                {
-                    let response = group.net.obey(now.monotonic, from, *response);
-                    self.group_answered(now, sent, response, effects);
-                }
-            }
-            Input::Disconnected { peer, channel: Channel::GROUP, .. } => {
-                self.group_disconnected(now, peer, effects);
-            }
-            Input::Response { from, channel: Channel::ZOOKEEPER, correlation, response } => {
-                if let (Some(own), Response::ZooKeeper(it)) =
-                    (self.group.as_mut().and_then(|it| it.zookeeper()), *response)
-                {
-                    own.client.on_response(now.monotonic, from, correlation, it, effects);
-                }
-            }
-            Input::Disconnected { peer, channel: Channel::ZOOKEEPER, .. } => {
-                if let Some(own) = self.group.as_mut().and_then(|it| it.zookeeper()) {
-                    own.client.on_disconnected(now.monotonic, peer, effects);
-                }
-            }
-            _ => {}
+        if self.background.matters_for(&input) {
+            return self.step_apart(now, input, effects);
         }
+        self.handle(now, input, effects);
         self.make_progress(now, effects);
     }
 
     fn deadline(&self) -> Option<Instant> {
+        if self.is_unattended() {
+            return self.group.as_ref().and_then(|group| group.poll_loop.works_until());
+        }
         let group = self.group.as_ref();
         let of_group = group.map(|group| earliest(group.net.deadline(), group.wakes));
         [self.view.deadline(), self.net.deadline(), self.backing_off.next(), self.polls_at]

@@ -5,6 +5,7 @@ mod joining;
 mod leaving;
 mod commits;
 mod applications;
+mod stalled;
 #[cfg(feature = "museum")]
 mod museum;
 

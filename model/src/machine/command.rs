@@ -120,6 +120,8 @@ pub enum NodeCommand {
     Relayed(Relayed),
     /// Producer: ask for the metadata of these topics with one request. A send would ask for one topic, and wait.
     LookUp(Vec<TopicName>),
+    /// Client: its background thread stands still from now on (`true`), or goes on.
+    StallThread(bool),
 }
 
 impl NodeCommand {

@@ -403,6 +403,10 @@ impl Machine for Processor {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
             Input::Told(command) if *command == NodeCommand::Shutdown => self.closing = true,
+            Input::Told(ref command) if matches!(**command, NodeCommand::StallThread(_)) => {
+                self.read(now, input.clone(), effects);
+                self.write(now, input, effects);
+            }
             Input::Response { from, channel: Channel::OUTPUT, correlation, response } => {
                 let channel = Channel::MAIN;
                 self.write(now, Input::Response { from, channel, correlation, response }, effects);

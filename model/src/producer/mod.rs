@@ -3,7 +3,7 @@
 //! Files in reading order: `partitioner` chooses a partition. `accumulator` collects records into batches.
 //! `sender` sends batches to the leaders. `outcome` handles responses: success, retry or failure.
 //! `idempotence` numbers the batches, so that brokers recognise repetitions. `transactions` makes the records of several
-//! partitions count together, or not at all.
+//! partitions count together, or not at all. `stalled` has the application alone, while the sender thread stands still.
 
 pub mod partitioner;
 pub mod accumulator;
@@ -11,6 +11,7 @@ pub mod idempotence;
 mod sender;
 mod outcome;
 mod transactions;
+mod stalled;
 
 use alloc::{collections::VecDeque, format, vec::Vec};
 
@@ -25,6 +26,7 @@ use transactions::{TransactionRequest, Transactions};
 
 use crate::{
     client::{
+        background::BackgroundThread,
         backoff::Backoff,
         cluster_view::{ClusterView, TopicIndex},
         in_flight::InFlight,
@@ -111,6 +113,7 @@ pub struct Producer {
     backoff_ends: Option<Instant>,
     /// The transactions, if there is a `transactional.id`.
     transactions: Option<Transactions>,
+    sender: BackgroundThread,
 }
 
 impl Producer {
@@ -153,6 +156,7 @@ impl Producer {
             flush_up_to: None,
             closing: false,
             backoff_ends: None,
+            sender: BackgroundThread::default(),
             config,
         }
     }
@@ -417,6 +421,23 @@ impl Producer {
         effects.note(Event::ProducerEpochRaised { id: identity.id, epoch: identity.epoch });
     }
 
+    #[inline]
+    fn handle(&mut self, now: Now, input: Input, effects: &mut Effects) {
+        match input {
+            Input::Told(command) => self.on_command(now, *command, effects),
+            Input::Response { from, channel: Channel::MAIN, correlation, response } => {
+                if let Some(purpose) = self.net.answered(from, correlation) {
+                    let response = self.net.obey(now.monotonic, from, *response);
+                    self.on_response(now, purpose, response, effects);
+                }
+            }
+            Input::Disconnected { peer, channel: Channel::MAIN, .. } => {
+                self.disconnected(now, peer, effects);
+            }
+            _ => {}
+        }
+    }
+
     /// Ends every step: handles expired timers, and sends everything that can be sent.
     fn finish_step(&mut self, now: Now, effects: &mut Effects) {
         while let Some((_, lost)) = self.net.time_out(now.monotonic, effects) {
@@ -460,23 +481,17 @@ fn fail(record: &NewRecord, error: ErrorCode, effects: &mut Effects) {
 
 impl Machine for Producer {
     fn step(&mut self, now: Now, input: Input, effects: &mut Effects) {
-        match input {
-            Input::Told(command) => self.on_command(now, *command, effects),
-            Input::Response { from, channel: Channel::MAIN, correlation, response } => {
-                if let Some(purpose) = self.net.answered(from, correlation) {
-                    let response = self.net.obey(now.monotonic, from, *response);
-                    self.on_response(now, purpose, response, effects);
-                }
-            }
-            Input::Disconnected { peer, channel: Channel::MAIN, .. } => {
-                self.disconnected(now, peer, effects);
-            }
-            _ => {}
+        if self.sender.matters_for(&input) || self.sender.oversleeps {
+            return self.step_apart(now, input, effects);
         }
+        self.handle(now, input, effects);
         self.finish_step(now, effects);
     }
 
     fn deadline(&self) -> Option<Instant> {
+        if self.sender.is_stalled() || self.sender.oversleeps {
+            return self.application_deadline();
+        }
         let delivery =
             self.accumulator.oldest().map(|oldest| oldest.created + self.config.delivery_timeout_ms);
         let blocked = self.blocked_until();

@@ -3,6 +3,7 @@
 mod blocking;
 mod chaos;
 mod levels;
+mod stalled;
 mod transactions;
 
 use alloc::{format, string::String, vec, vec::Vec};

@@ -310,6 +310,8 @@ pub struct JudgeSetup {
     pub stops: BTreeSet<String>,
     /// The ids of those that are orderly shutdowns.
     pub shutdowns: BTreeSet<String>,
+    /// The ids of the faults that stall a client's thread for a moment, as every busy machine does. They excuse nothing.
+    pub hiccups: BTreeSet<String>,
     /// Checks to leave out.
     pub except: BTreeSet<String>,
     /// The time limits.

@@ -1,14 +1,23 @@
 //! How long may a planned operation hold a client up, in a cluster without any other trouble?
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{config::GroupProtocolChoice, node::Role, units::NodeId};
 
 use super::{AllNodes, broker_config};
 use crate::scenario::{
     Scenario,
-    file::{Actor, ConsumerAction},
+    file::{Action, Actor, ConsumerAction, Fault},
 };
+
+/// The ids of the faults that stall a client's thread for at most 20 ms, and for at most a second in all.
+pub(super) fn hiccups(scenario: &Scenario) -> BTreeSet<String> {
+    let is_hiccup = |fault: &&Fault| {
+        let is_brief = fault.lasts.is_some_and(|it| it.0 <= Duration::from_millis(20));
+        matches!(fault.act, Action::StallThread(_)) && is_brief && fault.times.unwrap_or(1) <= 50
+    };
+    scenario.faults.iter().filter(is_hiccup).map(|fault| fault.id.clone()).collect()
+}
 
 /// How long brokers may take to hand a partition over. `answers` is the time for some requests, one after the other.
 /// `None` if the scenario has troubles without any fault, or if a broker does not shut down in a controlled way.

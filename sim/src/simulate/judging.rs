@@ -80,6 +80,7 @@ pub(super) fn judge_setup(
         quota_windows: quota_windows(topology),
         stops: faults_that(scenario, |act| act.about().length == Length::Returns),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),
+        hiccups: super::calm::hiccups(scenario),
         except,
         patience: patience(scenario, &broker, &controller),
         keep: 0,

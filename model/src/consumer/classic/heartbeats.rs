@@ -22,6 +22,9 @@ use crate::{
 impl Consumer {
     /// Sends the next heartbeat, if it is due.
     pub(in crate::consumer) fn send_heartbeat(&mut self, now: Now, effects: &mut Effects) {
+        if self.background.is_stalled() || self.background.oversleeps {
+            return;
+        }
         if self.is_modern() {
             return self.send_modern_heartbeat(now, effects);
         }

@@ -247,6 +247,10 @@ impl Consumer {
         let Some(agreed) = agreed.filter(|_| consistent) else {
             return self.join_failed(now, attempt, ErrorCode::InconsistentGroupProtocol, effects);
         };
+        // BUG(heartbeat-thread-misses-wakeup, none: a mutant): switches the heartbeat thread on without its lock. A thread that
+        // has just found itself switched off then waits until the next join.
+        self.background.oversleeps =
+            self.background.is_stalled() && self.museum.has(Bug::HeartbeatThreadMissesWakeup);
         let leads = response.leader == response.member;
         classic.agreed = Some(agreed);
         classic.leads = leads;

@@ -127,6 +127,13 @@ impl Producer {
         }
     }
 
+    /// Makes the calls that can return without the sender thread.
+    pub(in crate::producer) fn run_application(&mut self, now: Now, effects: &mut Effects) {
+        self.time_out_call(now, effects);
+        self.run_calls(now, effects);
+        self.watch_call(now);
+    }
+
     /// How many calls of the application have not been made.
     fn waiting_calls(&self) -> usize {
         self.transactions.as_ref().map_or(0, |transactions| transactions.calls.len())

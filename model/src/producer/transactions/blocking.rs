@@ -49,7 +49,7 @@ impl Transactions {
     }
 
     /// When the call that the application waits for ends with a `TimeoutException`.
-    pub(super) fn call_deadline(&self) -> Option<Instant> {
+    pub(in crate::producer) fn call_deadline(&self) -> Option<Instant> {
         self.blocking.map(|blocking| blocking.since + self.max_block)
     }
 }

@@ -1,7 +1,7 @@
 //! Whether nothing but planned operations has happened to the cluster so far.
 //!
 //! A planned operation is the orderly shutdown of one server while all others are up, an election on request, or a change of
-//! settings. After any other trouble a client may wait for one of its timeouts, so the calm never returns.
+//! settings. A client's thread may stand still for a moment. After any other trouble a client may wait for one of its timeouts, so the calm never returns.
 
 use trial_model::{
     event::{Event, HaltReason},
@@ -73,6 +73,7 @@ impl Cluster {
     pub(super) fn calm_before(&mut self, now: Instant, event: &WorldEvent) {
         let is_client = |node: NodeId| node.role() == NodeRole::Client;
         match event {
+            WorldEvent::FaultBegan { id, .. } if self.setup.hiccups.contains(id) => {}
             WorldEvent::FaultBegan { nodes: Some(nodes), .. } if nodes.iter().all(is_client) => {
                 for node in nodes.iter() {
                     self.calm.hit.insert(node);

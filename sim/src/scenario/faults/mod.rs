@@ -14,6 +14,7 @@ pub mod shutdown;
 pub mod upgrade;
 pub mod pause;
 pub mod slow_node;
+pub mod stall_thread;
 pub mod cut;
 pub mod heal;
 pub mod drop_messages;
@@ -206,6 +207,8 @@ faults! {
     Pause = 6 "pause",
     /// Slows a process down: each of its steps takes longer.
     SlowNode = 7 "slow_node",
+    /// Stops the background thread of a client, while its application goes on.
+    StallThread = 29 "stall_thread",
     /// Cuts the network between groups of nodes.
     Cut = 8 "cut",
     /// Ends network faults early.

@@ -130,6 +130,7 @@ impl<'a> FaultBuilder<'a> {
                 let by = self.draw(it.by);
                 self.each(|node| (Control::Slow(node, by), Some(Control::Slow(node, Duration::ZERO))));
             }
+            Action::StallThread(it) => self.stall_thread(&it.node),
             Action::ClockJump(it) => {
                 self.choose(&it.node, "jump the clock of");
                 self.what += &format!(" by {}", it.by);
@@ -218,6 +219,13 @@ impl<'a> FaultBuilder<'a> {
                 self.link(&it.from, &it.to, false, vec![LinkFaultKind::ResetAll]);
             }
         }
+    }
+
+    fn stall_thread(&mut self, node: &Selector) {
+        self.choose(node, "stall the background thread of");
+        self.idle_if(false);
+        let tell = |node, begins| Control::Tell(node, NodeCommand::StallThread(begins));
+        self.each(|node| (tell(node, true), Some(tell(node, false))));
     }
 
     fn disk(&mut self, node: &Selector, verb: &str, fault: DiskFault) {

@@ -109,6 +109,7 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
     }
     match &fault.act {
         Action::DamageFile(damage) => check_damage(it, fault, damage, at),
+        Action::StallThread(stall) => needs_client(it, fault, &stall.node, at.key("node")),
         Action::FailDir(fail) => servers::needs_dir(it, &fail.node, &fail.dir, at.key("dir")),
         Action::Upgrade(upgrade) => servers::upgrade(it, upgrade, at),
         _ => {}
@@ -162,6 +163,15 @@ fn disk(it: &mut Checker<'_>, fault: &Fault, selector: &Selector, at: JsonLocati
         return it.report_at(at, title, "a broker or a controller");
     }
     node(it, fault, selector, at);
+}
+
+/// Reports a fault of clients that names no client.
+fn needs_client(it: &mut Checker<'_>, fault: &Fault, selector: &Selector, at: JsonLocation<'_>) {
+    let clients = [Selector::Any(NodeKind::Clients), Selector::All(NodeKind::Clients)];
+    if !matches!(selector, Selector::Client(_) | Selector::Victim(_)) && !clients.contains(selector) {
+        let title = format!("`{}` is a fault of clients; `pause` stops a server", fault.id);
+        it.report_at(at, title, "the name of a client, `any:client` or `all:clients`");
+    }
 }
 
 /// Reports a link that has no node at one end, or the same node at both ends.

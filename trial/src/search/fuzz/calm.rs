@@ -24,6 +24,7 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
         clients.push("m");
     }
     let (mut faults, mut steps) = schedule(&shape, &clients, &mut dice("schedule"));
+    faults.extend(super::stalling::hiccups(&mut dice("threads")));
     // ZooKeeper has no such nodes, and an operator may change the voters.
     if options.zookeeper || options.operators {
         faults.retain(|fault| !fault["do"].to_string().contains("controller"));
@@ -221,7 +222,10 @@ mod tests {
             let (transactions, zookeeper, operators) =
                 (seed.is_multiple_of(2), seed % 10 == 1, seed % 10 == 2);
             let options = DrawOptions { transactions, zookeeper, operators, ..DrawOptions::default() };
-            draw(*seed, options).faults.iter().all(|fault| matches!(fault.act, Action::Shutdown(_)))
+            draw(*seed, options)
+                .faults
+                .iter()
+                .all(|fault| matches!(fault.act, Action::Shutdown(_) | Action::StallThread(_)))
         };
         let planned = (0..seeds).filter(is_planned).count() as u64;
         assert!(planned > seeds / 4 && planned < seeds * 3 / 4, "{planned} of {seeds}");

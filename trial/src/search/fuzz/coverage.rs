@@ -251,11 +251,9 @@ impl CoverageReader {
         }
         let down = (self.down.len() as u64).min(3);
         self.reach(at, which, feature(family::SERVERS_DOWN, [detailed, role, down]));
-        let faults: u32 = self.active.values().fold(0, |all, kind| all | 1 << kind);
-        for fault in 0..32 {
-            if faults & 1 << fault != 0 {
-                self.reach(at, which, feature(family::UNDER_FAULT, [kind as u64, fault, 0]));
-            }
+        for fault in self.active.values() {
+            let feature = feature(family::UNDER_FAULT, [kind as u64, u64::from(*fault), 0]);
+            self.reached.entry(feature).or_insert((at, which));
         }
     }
 

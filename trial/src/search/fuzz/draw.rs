@@ -162,6 +162,7 @@ pub(super) fn with_parts(
     }
     if !only_asked {
         spared::add_faults(&mut scenario, shape, times, &mut Dice::new(seed, "spared"));
+        super::stalling::add_faults(&mut scenario, times, &mut Dice::new(seed, "stalling"));
     }
     let text = scenario.to_string();
     let mut scenario = scenario::load(&text, &[])

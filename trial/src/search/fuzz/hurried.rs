@@ -14,6 +14,7 @@ type Keys = &'static [(&'static str, &'static [u64])];
 const OF_BROKERS: Keys = &[
     ("log.roll.ms", &[300, 2_000]),
     ("log.flush.interval.ms", &[200, 1_000]),
+    ("log.flush.scheduler.interval.ms", &[200, 1_000]),
     ("log.segment.delete.delay.ms", &[100, 1_000]),
     ("log.flush.start.offset.checkpoint.interval.ms", &[100, 1_000]),
     ("producer.id.expiration.check.interval.ms", &[200, 1_000]),

@@ -29,6 +29,7 @@ mod altering;
 mod forgetting;
 mod hurried;
 mod spared;
+mod stalling;
 mod kinds;
 mod faults;
 

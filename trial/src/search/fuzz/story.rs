@@ -330,7 +330,9 @@ mod tests {
         assert!(drawn.iter().all(is_sound));
         // Some clusters have no followers, and then sometimes no valid story.
         // Damaged files and a rack that fails are part of the cluster. So are the troubles of ZooKeeper and of operators.
-        let is_own = |id: &str| !["d", "zk", "op", "rack", "spared"].iter().any(|part| id.starts_with(part));
+        let is_own = |id: &str| {
+            !["d", "zk", "op", "rack", "spared", "stalled"].iter().any(|part| id.starts_with(part))
+        };
         let own = |it: &Scenario| it.faults.iter().filter(|fault| is_own(&fault.id)).count();
         assert!(drawn.iter().all(|it| own(it) <= 5));
         assert!(drawn.iter().filter(|it| own(it) == 0).count() as u64 * 10 < many);
