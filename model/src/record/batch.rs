@@ -6,6 +6,8 @@
 
 use core::hash::{Hash, Hasher};
 
+use alloc::sync::Arc;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -55,9 +57,18 @@ pub struct BatchHeader {
     pub record_count: u32,
 }
 
-/// A record batch whose CRC has been checked.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Batch {
+/// A record batch whose CRC has been checked. Its clones share their memory: a simulated cluster keeps one for each replica.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Batch(Arc<Shared>);
+
+impl core::fmt::Debug for Batch {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Batch").field("header", self.header()).field("records", self.records()).finish()
+    }
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct Shared {
     header: BatchHeader,
     records: Bytes,
 }
@@ -68,9 +79,9 @@ pub type Batches = SmallVec<[Batch; 1]>;
 /// Hashes the offset, the epoch, the size and the CRC. The CRC covers everything else.
 impl Hash for Batch {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        state.write_u64(self.header.base_offset.0);
-        state.write_u64(u64::from(self.header.crc) << 32 | u64::from(self.header.leader_epoch.0));
-        state.write_u64(self.records.len() as u64);
+        state.write_u64(self.0.header.base_offset.0);
+        state.write_u64(u64::from(self.0.header.crc) << 32 | u64::from(self.0.header.leader_epoch.0));
+        state.write_u64(self.0.records.len() as u64);
     }
 }
 
@@ -90,32 +101,32 @@ impl Batch {
 
     /// Puts a header and its records together without a check. Only the codec calls this, with the right CRC.
     pub(super) fn checked(header: BatchHeader, records: Bytes) -> Batch {
-        Batch { header, records }
+        Batch(Arc::new(Shared { header, records }))
     }
 
     /// The header.
     pub fn header(&self) -> &BatchHeader {
-        &self.header
+        &self.0.header
     }
 
     /// The records as on the wire, compressed if the attributes say so.
     pub fn records(&self) -> &Bytes {
-        &self.records
+        &self.0.records
     }
 
     /// The size on the wire and on disk, in bytes.
     pub fn size(&self) -> usize {
-        HEADER_SIZE + self.records.len()
+        HEADER_SIZE + self.0.records.len()
     }
 
     /// The offset of the first record.
     pub fn base_offset(&self) -> Offset {
-        self.header.base_offset
+        self.0.header.base_offset
     }
 
     /// The offset of the last record.
     pub fn last_offset(&self) -> Offset {
-        self.header.base_offset + RecordCount(u64::from(self.header.last_offset_delta))
+        self.0.header.base_offset + RecordCount(u64::from(self.0.header.last_offset_delta))
     }
 
     /// One past the last record.
@@ -125,38 +136,40 @@ impl Batch {
 
     /// The epoch of the leader that appended it.
     pub fn leader_epoch(&self) -> LeaderEpoch {
-        self.header.leader_epoch
+        self.0.header.leader_epoch
     }
 
     /// Whether this is a control batch, which holds no records of clients.
     pub fn is_control(&self) -> bool {
-        self.header.attributes & Self::CONTROL != 0
+        self.0.header.attributes & Self::CONTROL != 0
     }
 
     /// Whether the batch belongs to a transaction: it has records or the marker of one.
     pub fn is_transactional(&self) -> bool {
-        self.header.attributes & Self::TRANSACTIONAL != 0
+        self.0.header.attributes & Self::TRANSACTIONAL != 0
     }
 
     /// Whether the records are compressed.
     pub fn is_compressed(&self) -> bool {
-        self.header.attributes & Self::COMPRESSION != 0
+        self.0.header.attributes & Self::COMPRESSION != 0
     }
 
     /// When its tombstones may be removed; `None` until the cleaner has seen them (KIP-534).
     pub fn delete_horizon(&self) -> Option<Timestamp> {
-        (self.header.attributes & Self::DELETE_HORIZON != 0).then_some(self.header.base_timestamp)
+        (self.0.header.attributes & Self::DELETE_HORIZON != 0).then_some(self.0.header.base_timestamp)
     }
 
     /// Copies the records into memory of their own. They may be a slice of a larger buffer, which would
     /// otherwise stay in memory as long as the batch.
     pub fn detach(&mut self) {
-        self.records = Bytes::copy_from_slice(&self.records);
+        Arc::make_mut(&mut self.0).records = Bytes::copy_from_slice(self.records());
     }
 
     /// Sets what a leader assigns. The CRC covers neither field.
     pub fn assign(&mut self, base_offset: Offset, leader_epoch: LeaderEpoch) {
-        self.header.base_offset = base_offset;
-        self.header.leader_epoch = leader_epoch;
+        if (self.base_offset(), self.leader_epoch()) != (base_offset, leader_epoch) {
+            let header = &mut Arc::make_mut(&mut self.0).header;
+            (header.base_offset, header.leader_epoch) = (base_offset, leader_epoch);
+        }
     }
 }
