@@ -14,6 +14,11 @@ const EXAMPLES = /** @type {Record<string, any>} */ ({
   Span: '1s', Spread: '100ms', Shift: '30s', Chance: 0.1, Bandwidth: '100kB/s', Size: '1MB', Rate: '10/s', Seed: '0x1',
 });
 
+/** Fields that take other values in these faults than elsewhere, with a value to begin with. */
+const OWN_FIELDS = /** @type {Record<string, Record<string, string>>} */ ({
+  upgrade: { to: '4.3' }, stall_thread: { node: 'any:client' },
+});
+
 /** The fields that come first, where a part has them. The others follow in the order of the schema. */
 const FIRST = ['id', 'name', 'do', 'node', 'when', 'at', 'event', 'for', 'topic', 'rate', 'acks', 'brokers', 'controllers', 'coordination', 'zookeepers', 'topics'];
 
@@ -74,7 +79,6 @@ class Forms {
   named(key, schema, topic) {
     if (key === 'topic') return topic;
     if (key === 'dir') return '/data/b';
-    if (key === 'to' && this.resolve(schema).type === 'Setting') return '4.3';
     if (key === 'sides') return [['broker-1'], ['rest']];
     if (key === 'to' && this.resolve(schema).type === 'Selector') return `followers:${topic}-0`;
     if (key === 'ppm') return 200;
@@ -213,8 +217,9 @@ class Forms {
       const [kind] = Object.keys(option.properties ?? {});
       const before = typeof value === 'object' && value ? Object.values(value)[0] : null;
       const known = kind && this.resolve(option.properties[kind]).schema.properties;
-      // `to` is a version in an upgrade, and a node elsewhere.
-      const differs = (/** @type {string} */ key) => key === 'to' && (kind === 'upgrade' || value?.upgrade);
+      const own = (/** @type {string} */ key) => OWN_FIELDS[kind]?.[key] ?? OWN_FIELDS[now]?.[key];
+      const differs = (/** @type {string} */ key) => own(key) !== undefined;
+      if (kind in OWN_FIELDS) Object.assign(made[kind], OWN_FIELDS[kind]);
       for (const key of Object.keys(known ?? {})) if (before?.[key] !== undefined && !differs(key)) made[kind][key] = before[key];
       const edits = [{ path, value: JSON.stringify(made) }];
       // Only a broker with several directories can lose one.
