@@ -57,14 +57,14 @@ museum! {
     EpochLookupSingleRound = "epoch-lookup-single-round", "KIP-279", "replicas_agree",
         "a follower keeps records that its leader never had";
     /// KIP-320: the leader does not compare the leader epoch of a fetch with its own.
-    FetchEpochNotFenced = "fetch-epoch-not-fenced", "KIP-320", "isr_members_agree",
+    FetchEpochNotFenced = "fetch-epoch-not-fenced", "KIP-320", "leaders_fence_followers",
         "a deposed leader still serves followers that know a newer leader, and counts them as in sync";
     /// KIP-320: a new leader uses the fetch positions that its followers had in an earlier leader epoch.
     HwCountsPositionsFromOldEpoch = "hw-counts-positions-from-old-epoch", "KIP-320", "isr_members_agree",
         "the high watermark passes records that a follower has truncated in the meantime";
     /// KAFKA-7128: a follower may join the ISR once it reaches the new leader's high watermark, which still
     /// lags behind.
-    IsrExpandBeforeEpochStart = "isr-expand-before-epoch-start", "KAFKA-7128", "candidates_have_all_committed",
+    IsrExpandBeforeEpochStart = "isr-expand-before-epoch-start", "KAFKA-7128", "joining_replicas_have_caught_up",
         "a replica without all committed records can be elected";
     /// KAFKA-13141: a fetch that shows that the follower's log has diverged still updates the follower's
     /// position at the leader.
@@ -154,7 +154,7 @@ museum! {
         "a deposed controller confirms an ISR that has changed since";
     /// KAFKA-16952: a broker that repeats its registration, because it got no answer, is treated as
     /// restarted.
-    ReregisterBumpsBrokerEpoch = "reregister-bumps-broker-epoch", "KAFKA-16952", "brokers_are_unfenced",
+    ReregisterBumpsBrokerEpoch = "reregister-bumps-broker-epoch", "KAFKA-16952", "epochs_increase",
         "a live broker is fenced, and its requests with the old broker epoch are refused";
     /// KAFKA-18106: if a broker crashes and registers again within its session, its partitions keep their
     /// leader epochs and ISRs.
@@ -167,7 +167,7 @@ museum! {
     /// KAFKA-10661: after a restart, a voter has forgotten that it led the epoch, and votes for another
     /// candidate in it.
     RestartedLeaderVotesInOwnEpoch = "restarted-leader-votes-in-own-epoch", "KAFKA-10661",
-        "single_controller_per_epoch",
+        "quorum_roles_are_valid",
         "one quorum epoch has two leaders";
     /// KAFKA-10533: voters count metadata records towards the quorum's high watermark before they have
     /// flushed them.
@@ -190,12 +190,12 @@ museum! {
     EpochStartNotRecordedOnElection = "epoch-start-not-recorded-on-election", "KAFKA-7415", "epoch_cache_matches_log",
         "a follower that asks for the epoch before then truncates to its own high watermark";
     /// KAFKA-9892: a producer snapshot is not flushed, and recovery reads a damaged one as "no producers".
-    ProducerSnapshotNotSynced = "producer-snapshot-not-synced", "KAFKA-9892", "no_duplicates",
+    ProducerSnapshotNotSynced = "producer-snapshot-not-synced", "KAFKA-9892", "producers_are_remembered",
         "a batch that is retried after a power failure is appended twice";
     /// KAFKA-6683: the producer's state is updated before its batch is appended, and a snapshot may be saved
     /// in between.
     ProducerStateMutatedBeforeAppend = "producer-state-mutated-before-append", "KAFKA-6683",
-        "producer_state_matches_log",
+        "producers_are_remembered",
         "the retry of a lost batch is acknowledged as a duplicate";
     /// KAFKA-10432: recovery skips batches of leader epoch zero when it rebuilds the list of epochs.
     EpochZeroLostOnRecovery = "epoch-zero-lost-on-recovery", "KAFKA-10432", "epoch_cache_matches_log",
@@ -231,7 +231,7 @@ museum! {
     LogTruncationNotAllowed = "log-truncation-not-allowed", "KAFKA-3410", "no_panics",
         "a broker stops where it only had to truncate its log";
     /// KAFKA-9338: a fetch session does not store leader epochs, so only its first fetch is checked.
-    FetchSessionDropsEpoch = "fetch-session-drops-epoch", "KAFKA-9338", "no_truncation_below_high_watermark",
+    FetchSessionDropsEpoch = "fetch-session-drops-epoch", "KAFKA-9338", "leaders_fence_followers",
         "a deposed leader still serves followers that know a newer leader, as long as their session lasts";
     /// KAFKA-3197: with one request in flight per connection, the next batch goes to the new leader while the
     /// one before still waits for the old leader.
@@ -273,7 +273,7 @@ museum! {
     RecoveryPointAdvancedUnflushed = "recovery-point-advanced-unflushed", "KAFKA-10101", "recovery_keeps_flushed",
         "a power failure after a crash loses records that count as flushed";
     /// KAFKA-5249: recovery saves the producers' state under the offset of the next segment.
-    ProducerSnapshotWrongOffset = "producer-snapshot-wrong-offset", "KAFKA-5249", "producer_state_matches_log",
+    ProducerSnapshotWrongOffset = "producer-snapshot-wrong-offset", "KAFKA-5249", "producers_are_remembered",
         "a later start ignores one segment when it rebuilds the producers' sequences";
     /// KAFKA-9196: after a roll, the position of the high watermark still points into the old segment.
     HwMetadataStaleAfterRoll = "hw-metadata-stale-after-roll", "KAFKA-9196", "reads_stay_in_bound",
@@ -286,7 +286,7 @@ museum! {
     SequenceReassignedInHeapOrder = "sequence-reassigned-in-heap-order", "KAFKA-8483", "sends_keep_their_order",
         "records of an idempotent producer are not in the order in which they were sent";
     /// KAFKA-7190: a leader forgets a producer when the producer's last record is deleted.
-    ProducerExpiredByDataTimestamp = "producer-expired-by-data-timestamp", "KAFKA-7190", "no_duplicates",
+    ProducerExpiredByDataTimestamp = "producer-expired-by-data-timestamp", "KAFKA-7190", "producers_are_remembered",
         "a batch that is retried after its first copy was deleted is appended again";
     /// sarama #3354: batches that are created while an earlier one is retried are sent without sequences.
     BufferedMessagesUnsequenced = "buffered-messages-unsequenced", "sarama #3354", "no_duplicates",
@@ -380,7 +380,7 @@ museum! {
     LeoLostByCompaction = "leo-lost-by-compaction", "KAFKA-17076", "compaction_keeps_newest",
         "the log ends earlier after a restart, and uses offsets again";
     /// KAFKA-5490: a cleaning may remove the last batch of a producer.
-    CleanerDropsProducerTail = "cleaner-drops-producer-tail", "KAFKA-5490", "producer_state_matches_log",
+    CleanerDropsProducerTail = "cleaner-drops-producer-tail", "KAFKA-5490", "compaction_keeps_newest",
         "a batch that a producer sends again after a broker restart is appended twice";
     /// KAFKA-12890: a member may delay SyncGroup forever, as long as it sends heartbeats.
     NoSyncTimeout = "no-sync-timeout", "KAFKA-12890", "rebalances_are_bounded",

@@ -24,7 +24,7 @@ use crate::{trace::world_event::WorldEvent, world::disk::Disk};
 pub(super) const INFO: CheckInfo = safety(
     "compaction_keeps_newest",
     "WB-Compaction",
-    "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, and the log end. It removes all older records and those of aborted transactions.",
+    "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records and those of aborted transactions.",
 );
 
 /// The compactions that are running.
@@ -132,7 +132,8 @@ impl Inspect for CompactionKeepsNewest {
                     let floor = self.floors.get(&key).copied().unwrap_or_default();
                     self.under_way.remove(&key).and_then(|cleaning| {
                         let after = read(inside.disk_of(id), log, cleaning.to)?;
-                        cleaning.wrong(&after, log.start().max(floor), whole)
+                        let start = log.start().max(floor);
+                        cleaning.wrong(&after, start, whole).or_else(|| cleaning.lost_producer(&after, start, log).filter(|_| whole))
                     })
                 }
                 Event::LogStartMoved { to, .. } => {
@@ -208,6 +209,16 @@ impl Compaction {
             }
         }
         self.wrong_in(after, start, whole, &is_newest)
+    }
+
+    /// The last batch of a producer stays, if need be without records: a new replica learns the sequence from it (KAFKA-5490).
+    fn lost_producer(&self, after: &[StoredBatch], start: Offset, log: &Log) -> Option<(Option<Offset>, String)> {
+        log.producers().iter().find_map(|(id, producer)| {
+            let last = producer.batches.last().filter(|it| it.base >= start && it.end() <= self.to)?;
+            let has = |all: &[StoredBatch]| all.iter().any(|held| held.end == last.end());
+            (has(&self.before) && !has(after))
+                .then(|| (Some(last.base), format!("the batch @{} is gone, the last of producer {id}", last.base)))
+        })
     }
 
     /// The first mistake in the batches that are in the log after the compaction.

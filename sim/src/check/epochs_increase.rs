@@ -2,7 +2,7 @@
 
 use trial_model::{
     event::{Event, EventKind, PartitionState},
-    units::{BrokerEpoch, NodeId, Offset},
+    units::{BrokerEpoch, Incarnation, NodeId, Offset},
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
@@ -10,7 +10,7 @@ use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violati
 pub(super) const INFO: CheckInfo = safety(
     "epochs_increase",
     "WB-EpochMono",
-    "The controller never reuses a leader epoch, partition epoch or broker epoch.",
+    "The controller never reuses a leader epoch, partition epoch or broker epoch. A process that registers again keeps its broker epoch.",
 );
 
 struct EpochsIncrease;
@@ -39,7 +39,8 @@ impl Check for EpochsIncrease {
             | Event::IsrShrunk { state, at, .. }
             | Event::IsrExpanded { state, at, .. }
             | Event::PartitionChanged { state, at, .. } => partition(scene, event, state, *at, found),
-            Event::BrokerRegistered { broker, epoch, at, .. } => {
+            Event::BrokerRegistered { broker, epoch, incarnation, at, .. } => {
+                registered_again(scene, *broker, (*epoch, *incarnation), *at, found);
                 registered(scene, *broker, *epoch, *at, found)
             }
             _ => {}
@@ -106,6 +107,27 @@ fn registered(scene: Scene<'_>, broker: NodeId, epoch: BrokerEpoch, at: Offset, 
     });
 }
 
+/// A broker repeats a registration whose answer was lost. Kafka's `ClusterControlManager.registerBroker` knows the process by its
+/// incarnation id, and only amends the registration (KAFKA-16952).
+fn registered_again(
+    scene: Scene<'_>,
+    broker: NodeId,
+    (epoch, process): (BrokerEpoch, Incarnation),
+    at: Offset,
+    found: &mut Found,
+) {
+    let known = scene.cluster.broker(broker).filter(|_| !scene.setup.has_zookeeper() && is_next(scene, at));
+    let Some(before) = known.and_then(|it| it.epoch_of(process)).filter(|before| *before < epoch) else { return };
+    found.report(INFO.name, |n| {
+        let what = format!("{} gets a second broker epoch although it has not restarted", Name(n, broker));
+        Violation::new(Finding::RegisteredProcessAgain, what)
+            .by(broker)
+            .line(Label::Before, before.to_string())
+            .line(Label::After, epoch.to_string())
+            .line(Label::Record, at.to_string())
+    });
+}
+
 #[cfg(test)]
 mod tests {
     use trial_model::event::Event;
@@ -118,6 +140,13 @@ mod tests {
         let mut bench = Bench::of(INFO.name).begun();
         bench.elect(2, 1, &[1, 2, 3]);
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn only_a_new_process_gets_a_new_broker_epoch() {
+        let mut bench = Bench::of(INFO.name).begun();
+        assert_eq!(bench.registered(1, 70).registered(1, 71).fired(), 0);
+        assert_eq!(bench.registered(1, 71).fired(), 1);
     }
 
     #[test]

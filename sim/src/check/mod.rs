@@ -46,6 +46,8 @@ mod isr_is_full;
 mod isr_members_agree;
 mod leader_has_all_committed;
 mod leaders_step_down;
+mod leaders_fence_followers;
+mod joining_replicas_have_caught_up;
 mod log_offsets_increase;
 mod maximal_isr_covers_isr;
 mod metadata_converges;
@@ -71,6 +73,7 @@ mod partitions_have_leaders;
 mod producer_epochs_only_grow;
 mod producer_ids_are_unique;
 mod producer_state_matches_log;
+mod producers_are_remembered;
 mod producers_fail_for_a_reason;
 mod quorum_elects_leader;
 mod quorum_high_watermark_is_monotone;
@@ -197,6 +200,8 @@ checks! {
     epoch_and_offset_name_one_record
     single_leader_per_epoch
     leaders_step_down
+    leaders_fence_followers
+    joining_replicas_have_caught_up
     acks_all_needs_min_insync
     high_watermark_in_bounds
     follower_high_watermark_is_shared
@@ -213,6 +218,7 @@ checks! {
     deleted_records_stay_deleted
     reads_stay_in_bound
     producer_state_matches_log
+    producers_are_remembered
     producer_ids_are_unique
     metadata_never_goes_back
     metadata_images_agree

@@ -2,7 +2,7 @@
 
 use trial_model::{
     event::{Event, EventKind, QuorumRole},
-    units::NodeRole,
+    units::{LeaderEpoch, NodeId, NodeRole},
 };
 
 use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
@@ -10,13 +10,17 @@ use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_roles_are_valid",
     "WB-Raft-Roles",
-    "Only voters become candidates, only candidates with a majority of votes become leader, and no member goes back to an older epoch.",
+    "Only voters become candidates, only candidates with a majority of votes become leader, no member goes back to an older epoch, and a restarted leader knows that it has led.",
 ).only_under(Coordination::KRaft);
 
-struct QuorumRolesAreValid;
+#[derive(Default)]
+struct QuorumRolesAreValid {
+    /// The controllers whose last role was leader, each with its epoch and the number of its process.
+    leaders: Vec<(NodeId, LeaderEpoch, u32)>,
+}
 
 pub(super) fn check() -> Box<dyn Check> {
-    Box::new(QuorumRolesAreValid)
+    Box::<QuorumRolesAreValid>::default()
 }
 
 impl Check for QuorumRolesAreValid {
@@ -25,7 +29,7 @@ impl Check for QuorumRolesAreValid {
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
-        let Some((finding, wrong)) = wrong(scene, event) else { return };
+        let Some((finding, wrong)) = self.forgotten(scene, event).or_else(|| wrong(scene, event)) else { return };
         let role = match event {
             Event::QuorumRoleChanged { role, .. } => role.to_string(),
             _ => String::new(),
@@ -46,6 +50,24 @@ impl Check for QuorumRolesAreValid {
                 .line(Label::Event, event.show(n).to_string())
                 .line(Label::Wrong, wrong)
         });
+    }
+}
+
+impl QuorumRolesAreValid {
+    /// A restarted leader begins as resigned in Kafka's `QuorumState.initialize`. Unattached, it would vote a second time.
+    fn forgotten(&mut self, scene: Scene<'_>, event: &Event) -> Option<(Finding, String)> {
+        let Event::QuorumRoleChanged { role, epoch, .. } = *event else { return None };
+        let (node, quorum) = (scene.node, &scene.cluster.quorum);
+        let voter = quorum.voter(node)?;
+        let led = self.leaders.iter().position(|it| it.0 == node).map(|at| self.leaders.swap_remove(at));
+        if role == QuorumRole::Leader {
+            self.leaders.push((node, epoch, voter.process.lives));
+        }
+        // An only voter elects itself at once. If the voters can change, it may have become the only one.
+        let has_rivals = voter.known.is_none() && quorum.voters.len() > 1;
+        let is_back = led.is_some_and(|(_, led, life)| led == epoch && life < voter.process.lives);
+        (role == QuorumRole::Unattached && is_back && has_rivals)
+            .then(|| (Finding::LeaderForgetsItsEpoch, format!("it has forgotten that it led epoch {epoch}")))
     }
 }
 
@@ -108,6 +130,15 @@ mod tests {
         let mut bench = Bench::of(INFO.name);
         bench.stop(c(1), Stop::Crash).start(c(1)).role(1, QuorumRole::Leader, 1, Some(1));
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn a_restarted_leader_knows_that_it_has_led() {
+        for (role, fired) in [(QuorumRole::Resigned, 0), (QuorumRole::Unattached, 1)] {
+            let mut bench = Bench::of(INFO.name);
+            bench.stop(c(1), Stop::Crash).start(c(1)).role(1, role, 1, None);
+            assert_eq!(bench.fired(), fired, "{role}");
+        }
     }
 
     #[test]

@@ -1,8 +1,10 @@
 //! Does a restarted broker recover its logs as they were? (`WB-Recovery`)
 
+use std::collections::BTreeSet;
+
 use trial_model::{
-    event::{Event, EventKind, HaltReason},
-    units::{LeaderEpoch, NodeSet, Offset},
+    event::{BrokerState, Event, EventKind, HaltReason},
+    units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
@@ -14,13 +16,15 @@ use crate::{
 pub(super) const INFO: CheckInfo = safety(
     "recovery_keeps_flushed",
     "WB-Recovery",
-    "After a restart a log is a prefix of the log before, ends with a whole batch, and has all flushed records, or all written records if only the process crashed.",
+    "After a restart a log is a prefix of the log before, ends with a whole batch, and has all flushed records, or all written records if only the process crashed. Only an orderly shutdown spares it the recovery.",
 );
 
-/// Brokers whose disks may return other bytes than were written.
 #[derive(Default)]
 struct RecoveryKeepsFlushed {
+    /// Brokers whose disks may return other bytes than were written.
     damaged: NodeSet,
+    /// The logs that were opened, and whose broker has not begun to shut down since.
+    opened: BTreeSet<(NodeId, TopicPartition)>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -29,7 +33,7 @@ pub(super) fn check() -> Box<dyn Check> {
 
 impl Check for RecoveryKeepsFlushed {
     fn hears(&self) -> Hears {
-        Hears { before: &[EventKind::Recovered], ..Hears::default() }
+        Hears { before: &[EventKind::Recovered, EventKind::BrokerStateChanged], ..Hears::default() }
     }
 
     fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
@@ -40,6 +44,7 @@ impl Check for RecoveryKeepsFlushed {
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        self.trusts(scene, event, found);
         let Event::Recovered { partition: id, start, end, last_epoch, last_crc, .. } = *event else { return };
         let Some(partition) = scene.cluster.partition(id).filter(|partition| !partition.deleted) else {
             return;
@@ -86,6 +91,29 @@ impl Check for RecoveryKeepsFlushed {
             )
             .line(Label::After, format!("{start}..{end}"))
             .line(Label::EndedBy, how(ended).into())
+        });
+    }
+}
+
+impl RecoveryKeepsFlushed {
+    /// Kafka's `LogManager.loadLogs` removes the marker of a clean shutdown before it opens a log (KAFKA-10471).
+    fn trusts(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        let node = scene.node;
+        if matches!(event, Event::BrokerStateChanged { state: BrokerState::ShuttingDown }) {
+            self.opened.retain(|(whose, _)| *whose != node);
+        }
+        let Event::Recovered { partition: id, clean, .. } = *event else { return };
+        if id.is_metadata() || self.opened.insert((node, id)) || !clean || self.damaged.contains(node) {
+            return;
+        }
+        let Some(ended) = scene.cluster.process(node).and_then(|process| process.ended) else { return };
+        found.report(INFO.name, |n| {
+            let what = format!("{} trusts its log of {} after an unclean end", Name(n, node), Name(n, id));
+            Violation::new(Finding::TrustedUncleanLog, what)
+                .in_partition(id)
+                .by(node)
+                .line(Label::Before, "it had opened the log, and had not shut down since".into())
+                .line(Label::EndedBy, how(ended).into())
         });
     }
 }
@@ -163,6 +191,21 @@ mod tests {
         bench.stop(b(2), Stop::PowerLoss).start(b(2)).stop(b(2), Stop::Crash).start(b(2));
         bench.recovered(2, 0, None);
         assert_eq!(bench.fired(), 1, "the loss of a flushed record must be reported");
+    }
+
+    #[test]
+    fn a_log_counts_as_clean_only_after_a_shutdown() {
+        use trial_model::{
+            event::{BrokerState, Event},
+            units::Offset,
+        };
+        let (start, end, damage) = (Offset::ZERO, Offset::ZERO, Default::default());
+        let (last_epoch, last_crc) = (None, None);
+        let clean = Event::Recovered { partition: P, start, end, clean: true, cut: 0, damage, last_epoch, last_crc };
+        let mut bench = Bench::of(INFO.name).begun();
+        bench.say(b(2), clean.clone()).say(b(2), Event::BrokerStateChanged { state: BrokerState::ShuttingDown });
+        assert_eq!(bench.crash(b(2)).start(b(2)).say(b(2), clean.clone()).fired(), 0);
+        assert_eq!(bench.crash(b(2)).start(b(2)).say(b(2), clean).fired(), 1);
     }
 
     #[test]

@@ -11,6 +11,8 @@ use super::promise::{CheckInfo, Kind};
 const CONSEQUENCES: &[(&str, &[&str])] = &[
     // A replica without committed records may become leader.
     ("acks_all_needs_min_insync", &["committed_records_exist"]),
+    ("leaders_fence_followers", &["no_truncation_below_high_watermark", "isr_members_agree"]),
+    ("joining_replicas_have_caught_up", &["candidates_have_all_committed"]),
     ("committed_records_exist", &["candidates_have_all_committed"]),
     ("maximal_isr_covers_isr", &["isr_members_agree", "candidates_have_all_committed"]),
     ("high_watermark_in_bounds", &["isr_members_agree", "candidates_have_all_committed"]),
@@ -48,6 +50,7 @@ const CONSEQUENCES: &[(&str, &[&str])] = &[
         ],
     ),
     // A record is appended twice, or not at all.
+    ("producers_are_remembered", &["producer_state_matches_log", "no_duplicates"]),
     (
         "producer_ids_are_unique",
         &["producer_state_matches_log", "no_duplicates", "acked_records_are_readable"],

@@ -153,6 +153,7 @@ findings! {
             ["leader" "in sync" "wrong"]
     }
     recovery_keeps_flushed {
+        TrustedUncleanLog "{node} trusts its log of {partition} after an unclean end" []
         FlushedRecordsGone "{node} comes back with another log of {partition}: it ends at, but was flushed"
             ["before" "after" "ended by"]
         WrittenRecordsGone "{node} comes back with another log of {partition}: it ends at, but was written"
@@ -178,6 +179,15 @@ findings! {
     }
     deleted_records_stay_deleted {
         LogStartGoesBack "{node} has deleted records of {partition} again after a shutdown" []
+    }
+    leaders_fence_followers {
+        ServedOtherEpoch "{node} sends records of {partition} to a follower of another leader epoch" []
+    }
+    joining_replicas_have_caught_up {
+        ProposedLaggingReplica "{node} proposes a follower for the ISR of {partition} before it has caught up" []
+    }
+    producers_are_remembered {
+        MisrememberedProducer "{node} does not know the last batch of a producer in {partition}" []
     }
     only_old_records_expire {
         YoungRecordsExpire "{node} deletes records of {partition} before their retention is over" []
@@ -208,6 +218,7 @@ findings! {
         MetadataImagesDiffer "{detail} and {node} disagree about the metadata up to" ["one" "another"]
     }
     epochs_increase {
+        RegisteredProcessAgain "{node} gets a second broker epoch for one process" []
         ControllerLowersLeaderEpoch "the controller goes back in {partition}: leader epoch after"
             ["before" "after" "record"]
         ControllerRepeatsPartitionEpoch "the controller goes back in {partition}: partition epoch after"
@@ -242,6 +253,7 @@ findings! {
         MetadataNotDurable "committed metadata is flushed by of voters" ["committed" "flushed"]
     }
     quorum_roles_are_valid {
+        LeaderForgetsItsEpoch "{node} has forgotten that it led its epoch" []
         ObserverStands "{node} plays a part in the quorum that it may not: an observer becomes {detail}"
             ["before" "event" "wrong"]
         QuorumEpochGoesBack "{node} plays a part in the quorum that it may not: it goes back to epoch"

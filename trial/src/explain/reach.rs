@@ -33,6 +33,8 @@ const REPLICAS: Checks = &[
     "follower_high_watermark_is_shared",
     "no_truncation_below_high_watermark",
     "unclean_replica_is_excluded",
+    "leaders_fence_followers",
+    "joining_replicas_have_caught_up",
 ];
 /// What producers wrote, as consumers read it.
 const RECORDS: Checks = &[
@@ -44,6 +46,7 @@ const RECORDS: Checks = &[
     "no_phantom_records",
     "sends_keep_their_order",
     "producer_state_matches_log",
+    "producers_are_remembered",
     "producers_fail_for_a_reason",
     "no_torn_transactions",
     "transactions_end_one_way",

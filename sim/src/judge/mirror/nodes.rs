@@ -55,6 +55,11 @@ pub struct Broker {
 }
 
 impl Broker {
+    /// The broker epoch of its registration, if that is the one of this process.
+    pub fn epoch_of(&self, process: Incarnation) -> Option<BrokerEpoch> {
+        self.registered.filter(|epoch| self.lives.last() == Some(&(*epoch, process)))
+    }
+
     /// Whether its current process is the registered one and is not fenced. Only then may it lead or be in sync.
     pub fn serves(&self) -> bool {
         self.process.alive && self.epoch.is_some() && self.epoch == self.registered && !self.fenced

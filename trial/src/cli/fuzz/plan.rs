@@ -17,13 +17,12 @@ use crate::{
         input, named, nemesis,
         seed::SeedArg,
     },
-    museum,
     report::campaign::{CampaignSettings, Unreadable},
     scenario::{
         Scenario,
         values::{BugName, CheckName, Seed},
     },
-    search::fuzz::{Campaign, Corpus, Limits, Shard, StrategyKind},
+    search::fuzz::{Campaign, Corpus, DrawOptions, Limits, Shard, StrategyKind},
     shown::ShowPath,
 };
 
@@ -116,19 +115,22 @@ impl Plan {
             );
             return Err(output.fail(Exit::Usage, &why));
         }
+        // Planted bugs with different needs take turns. The summary records what all of them need.
+        let needs = DrawOptions::default().for_each_need(museum);
+        let all_need = |part: fn(&DrawOptions) -> bool| scenarios.is_empty() && needs.iter().all(part);
         let campaign = Campaign {
             base: base(it),
             corpus,
             strategy: it.strategy,
             unlimited: it.unlimited,
             groups: it.groups,
-            transactions: it.transactions || scenarios.is_empty() && museum::need_transactions(museum),
-            damage: it.damage || scenarios.is_empty() && museum::need_damage(museum),
+            transactions: it.transactions || all_need(|it| it.transactions),
+            damage: it.damage || all_need(|it| it.damage),
             costs: it.costs,
             racks: it.racks,
-            quotas: it.quotas || scenarios.is_empty() && museum::need_quotas(museum),
-            zookeeper: it.zookeeper || scenarios.is_empty() && museum::need_zookeeper(museum),
-            operators: it.operators || scenarios.is_empty() && museum::need_operators(museum),
+            quotas: it.quotas || all_need(|it| it.quotas),
+            zookeeper: it.zookeeper || all_need(|it| it.zookeeper),
+            operators: it.operators || all_need(|it| it.operators),
             wire: it.wire,
             without: it.without_check.iter().map(|check| check.0).collect(),
             museum,

@@ -211,6 +211,10 @@ mistakes! {
     RestoredDeletedRecords,
     /// A coordinator let a committed offset expire too early.
     ExpiredUsedOffset,
+    /// A replica did not know the last batch of a producer.
+    MisrememberedProducer,
+    /// A broker opened a log without recovery, although it had not shut down.
+    TrustedUncleanLog,
     /// Kafka's rules permit the step, but it cost an application records or time: records were lost, deleted unread, read again, or
     /// late.
     LostRecords,

@@ -41,6 +41,16 @@ pub(super) fn rule(finding: Finding) -> Option<Rule> {
             |it| matches!(it, Event::OffsetForgotten { .. }),
             "only old, unused offsets expire",
         ),
+        Finding::MisrememberedProducer => (
+            Mistake::MisrememberedProducer,
+            |it| matches!(it, Event::Recovered { .. } | Event::LogStartMoved { .. }),
+            "it must keep what it knew of its producers",
+        ),
+        Finding::TrustedUncleanLog => (
+            Mistake::TrustedUncleanLog,
+            |it| matches!(it, Event::Recovered { clean: true, .. }),
+            "it had not shut down",
+        ),
         _ => return None,
     })
 }

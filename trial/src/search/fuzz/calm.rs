@@ -180,8 +180,8 @@ fn schedule(shape: &Shape, clients: &[&str], dice: &mut Dice) -> (Vec<Value>, Ve
                 at += dice.between(500, 3_000);
                 continue;
             }
-            // The other two must have elected a leader before the empty one can vote.
-            8 | 9 if shape.controllers() > 1 => {
+            // The other two must have elected a leader before the empty one can vote. One with a full disk has halted for good.
+            8 | 9 if shape.controllers() > 1 && !faults.iter().any(halts_controller) => {
                 (json!({ "lose_disk": { "node": controller } }), 8_000, 12_000)
             }
             10 => (json!({ "full_disk": { "node": dice.one(&[&broker, &controller]) } }), down, 20_000),
@@ -198,6 +198,10 @@ fn schedule(shape: &Shape, clients: &[&str], dice: &mut Dice) -> (Vec<Value>, Ve
         at += over + dice.below(3_000);
     }
     (faults, steps)
+}
+
+fn halts_controller(fault: &Value) -> bool {
+    fault["do"]["full_disk"]["node"].as_str().is_some_and(|node| node.starts_with("controller"))
 }
 
 fn operation(shape: &Shape, dice: &mut Dice) -> Value {

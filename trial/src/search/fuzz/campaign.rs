@@ -24,7 +24,8 @@ use super::{
     coverage::{Coverage, Watcher},
     draw::DrawOptions,
     search::{GivenScenarios, Search, Series},
-    strategy::{Proposal, RunFeedback, StrategyKind},
+    strategy::{Proposal, RunFeedback, Strategy, StrategyKind},
+    turns::Turns,
 };
 use crate::{
     explain::LaterFailure,
@@ -263,8 +264,11 @@ impl Campaign {
             wire,
             ..DrawOptions::default()
         };
-        let strategy = match &self.scenarios[..] {
-            [] => self.strategy.begin(wanted, &self.corpus, series),
+        let strategy: Box<dyn Strategy> = match &self.scenarios[..] {
+            [] => {
+                let begin = |options| self.strategy.begin(options, &self.corpus, series);
+                Box::new(Turns(wanted.for_each_need(self.museum).into_iter().map(begin).collect()))
+            }
             scenarios => {
                 let kept = self.corpus.scenarios().cloned().collect();
                 Box::new(GivenScenarios { scenarios: scenarios.to_vec(), kept, series })

@@ -231,6 +231,22 @@ pub struct Topic {
     pub comes_and_goes: bool,
 }
 
+impl Topic {
+    /// The first topic, without special settings.
+    fn plain(partitions: u32, replication: u32) -> Topic {
+        Topic {
+            name: TOPICS[0],
+            partitions,
+            replication,
+            min_insync: (replication - 1).max(1),
+            segment: None,
+            flushes: false,
+            refuses_large: false,
+            comes_and_goes: false,
+        }
+    }
+}
+
 impl Shape {
     fn of(dice: &mut Dice) -> Shape {
         let brokers = dice.one(&[1, 2, 3, 3, 3, 3, 3, 4, 5]);
@@ -266,16 +282,7 @@ impl Shape {
 
     /// A cluster for production with one topic, for one to two and a half minutes.
     pub(super) fn calm(dice: &mut Dice) -> Shape {
-        let topic = Topic {
-            name: TOPICS[0],
-            partitions: dice.one(&[1, 1, 2, 3]),
-            replication: 3,
-            min_insync: 2,
-            segment: None,
-            flushes: false,
-            refuses_large: false,
-            comes_and_goes: false,
-        };
+        let topic = Topic::plain(dice.one(&[1, 1, 2, 3]), 3);
         let (controllers, brokers) = (dice.one(&[1, 3, 3]), dice.one(&[3, 3, 4]));
         Shape {
             controllers,
@@ -286,6 +293,12 @@ impl Shape {
             pace: 1,
             far: false,
         }
+    }
+
+    /// A cluster with one partition on all brokers, for some seconds.
+    pub(super) fn drill(controllers: u32, brokers: u32, chaos: u64) -> Shape {
+        let topic = Topic::plain(1, brokers);
+        Shape { controllers, brokers, topics: vec![topic], chaos, begins: 500, pace: 1, far: false }
     }
 
     /// The number of controllers.

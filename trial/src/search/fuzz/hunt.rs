@@ -62,8 +62,6 @@ pub fn hunt(
     going_on: impl Fn() -> bool,
 ) -> Hunt {
     let limits = Limits { runs: u64::MAX, time: None, kinds: None, run: Duration::from_secs(60) };
-    let transactions = museum::need_transactions(Museum::CLOSED.with(bug));
-    let damage = museum::need_damage(Museum::CLOSED.with(bug));
     let campaign = |museum| Campaign {
         base,
         scenarios: Vec::new(),
@@ -71,13 +69,13 @@ pub fn hunt(
         strategy: manner,
         unlimited: false,
         groups,
-        transactions,
-        damage,
+        transactions: false,
+        damage: false,
         costs: false,
         racks: false,
-        quotas: museum::need_quotas(Museum::CLOSED.with(bug)),
-        zookeeper: museum::need_zookeeper(Museum::CLOSED.with(bug)),
-        operators: museum::need_operators(Museum::CLOSED.with(bug)),
+        quotas: false,
+        zookeeper: false,
+        operators: false,
         wire: false,
         museum,
         without: BTreeSet::new(),

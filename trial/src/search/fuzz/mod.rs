@@ -38,12 +38,14 @@ mod pct;
 mod story;
 mod sprint;
 mod calm;
+mod drill;
 mod corpus;
 mod guided;
 mod mutate;
 mod coverage;
 mod landmarks;
 mod portfolio;
+mod turns;
 mod interesting;
 
 // How soon a strategy finds a planted bug.

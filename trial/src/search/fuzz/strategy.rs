@@ -8,6 +8,7 @@ use super::{
     corpus::{Corpus, CorpusStrategy},
     coverage::Coverage,
     draw::{DrawOptions, draw},
+    drill,
     guided::Guided,
     pct,
     portfolio::Portfolio,
@@ -116,6 +117,8 @@ pub enum StrategyKind {
     Sprint,
     /// Runs a cluster with Kafka's timeouts for minutes, with planned operations and single faults.
     Calm,
+    /// Draws one kind of race at a time, in the smallest cluster that has it.
+    Drill,
     /// Starts from kept scenarios that once found a bug, and varies them, as AFL does with its corpus.
     Corpus,
     /// Coverage guidance, as in AFL: varies runs that reached something new.
@@ -136,6 +139,7 @@ impl StrategyKind {
         StrategyKind::Story,
         StrategyKind::Sprint,
         StrategyKind::Calm,
+        StrategyKind::Drill,
         StrategyKind::Corpus,
         StrategyKind::Guided,
         StrategyKind::Portfolio,
@@ -151,6 +155,7 @@ impl StrategyKind {
             StrategyKind::Story => "story",
             StrategyKind::Sprint => "sprint",
             StrategyKind::Calm => "calm",
+            StrategyKind::Drill => "drill",
             StrategyKind::Corpus => "corpus",
             StrategyKind::Guided => "guided",
             StrategyKind::Portfolio => "portfolio",
@@ -169,6 +174,7 @@ impl StrategyKind {
             StrategyKind::Story => Box::new(SeededStrategy { by: self, draw: story::draw, options }),
             StrategyKind::Sprint => Box::new(SeededStrategy { by: self, draw: sprint::draw, options }),
             StrategyKind::Calm => Box::new(SeededStrategy { by: self, draw: calm::draw, options }),
+            StrategyKind::Drill => Box::new(SeededStrategy { by: self, draw: drill::draw, options }),
             StrategyKind::Corpus => Box::new(CorpusStrategy::new(options, corpus, series)),
             StrategyKind::Guided => Box::new(Guided::new(options)),
             StrategyKind::Portfolio => Box::new(Portfolio::new(options, corpus, series)),

@@ -1,0 +1,176 @@
+//! Does a replica know the last batch of each producer in its log? (`WB-ProducerMemory`)
+//!
+//! A leader recognises a retry by this batch (KIP-98). Kafka's `ProducerStateManager` rebuilds it after a restart, from a
+//! snapshot and the log behind it. It keeps it when records are deleted, until `producer.id.expiration.ms` is over (KIP-360).
+//! Other checks see a wrong state only if a retry arrives just then.
+
+use std::{collections::VecDeque, time::Duration};
+
+use trial_model::{
+    event::{Event, EventKind},
+    log::Log,
+    node::Node,
+    time::Timestamp,
+    units::{NodeId, NodeSet, Offset, ProducerId, Sequence, TopicPartition},
+};
+
+use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent};
+
+pub(super) const INFO: CheckInfo = safety(
+    "producers_are_remembered",
+    "WB-ProducerMemory",
+    "After a restart, and after records were deleted, a replica knows the last batch of each producer that has not expired (KIP-360).",
+);
+
+/// How many batches of each log are followed.
+const FOLLOWED: usize = 256;
+/// A shorter `producer.id.expiration.ms` could pass by a jump of the clock.
+const LONG: Duration = Duration::from_secs(86_400);
+
+/// A batch of a producer with an id.
+struct AppendedBatch {
+    producer: ProducerId,
+    base: Offset,
+    end: Offset,
+    crc: u32,
+    /// Whether it has sequence numbers. Markers have none, nor have the offsets of a transaction.
+    is_numbered: bool,
+}
+
+#[derive(Default)]
+struct ProducersAreRemembered {
+    /// The newest batches of each log. A truncation or a compaction clears them: a crash may leave either half done.
+    batches: Lookup<(NodeId, TopicPartition), VecDeque<AppendedBatch>>,
+    /// The earliest timestamp of a batch, and the latest time on any broker's clock.
+    span: Option<(Timestamp, Timestamp)>,
+    damaged: NodeSet,
+}
+
+pub(super) fn check() -> Box<dyn Inspect> {
+    Box::<ProducersAreRemembered>::default()
+}
+
+impl Inspect for ProducersAreRemembered {
+    fn inspects(&self) -> &'static [EventKind] {
+        &[
+            EventKind::Appended,
+            EventKind::Truncated,
+            EventKind::LogCleaning,
+            EventKind::LogStartMoved,
+            EventKind::Recovered,
+            EventKind::ReplicaStopped,
+            EventKind::SettingsApplied,
+        ]
+    }
+
+    fn world(&mut self, event: &WorldEvent) {
+        match event {
+            WorldEvent::DiskDamaged { node, .. } => drop(self.damaged.insert(*node)),
+            WorldEvent::NodeStopped { node, lost_disk: true, .. } => self.forget(*node),
+            _ => {}
+        }
+    }
+
+    fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
+        let Node::Broker(broker) = inside.state else { return };
+        let mut judged = Vec::new();
+        for event in inside.events {
+            if matches!(event, Event::SettingsApplied {}) {
+                // Producers may expire sooner for a while.
+                let is_short = |id| broker.replica(id).is_some_and(|it| !keeps_long(&it.log));
+                self.batches.retain(|(node, id), _| *node != inside.node || !is_short(*id));
+            }
+            judged.extend(self.take(inside, event));
+        }
+        let age = self.span.map_or(0, |(first, last)| last.0.saturating_sub(first.0));
+        if self.damaged.contains(inside.node) || i128::from(age) >= LONG.as_millis().cast_signed() / 2 {
+            return;
+        }
+        for id in judged {
+            let log = broker.replica(id).map(|it| &it.log).filter(|log| keeps_long(log) && !log.is_truncating());
+            if let (Some(log), Some(batches)) = (log, self.batches.get(&(inside.node, id))) {
+                judge(inside.node, log, batches, found);
+            }
+        }
+    }
+}
+
+impl ProducersAreRemembered {
+    fn forget(&mut self, node: NodeId) {
+        self.batches.retain(|(whose, _), _| *whose != node);
+    }
+
+    /// Follows an event. Returns the partition if its producers must be judged.
+    fn take(&mut self, inside: Inside<'_>, event: &Event) -> Option<TopicPartition> {
+        let mut saw = |time: Timestamp| {
+            let (first, last) = self.span.unwrap_or((time, time));
+            self.span = Some((first.min(time), last.max(time).max(inside.now.wall)));
+        };
+        match *event {
+            Event::Appended { partition, producer: Some(stamp), base, end, crc, control, max_timestamp, .. } => {
+                saw(max_timestamp);
+                let batches = self.batches.entry((inside.node, partition)).or_default();
+                // A log that had not reached the disk begins again without a recovery.
+                if batches.back().is_some_and(|last| last.end > base) {
+                    batches.clear();
+                } else if batches.len() == FOLLOWED {
+                    batches.pop_front();
+                }
+                let is_numbered = !control && stamp.base_sequence != Sequence::NONE;
+                batches.push_back(AppendedBatch { producer: stamp.id, base, end, crc, is_numbered });
+                None
+            }
+            Event::Recovered { partition, start, end, last_crc, .. } => {
+                saw(inside.now.wall);
+                let batches = self.batches.get_mut(&(inside.node, partition))?;
+                // A recovery cannot rebuild what deleted records said.
+                batches.retain(|batch| start <= batch.base && batch.end <= end);
+                if batches.back().is_some_and(|last| (last.end, Some(last.crc)) != (end, last_crc)) {
+                    batches.clear();
+                }
+                Some(partition)
+            }
+            Event::LogStartMoved { partition, .. } => {
+                saw(inside.now.wall);
+                Some(partition)
+            }
+            Event::Truncated { partition, .. }
+            | Event::LogCleaning { partition, .. }
+            | Event::ReplicaStopped { partition, .. } => {
+                self.batches.remove(&(inside.node, partition));
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
+fn keeps_long(log: &Log) -> bool {
+    log.config().producers && log.config().producer_id_expiration_ms >= LONG
+}
+
+/// Compares the state of each producer with its last batch.
+fn judge(node: NodeId, log: &Log, batches: &VecDeque<AppendedBatch>, found: &mut Found) {
+    let known = |id| log.producers().get(id).and_then(|it| it.batches.last()).map(|it| it.end());
+    let mut seen = Vec::new();
+    let mut last_batches = batches.iter().rev().filter(|batch| {
+        let is_new = !seen.contains(&batch.producer);
+        seen.extend(is_new.then_some(batch.producer));
+        is_new && batch.is_numbered && batch.end <= log.end()
+    });
+    let Some(last) = last_batches.find(|batch| known(batch.producer) != Some(batch.end)) else { return };
+    found.report(INFO.name, |n| {
+        let (broker, of, producer) = (Name(n, node), Name(n, log.partition()), last.producer);
+        let knew = known(producer).map_or("no batch of it".into(), |end| format!("its batch before @{end}"));
+        Violation::new(
+            Finding::MisrememberedProducer,
+            format!("{broker} does not know the last batch of producer {producer} in {of}"),
+        )
+        .in_partition(log.partition())
+        .by(node)
+        .line(Label::Batch, format!("@{}..{}", last.base, last.end))
+        .line(Label::Knew, knew)
+        .line(Label::Log, format!("{}..{}", log.start(), log.end()))
+    });
+}

@@ -1,0 +1,190 @@
+//! The `drill` strategy: one kind of race at a time, in the smallest cluster that has it.
+//!
+//! Some bugs need three or four things in one order. For example, a follower catches up, the leader's proposal is late, and the
+//! follower loses its disk meanwhile. Faults that are drawn one by one hardly ever line up like this. A drill fixes the outline
+//! of such a race, and draws its times, its faults and its settings. The outlines come from the history of Kafka's bugs.
+//!
+//! A new drill is one function, and one row in `DRILLS`.
+
+mod clients;
+mod log;
+mod quorum;
+mod replicas;
+
+use serde_json::{Value, json};
+
+use super::{
+    dice::Dice,
+    draw::{DrawOptions, Shape, with, with_parts},
+};
+use crate::scenario::Scenario;
+
+/// Draws one race.
+type Outline = fn(&mut Dice) -> Drill;
+
+/// The drills without consumer groups.
+const DRILLS: &[Outline] = &[
+    log::restarts,
+    log::restarts,
+    log::restarts,
+    log::cleaning,
+    log::long_log,
+    replicas::there_and_back,
+    replicas::there_and_back,
+    replicas::late_proposal,
+    replicas::slow_return,
+    replicas::unclean_election,
+    quorum::lonely_leader,
+    quorum::late_answers,
+    quorum::distant_shutdown,
+    clients::failing_batches,
+    clients::topic_created_again,
+];
+
+/// The drills with a consumer group.
+const GROUP_DRILLS: &[Outline] = &[clients::deposed_coordinator, clients::late_fetches];
+
+/// Draws the scenario of `seed`. The run uses the same seed.
+pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
+    let dice = &mut Dice::new(seed, "drill");
+    let outlines = if options.groups || dice.one_in(10) { GROUP_DRILLS } else { DRILLS };
+    dice.one(outlines)(dice).into_scenario(seed, options)
+}
+
+/// A cluster with the topic `orders`, its clients and its faults. Brokers are fenced after 300 ms.
+struct Drill {
+    topology: Value,
+    /// The first is the producer `p`, the second the consumer `c`.
+    workload: Vec<Value>,
+    /// The steps of the admin client, each with its time in milliseconds.
+    steps: Vec<(u64, Value)>,
+    faults: Vec<Value>,
+    /// The length of the chaos phase, in seconds.
+    chaos: u64,
+}
+
+impl Drill {
+    /// One controller, and one partition on these brokers. The first of them leads.
+    fn on(replicas: &[u32], chaos: u64) -> Drill {
+        let topic = json!({
+            "name": "orders",
+            "replication": replicas.len(),
+            "assignment": [replicas],
+            "config": { "min.insync.replicas": (replicas.len() - 1).max(1) },
+        });
+        let topology = json!({
+            "controllers": 1,
+            "brokers": replicas.len(),
+            "broker_config": { "broker.heartbeat.interval.ms": 50, "replica.fetch.backoff.ms": 20 },
+            "controller_config": { "broker.session.timeout.ms": 300, "controller.quorum.first.election.timeout.ms": 5 },
+            "topics": [topic],
+        });
+        let consumer = json!({ "consumer": { "name": "c", "topic": "orders", "config": {} } });
+        let steps = vec![(500, json!({ "elect_leaders": {} }))];
+        Drill { topology, workload: vec![producer("p", 40), consumer], steps, faults: Vec::new(), chaos }
+    }
+
+    fn set_topic(&mut self, key: &str, value: impl Into<Value>) {
+        self.topology["topics"][0]["config"][key] = value.into();
+    }
+
+    fn set_brokers(&mut self, key: &str, value: impl Into<Value>) {
+        self.topology["broker_config"][key] = value.into();
+    }
+
+    fn set_controllers(&mut self, key: &str, value: impl Into<Value>) {
+        self.topology["controller_config"][key] = value.into();
+    }
+
+    /// The producer `p`.
+    fn producer(&mut self) -> &mut Value {
+        &mut self.workload[0]["producer"]
+    }
+
+    /// Adds a fault that lasts for some milliseconds.
+    fn fault(&mut self, id: &str, when: Value, act: Value, lasts: u64) {
+        self.faults.push(json!({ "id": id, "when": when, "do": act, "for": ms(lasts) }));
+    }
+
+    fn into_scenario(mut self, seed: u64, options: DrawOptions) -> Scenario {
+        if options.transactions {
+            let mut writer = producer("t", 10);
+            writer["producer"]["transactions"] = json!({ "for": "300ms", "abort": "1/5" });
+            writer["producer"]["keys"] = json!({ "uniform": { "count": 3 } });
+            self.workload.push(writer);
+            self.set_brokers("transaction.state.log.num.partitions", 1);
+            self.set_brokers("transaction.state.log.replication.factor", self.topology["brokers"].clone());
+            self.set_brokers("transaction.state.log.min.isr", 1);
+        }
+        self.steps.sort_by_key(|(at, _)| *at);
+        let steps: Vec<Value> = self.steps.iter().map(|(at, act)| json!({ "at": ms(*at), "do": act })).collect();
+        self.workload.push(json!({ "admin": { "name": "admin", "steps": steps } }));
+        let count = |nodes: &str| self.topology[nodes].as_u64().map_or(1, |many| many as u32);
+        let shape = Shape::drill(count("controllers"), count("brokers"), self.chaos);
+        let scenario = json!({
+            "version": 1,
+            "name": "drawn",
+            "seed": format!("{seed:#x}"),
+            "topology": self.topology,
+            "workload": self.workload,
+            "phases": { "chaos": format!("{}s", self.chaos), "settle": "60s" },
+        });
+        let faults = self.faults.into_iter().map(|it| serde_json::from_value(it).expect("a drill writes valid faults"));
+        with(with_parts(scenario, &shape, seed, options, true).0, faults)
+    }
+}
+
+/// A producer that soon tries again.
+fn producer(name: &str, rate: u64) -> Value {
+    let config = json!({ "request.timeout.ms": 300, "metadata.max.age.ms": 100, "retry.backoff.max.ms": 100 });
+    json!({ "producer": { "name": name, "topic": "orders", "rate": format!("{rate}/s"), "config": config } })
+}
+
+fn ms(millis: u64) -> String {
+    format!("{millis}ms")
+}
+
+fn at(millis: u64) -> Value {
+    json!({ "at": ms(millis) })
+}
+
+/// Some microseconds after the first event of a kind that follows the fault `after`.
+fn on(kind: &str, after: &str, micros: u64) -> Value {
+    json!({ "event": { "kind": kind, "after": after }, "delay": format!("{micros}us") })
+}
+
+fn crash(node: &str, loses_power: bool) -> Value {
+    json!({ "crash": { "node": node, "lose_unsynced": loses_power } })
+}
+
+fn cut(one: &str, others: &[&str]) -> Value {
+    json!({ "cut": { "sides": [[one], others] } })
+}
+
+/// Loses the responses to a request.
+fn lose_answers(api: &str, from: &str, to: &str) -> Value {
+    json!({ "drop": { "from": from, "to": to, "api": api, "response": true } })
+}
+
+/// Delays the responses to a request by some milliseconds.
+fn delay_answers(api: &str, from: &str, to: &str, by: u64) -> Value {
+    let by = json!({ "min": ms(by), "mean": ms(by), "max": ms(by) });
+    json!({ "delay": { "from": from, "to": to, "api": api, "response": true, "by": by } })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_fault_of_a_drill_is_valid() {
+        for (nth, outline) in DRILLS.iter().chain(GROUP_DRILLS).enumerate() {
+            for seed in 0..30 {
+                let drill = outline(&mut Dice::new(seed, "drill"));
+                let faults = drill.faults.clone();
+                let scenario = drill.into_scenario(seed, DrawOptions::default());
+                assert_eq!(scenario.faults.len(), faults.len(), "drill {nth}, seed {seed}: {faults:#?}");
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Drills of producers, consumers and their groups.
+
+use serde_json::{Value, json};
+
+use super::{Dice, Drill, at, crash, cut, delay_answers, lose_answers, ms};
+
+/// Some acknowledgements are lost, and meanwhile other batches fail for good: they are too old, or too large.
+pub(super) fn failing_batches(dice: &mut Dice) -> Drill {
+    let mut it = Drill::on(&[1], 3);
+    it.producer()["rate"] = "80/s".into();
+    let config = &mut it.producer()["config"];
+    config["linger.ms"] = dice.one(&[0, 20]).into();
+    config["request.timeout.ms"] = dice.one(&[100, 300]).into();
+    config["delivery.timeout.ms"] = dice.one(&[350, 600, 1_000]).into();
+    config["batch.size"] = dice.one(&[200, 1_000]).into();
+    if dice.one_in(3) {
+        it.set_topic("max.message.bytes", 400);
+    }
+    let mut lost = lose_answers("PRODUCE", "broker-1", "p");
+    lost["drop"]["chance"] = dice.one(&["1/1", "1/2", "1/5"]).into();
+    it.fault("lost", at(dice.between(700, 1_000)), lost, dice.one(&[400, 800, 1_500]));
+    it
+}
+
+/// A topic with a history of elections is deleted, and created again before clients notice that.
+pub(super) fn topic_created_again(dice: &mut Dice) -> Drill {
+    let mut it = Drill::on(&[1, 2], 3);
+    it.producer()["rate"] = "20/s".into();
+    it.producer()["config"]["metadata.max.age.ms"] = dice.one(&[100, 5_000]).into();
+    it.fault("dies", at(dice.between(600, 900)), crash("broker-1", false), 400);
+    let (deleted, mut again) = (dice.between(1_800, 2_400), it.topology["topics"][0].clone());
+    again["partitions"] = 1.into();
+    again["assignment"] = json!([dice.one(&[[1, 2], [2, 1]])]);
+    it.steps.push((deleted, json!({ "delete_topic": { "topic": "orders" } })));
+    it.steps.push((deleted + dice.one(&[1, 1, 200]), json!({ "create_topic": again })));
+    it
+}
+
+/// The coordinator of a group is cut off from the servers while members commit. It returns after another one has taken over.
+pub(super) fn deposed_coordinator(dice: &mut Dice) -> Drill {
+    let mut it = with_group(&[1, 2, 3], dice);
+    it.workload.push(member("m", dice));
+    let others = if dice.one_in(4) { &["rest"][..] } else { &["all:brokers", "all:controllers"] };
+    it.fault("alone", at(dice.between(1_200, 1_600)), cut("coordinator:group", others), dice.one(&[500, 900, 1_500]));
+    it
+}
+
+/// A member loses a partition and gets it back while the responses to its fetches are late.
+pub(super) fn late_fetches(dice: &mut Dice) -> Drill {
+    let mut it = with_group(&[1], dice);
+    let (steady, mut visitor) = (member("m2", dice), member("m1", dice));
+    visitor["consumer"]["config"] = steady["consumer"]["config"].clone();
+    let (joins, stays) = (dice.between(1_200, 1_500), dice.one(&[300, 600, 900]));
+    let step = |at: u64, act: &str| json!({ "at": ms(at), "do": { act: {} } });
+    visitor["consumer"]["steps"] = json!([step(1, "unsubscribe"), step(joins, "subscribe"), step(joins + stays, "unsubscribe")]);
+    it.workload.extend([steady, visitor]);
+    let late = delay_answers("FETCH", "broker-1", "m2", stays + dice.one(&[200, 500, 900]));
+    it.fault("late", at(joins - dice.between(0, 200)), late, dice.one(&[200, 1_500]));
+    it
+}
+
+fn with_group(replicas: &[u32], dice: &mut Dice) -> Drill {
+    let mut it = Drill::on(replicas, 4);
+    it.set_brokers("offsets.topic.num.partitions", 1);
+    it.set_brokers("offsets.topic.replication.factor", replicas.len());
+    it.set_brokers("group.initial.rebalance.delay.ms", 0);
+    it.set_brokers("group.min.session.timeout.ms", 500);
+    it.set_brokers("offsets.commit.timeout.ms", dice.one(&[1_000, 5_000]));
+    it
+}
+
+fn member(name: &str, dice: &mut Dice) -> Value {
+    let config = json!({
+        "session.timeout.ms": 3_000,
+        "heartbeat.interval.ms": 50,
+        "max.poll.interval.ms": 5_000,
+        "auto.commit.interval.ms": 50,
+        "request.timeout.ms": 3_000,
+        "metadata.max.age.ms": 300,
+        "partition.assignment.strategy": dice.one(&["range", "range", "cooperative-sticky"]),
+    });
+    let commits = dice.one(&["auto", "after"]);
+    json!({ "consumer": { "name": name, "group": "group", "topic": "orders", "commits": commits, "config": config } })
+}
