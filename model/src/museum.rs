@@ -124,7 +124,7 @@ museum! {
         "a client never learns the leaders of the new topic";
     /// KIP-320: after a leader change, a consumer continues at its offset without checking whether the log
     /// was truncated.
-    NoTruncationCheckAfterLeaderChange = "no-truncation-check-after-leader-change", "KIP-320", "no_skipped_records",
+    NoTruncationCheckAfterLeaderChange = "no-truncation-check-after-leader-change", "KIP-320", "consumers_notice_truncation",
         "a consumer skips records that were written to offsets it had already read";
     /// KAFKA-1028: if no member of the ISR is alive, the controller elects any live replica, and treats its
     /// log as complete.

@@ -60,6 +60,7 @@ mod no_hanging_transactions;
 mod no_panics;
 mod no_phantom_records;
 mod no_skipped_records;
+mod consumers_notice_truncation;
 mod no_torn_transactions;
 mod no_truncation_below_high_watermark;
 mod no_uncommitted_reads;
@@ -244,6 +245,7 @@ checks! {
     acked_offset_holds_the_record
     sends_keep_their_order
     no_skipped_records
+    consumers_notice_truncation
     reads_never_go_back
     resets_follow_the_policy
     acked_records_are_read

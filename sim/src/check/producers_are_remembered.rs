@@ -4,7 +4,7 @@
 //! snapshot and the log behind it. It keeps it when records are deleted, until `producer.id.expiration.ms` is over (KIP-360).
 //! Other checks see a wrong state only if a retry arrives just then.
 
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::{BTreeSet, VecDeque}, time::Duration};
 
 use trial_model::{
     event::{Event, EventKind},
@@ -89,9 +89,18 @@ impl Inspect for ProducersAreRemembered {
         }
         for id in judged {
             let log = broker.replica(id).map(|it| &it.log).filter(|log| keeps_long(log) && !log.is_truncating());
-            if let (Some(log), Some(batches)) = (log, self.batches.get(&(inside.node, id))) {
-                judge(inside.node, log, batches, found);
-            }
+            let Some(log) = log else { continue };
+            let forgotten = || forgotten(log, self.batches.get(&(inside.node, id))?);
+            let Some((producer, wrong)) = impossible(log).or_else(forgotten) else { continue };
+            found.report(INFO.name, |n| {
+                let (broker, of) = (Name(n, inside.node), Name(n, id));
+                let what = format!("{broker} does not know the last batch of producer {producer} in {of}");
+                Violation::new(Finding::MisrememberedProducer, what)
+                    .in_partition(id)
+                    .by(inside.node)
+                    .line(Label::Wrong, wrong)
+                    .line(Label::Log, format!("{}..{}", log.start(), log.end()))
+            });
         }
     }
 }
@@ -123,7 +132,7 @@ impl ProducersAreRemembered {
             }
             Event::Recovered { partition, start, end, last_crc, .. } => {
                 saw(inside.now.wall);
-                let batches = self.batches.get_mut(&(inside.node, partition))?;
+                let batches = self.batches.entry((inside.node, partition)).or_default();
                 // A recovery cannot rebuild what deleted records said.
                 batches.retain(|batch| start <= batch.base && batch.end <= end);
                 if batches.back().is_some_and(|last| (last.end, Some(last.crc)) != (end, last_crc)) {
@@ -150,27 +159,23 @@ fn keeps_long(log: &Log) -> bool {
     log.config().producers && log.config().producer_id_expiration_ms >= LONG
 }
 
-/// Compares the state of each producer with its last batch.
-fn judge(node: NodeId, log: &Log, batches: &VecDeque<AppendedBatch>, found: &mut Found) {
+/// A producer whose known batches cannot be in the log, and why not.
+fn impossible(log: &Log) -> Option<(ProducerId, String)> {
+    log.producers().iter().find_map(|(id, producer)| {
+        let twice = producer.batches.windows(2).find(|pair| pair[0].end() > pair[1].base);
+        let twice = twice.map(|pair| format!("it knows two batches @{}", pair[1].base));
+        let beyond = producer.batches.last().filter(|last| last.end() > log.end());
+        Some((id, twice.or(beyond.map(|last| format!("it knows a batch @{} behind the log end", last.base)))?))
+    })
+}
+
+/// A producer whose state is not that of its last batch, and what the replica knows instead.
+fn forgotten(log: &Log, batches: &VecDeque<AppendedBatch>) -> Option<(ProducerId, String)> {
     let known = |id| log.producers().get(id).and_then(|it| it.batches.last()).map(|it| it.end());
-    let mut seen = Vec::new();
-    let mut last_batches = batches.iter().rev().filter(|batch| {
-        let is_new = !seen.contains(&batch.producer);
-        seen.extend(is_new.then_some(batch.producer));
-        is_new && batch.is_numbered && batch.end <= log.end()
-    });
-    let Some(last) = last_batches.find(|batch| known(batch.producer) != Some(batch.end)) else { return };
-    found.report(INFO.name, |n| {
-        let (broker, of, producer) = (Name(n, node), Name(n, log.partition()), last.producer);
-        let knew = known(producer).map_or("no batch of it".into(), |end| format!("its batch before @{end}"));
-        Violation::new(
-            Finding::MisrememberedProducer,
-            format!("{broker} does not know the last batch of producer {producer} in {of}"),
-        )
-        .in_partition(log.partition())
-        .by(node)
-        .line(Label::Batch, format!("@{}..{}", last.base, last.end))
-        .line(Label::Knew, knew)
-        .line(Label::Log, format!("{}..{}", log.start(), log.end()))
-    });
+    let mut seen = BTreeSet::new();
+    let last_batches = batches.iter().rev().filter(|batch| seen.insert(batch.producer));
+    let mut judged = last_batches.filter(|batch| batch.is_numbered && batch.end <= log.end());
+    let last = judged.find(|batch| known(batch.producer) != Some(batch.end))?;
+    let knows = known(last.producer).map_or("none".into(), |end| format!("the one before @{end}"));
+    Some((last.producer, format!("the last batch is @{}..{}, but it knows {knows}", last.base, last.end)))
 }

@@ -1,5 +1,7 @@
 //! Does a healthy partition accept writes at all times? (`L-avail`)
 
+use std::{collections::BTreeMap, time::Duration};
+
 use trial_model::{time::Instant, units::TopicPartition};
 
 use super::{
@@ -13,11 +15,16 @@ pub(super) const INFO: CheckInfo = liveness(
     "While a majority of the voters and min.insync.replicas replicas of a partition are healthy, no write waits longer than failure detection and an election take.",
 );
 
+/// The time for the records behind an overtaken one, once that has timed out.
+const DRAINS: Duration = Duration::from_secs(5);
+
 /// When to check again, and the partitions that were reported already.
 #[derive(Default)]
 struct WritesAreAvailable {
     next: Instant,
     reported: Vec<TopicPartition>,
+    /// When an overtaken record last held up each partition.
+    held_up: BTreeMap<TopicPartition, Instant>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -34,7 +41,7 @@ impl Check for WritesAreAvailable {
         if scene.at < self.next {
             return;
         }
-        self.next = scene.at + std::time::Duration::from_secs(1);
+        self.next = scene.at + Duration::from_secs(1);
         if !scene.cluster.faults.is_empty()
             || scene.at.since(scene.cluster.disturbed) < patience
             || !can_elect(scene)
@@ -53,11 +60,13 @@ impl Check for WritesAreAvailable {
                 && !scene.excuses_waiting(INFO.name, sent.node)
                 && is_writable(scene, known)
                 && known.candidates().any(|node| scene.cluster.serves_replica(node, known.id));
-            if !healthy
-                || waited < patience
-                || self.reported.contains(&partition.id)
-                || scene.excuses_overtaken(sent)
-            {
+            if !healthy || waited < patience || self.reported.contains(&partition.id) {
+                continue;
+            }
+            if scene.excuses_overtaken(sent) {
+                self.held_up.insert(partition.id, scene.at);
+            }
+            if self.held_up.get(&partition.id).is_some_and(|until| scene.at.since(*until) <= DRAINS) {
                 continue;
             }
             self.reported.push(partition.id);

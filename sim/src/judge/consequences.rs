@@ -49,6 +49,7 @@ const CONSEQUENCES: &[(&str, &[&str])] = &[
             "groups_process_every_record",
         ],
     ),
+    ("consumers_notice_truncation", &["no_skipped_records"]),
     // A record is appended twice, or not at all.
     ("producers_are_remembered", &["producer_state_matches_log", "no_duplicates"]),
     (

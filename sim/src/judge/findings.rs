@@ -189,6 +189,9 @@ findings! {
     producers_are_remembered {
         MisrememberedProducer "{node} does not know the last batch of a producer in {partition}" []
     }
+    consumers_notice_truncation {
+        MissedTruncation "{node} reads on in {partition} although its last records are lost" []
+    }
     only_old_records_expire {
         YoungRecordsExpire "{node} deletes records of {partition} before their retention is over" []
     }

@@ -58,6 +58,7 @@ const READING: Checks = &[
     "acked_records_are_readable",
     "acked_records_are_read",
     "no_skipped_records",
+    "consumers_notice_truncation",
     "reads_never_go_back",
     "commits_follow_processing",
     "committed_offsets_never_go_back",

@@ -106,6 +106,10 @@ const WITNESSED: &[Bug] = &[
     Bug::RetentionByFirstTimestamp,
     Bug::OffsetsExpireInActiveGroup,
     Bug::LogStartNotSavedAtShutdown,
+    Bug::FetchEpochNotFenced,
+    Bug::IsrExpandBeforeEpochStart,
+    Bug::ProducerSnapshotNotSynced,
+    Bug::NoTruncationCheckAfterLeaderChange,
 ];
 
 /// The path of the witness that shows a planted bug, if there is one.

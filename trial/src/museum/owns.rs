@@ -14,9 +14,11 @@ use crate::{
 /// Whether the run fails in the bug's way when only this bug is planted.
 pub fn is_failure_of(bug: Bug, scenario: &Scenario, seed: u64) -> bool {
     let planted = Scenario { plant: vec![BugName(bug)], ..scenario.clone() };
-    Case::of(&planted, seed).is_some_and(|case| {
+    Case::with_later(&planted, seed).is_some_and(|(case, later)| {
         let decision = case.wrong.as_ref().map(|it| it.mistake).filter(|_| is_decision(&case.cause()));
-        is_own(bug, case.violation.check, decision)
+        // One step can break several promises, and the catalogue decides which is reported.
+        let is_caught = later.iter().any(|it| it.related && it.signature.check() == bug.caught_by());
+        is_own(bug, if is_caught { bug.caught_by() } else { case.violation.check }, decision)
     })
 }
 

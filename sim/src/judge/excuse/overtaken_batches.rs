@@ -104,6 +104,14 @@ mod tests {
     }
 
     #[test]
+    fn the_records_behind_an_overtaken_one_get_a_moment_when_it_has_failed() {
+        let mut bench = Bench::of("writes_are_available").begun();
+        bench.send(P1, 0).send(P1, 1).ack(P1, 1, 0).send(P1, 2).wait(100).fails(P1, 0);
+        assert_eq!(bench.wait(2).fired(), 0);
+        assert_eq!(bench.wait(10).fired(), 1);
+    }
+
+    #[test]
     fn a_producer_may_stand_still_until_its_overtaken_record_times_out() {
         for (acked, fired) in [(1, 0), (0, 1)] {
             let mut bench = at_work(P1, WorkResult::Acknowledgement);

@@ -29,6 +29,7 @@ pub(super) fn omitted(record: &CausalTrace, names: &RunNames, violation: &Violat
             proposal(record, names, id)
                 .or_else(|| out_of_range(record, names, id))
                 .or_else(|| records::dropped(record, names, id))
+                .or_else(|| metadata(record, names, violation))
         }
         "brokers_are_unfenced" => registration::unknown(record, names).or_else(|| heartbeat(record, names)),
         "recovery_keeps_flushed" => lost(record, names, violation),

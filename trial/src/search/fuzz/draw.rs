@@ -61,6 +61,13 @@ pub struct DrawOptions {
     pub wire: bool,
 }
 
+impl DrawOptions {
+    /// Whether every cluster gets a part that brings trouble of its own.
+    pub(super) fn are_troubled(self) -> bool {
+        self.unlimited || self.damage || self.costs || self.racks || self.quotas || self.zookeeper || self.operators
+    }
+}
+
 /// Draws the scenario of `seed`. The run uses the same seed.
 pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let (mut scenario, targets) = cluster(seed, options);

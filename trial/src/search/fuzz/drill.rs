@@ -47,8 +47,12 @@ const GROUP_DRILLS: &[Outline] = &[clients::deposed_coordinator, clients::late_f
 /// Draws the scenario of `seed`. The run uses the same seed.
 pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let dice = &mut Dice::new(seed, "drill");
-    let outlines = if options.groups || dice.one_in(10) { GROUP_DRILLS } else { DRILLS };
-    dice.one(outlines)(dice).into_scenario(seed, options)
+    let is_about_groups = dice.one_in(if options.groups { 2 } else { 10 });
+    let mut drill = dice.one(if is_about_groups { GROUP_DRILLS } else { DRILLS })(dice);
+    if options.groups && !is_about_groups {
+        clients::add_group(&mut drill, dice);
+    }
+    drill.into_scenario(seed, options)
 }
 
 /// A cluster with the topic `orders`, its clients and its faults. Brokers are fenced after 300 ms.

@@ -55,10 +55,7 @@ impl Portfolio {
             StrategyKind::Guided,
             StrategyKind::Ambush,
         ];
-        // The parts that can be asked for all trouble a cluster.
-        let DrawOptions { unlimited, damage, costs, racks, quotas, zookeeper, operators, .. } = options;
-        let is_troubled = unlimited || damage || costs || racks || quotas || zookeeper || operators;
-        let calm = (!is_troubled).then_some(StrategyKind::Calm);
+        let calm = (!options.are_troubled()).then_some(StrategyKind::Calm);
         let kept = (!corpus.is_empty()).then_some(StrategyKind::Corpus);
         Portfolio {
             members: all.into_iter().chain(calm).chain(kept).map(member).collect(),

@@ -14,6 +14,7 @@ use super::{
     portfolio::Portfolio,
     search::Series,
     sprint, story,
+    turns::Turns,
 };
 use crate::scenario::Scenario;
 
@@ -123,8 +124,8 @@ pub enum StrategyKind {
     Corpus,
     /// Coverage guidance, as in AFL: varies runs that reached something new.
     Guided,
-    /// Divides the runs among the other strategies, except `uniform` and `sprint`. Most go to the strategy
-    /// that recently found most for its cost.
+    /// Divides the runs among the other strategies, except `uniform` and `sprint`. Every second run is a
+    /// drill. Of the others, most go to the strategy that recently found most for its cost.
     #[default]
     Portfolio,
 }
@@ -177,7 +178,13 @@ impl StrategyKind {
             StrategyKind::Drill => Box::new(SeededStrategy { by: self, draw: drill::draw, options }),
             StrategyKind::Corpus => Box::new(CorpusStrategy::new(options, corpus, series)),
             StrategyKind::Guided => Box::new(Guided::new(options)),
-            StrategyKind::Portfolio => Box::new(Portfolio::new(options, corpus, series)),
+            StrategyKind::Portfolio => {
+                let whole: Box<dyn Strategy> = Box::new(Portfolio::new(options, corpus, series));
+                // A drill costs a sixth of another run. No drill is about transactions, or about a part that brings trouble.
+                let has_drills = !options.transactions && !options.are_troubled();
+                let drills = has_drills.then(|| StrategyKind::Drill.begin(options, corpus, series));
+                Box::new(Turns([whole].into_iter().chain(drills).collect()))
+            }
         }
     }
 

@@ -130,6 +130,7 @@ pub const FACES: &[Faces] = &[
             "producer-epoch-begins-in-middle",
         ],
     },
+    Faces { causes: &["appended-twice"], effects: &["misremembered-producer"] },
     // A batch has other records than when it was first sent.
     Faces {
         causes: &["reused-sequence"],

@@ -10,11 +10,12 @@ pub(super) fn failing_batches(dice: &mut Dice) -> Drill {
     it.producer()["rate"] = "80/s".into();
     let config = &mut it.producer()["config"];
     config["linger.ms"] = dice.one(&[0, 20]).into();
-    config["request.timeout.ms"] = dice.one(&[100, 300]).into();
-    config["delivery.timeout.ms"] = dice.one(&[350, 600, 1_000]).into();
-    config["batch.size"] = dice.one(&[200, 1_000]).into();
-    if dice.one_in(3) {
-        it.set_topic("max.message.bytes", 400);
+    if dice.one_in(2) {
+        config["request.timeout.ms"] = dice.one(&[100, 300]).into();
+        config["delivery.timeout.ms"] = dice.one(&[350, 600, 1_000]).into();
+    } else {
+        config["request.timeout.ms"] = dice.one(&[300, 3_000]).into();
+        it.set_topic("max.message.bytes", dice.one(&[400, 700]));
     }
     let mut lost = lose_answers("PRODUCE", "broker-1", "p");
     lost["drop"]["chance"] = dice.one(&["1/1", "1/2", "1/5"]).into();
@@ -38,35 +39,63 @@ pub(super) fn topic_created_again(dice: &mut Dice) -> Drill {
 
 /// The coordinator of a group is cut off from the servers while members commit. It returns after another one has taken over.
 pub(super) fn deposed_coordinator(dice: &mut Dice) -> Drill {
-    let mut it = with_group(&[1, 2, 3], dice);
-    it.workload.push(member("m", dice));
-    let others = if dice.one_in(4) { &["rest"][..] } else { &["all:brokers", "all:controllers"] };
-    it.fault("alone", at(dice.between(1_200, 1_600)), cut("coordinator:group", others), dice.one(&[500, 900, 1_500]));
+    let mut it = with_groups(&[1, 2, 3]);
+    let (patient, mut hasty) = (member("m", dice), member("h", dice));
+    // This member soon finds the new coordinator, whose log then grows.
+    hasty["consumer"]["group"] = "others".into();
+    hasty["consumer"]["commits"] = "auto".into();
+    hasty["consumer"]["config"]["request.timeout.ms"] = 200.into();
+    hasty["consumer"]["config"]["fetch.max.wait.ms"] = 100.into();
+    it.workload.extend([patient, hasty]);
+    let begins = dice.between(1_000, 1_300);
+    if dice.one_in(2) {
+        it.producer()["until"] = ms(begins + dice.one(&[0, 50])).into();
+    }
+    it.set_brokers("controller.quorum.fetch.timeout.ms", 400);
+    let alone = cut("coordinator:group", &["all:brokers", "all:controllers"]);
+    it.fault("alone", at(begins), alone, dice.one(&[700, 1_200]));
+    // Its next process shows which offset counts.
+    if !dice.one_in(3) {
+        let acknowledged = json!({ "event": { "kind": "commit.ack", "node": "m", "after": "alone" } });
+        it.fault("dies", acknowledged, crash("m", false), 50);
+    }
     it
 }
 
 /// A member loses a partition and gets it back while the responses to its fetches are late.
 pub(super) fn late_fetches(dice: &mut Dice) -> Drill {
-    let mut it = with_group(&[1], dice);
+    let mut it = with_groups(&[2, 1]);
+    it.fault("away", at(600), json!({ "shutdown": { "node": "broker-2" } }), 100);
     let (steady, mut visitor) = (member("m2", dice), member("m1", dice));
     visitor["consumer"]["config"] = steady["consumer"]["config"].clone();
-    let (joins, stays) = (dice.between(1_200, 1_500), dice.one(&[300, 600, 900]));
+    let (joins, stays) = (dice.between(1_500, 1_800), dice.one(&[300, 600, 900]));
     let step = |at: u64, act: &str| json!({ "at": ms(at), "do": { act: {} } });
     visitor["consumer"]["steps"] = json!([step(1, "unsubscribe"), step(joins, "subscribe"), step(joins + stays, "unsubscribe")]);
     it.workload.extend([steady, visitor]);
+    // The member checks its position with the new leader, so that it need not wait behind the late response.
+    it.steps.push((joins + dice.below(stays), json!({ "elect_leaders": {} })));
     let late = delay_answers("FETCH", "broker-1", "m2", stays + dice.one(&[200, 500, 900]));
     it.fault("late", at(joins - dice.between(0, 200)), late, dice.one(&[200, 1_500]));
     it
 }
 
-fn with_group(replicas: &[u32], dice: &mut Dice) -> Drill {
+/// Gives the cluster of another drill a group with one member.
+pub(super) fn add_group(it: &mut Drill, dice: &mut Dice) {
+    allow_groups(it);
+    it.workload.push(member("m", dice));
+}
+
+fn with_groups(replicas: &[u32]) -> Drill {
     let mut it = Drill::on(replicas, 4);
+    allow_groups(&mut it);
+    it
+}
+
+fn allow_groups(it: &mut Drill) {
     it.set_brokers("offsets.topic.num.partitions", 1);
-    it.set_brokers("offsets.topic.replication.factor", replicas.len());
+    it.set_brokers("offsets.topic.replication.factor", it.topology["brokers"].clone());
     it.set_brokers("group.initial.rebalance.delay.ms", 0);
     it.set_brokers("group.min.session.timeout.ms", 500);
-    it.set_brokers("offsets.commit.timeout.ms", dice.one(&[1_000, 5_000]));
-    it
 }
 
 fn member(name: &str, dice: &mut Dice) -> Value {

@@ -23,7 +23,8 @@ pub(super) fn there_and_back(dice: &mut Dice) -> Drill {
         if dice.one_in(2) {
             it.set_controllers("metadata.log.max.record.bytes.between.snapshots", 200);
             it.set_controllers("metadata.max.retention.bytes", 200);
-            it.set_controllers("metadata.max.idle.interval.ms", 50);
+            it.set_controllers("metadata.log.segment.bytes", 1_500);
+            it.set_controllers("metadata.max.idle.interval.ms", 20);
         }
         let mut deaf = lose_answers("FETCH", CONTROLLERS, "broker-3");
         if dice.one_in(2) {
@@ -43,7 +44,7 @@ pub(super) fn there_and_back(dice: &mut Dice) -> Drill {
 /// A follower returns, and its leader proposes it for the ISR. The proposal or its answer is late, and the follower fails again.
 pub(super) fn late_proposal(dice: &mut Dice) -> Drill {
     let mut it = Drill::on(&[1, 2, 3], 4);
-    it.set_brokers("replica.lag.time.max.ms", dice.one(&[500, 1_000]));
+    it.set_brokers("replica.lag.time.max.ms", dice.one(&[150, 500]));
     it.set_brokers("replica.fetch.wait.max.ms", 100);
     it.fault("away", at(700), json!({ "shutdown": { "node": "broker-3" } }), 200);
     let proposes = |micros| on("isr.propose", "away", micros);
@@ -52,7 +53,7 @@ pub(super) fn late_proposal(dice: &mut Dice) -> Drill {
         late["delay"]["response"] = false.into();
         it.fault("late", at(800), late, 1_000);
     } else {
-        it.set_brokers("request.timeout.ms", dice.one(&[200, 400]));
+        it.set_brokers("request.timeout.ms", dice.one(&[400, 600]));
         it.fault("lost", at(800), lose_answers("ALTER_PARTITION", CONTROLLERS, "broker-1"), 1_200);
         it.fault("deaf", proposes(1), lose_answers("FETCH", CONTROLLERS, "broker-1"), 1_000);
     }
