@@ -47,13 +47,10 @@ pub(super) fn deposed_coordinator(dice: &mut Dice) -> Drill {
     hasty["consumer"]["config"]["request.timeout.ms"] = 200.into();
     hasty["consumer"]["config"]["fetch.max.wait.ms"] = 100.into();
     it.workload.extend([patient, hasty]);
-    let begins = dice.between(1_000, 1_300);
-    if dice.one_in(2) {
-        it.producer()["until"] = ms(begins + dice.one(&[0, 50])).into();
-    }
     it.set_brokers("controller.quorum.fetch.timeout.ms", 400);
     let alone = cut("coordinator:group", &["all:brokers", "all:controllers"]);
-    it.fault("alone", at(begins), alone, dice.one(&[700, 1_200]));
+    let commits = json!({ "event": { "kind": "commit.send", "node": "m", "nth": dice.between(10, 20) }, "delay": "1us" });
+    it.fault("alone", commits, alone, dice.one(&[1_200, 2_000]));
     // Its next process shows which offset counts.
     if !dice.one_in(3) {
         let acknowledged = json!({ "event": { "kind": "commit.ack", "node": "m", "after": "alone" } });

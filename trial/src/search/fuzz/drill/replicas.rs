@@ -21,10 +21,9 @@ pub(super) fn there_and_back(dice: &mut Dice) -> Drill {
     if kind != 0 {
         // A broker that gets a snapshot skips the epochs in between.
         if dice.one_in(2) {
-            it.set_controllers("metadata.log.max.record.bytes.between.snapshots", 200);
+            it.set_controllers("metadata.log.max.record.bytes.between.snapshots", 20);
             it.set_controllers("metadata.max.retention.bytes", 200);
-            it.set_controllers("metadata.log.segment.bytes", 1_500);
-            it.set_controllers("metadata.max.idle.interval.ms", 20);
+            it.set_controllers("metadata.max.idle.interval.ms", 50);
         }
         let mut deaf = lose_answers("FETCH", CONTROLLERS, "broker-3");
         if dice.one_in(2) {
