@@ -314,15 +314,7 @@ impl RequestThreads {
         let mut has_moved = false;
         for nth in 0..self.handlers.len() {
             loop {
-                let can_move = match &self.handlers[nth] {
-                    Handler::Idle => !self.queue.is_empty(),
-                    Handler::Working(until, _) => *until <= now,
-                    Handler::Writing { .. } => false,
-                };
-                if !can_move {
-                    break;
-                }
-                match mem::take(&mut self.handlers[nth]) {
+                self.handlers[nth] = match &self.handlers[nth] {
                     Handler::Idle => {
                         let Some(next) = self.queue.pop_front() else { break };
                         let cost = self.costs.handling(next.request.api(), next.request.size());
@@ -337,16 +329,14 @@ impl RequestThreads {
                                 (next.request.api(), self.costs.network.of(next.request.size()));
                             connection.current = Some(Current { api, times, handled, reading });
                         }
-                        self.handlers[nth] = Handler::Working(now + cost, next);
+                        Handler::Working(now + cost, next)
                     }
-                    Handler::Working(until, request) if until <= now => {
-                        self.handlers[nth] = self.serve(now, request, effects, work);
+                    Handler::Working(until, _) if *until <= now => {
+                        let Handler::Working(_, request) = mem::take(&mut self.handlers[nth]) else { break };
+                        self.serve(now, request, effects, work)
                     }
-                    busy => {
-                        self.handlers[nth] = busy;
-                        break;
-                    }
-                }
+                    Handler::Working(..) | Handler::Writing { .. } => break,
+                };
                 has_moved = true;
             }
         }

@@ -133,7 +133,9 @@ impl Inspect for CompactionKeepsNewest {
                     self.under_way.remove(&key).and_then(|cleaning| {
                         let after = read(inside.disk_of(id), log, cleaning.to)?;
                         let start = log.start().max(floor);
-                        cleaning.wrong(&after, start, whole).or_else(|| cleaning.lost_producer(&after, start, log).filter(|_| whole))
+                        cleaning
+                            .wrong(&after, start, whole)
+                            .or_else(|| cleaning.lost_producer(&after, start, log).filter(|_| whole))
                     })
                 }
                 Event::LogStartMoved { to, .. } => {
@@ -212,12 +214,18 @@ impl Compaction {
     }
 
     /// The last batch of a producer stays, if need be without records: a new replica learns the sequence from it (KAFKA-5490).
-    fn lost_producer(&self, after: &[StoredBatch], start: Offset, log: &Log) -> Option<(Option<Offset>, String)> {
+    fn lost_producer(
+        &self,
+        after: &[StoredBatch],
+        start: Offset,
+        log: &Log,
+    ) -> Option<(Option<Offset>, String)> {
         log.producers().iter().find_map(|(id, producer)| {
             let last = producer.batches.last().filter(|it| it.base >= start && it.end() <= self.to)?;
             let has = |all: &[StoredBatch]| all.iter().any(|held| held.end == last.end());
-            (has(&self.before) && !has(after))
-                .then(|| (Some(last.base), format!("the batch @{} is gone, the last of producer {id}", last.base)))
+            (has(&self.before) && !has(after)).then(|| {
+                (Some(last.base), format!("the batch @{} is gone, the last of producer {id}", last.base))
+            })
         })
     }
 

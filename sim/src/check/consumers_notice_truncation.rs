@@ -60,12 +60,19 @@ impl Check for ConsumersNoticeTruncation {
         let led = partition.leaderships.iter().find(|led| led.epoch == epoch && led.at > last.at);
         let Some(led) = led.filter(|led| led.log_end <= last.offset && led.log_end < offset) else { return };
         found.report(INFO.name, |n| {
-            let what = format!("{} reads on in {} although its last records are lost", Name(n, scene.node), Name(n, id));
+            let what = format!(
+                "{} reads on in {} although its last records are lost",
+                Name(n, scene.node),
+                Name(n, id)
+            );
             Violation::new(Finding::MissedTruncation, what)
                 .in_partition(id)
                 .by(scene.node)
                 .of_record(offset)
-                .line(Label::Read, format!("@{} of epoch {}, then @{offset} of epoch {epoch}", last.offset, last.epoch))
+                .line(
+                    Label::Read,
+                    format!("@{} of epoch {}, then @{offset} of epoch {epoch}", last.offset, last.epoch),
+                )
                 .line(Label::Leader, format!("{} began epoch {epoch} at @{}", Name(n, led.node), led.log_end))
         });
     }

@@ -16,7 +16,7 @@ use trial_model::{
 };
 
 use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
-use crate::judge::replayed;
+use crate::judge::replayed::ReplayedLogs;
 
 pub(super) const INFO: CheckInfo = safety(
     "coordinator_state_matches_log",
@@ -24,10 +24,13 @@ pub(super) const INFO: CheckInfo = safety(
     "The committed state of a group or transaction coordinator is what replaying its log from the start gives.",
 );
 
-struct CoordinatorStateMatchesLog;
+#[derive(Default)]
+struct CoordinatorStateMatchesLog {
+    transactions: ReplayedLogs,
+}
 
 pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(CoordinatorStateMatchesLog)
+    Box::<CoordinatorStateMatchesLog>::default()
 }
 
 impl Inspect for CoordinatorStateMatchesLog {
@@ -43,7 +46,7 @@ impl Inspect for CoordinatorStateMatchesLog {
     fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
         let Inside { node, state, events, .. } = inside;
         let Node::Broker(broker) = state else { return };
-        replayed::look(INFO.name, node, broker, events, found);
+        self.transactions.look(INFO.name, node, broker, events, found);
         let told = |coordinator: &&Coordinator| {
             let partition = coordinator.partition();
             events.iter().any(|event| match event {

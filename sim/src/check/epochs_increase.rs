@@ -117,7 +117,9 @@ fn registered_again(
     found: &mut Found,
 ) {
     let known = scene.cluster.broker(broker).filter(|_| !scene.setup.has_zookeeper() && is_next(scene, at));
-    let Some(before) = known.and_then(|it| it.epoch_of(process)).filter(|before| *before < epoch) else { return };
+    let Some(before) = known.and_then(|it| it.epoch_of(process)).filter(|before| *before < epoch) else {
+        return;
+    };
     found.report(INFO.name, |n| {
         let what = format!("{} gets a second broker epoch although it has not restarted", Name(n, broker));
         Violation::new(Finding::RegisteredProcessAgain, what)

@@ -53,7 +53,10 @@ impl Check for LeadersFenceFollowers {
             .in_partition(id)
             .by(scene.node)
             .line(Label::Leader, format!("{leader} in epoch {epoch}"))
-            .line(Label::Replica, format!("{follower} in epoch {last}; it has never followed in epoch {epoch}"))
+            .line(
+                Label::Replica,
+                format!("{follower} in epoch {last}; it has never followed in epoch {epoch}"),
+            )
         });
     }
 }
@@ -67,7 +70,8 @@ mod tests {
 
     fn serves(bench: &mut Bench, epoch: u32) -> u64 {
         let (from, end, epoch) = (Offset(0), Offset(1), LeaderEpoch(epoch));
-        let served = Event::ReadServed { partition: P, reader: b(2), replica: true, epoch, from, end, bound: end };
+        let served =
+            Event::ReadServed { partition: P, reader: b(2), replica: true, epoch, from, end, bound: end };
         bench.say(b(1), served).fired()
     }
 

@@ -4,7 +4,10 @@
 //! snapshot and the log behind it. It keeps it when records are deleted, until `producer.id.expiration.ms` is over (KIP-360).
 //! Other checks see a wrong state only if a retry arrives just then.
 
-use std::{collections::{BTreeSet, VecDeque}, time::Duration};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    time::Duration,
+};
 
 use trial_model::{
     event::{Event, EventKind},
@@ -88,7 +91,8 @@ impl Inspect for ProducersAreRemembered {
             return;
         }
         for id in judged {
-            let log = broker.replica(id).map(|it| &it.log).filter(|log| keeps_long(log) && !log.is_truncating());
+            let log =
+                broker.replica(id).map(|it| &it.log).filter(|log| keeps_long(log) && !log.is_truncating());
             let Some(log) = log else { continue };
             let forgotten = || forgotten(log, self.batches.get(&(inside.node, id))?);
             let Some((producer, wrong)) = impossible(log).or_else(forgotten) else { continue };
@@ -117,7 +121,16 @@ impl ProducersAreRemembered {
             self.span = Some((first.min(time), last.max(time).max(inside.now.wall)));
         };
         match *event {
-            Event::Appended { partition, producer: Some(stamp), base, end, crc, control, max_timestamp, .. } => {
+            Event::Appended {
+                partition,
+                producer: Some(stamp),
+                base,
+                end,
+                crc,
+                control,
+                max_timestamp,
+                ..
+            } => {
                 saw(max_timestamp);
                 let batches = self.batches.entry((inside.node, partition)).or_default();
                 // A log that had not reached the disk begins again without a recovery.
@@ -165,7 +178,10 @@ fn impossible(log: &Log) -> Option<(ProducerId, String)> {
         let twice = producer.batches.windows(2).find(|pair| pair[0].end() > pair[1].base);
         let twice = twice.map(|pair| format!("it knows two batches @{}", pair[1].base));
         let beyond = producer.batches.last().filter(|last| last.end() > log.end());
-        Some((id, twice.or(beyond.map(|last| format!("it knows a batch @{} behind the log end", last.base)))?))
+        Some((
+            id,
+            twice.or(beyond.map(|last| format!("it knows a batch @{} behind the log end", last.base)))?,
+        ))
     })
 }
 

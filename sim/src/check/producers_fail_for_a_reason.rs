@@ -213,7 +213,9 @@ fn has_ended_itself(known: &CoordinatedTransaction, held: &Identity, latest: &Se
     // Suppose a new producer with the same id lets the coordinator abort the transaction. That is no answer to the abort that
     // this one asks for afterwards.
     let is_answer = latest.asked.is_some_and(|(asked, at)| asked == ended && at <= known.decided);
-    ended == asked && is_answer && (known.producer != held.id || known.epoch == held.epoch.next())
+    // After its last epoch, a producer gets another id, and begins at 0. A higher epoch of another id is a successor's.
+    let next = if known.producer == held.id { held.epoch.next() } else { ProducerEpoch(0) };
+    ended == asked && is_answer && known.epoch == next
 }
 
 /// Whether another producer may have asked for the transactional id, or the coordinator may have aborted the transaction

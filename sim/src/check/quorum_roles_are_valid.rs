@@ -29,7 +29,9 @@ impl Check for QuorumRolesAreValid {
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
-        let Some((finding, wrong)) = self.forgotten(scene, event).or_else(|| wrong(scene, event)) else { return };
+        let Some((finding, wrong)) = self.forgotten(scene, event).or_else(|| wrong(scene, event)) else {
+            return;
+        };
         let role = match event {
             Event::QuorumRoleChanged { role, .. } => role.to_string(),
             _ => String::new(),

@@ -201,9 +201,12 @@ mod tests {
         };
         let (start, end, damage) = (Offset::ZERO, Offset::ZERO, Default::default());
         let (last_epoch, last_crc) = (None, None);
-        let clean = Event::Recovered { partition: P, start, end, clean: true, cut: 0, damage, last_epoch, last_crc };
+        let clean =
+            Event::Recovered { partition: P, start, end, clean: true, cut: 0, damage, last_epoch, last_crc };
         let mut bench = Bench::of(INFO.name).begun();
-        bench.say(b(2), clean.clone()).say(b(2), Event::BrokerStateChanged { state: BrokerState::ShuttingDown });
+        bench
+            .say(b(2), clean.clone())
+            .say(b(2), Event::BrokerStateChanged { state: BrokerState::ShuttingDown });
         assert_eq!(bench.crash(b(2)).start(b(2)).say(b(2), clean.clone()).fired(), 0);
         assert_eq!(bench.crash(b(2)).start(b(2)).say(b(2), clean).fired(), 1);
     }

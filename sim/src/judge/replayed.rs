@@ -8,7 +8,7 @@ use trial_model::{
     event::Event,
     protocol::transactions::TransactionVersion,
     transaction::{TransactionCoordinator, record::TransactionRecord, state::TransactionalIds},
-    units::{NodeId, TransactionalId},
+    units::{NodeId, Offset, TopicPartition, TransactionalId},
 };
 
 use crate::check::{Finding, Found, Label, Name, Violation};
@@ -16,32 +16,64 @@ use crate::check::{Finding, Found, Label, Name, Violation};
 /// The newest record of each transactional id.
 type NewestRecords = BTreeMap<TransactionalId, Bytes>;
 
-/// Reports the coordinators of a broker that differ from their logs, of those that the events are about. `check` is the
-/// name of the check that asks.
-pub(crate) fn look(check: &'static str, node: NodeId, broker: &Broker, events: &[Event], found: &mut Found) {
-    let told = |coordinator: &&TransactionCoordinator| {
-        let partition = coordinator.partition();
-        events.iter().any(|event| match event {
-            Event::TransactionsLoaded { partition: of, .. } => *of == partition,
-            Event::TransactionStateChanged { by, .. } => *by == partition,
-            _ => false,
-        })
-    };
-    for coordinator in broker.transaction_coordinators().filter(|it| it.is_active()).filter(told) {
-        let Some(log) = read_anew(broker, coordinator) else { continue };
-        let Some(wrong) = difference(&log, coordinator.committed()) else { continue };
-        let partition = coordinator.partition();
-        let (applied, epoch) = (coordinator.applied(), coordinator.epoch());
-        found.report(check, |n| {
-            Violation::new(
-                Finding::TransactionsDifferFromLog,
-                format!("the transactions on {} differ from its log {}", Name(n, node), Name(n, partition)),
-            )
-            .in_partition(partition)
-            .by(node)
-            .line(Label::Wrong, wrong)
-            .line(Label::Applied, format!("up to @{applied}, in epoch {epoch}"))
-        });
+/// What the log of each transaction coordinator says. A load begins the replay anew.
+#[derive(Default)]
+pub(crate) struct ReplayedLogs {
+    logs: BTreeMap<(NodeId, TopicPartition), Replay>,
+}
+
+/// The records of a log before an offset.
+#[derive(Default)]
+struct Replay {
+    newest: NewestRecords,
+    next: Offset,
+}
+
+impl ReplayedLogs {
+    /// Reports the coordinators of a broker that differ from their logs, of those that the events are about. `check` is the
+    /// name of the check that asks.
+    pub(crate) fn look(
+        &mut self,
+        check: &'static str,
+        node: NodeId,
+        broker: &Broker,
+        events: &[Event],
+        found: &mut Found,
+    ) {
+        for event in events {
+            if let Event::TransactionsLoaded { partition, .. } = event {
+                self.logs.remove(&(node, *partition));
+            }
+        }
+        let told = |coordinator: &&TransactionCoordinator| {
+            let partition = coordinator.partition();
+            events.iter().any(|event| match event {
+                Event::TransactionsLoaded { partition: of, .. } => *of == partition,
+                Event::TransactionStateChanged { by, .. } => *by == partition,
+                _ => false,
+            })
+        };
+        for coordinator in broker.transaction_coordinators().filter(|it| it.is_active()).filter(told) {
+            let replay = self.logs.entry((node, coordinator.partition())).or_default();
+            let Some(log) = replay.read_on(broker, coordinator) else { continue };
+            let Some(wrong) = difference(log, coordinator.committed()) else { continue };
+            let partition = coordinator.partition();
+            let (applied, epoch) = (coordinator.applied(), coordinator.epoch());
+            found.report(check, |n| {
+                Violation::new(
+                    Finding::TransactionsDifferFromLog,
+                    format!(
+                        "the transactions on {} differ from its log {}",
+                        Name(n, node),
+                        Name(n, partition)
+                    ),
+                )
+                .in_partition(partition)
+                .by(node)
+                .line(Label::Wrong, wrong)
+                .line(Label::Applied, format!("up to @{applied}, in epoch {epoch}"))
+            });
+        }
     }
 }
 
@@ -68,31 +100,28 @@ fn difference(log: &NewestRecords, has: &TransactionalIds) -> Option<String> {
     })
 }
 
-/// Replays a coordinator's log as far as the coordinator has applied it; `None` if the start of the log is no longer in
-/// memory, or if the log is larger than 1 MiB.
-fn read_anew(broker: &Broker, coordinator: &TransactionCoordinator) -> Option<NewestRecords> {
-    let log = &broker.replica(coordinator.partition())?.log;
-    let mut cached = log.cached().peekable();
-    let begins = cached.peek().map_or(log.end(), |first| first.base_offset());
-    if begins > log.start() || log.size() > 1 << 20 {
-        return None;
-    }
-    let mut newest = NewestRecords::new();
-    for record in cached.flat_map(|batch| batch.decode_records().map_while(Result::ok)) {
-        if record.offset >= coordinator.applied() {
-            break;
+impl Replay {
+    /// Goes on as far as the coordinator has applied its log; `None` if the next records are no longer in memory.
+    fn read_on(&mut self, broker: &Broker, coordinator: &TransactionCoordinator) -> Option<&NewestRecords> {
+        let log = &broker.replica(coordinator.partition())?.log;
+        let begins = log.cached().next().map_or(log.end(), |first| first.base_offset());
+        if begins > log.start().max(self.next) || coordinator.applied() < self.next {
+            return None;
         }
-        let Some(read) = record.key.as_deref().and_then(|key| TransactionRecord::decode(key, None)) else {
-            continue;
-        };
-        match record.value {
-            Some(value) => drop(newest.insert(read.id, value)),
-            None => drop(newest.remove(&read.id)),
+        let unread: Vec<_> = log.cached().rev().take_while(|batch| batch.end_offset() > self.next).collect();
+        let records = unread.into_iter().rev().flat_map(|batch| batch.decode_records().map_while(Result::ok));
+        for record in records.take_while(|it| it.offset < coordinator.applied()) {
+            let key = record.key.as_deref().filter(|_| record.offset >= self.next);
+            let Some(read) = key.and_then(|key| TransactionRecord::decode(key, None)) else { continue };
+            match record.value {
+                Some(value) => drop(self.newest.insert(read.id, value)),
+                None => drop(self.newest.remove(&read.id)),
+            }
         }
+        self.next = coordinator.applied();
+        Some(&self.newest)
     }
-    Some(newest)
 }
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

@@ -6,13 +6,14 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "with `transaction.version` 0 or 1, a producer writes to a partition that has lost records, or whose topic was created again",
+    happens: "with `transaction.version` 0 or 1, a producer writes to a partition that has lost records, whose leader never had its deleted records, or whose topic was created again",
     then: "the partition may refuse the producer for ever",
     ticket: "",
 };
 
 impl Scene<'_> {
-    /// Whether a transactional producer writes to a partition that has lost records, or whose topic was created anew.
+    /// Whether a transactional producer writes to a partition that has lost records, has a replica that skipped
+    /// deleted records, or whose topic was created anew.
     ///
     /// Its sequence numbers go on, and the log refuses them once it has a marker of this producer. Only an epoch for
     /// each transaction helps (`transaction.version` 2): before, a producer does not raise its epoch if a commit fails.
@@ -22,7 +23,10 @@ impl Scene<'_> {
             && last.filter(|sent| sent.transaction.is_some()).is_some_and(|sent| {
                 let id = self.history.partitions[sent.place as usize].id;
                 self.cluster.has_namesake(id.topic)
-                    || self.cluster.partition(id).is_some_and(|known| known.has_lost_records())
+                    || self
+                        .cluster
+                        .partition(id)
+                        .is_some_and(|it| it.has_lost_records() || it.forgetful_since.is_some())
             })
     }
 }

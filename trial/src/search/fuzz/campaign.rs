@@ -518,6 +518,24 @@ mod tests {
     }
 
     #[test]
+    fn the_repro_of_a_bucket_has_few_faults_and_no_vague_violation() {
+        let base = campaign(1);
+        let passed = base.try_one(&base.search().propose().expect("the campaign has a first run"));
+        let mut found = BTreeMap::new();
+        let runs = [(3, "isr_is_full/5532"), (0, "acked_records_are_read/0000"), (2, "isr_is_full/5532")];
+        for (index, (faults, signature)) in (0..).zip(runs) {
+            let mut scenario = Scenario::clone(&passed.scenario);
+            scenario.faults = vec![scenario.faults[0].clone(); faults];
+            let signature = signature.parse().expect("it is a kind of violation");
+            let failure = Some(Failure::Broken { signature, headline: String::new() });
+            let (scenario, cause) = (Arc::new(scenario), Some("one-bug".into()));
+            let run = FinishedRun { index, scenario, failure, cause, ..passed.clone() };
+            record_failure(&run, index, Duration::ZERO, &mut found);
+        }
+        assert_eq!((found["one-bug"].best.index, found["one-bug"].times), (2, 3));
+    }
+
+    #[test]
     fn a_run_that_takes_too_long_has_failed() {
         let hasty = Campaign { limits: Limits { run: Duration::ZERO, ..campaign(1).limits }, ..campaign(1) };
         let first = hasty.search().propose().expect("the campaign has a first run");

@@ -64,7 +64,13 @@ pub struct DrawOptions {
 impl DrawOptions {
     /// Whether every cluster gets a part that brings trouble of its own.
     pub(super) fn are_troubled(self) -> bool {
-        self.unlimited || self.damage || self.costs || self.racks || self.quotas || self.zookeeper || self.operators
+        self.unlimited
+            || self.damage
+            || self.costs
+            || self.racks
+            || self.quotas
+            || self.zookeeper
+            || self.operators
     }
 }
 

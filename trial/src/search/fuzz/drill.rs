@@ -121,7 +121,8 @@ impl Drill {
             self.set_brokers("transaction.state.log.min.isr", 1);
         }
         self.steps.sort_by_key(|(at, _)| *at);
-        let steps: Vec<Value> = self.steps.iter().map(|(at, act)| json!({ "at": ms(*at), "do": act })).collect();
+        let steps: Vec<Value> =
+            self.steps.iter().map(|(at, act)| json!({ "at": ms(*at), "do": act })).collect();
         self.workload.push(json!({ "admin": { "name": "admin", "steps": steps } }));
         let count = |nodes: &str| self.topology[nodes].as_u64().map_or(1, |many| many as u32);
         let shape = Shape::drill(count("controllers"), count("brokers"), self.chaos);
@@ -133,14 +134,18 @@ impl Drill {
             "workload": self.workload,
             "phases": { "chaos": format!("{}s", self.chaos), "settle": "60s" },
         });
-        let faults = self.faults.into_iter().map(|it| serde_json::from_value(it).expect("a drill writes valid faults"));
+        let faults = self
+            .faults
+            .into_iter()
+            .map(|it| serde_json::from_value(it).expect("a drill writes valid faults"));
         with(with_parts(scenario, &shape, seed, options, true).0, faults)
     }
 }
 
 /// A producer that soon tries again.
 fn producer(name: &str, rate: u64) -> Value {
-    let config = json!({ "request.timeout.ms": 300, "metadata.max.age.ms": 100, "retry.backoff.max.ms": 100 });
+    let config =
+        json!({ "request.timeout.ms": 300, "metadata.max.age.ms": 100, "retry.backoff.max.ms": 100 });
     json!({ "producer": { "name": name, "topic": "orders", "rate": format!("{rate}/s"), "config": config } })
 }
 

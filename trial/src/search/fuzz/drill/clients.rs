@@ -40,15 +40,16 @@ pub(super) fn topic_created_again(dice: &mut Dice) -> Drill {
 /// The coordinator of a group is cut off from the servers while members commit. It returns after another one has taken over.
 pub(super) fn deposed_coordinator(dice: &mut Dice) -> Drill {
     let mut it = with_groups(&[1, 2, 3]);
-    let (patient, mut hasty) = (member("m", dice), member("h", dice));
-    // This member soon finds the new coordinator, whose log then grows.
-    hasty["consumer"]["group"] = "others".into();
-    hasty["consumer"]["commits"] = "auto".into();
-    hasty["consumer"]["config"]["request.timeout.ms"] = 200.into();
-    hasty["consumer"]["config"]["fetch.max.wait.ms"] = 100.into();
-    it.workload.extend([patient, hasty]);
+    let (steady, mut late) = (member("m", dice), member("late", dice));
+    // This member begins at the new coordinator, whose log then grows.
+    late["consumer"]["group"] = "others".into();
+    late["consumer"]["steps"] =
+        json!([step(1, "unsubscribe"), step(dice.between(1_300, 1_700), "subscribe")]);
+    late["consumer"]["config"]["request.timeout.ms"] = 200.into();
+    late["consumer"]["config"]["fetch.max.wait.ms"] = 100.into();
+    it.workload.extend([steady, late]);
     it.set_brokers("controller.quorum.fetch.timeout.ms", 400);
-    let alone = cut("coordinator:group", &["all:brokers", "all:controllers"]);
+    let alone = cut("coordinator:group", &["all:brokers", "all:controllers", "late"]);
     let commits = json!({ "event": { "kind": "commit.send", "node": "m", "nth": dice.between(10, 20) }, "delay": "1us" });
     it.fault("alone", commits, alone, dice.one(&[1_200, 2_000]));
     // Its next process shows which offset counts.
@@ -66,8 +67,8 @@ pub(super) fn late_fetches(dice: &mut Dice) -> Drill {
     let (steady, mut visitor) = (member("m2", dice), member("m1", dice));
     visitor["consumer"]["config"] = steady["consumer"]["config"].clone();
     let (joins, stays) = (dice.between(1_500, 1_800), dice.one(&[300, 600, 900]));
-    let step = |at: u64, act: &str| json!({ "at": ms(at), "do": { act: {} } });
-    visitor["consumer"]["steps"] = json!([step(1, "unsubscribe"), step(joins, "subscribe"), step(joins + stays, "unsubscribe")]);
+    visitor["consumer"]["steps"] =
+        json!([step(1, "unsubscribe"), step(joins, "subscribe"), step(joins + stays, "unsubscribe")]);
     it.workload.extend([steady, visitor]);
     // The member checks its position with the new leader, so that it need not wait behind the late response.
     it.steps.push((joins + dice.below(stays), json!({ "elect_leaders": {} })));
@@ -93,6 +94,10 @@ fn allow_groups(it: &mut Drill) {
     it.set_brokers("offsets.topic.replication.factor", it.topology["brokers"].clone());
     it.set_brokers("group.initial.rebalance.delay.ms", 0);
     it.set_brokers("group.min.session.timeout.ms", 500);
+}
+
+fn step(at: u64, act: &str) -> Value {
+    json!({ "at": ms(at), "do": { act: {} } })
 }
 
 fn member(name: &str, dice: &mut Dice) -> Value {

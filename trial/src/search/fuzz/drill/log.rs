@@ -26,13 +26,20 @@ pub(super) fn restarts(dice: &mut Dice) -> Drill {
         it.workload[2]["producer"]["until"] = ms(begins - dice.between(50, 300)).into();
     }
     if dice.one_in(3) {
-        it.fault("deaf", at(begins), lose_answers("PRODUCE", "broker-1", "all:clients"), dice.one(&[200, 1_000]));
+        it.fault(
+            "deaf",
+            at(begins),
+            lose_answers("PRODUCE", "broker-1", "all:clients"),
+            dice.one(&[200, 1_000]),
+        );
     }
     for nth in 1..=dice.between(1, 3) {
         let (id, before) = (format!("b{nth}"), format!("b{}", nth - 1));
         let soon = dice.one(&[1, 300, 1_000, 3_000, 20_000, 70_000]);
         let when = match dice.below(3) {
-            0 if nth == 1 => json!({ "event": { "kind": "log.roll", "nth": dice.between(1, 4) }, "delay": format!("{soon}us") }),
+            0 if nth == 1 => {
+                json!({ "event": { "kind": "log.roll", "nth": dice.between(1, 4) }, "delay": format!("{soon}us") })
+            }
             0 => on("log.roll", &before, soon),
             1 if nth > 1 => on("log.recover", &before, soon * dice.one(&[1, 10])),
             _ => at(begins),

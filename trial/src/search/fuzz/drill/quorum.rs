@@ -17,8 +17,15 @@ pub(super) fn lonely_leader(dice: &mut Dice) -> Drill {
     it.set_controllers("broker.session.timeout.ms", 1_000);
     let begins = at(dice.between(700, 1_000));
     match is_cut {
-        true => it.fault("alone", begins, cut("controller:active", &[dice.one(&["all:controllers", "rest"])]), 4_900),
-        false => it.fault("dies", begins, crash("controller:active", dice.one_in(2)), dice.one(&[1, 50, 300])),
+        true => it.fault(
+            "alone",
+            begins,
+            cut("controller:active", &[dice.one(&["all:controllers", "rest"])]),
+            4_900,
+        ),
+        false => {
+            it.fault("dies", begins, crash("controller:active", dice.one_in(2)), dice.one(&[1, 50, 300]))
+        }
     }
     it
 }
@@ -34,7 +41,12 @@ pub(super) fn late_answers(dice: &mut Dice) -> Drill {
         let wide = json!({ "name": "wide", "partitions": dice.one(&[10, 60]), "replication": 1 });
         it.steps.push((begins, json!({ "create_topic": wide })));
     }
-    let api = dice.one(&["BROKER_REGISTRATION", "BROKER_REGISTRATION", "BROKER_HEARTBEAT", "ALLOCATE_PRODUCER_IDS"]);
+    let api = dice.one(&[
+        "BROKER_REGISTRATION",
+        "BROKER_REGISTRATION",
+        "BROKER_HEARTBEAT",
+        "ALLOCATE_PRODUCER_IDS",
+    ]);
     it.fault("lost", at(begins), lose_answers(api, "all:controllers", "broker-1"), dice.one(&[600, 1_200]));
     it.fault("dies", at(begins), crash("broker-1", false), dice.one(&[50, 400]));
     it
@@ -44,12 +56,18 @@ pub(super) fn late_answers(dice: &mut Dice) -> Drill {
 pub(super) fn distant_shutdown(dice: &mut Dice) -> Drill {
     let mut it = Drill::on(&[1, 2], 4);
     let latency = dice.one(&[20, 60]);
-    it.topology["network"] = json!({ "latency": { "min": ms(latency), "mean": ms(latency + 5), "max": ms(latency + 10) } });
+    it.topology["network"] =
+        json!({ "latency": { "min": ms(latency), "mean": ms(latency + 5), "max": ms(latency + 10) } });
     it.producer()["rate"] = "5/s".into();
     it.producer()["config"] = json!({ "request.timeout.ms": 2_000 });
     it.set_brokers("broker.heartbeat.interval.ms", 300);
     it.set_controllers("broker.session.timeout.ms", 1_500);
     it.set_controllers("metadata.max.idle.interval.ms", dice.one(&[20, 50]));
-    it.fault("leaves", at(dice.between(2_500, 3_500)), json!({ "shutdown": { "node": "leader:orders-0" } }), 300);
+    it.fault(
+        "leaves",
+        at(dice.between(2_500, 3_500)),
+        json!({ "shutdown": { "node": "leader:orders-0" } }),
+        300,
+    );
     it
 }

@@ -15,7 +15,8 @@ pub(super) fn there_and_back(dice: &mut Dice) -> Drill {
     let moves = dice.between(1_700, 1_800);
     it.steps.push((moves, json!({ "elect_leaders": {} })));
     // Broker 2 then lacks records that the others have.
-    let slow = delay_answers("FETCH", "broker-1", dice.one(&["broker-2", "all:brokers"]), dice.one(&[100, 200]));
+    let slow =
+        delay_answers("FETCH", "broker-1", dice.one(&["broker-2", "all:brokers"]), dice.one(&[100, 200]));
     it.fault("behind", at(moves - dice.between(100, 250)), slow, 400);
     let kind = dice.below(3);
     if kind != 0 {
@@ -34,7 +35,12 @@ pub(super) fn there_and_back(dice: &mut Dice) -> Drill {
     }
     if kind != 1 {
         let when = json!({ "event": { "kind": "leader.start", "node": "broker-2", "after": "behind" }, "delay": "1us" });
-        it.fault("late", when, delay_answers("FETCH", "broker-2", "broker-1", dice.one(&[700, 1_200])), 1_500);
+        it.fault(
+            "late",
+            when,
+            delay_answers("FETCH", "broker-2", "broker-1", dice.one(&[700, 1_200])),
+            1_500,
+        );
     }
     it.fault("unheard", at(moves + dice.between(20, 200)), cut("broker-2", &[CONTROLLERS]), 1_800);
     it
@@ -48,7 +54,8 @@ pub(super) fn late_proposal(dice: &mut Dice) -> Drill {
     it.fault("away", at(700), json!({ "shutdown": { "node": "broker-3" } }), 200);
     let proposes = |micros| on("isr.propose", "away", micros);
     if dice.one_in(2) {
-        let mut late = delay_answers("ALTER_PARTITION", "broker-1", CONTROLLERS, dice.one(&[600, 900, 1_400]));
+        let mut late =
+            delay_answers("ALTER_PARTITION", "broker-1", CONTROLLERS, dice.one(&[600, 900, 1_400]));
         late["delay"]["response"] = false.into();
         it.fault("late", at(800), late, 1_000);
     } else {
@@ -78,7 +85,8 @@ pub(super) fn slow_return(dice: &mut Dice) -> Drill {
         0 => {
             it.fault("away", at(leaves), crash("broker-3", dice.one_in(2)), 1_000);
             let before = dice.between(100, 140);
-            it.steps.push((1_850, json!({ "delete_records": { "partition": "orders-0", "before": before } })));
+            it.steps
+                .push((1_850, json!({ "delete_records": { "partition": "orders-0", "before": before } })));
         }
         1 => {
             // The follower that stays does not hear the last high watermark.
