@@ -442,6 +442,10 @@ fn elect(scene: &Scene<'_>, id: TopicPartition, leader: Option<NodeId>, unclean:
     if partition.candidates().any(|candidate| candidate == leader) || partition.rules.may_be_unclean() {
         return None;
     }
+    // One record can take a new replica into the ISR, end its reassignment and elect it.
+    if !unclean && partition.moving.is_some() {
+        return None;
+    }
     // KIP-966: once ISR and ELR are empty, the last known leader may be elected. A broker that registers after an
     // unclean shutdown leaves the ELR in the same batch of records.
     let nobody = truth.isr.is_empty() && (truth.elr.is_empty() || partition.is_exhausted());
