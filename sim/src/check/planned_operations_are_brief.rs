@@ -4,7 +4,7 @@
 //! replicas prior to shutting down. This will make the leadership transfer faster and minimize the time each partition is
 //! unavailable to a few milliseconds."
 
-use trial_model::time::Instant;
+use trial_model::{time::Instant, units::NodeSet};
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, liveness};
 use crate::scenario::file::Coordination;
@@ -20,6 +20,8 @@ pub(super) const INFO: CheckInfo = liveness(
 struct PlannedOperationsAreBrief {
     next: Instant,
     has_reported: bool,
+    /// The producers with a batch that a later one has overtaken. They wait for `delivery.timeout.ms` in any cluster.
+    overtaken: NodeSet,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -48,6 +50,10 @@ impl Check for PlannedOperationsAreBrief {
             let is_planned = calm.leaving.is_some() || planned + limit >= since;
             let has_worked = partition.last_ack > Instant::ZERO;
             if !calm.holds_for(sent.node) || !is_planned || !has_worked || scene.at.since(since) <= limit {
+                continue;
+            }
+            if self.overtaken.contains(sent.node) || scene.excuses_overtaken(sent) {
+                self.overtaken.insert(sent.node);
                 continue;
             }
             self.has_reported = true;

@@ -200,8 +200,11 @@ fn faces_of<'a>((kind, seen): Named<'_>, order: &[Named<'a>], nth: usize) -> Vec
     let rows = || FACES.iter().filter(|row| row.effects.contains(&kind));
     let is_cause = |other: &str| rows().any(|row| row.causes.contains(&other));
     let is_effect = |other: &str| rows().any(|row| row.effects.contains(&other));
-    let fits =
-        |(place, (other, _)): &(usize, &Named<'_>)| is_cause(other) || *place < nth && is_effect(other);
+    // A wrong decision that is about as frequent as the other kind is a bug of its own.
+    let is_minor = |by: &KindSeen| !is_decision(kind) || seen.runs() <= RARE.max(by.runs() / 2);
+    let fits = |(place, (other, by)): &(usize, &Named<'_>)| {
+        (is_cause(other) || *place < nth && is_effect(other)) && is_minor(by)
+    };
     let mut found: Vec<Named<'a>> = order.iter().enumerate().filter(fits).map(|(_, it)| *it).collect();
     let are_together =
         |by: &KindSeen| seen.checks().any(|it| by.with(it) > 0) || by.checks().any(|it| seen.with(it) > 0);
@@ -276,6 +279,14 @@ pub(crate) mod tests {
         let truncated = Kind("truncated-committed", 2, "no_truncation_below_high_watermark", &[]);
         let alone = Kind("committed-without-waiting", 9, "isr_members_agree", &[]);
         assert_eq!(same(&[truncated, alone]), NONE);
+    }
+
+    #[test]
+    fn a_wrong_decision_joins_another_one_only_if_it_is_rare() {
+        let raised = || Kind("raised-epoch-in-transaction", 20, "no_skipped_records", &[]);
+        let torn = |runs| Kind("committed-incomplete", runs, "no_torn_transactions", &[]);
+        assert_eq!(same(&[raised(), torn(3)]), ["committed-incomplete is raised-epoch-in-transaction"]);
+        assert_eq!(same(&[raised(), torn(15)]), NONE);
     }
 
     #[test]

@@ -39,13 +39,18 @@ fn producer(shape: &Shape, topic: &Topic, nth: u64, options: DrawOptions, dice: 
     config.insert("delivery.timeout.ms".into(), delivery.into());
     // A batch must fit into a segment: Kafka does not split batches.
     config.insert("batch.size".into(), dice.one(&[200, 1_000, 1_200]).into());
+    let rate = dice.one(if shape.far { &[5, 10, 20, 30] } else { &[10, 30, 60, 120] });
+    // Each single record must fit below `max.message.bytes`.
+    let size =
+        if topic.refuses_large { dice.one(&["16B", "100B"]) } else { dice.one(&["16B", "100B", "900B"]) };
+    // A fetch may bring only one large record. On a slow network, a follower then copies some 40 a second.
+    let rate = if shape.far && size == "900B" { rate.min(15) } else { rate };
     let mut producer = json!({
         "name": format!("p-{}{nth}", topic.name),
         "topic": topic.name,
         "acks": acks,
-        "rate": format!("{}/s", dice.one(if shape.far { &[5, 10, 20, 30] } else { &[10, 30, 60, 120] })),
-        // Each single record must fit below `max.message.bytes`.
-        "size": if topic.refuses_large { dice.one(&["16B", "100B"]) } else { dice.one(&["16B", "100B", "900B"]) },
+        "rate": format!("{rate}/s"),
+        "size": size,
         "config": config,
     });
     if acks == "all" && dice.one_in(6) {

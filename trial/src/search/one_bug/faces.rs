@@ -64,7 +64,10 @@ pub const FACES: &[Faces] = &[
     },
     Faces { causes: &["deposed-controller-writes"], effects: &["added-fenced-broker"] },
     Faces { causes: &["kept-old-registration"], effects: &["missed-restart"] },
-    Faces { causes: &["kept-fenced-in-isr"], effects: &["fenced-in-sync", "last-in-sync-fenced"] },
+    Faces {
+        causes: &["kept-fenced-in-isr", "kept-leader-after-unclean-shutdown"],
+        effects: &["fenced-in-sync", "last-in-sync-fenced"],
+    },
     // A partition takes no writes.
     Faces {
         causes: &[],
@@ -108,7 +111,8 @@ pub const FACES: &[Faces] = &[
     Faces { causes: &["two-isr-proposals"], effects: &["committed-without-waiting"] },
     // A replica that was moved away goes on with its work.
     Faces { causes: &["kept-moved-replica"], effects: &["appended-when-deposed"] },
-    Faces { causes: &["kept-moved-replica"], effects: &["left-log-move"] },
+    Faces { causes: &["kept-moved-replica", "kept-directory-untold"], effects: &["left-log-move"] },
+    Faces { causes: &["truncated-as-leader"], effects: &["own-epoch-not-cached"] },
     Faces {
         causes: &["truncated-committed"],
         effects: &["truncates-below-own-high-watermark", "truncates-committed"],
