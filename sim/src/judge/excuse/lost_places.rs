@@ -6,7 +6,7 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "with `transaction.version` 0 or 1, a producer writes to a partition that has lost records, whose leader never had its deleted records, or whose topic was created again",
+    happens: "with `transaction.version` 0 or 1, a producer writes to a partition that has lost records, of which a replica may have forgotten the producers of deleted records, or whose topic was created again",
     then: "the partition may refuse the producer for ever",
     ticket: "",
 };

@@ -52,7 +52,7 @@ pub(super) fn deposed_coordinator(dice: &mut Dice) -> Drill {
     let alone = cut("coordinator:group", &["all:brokers", "all:controllers", "late"]);
     let commits = json!({ "event": { "kind": "commit.send", "node": "m", "nth": dice.between(10, 20) }, "delay": "1us" });
     it.fault("alone", commits, alone, dice.one(&[1_200, 2_000]));
-    // Its next process shows which offset counts.
+    // The member restarts and fetches its committed offset, so a lost commit shows.
     if !dice.one_in(3) {
         let acknowledged = json!({ "event": { "kind": "commit.ack", "node": "m", "after": "alone" } });
         it.fault("dies", acknowledged, crash("m", false), 50);

@@ -75,7 +75,7 @@ pub(super) fn late_proposal(dice: &mut Dice) -> Drill {
     it
 }
 
-/// A follower returns and copies slowly. Meanwhile records were deleted, or the leader changes, or nobody writes any more.
+/// A follower returns and copies slowly. Meanwhile records were deleted, or the leader changes, or the producer has stopped.
 pub(super) fn slow_return(dice: &mut Dice) -> Drill {
     let mut it = Drill::on(&[1, 2, 3], 4);
     it.producer()["rate"] = "100/s".into();
@@ -107,7 +107,7 @@ pub(super) fn slow_return(dice: &mut Dice) -> Drill {
     it
 }
 
-/// The leader commits alone and dies. A follower without these records takes over while the consumer is not looking.
+/// The leader commits alone and dies. A follower without these records takes over while the consumer is paused or cut off.
 pub(super) fn unclean_election(dice: &mut Dice) -> Drill {
     let mut it = Drill::on(&[1, 2], 4);
     it.set_topic("unclean.leader.election.enable", true);
