@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use trial_model::{
     disk::{Content, Extent},
+    record::batch::Batch,
     rng::Rng,
     time::Instant,
     units::Ratio,
@@ -35,7 +36,43 @@ struct Pieces {
 #[derive(Clone, Debug)]
 struct Piece {
     start: u64,
-    content: Content,
+    content: Stored,
+}
+
+/// [`Content`] in half the space. A long run keeps a piece for each batch on each replica.
+#[derive(Clone, Debug)]
+enum Stored {
+    Bytes(Box<Bytes>),
+    Batch(Batch),
+}
+
+impl Stored {
+    fn of_bytes(bytes: Bytes) -> Stored {
+        Stored::Bytes(Box::new(bytes))
+    }
+
+    fn len(&self) -> u64 {
+        match self {
+            Stored::Bytes(bytes) => bytes.len() as u64,
+            Stored::Batch(batch) => batch.size() as u64,
+        }
+    }
+
+    fn bytes(&self) -> Bytes {
+        match self {
+            Stored::Bytes(bytes) => Bytes::clone(bytes),
+            Stored::Batch(batch) => batch.encode(),
+        }
+    }
+}
+
+impl From<Content> for Stored {
+    fn from(content: Content) -> Stored {
+        match content {
+            Content::Bytes(bytes) => Stored::of_bytes(bytes),
+            Content::Batch(batch) => Stored::Batch(batch),
+        }
+    }
 }
 
 impl Inode {
@@ -164,7 +201,7 @@ impl Pieces {
     fn push(&mut self, content: Content) {
         let len = content.len();
         if len > 0 {
-            self.pieces.push(Piece { start: self.len, content });
+            self.pieces.push(Piece { start: self.len, content: content.into() });
             self.len += len;
         }
     }
@@ -179,7 +216,7 @@ impl Pieces {
         if let Some(last) = self.pieces.last_mut()
             && last.start + last.content.len() > len
         {
-            last.content = Content::Bytes(bytes_of(&last.content).slice(..(len - last.start) as usize));
+            last.content = Stored::of_bytes(last.content.bytes().slice(..(len - last.start) as usize));
         }
     }
 
@@ -191,7 +228,7 @@ impl Pieces {
         let first = self.pieces.partition_point(|piece| piece.start <= at) - 1;
         let mut pieces = &self.pieces[first..];
         let mut batches = Vec::new();
-        while let Some((Piece { start, content: Content::Batch(batch) }, others)) = pieces.split_first()
+        while let Some((Piece { start, content: Stored::Batch(batch) }, others)) = pieces.split_first()
             && *start == at
             && at + batch.size() as u64 <= end
         {
@@ -206,10 +243,10 @@ impl Pieces {
         for piece in &mut self.pieces {
             let end = piece.start + piece.content.len();
             if piece.start < to && from < end {
-                let mut bytes = bytes_of(&piece.content).to_vec();
+                let mut bytes = piece.content.bytes().to_vec();
                 let within = from.max(piece.start) - piece.start..to.min(end) - piece.start;
                 change(&mut bytes[within.start as usize..within.end as usize]);
-                piece.content = Content::Bytes(bytes.into());
+                piece.content = Stored::of_bytes(bytes.into());
             }
         }
     }
@@ -218,7 +255,7 @@ impl Pieces {
 /// The bytes from `at` to `end`. The first of `pieces` must contain the byte at `at`.
 fn bytes_between(pieces: &[Piece], at: u64, end: u64) -> Bytes {
     let part = |piece: &Piece| {
-        let bytes = bytes_of(&piece.content);
+        let bytes = piece.content.bytes();
         let to = (end - piece.start).min(bytes.len() as u64) as usize;
         bytes.slice(at.saturating_sub(piece.start) as usize..to)
     };
