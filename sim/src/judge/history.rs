@@ -172,7 +172,7 @@ pub struct History {
     /// Whether two topics have had the same name.
     renewed: bool,
     /// Each consumer's positions, by the partition's index.
-    positions: Vec<(NodeId, Vec<(u32, Position)>)>,
+    positions: Lookup<NodeId, Vec<(u32, Position)>>,
     /// The texts in front of the numbers in values.
     prefixes: Vec<Vec<u8>>,
     by_prefix: Lookup<Vec<u8>, u32>,
@@ -306,8 +306,7 @@ impl History {
 
     /// A consumer's positions in all partitions that it has read or was assigned.
     pub fn positions(&self, node: NodeId) -> impl Iterator<Item = (&Partition, Position)> {
-        let list =
-            self.positions.iter().find(|(owner, _)| *owner == node).map_or(&[][..], |(_, list)| &list[..]);
+        let list = self.positions.get(&node).map_or(&[][..], Vec::as_slice);
         list.iter().map(|(place, position)| (&self.partitions[*place as usize], *position))
     }
 
@@ -321,7 +320,7 @@ impl History {
                         (sent.outcome, sent.told) = (SendOutcome::Unknown, at);
                     }
                 }
-                self.positions.retain(|(owner, _)| owner != node);
+                self.positions.remove(node);
                 self.transactions.stopped(at, *node);
                 if node.role() == NodeRole::Client {
                     self.ends.push((*node, at));
@@ -429,14 +428,7 @@ impl History {
     }
 
     fn positions_of(&mut self, node: NodeId) -> &mut Vec<(u32, Position)> {
-        let at = match self.positions.iter().position(|(owner, _)| *owner == node) {
-            Some(at) => at,
-            None => {
-                self.positions.push((node, Vec::new()));
-                self.positions.len() - 1
-            }
-        };
-        &mut self.positions[at].1
+        self.positions.entry(node).or_default()
     }
 
     fn position(&mut self, node: NodeId, place: u32) -> &mut Position {

@@ -121,8 +121,12 @@ pub struct CoordinatorState {
 pub struct Groups {
     /// All groups, in the order in which they were first mentioned.
     pub all: Vec<Group>,
+    /// The index of each group in `all`.
+    index: Lookup<GroupId, usize>,
     /// The partitions that each client owns.
     pub owners: Vec<OwnedPartitions>,
+    /// The index of each client in `owners`.
+    owner_index: Lookup<NodeId, usize>,
     /// The clients that own each partition, in any group.
     holders: Lookup<TopicPartition, Vec<NodeId>>,
     /// All coordinators of groups and transactions, current and former.
@@ -165,11 +169,21 @@ struct PendingOffset {
 impl Groups {
     /// The group with this id.
     pub fn group(&self, id: &GroupId) -> Option<&Group> {
-        self.all.iter().find(|group| group.id == *id)
+        self.all.get(*self.index.get(id)?)
     }
 
     fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
-        self.all.iter_mut().find(|group| group.id == *id)
+        self.all.get_mut(*self.index.get(id)?)
+    }
+
+    /// The group with this id. It is new if no event has mentioned it before.
+    fn mentioned(&mut self, id: &GroupId, now: Instant) -> &mut Group {
+        let at = self.index.get(id).copied().unwrap_or_else(|| {
+            self.index.insert(id.clone(), self.all.len());
+            self.all.push(new_group(id.clone(), now));
+            self.all.len() - 1
+        });
+        &mut self.all[at]
     }
 
     /// Whether another coordinator has taken over a partition of the offsets topic since `epoch`.
@@ -184,7 +198,7 @@ impl Groups {
 
     /// The partitions that a client owns.
     pub fn owner(&self, node: NodeId) -> Option<&OwnedPartitions> {
-        self.owners.iter().find(|owner| owner.node == node)
+        self.owners.get(*self.owner_index.get(&node)?)
     }
 
     /// The clients that own a partition as members of a group, in the order in which they reported it.
@@ -236,7 +250,8 @@ impl Groups {
 
     /// A client owns nothing any more.
     fn disown(&mut self, node: NodeId) {
-        let Some(at) = self.owners.iter().position(|owner| owner.node == node) else { return };
+        let Some(at) = self.owner_index.remove(&node) else { return };
+        self.owner_index.values_mut().filter(|later| **later > at).for_each(|later| *later -= 1);
         for partition in self.owners.remove(at).partitions {
             if let Some(holders) = self.holders.get_mut(&partition) {
                 holders.retain(|holder| *holder != node);
@@ -278,10 +293,7 @@ impl Groups {
             Event::GroupStateChanged { .. } => self.state_changed(now, node, event),
             Event::MemberReconciled { .. } => self.reconciled(now, event),
             Event::MemberAdded { group, member, node, instance } => {
-                if self.group(group).is_none() {
-                    self.all.push(new_group(group.clone(), now));
-                }
-                let Some(group) = self.group_mut(group) else { return };
+                let group = self.mentioned(group, now);
                 group.nodes.push((member.clone(), *node));
                 if let Some(instance) = instance {
                     group.instances.push(Instance {
@@ -297,6 +309,7 @@ impl Groups {
                 for partition in partitions {
                     self.holders.entry(*partition).or_default().push(node);
                 }
+                self.owner_index.insert(node, self.owners.len());
                 self.owners.push(OwnedPartitions {
                     node,
                     group: group.clone(),
@@ -346,10 +359,7 @@ impl Groups {
         else {
             return;
         };
-        if self.group(group).is_none() {
-            self.all.push(new_group(group.clone(), now));
-        }
-        let Some(group) = self.group_mut(group) else { return };
+        let group = self.mentioned(group, now);
         if !matches!(state, GroupState::Empty | GroupState::PreparingRebalance | GroupState::Dead) {
             group.rosters.retain(|(by, number, _)| (by, number) != (coordinator, generation));
             group.rosters.truncate(ROSTERS - 1);
@@ -397,10 +407,7 @@ impl Groups {
         else {
             return;
         };
-        if self.group(group).is_none() {
-            self.all.push(new_group(group.clone(), now));
-        }
-        let Some(group) = self.group_mut(group) else { return };
+        let group = self.mentioned(group, now);
         if group.coordinator.1 > *coordinator && group.coordinator.0 == *by {
             return;
         }

@@ -7,7 +7,7 @@ use trial_model::{
     units::{GroupId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
-use super::{Group, Groups, PendingOffset, new_group};
+use super::{Group, Groups, PendingOffset};
 
 /// An offset commit in a coordinator's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -370,11 +370,7 @@ impl Groups {
     }
 
     fn of(&mut self, group: &GroupId, partition: TopicPartition) -> &mut GroupProgress {
-        let at = self.all.iter().position(|it| it.id == *group).unwrap_or_else(|| {
-            self.all.push(new_group(group.clone(), Instant::ZERO));
-            self.all.len() - 1
-        });
-        let Group { progress, places, .. } = &mut self.all[at];
+        let Group { progress, places, .. } = self.mentioned(group, Instant::ZERO);
         let place = *places.entry(partition).or_insert_with(|| {
             progress.push(GroupProgress::of(partition));
             progress.len() as u32 - 1
@@ -386,6 +382,11 @@ impl Groups {
 /// Adds a range to others, and joins it with those that it touches.
 fn add(ranges: &mut Vec<(Offset, Offset)>, (from, to): (Offset, Offset)) {
     if from >= to {
+        return;
+    }
+    // Most ranges continue the last one.
+    if let Some((_, end)) = ranges.last_mut().filter(|(_, end)| *end == from) {
+        *end = to;
         return;
     }
     let begin = ranges.partition_point(|(_, end)| *end < from);
