@@ -40,11 +40,13 @@ impl Consumer {
         }
         self.hear_zookeeper(now, effects);
         self.finish_processing(now, effects);
+        // The poll may return records at once. Kafka's poll has looked for the coordinator by then.
+        let has_polled = self.group.as_ref().is_some_and(|group| group.poll_loop.is_polling());
         self.poll_group(now, effects);
         self.continue_closing(now, effects);
         self.send_heartbeat(now, effects);
         self.send_commits(now, effects);
-        self.find_coordinator(now, effects);
+        self.find_coordinator(now, has_polled, effects);
         self.tell_zookeeper(now, effects);
         // The application may have to poll again now, because a commit has failed at once.
         if let Some(group) = &mut self.group
@@ -55,9 +57,10 @@ impl Consumer {
     }
 
     /// Sends FindCoordinator, if the coordinator is needed and unknown.
-    fn find_coordinator(&mut self, now: Now, effects: &mut Effects) {
+    fn find_coordinator(&mut self, now: Now, has_polled: bool, effects: &mut Effects) {
         let Some(group) = &mut self.group else { return };
-        let polls = group.poll_loop.is_polling() && group.topics.is_some() && group.closing.is_none();
+        let polls =
+            (has_polled || group.poll_loop.is_polling()) && group.topics.is_some() && group.closing.is_none();
         let sends_heartbeats =
             group.is_member() || group.modern().is_some_and(ModernMembership::sends_heartbeats);
         let wanted = polls

@@ -67,7 +67,7 @@ impl Broker {
         let done = ControlResponse { error: None };
         let response = match request {
             Request::LeaderAndIsr(it) => {
-                self.take_roles(now, &it.topics, effects);
+                self.take_roles(now, &it.topics, is_late, effects);
                 Response::LeaderAndIsr(done)
             }
             Request::UpdateMetadata(it) => {
@@ -107,9 +107,13 @@ impl Broker {
         }
     }
 
-    fn take_roles(&mut self, now: Now, topics: &[TopicStates], effects: &mut Effects) {
+    fn take_roles(&mut self, now: Now, topics: &[TopicStates], is_late: bool, effects: &mut Effects) {
         let mut changes = MetadataChanges::default();
         for topic in topics {
+            // The topic was deleted and created again meanwhile. Kafka refuses its partitions with `INCONSISTENT_TOPIC_ID`.
+            if is_late && self.metadata.image.topic_id(&topic.name).is_some_and(|id| id != topic.id) {
+                continue;
+            }
             self.take_topic(topic, &mut changes);
             let Some(own) = &mut self.zookeeper else { return };
             for state in &topic.partitions {
