@@ -1,9 +1,13 @@
 //! Do producers that survived the faults work again? (`L-client`)
 
-use trial_model::{time::Instant, units::NodeId};
+use trial_model::{
+    event::{Event, EventKind},
+    time::Instant,
+    units::NodeId,
+};
 
-use super::{Check, CheckInfo, ClientKind, Finding, Hears, Label, Scene, Violation, liveness};
-use crate::judge::history::SendOutcome;
+use super::{Check, CheckInfo, ClientKind, Finding, Found, Hears, Label, Scene, Violation, liveness};
+use crate::judge::{excuse::LoweredVersion, history::SendOutcome};
 
 pub(super) const INFO: CheckInfo = liveness(
     "clients_recover",
@@ -11,15 +15,22 @@ pub(super) const INFO: CheckInfo = liveness(
     "A producer that survived the faults has records acknowledged again without a restart, unless another producer has taken over its transactional.id.",
 );
 
-struct ClientsRecover;
+#[derive(Default)]
+struct ClientsRecover {
+    lowered: LoweredVersion,
+}
 
 pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ClientsRecover)
+    Box::<ClientsRecover>::default()
 }
 
 impl Check for ClientsRecover {
     fn hears(&self) -> Hears {
-        Hears::default()
+        Hears { after: &[EventKind::TransactionRulesChanged], ..Hears::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        self.lowered.hear(scene, event);
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
@@ -36,7 +47,7 @@ impl Check for ClientsRecover {
             };
             // Two cases are no fault of the producer: a timeout while the cluster recovers, also that of a transaction, and a
             // record for a deleted topic.
-            let aborted = records_that_waited(scene, client.node, since.first.unwrap_or_default());
+            let aborted = self.excused_records(scene, client.node, since.first.unwrap_or_default());
             if since.done > 0 || since.sent <= since.timed_out + aborted {
                 continue;
             }
@@ -66,24 +77,30 @@ impl Check for ClientsRecover {
     }
 }
 
-/// How many records that a producer has sent since `first` were refused so late that the coordinator may have aborted their
-/// transaction.
-fn records_that_waited(scene: Scene<'_>, client: NodeId, first: Instant) -> u32 {
-    let sent = scene.history.records.iter().rev().take_while(|sent| sent.at >= first);
-    let waited = sent.filter(|sent| {
-        let transaction = sent.transaction.map(|at| &scene.history.transactions.all[at as usize]);
-        sent.node == client
-            && matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
-            && transaction.is_some_and(|transaction| scene.may_have_timed_out(transaction, sent.told))
-    });
-    waited.count() as u32
+impl ClientsRecover {
+    /// How many records that a producer has sent since `first` were refused for a reason: so late that the coordinator may
+    /// have aborted their transaction, or while `transaction.version` was lowered.
+    fn excused_records(&self, scene: Scene<'_>, client: NodeId, first: Instant) -> u32 {
+        let sent = scene.history.records.iter().rev().take_while(|sent| sent.at >= first);
+        let excused = sent.filter(|sent| {
+            let transaction = sent.transaction.map(|at| &scene.history.transactions.all[at as usize]);
+            sent.node == client
+                && matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
+                && transaction
+                    .is_some_and(|it| scene.may_have_timed_out(it, sent.told) || self.lowered.excuses(it))
+        });
+        excused.count() as u32
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use trial_model::{
-        event::Event,
-        protocol::{ErrorCode, transactions::TransactionResult},
+        event::{Event, RecordTag},
+        protocol::{
+            ErrorCode,
+            transactions::{TransactionResult, TransactionVersion},
+        },
     };
 
     use super::INFO;
@@ -127,6 +144,23 @@ mod tests {
             }
             bench.say(P1, failed(ErrorCode::TransactionAbortable)).ended(P1, 1, TransactionResult::Abort);
             assert_eq!(bench.finish().fired(), fired, "it fails: {fails}, it began earlier: {earlier}");
+        }
+    }
+
+    #[test]
+    fn only_the_transaction_in_which_the_version_was_lowered_is_excused() {
+        for (again, unsettled) in [(false, 0), (true, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            let (transactional_id, version) = (TXN.into(), TransactionVersion::V1);
+            bench.phase(Phase::Settle).opens(P1, 1).send(P1, 1);
+            bench.say(P1, Event::TransactionRulesChanged { transactional_id, version });
+            bench.say(P1, failed(ErrorCode::TransactionAbortable));
+            if again {
+                let (tag, error) = (RecordTag(2), ErrorCode::TransactionAbortable);
+                bench.wait(1).opens(P1, 2).send(P1, 2);
+                bench.say(P1, Event::RecordFailed { tag, partition: Some(P), error, maybe_written: false });
+            }
+            assert_eq!(bench.unsettled().len(), unsettled, "another transaction fails: {again}");
         }
     }
 

@@ -13,7 +13,10 @@ use trial_model::{
 use super::{Check, CheckInfo, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 use crate::{
     judge::{
-        excuse::{LateBatches, LateMarkers, LoweredVersion, RefusedBatches, TransactionCoordinators},
+        excuse::{
+            ForgottenBatches, LateBatches, LateMarkers, LoweredVersion, RefusedBatches,
+            TransactionCoordinators,
+        },
         mirror::{CoordinatedTransaction, Lookup},
         transactions::{SentTransaction, TransactionOutcome},
     },
@@ -46,6 +49,7 @@ struct ProducersFailForAReason {
     late_markers: LateMarkers,
     late_batches: LateBatches,
     refused_batches: RefusedBatches,
+    forgotten_batches: ForgottenBatches,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -76,6 +80,7 @@ impl Check for ProducersFailForAReason {
             EventKind::TransactionRulesChanged,
             EventKind::MarkerAppended,
             EventKind::BatchRetried,
+            EventKind::Recovered,
             EventKind::RecordFailed,
         ];
         Hears { before, ..Hears::default() }
@@ -99,9 +104,11 @@ impl Check for ProducersFailForAReason {
             }
             Event::TransactionRulesChanged { .. } => self.lowered.hear(scene, event),
             Event::MarkerAppended { .. } => self.late_markers.hear(scene, event),
+            Event::Recovered { .. } => self.forgotten_batches.hear(scene, event),
             Event::BatchRetried { .. } => {
                 self.late_batches.hear(scene, event);
                 self.refused_batches.hear(scene, event);
+                self.forgotten_batches.hear(scene, event);
             }
             Event::TransactionFailed { transactional_id, error, .. }
                 if is_about_identity(*error) && !self.has_reason(scene, transactional_id, *error) =>
@@ -164,6 +171,7 @@ impl ProducersFailForAReason {
             self.late_markers.excuses(scene, (held.id, held.epoch), latest, error)
                 || self.late_batches.excuses(scene, held.since, latest, error)
                 || self.refused_batches.excuses(scene, latest, error)
+                || self.forgotten_batches.excuses(scene, latest, error)
                 || self.lowered.excuses(latest)
         }) {
             return true;

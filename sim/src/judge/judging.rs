@@ -1,6 +1,6 @@
 //! Passes events to the checks, keeps the mirror and the history up to date, and collects violations.
 
-use std::time::Duration;
+use std::{cell::RefCell, time::Duration};
 
 use trial_model::{
     event::{Event, EventKind, EventNames, RecordTag},
@@ -15,7 +15,7 @@ use super::{
     group_lag::{GroupLag, group_lags},
     history::History,
     losses::{LostRecords, UnconfirmedLoss, lost_in, lost_records, unconfirmed_losses},
-    mirror::Cluster,
+    mirror::{Cluster, Lookup},
     promise::{Check, CheckInfo, Kind, Scene, Unsettled, Watch},
     require::{Outcome, USUAL},
     setup::JudgeSetup,
@@ -27,15 +27,18 @@ use crate::trace::{
 };
 
 const TICK: Duration = Duration::from_millis(100);
+/// A liveness check that held so shortly before the end of a run is not reported before one that did not.
+const MOMENT: Duration = Duration::from_secs(3);
 
 /// The liveness checks that wait for clients, whose timeouts can be longer than the settle phase.
-const HELD_UP_BY_CLIENTS: [&str; 7] = [
+const HELD_UP_BY_CLIENTS: [&str; 8] = [
     "clients_make_progress",
     "clients_recover",
     "consumers_reach_the_end",
     "groups_become_stable",
     "no_hanging_transactions",
     "operators_finish",
+    "writes_are_available",
     "writes_complete",
 ];
 
@@ -67,6 +70,8 @@ pub struct Judge {
     against: Vec<Violation>,
     /// Whether a partition can never get a leader again.
     has_stranded: bool,
+    /// When [`Judge::recovery`] last saw each liveness check hold.
+    held: RefCell<Lookup<&'static str, Instant>>,
     checks: Vec<(CheckInfo, Box<dyn Check>)>,
     before: Vec<Vec<u16>>,
     after: Vec<Vec<u16>>,
@@ -116,6 +121,7 @@ impl Judge {
             clients: None,
             against: Vec::new(),
             has_stranded: false,
+            held: RefCell::default(),
             checks,
             before,
             after,
@@ -264,7 +270,11 @@ impl Judge {
         // A partition that can never get a leader again would keep the run going until its last instant.
         let is_open = |(_, it): &(CheckInfo, Unsettled)| !self.has_stranded || !self.found.is_given_up(it);
         let mut missing = self.missing(at).filter(is_open).map(|(info, _)| info.name);
-        match missing.next() {
+        let first = missing.next();
+        let liveness = self.checks.iter().filter(|(info, _)| info.kind == Kind::Liveness);
+        let held = liveness.map(|(info, _)| info.name).take_while(|name| Some(*name) != first);
+        self.held.borrow_mut().extend(held.map(|name| (name, at)));
+        match first {
             None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             Some(_) if !self.violations().is_empty() => Recovery::Failed,
@@ -298,6 +308,10 @@ impl Judge {
         self.ask(|check, scene, found| check.finish(scene, found));
         let mut missing: Vec<_> = self.missing(at).collect();
         missing.retain(|(info, _)| !self.cluster.has_slow_moves(at) || self.setup.demands(info.name));
+        // An ISR may shrink and grow all the time. What held a moment ago is not the cause of what has failed for long.
+        let held = self.held.take();
+        let is_lasting = |name| held.get(name).is_none_or(|then| at.since(*then) > MOMENT);
+        missing.drain(..missing.iter().position(|(info, _)| is_lasting(info.name)).unwrap_or(0));
         if !missing.is_empty() {
             let (info, mut first) = missing.remove(0);
             if !missing.is_empty() {

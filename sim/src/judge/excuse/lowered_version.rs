@@ -7,7 +7,7 @@ use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "an operator lowers `transaction.version` while a producer commits, with records that it has not sent yet",
-    then: "the producer gets a fatal error",
+    then: "the transaction fails, perhaps with a fatal error",
     ticket: "",
 };
 

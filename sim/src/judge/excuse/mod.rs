@@ -11,6 +11,7 @@ mod damaged_files;
 mod deleted_topics;
 mod expired_ids;
 mod fetched_records;
+mod forgotten_batches;
 mod forgotten_deletions;
 mod forgotten_producers;
 mod former_epochs;
@@ -62,8 +63,8 @@ mod wall_clocks;
 pub(super) use self::late_metadata::takes_late_metadata;
 
 pub(crate) use self::{
-    late_batches::LateBatches, late_markers::LateMarkers, lowered_version::LoweredVersion,
-    old_changelog_ends::OldChangelogEnds, overtaken_batches::RefusedBatches,
+    forgotten_batches::ForgottenBatches, late_batches::LateBatches, late_markers::LateMarkers,
+    lowered_version::LoweredVersion, old_changelog_ends::OldChangelogEnds, overtaken_batches::RefusedBatches,
     replaced_transaction_coordinators::TransactionCoordinators, same_names::MovesByName,
 };
 use std::fmt;
@@ -115,6 +116,7 @@ excuses! {
     forgotten_deletions
     forgotten_producers
     missing_snapshots
+    forgotten_batches
     overtaken_batches
     deleted_topics
     same_names

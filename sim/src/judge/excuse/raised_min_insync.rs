@@ -1,5 +1,7 @@
 //! `min.insync.replicas` is raised, and a leader does not know it yet.
 
+use trial_model::units::NodeId;
+
 use super::Excuse;
 use crate::judge::mirror::{HighWatermarkAdvance, Partition};
 
@@ -14,9 +16,17 @@ impl Partition {
     /// `min.insync.replicas` was raised. Brokers learn settings and the ISR on different ways.
     pub(in crate::judge) fn is_committed_by_old_minimum(&self, moved: &HighWatermarkAdvance) -> bool {
         let was_raised = self.min_insync() < self.most_insync();
-        was_raised
-            && moved.counted.len() < self.most_insync()
-            && self.truth.as_ref().is_some_and(|state| !state.elr.is_empty())
+        was_raised && moved.counted.len() < self.most_insync() && self.has_elr()
+    }
+
+    /// Whether the members of the ELR still lack those records when `leader` begins an epoch. They do if the same broker
+    /// goes on leading, for example after a reassignment was cancelled.
+    pub(in crate::judge) fn keeps_old_minimum(&self, leader: NodeId) -> bool {
+        self.moved.as_ref().is_some_and(|moved| moved.node == leader) && self.has_elr()
+    }
+
+    fn has_elr(&self) -> bool {
+        self.truth.as_ref().is_some_and(|state| !state.elr.is_empty())
     }
 }
 

@@ -1,22 +1,23 @@
-//! A changelog loses the marker of a transaction.
+//! A changelog loses the marker of a transaction, or has a damaged batch.
 
 use super::Excuse;
 use crate::judge::{MemberInfo, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "the changelog of a `processor` loses the marker of a transaction",
-    then: "the processor cannot read past the open transaction, and its store is never restored",
+    happens: "the changelog of a `processor` loses the marker of a transaction, or has a damaged batch",
+    then: "the processor cannot read past the open transaction or the batch, and its store is never restored",
     ticket: "",
 };
 
 impl Scene<'_> {
-    /// Whether a changelog of a member's group has lost records.
+    /// Whether a changelog of a member's group has lost records, or cannot be read to its end.
     pub(super) fn has_damaged_changelog(&self, member: &MemberInfo) -> bool {
         let is_changelog = |name: &str| {
             let store = name.strip_prefix(&*member.group.0).and_then(|rest| rest.strip_suffix("-changelog"));
             store.is_some_and(|store| store.starts_with('-'))
         };
-        let mut lost = self.cluster.partitions.iter().filter(|partition| partition.has_lost_records());
+        let mut lost =
+            self.cluster.partitions.iter().filter(|it| it.has_lost_records() || it.has_unreadable_batch());
         lost.any(|partition| self.cluster.topic_name(partition.id.topic).is_some_and(is_changelog))
     }
 }

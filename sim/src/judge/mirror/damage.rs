@@ -173,6 +173,13 @@ impl Partition {
         self.stops_readers(next) || self.read_followers.iter().any(|node| self.stops_readers_on(*node, next))
     }
 
+    /// Whether a reader of the whole log comes to a damaged batch of the leader.
+    pub fn has_unreadable_batch(&self) -> bool {
+        let leader = self.truth.as_ref().and_then(|state| state.leader);
+        leader
+            .is_some_and(|leader| self.damaged.iter().any(|it| it.stops_readers && it.are_lacked_by(leader)))
+    }
+
     /// A consumer begins to read from the follower on `node`.
     pub(super) fn is_read_on(&mut self, node: NodeId) {
         if !self.read_followers.contains(&node) {

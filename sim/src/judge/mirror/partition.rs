@@ -437,7 +437,8 @@ impl Partition {
                 lacks = lacks.or(self.replica(by.node).and_then(|it| it.lost_by));
             }
             let is_cut = self.replica(by.node).is_some_and(Replica::may_lead_damaged);
-            let excused = self.excused || std::mem::take(&mut self.has_old_minimum) || is_cut;
+            let excused = self.excused || self.has_old_minimum || is_cut;
+            self.has_old_minimum &= self.keeps_old_minimum(by.node);
             self.excused &= again;
             let given_up =
                 give_up(&mut self.committed_log, &self.transactions, &mut self.replicas, by.node, unclean);

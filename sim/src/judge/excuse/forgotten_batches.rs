@@ -1,0 +1,79 @@
+//! A broker knows only the last batch of each producer after a start.
+
+use trial_model::{
+    event::Event,
+    protocol::ErrorCode,
+    time::Instant,
+    units::{NodeId, TopicPartition},
+};
+
+use super::Excuse;
+use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "a broker starts again while a producer waits for the answers to several batches",
+    then: "the broker's producer snapshot has only the last batch. The retry of an earlier one is refused with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and a transaction fails",
+    ticket: "",
+};
+
+/// When replicas were loaded from their disks, and when producers gave up waiting for an answer.
+#[derive(Default)]
+pub(crate) struct ForgottenBatches {
+    loaded: Lookup<(TopicPartition, NodeId), Instant>,
+    unanswered: Lookup<(TopicPartition, NodeId), Instant>,
+}
+
+impl ForgottenBatches {
+    /// A broker has loaded a log, or a producer sends a batch again.
+    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+        use ErrorCode::{NetworkException, RequestTimedOut};
+        match event {
+            Event::Recovered { partition, .. } => self.loaded.insert((*partition, scene.node), scene.at),
+            Event::BatchRetried { partition, error: RequestTimedOut | NetworkException, .. } => {
+                self.unanswered.insert((*partition, scene.node), scene.at)
+            }
+            _ => None,
+        };
+    }
+
+    /// Whether a leader may have forgotten a batch of this transaction that the producer has sent again.
+    ///
+    /// Kafka: `ProducerStateManager.writeSnapshot` saves one batch of the five that a leader remembers.
+    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction, error: ErrorCode) -> bool {
+        let is_during = |at: Option<&Instant>| at.is_some_and(|at| *at >= transaction.began);
+        let has_forgotten = |partition| {
+            let leader = scene.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
+            is_during(self.unanswered.get(&(partition, scene.node)))
+                && leader.is_some_and(|leader| is_during(self.loaded.get(&(partition, leader))))
+        };
+        error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(has_forgotten)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{
+        event::Event,
+        protocol::{
+            ErrorCode::{OutOfOrderSequenceNumber, RequestTimedOut},
+            transactions::TransactionState::Ongoing,
+        },
+    };
+
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_retry_may_be_out_of_order_only_at_a_leader_that_has_started_again() {
+        for (started, retries, fired) in [(1, true, 0), (2, true, 1), (1, false, 1)] {
+            let mut bench = Bench::of("producers_fail_for_a_reason").begun();
+            bench.txn_state(1, 1, Ongoing, 7, 4);
+            holds(&mut bench, 7, 4).opens(P1, 1).send(P1, 1).wait(1).recovered(started, 0, None);
+            if retries {
+                let (attempt, error, base_sequence) = (1, RequestTimedOut, None);
+                bench.say(P1, Event::BatchRetried { partition: P, attempt, error, base_sequence });
+            }
+            let why = format!("broker {started} has started, the batch was sent again: {retries}");
+            assert_eq!(fails_with(&mut bench, OutOfOrderSequenceNumber), fired, "{why}");
+        }
+    }
+}
