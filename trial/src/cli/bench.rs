@@ -61,7 +61,7 @@ pub struct Bench {
     /// Fuzzing strategies: all, or some of uniform, ambush, swarm, pct, story, sprint, calm, corpus, guided, portfolio.
     #[arg(long, value_name = "A,B|all", default_value = "portfolio", value_delimiter = ',')]
     strategy: Vec<StrategyArg>,
-    /// Put consumer groups into every random cluster, instead of one in six.
+    /// Put consumer groups into every random cluster, instead of one in six. On by itself for a planted bug of groups.
     #[arg(long)]
     groups: bool,
     /// Number of parallel searches.

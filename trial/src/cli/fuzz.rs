@@ -78,7 +78,7 @@ pub struct Fuzz {
     /// properties are checked.
     #[arg(long, conflicts_with = "files")]
     unlimited: bool,
-    /// Put consumer groups into every random cluster, instead of one in six.
+    /// Put consumer groups into every random cluster, instead of one in six. On by itself for a planted bug of groups.
     #[arg(long, conflicts_with = "files")]
     groups: bool,
     /// Put transactional producers and read_committed consumers into every random cluster, and processors into half of

@@ -135,6 +135,17 @@ pub fn is_liveness(check: &str) -> bool {
     CATALOGUE.iter().any(|it| it.name == check && it.kind == Kind::Liveness)
 }
 
+/// Whether a check can fail only in a cluster with a consumer group.
+pub fn is_about_groups(check: &str) -> bool {
+    const OTHERS: Checks = &[
+        "one_coordinator_per_group",
+        "commits_follow_processing",
+        "committed_offsets_never_go_back",
+        "groups_begin_where_they_committed",
+    ];
+    GROUPS.contains(&check) || OTHERS.contains(&check)
+}
+
 /// Whether a check sees only what comes of a bug in the end: a panic, a wait, or what an application gets.
 pub fn is_far_from_cause(check: &str) -> bool {
     check == "no_panics" || is_liveness(check) || RECORDS.contains(&check) || READING.contains(&check)

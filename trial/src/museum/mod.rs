@@ -72,6 +72,13 @@ pub fn need_zookeeper(bugs: Museum) -> bool {
             || stories().iter().any(|it| it.area == "ZooKeeper" && bugs.has(it.bug.0)))
 }
 
+/// Whether only consumer groups show one of these bugs, according to their area. A mutant has no area, so its check decides.
+pub fn need_groups(bugs: Museum) -> bool {
+    bugs != Museum::CLOSED
+        && (bugs.bugs().any(|bug| is_mutant(bug) && crate::explain::reach::is_about_groups(bug.caught_by()))
+            || stories().iter().any(|it| it.area == "consumer groups" && bugs.has(it.bug.0)))
+}
+
 /// Whether only the work of an operator shows one of these bugs, according to their area.
 pub fn need_operators(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "operators" && bugs.has(it.bug.0))

@@ -33,7 +33,7 @@ const LEGEND: &str = "\
 | column | meaning |
 |---|---|
 | bug | a star marks a bug with a scenario, `scenarios/museum/SLUG.scenario.json`, that passes as it is and fails with the bug |
-| found | from how many bases of seeds random search found the bug, of those tried; for bugs of consumer groups every cluster has groups (`--groups`) |
+| found | from how many bases of seeds random search found the bug, of those tried |
 | CPU s, runs | the median search of the strategy that finds the bug soonest |
 | by | that strategy |
 | uniform | the median CPU seconds of the baseline, which draws all kinds of fault at random times; `> 120` if it mostly found nothing in that time |

@@ -123,7 +123,7 @@ impl Plan {
             corpus,
             strategy: it.strategy,
             unlimited: it.unlimited,
-            groups: it.groups,
+            groups: it.groups || all_need(|it| it.groups),
             transactions: it.transactions || all_need(|it| it.transactions),
             damage: it.damage || all_need(|it| it.damage),
             costs: it.costs,

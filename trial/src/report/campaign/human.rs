@@ -27,7 +27,7 @@ pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
             &wrapped(&objection, COLUMNS - 2, 3).iter().map(|line| format!("  {line}\n")).collect::<String>();
     }
     for (nth, bucket) in summary.buckets.iter().enumerate() {
-        text += &line(nth, bucket);
+        text += &line(nth, bucket, summary.interrupted);
     }
     for it in summary.regressed() {
         let because = it.because.as_deref().unwrap_or("a property is violated");
@@ -97,7 +97,7 @@ fn head(summary: &CampaignSummary) -> String {
     text
 }
 
-fn line(nth: usize, bucket: &Bucket) -> String {
+fn line(nth: usize, bucket: &Bucket, is_interrupted: bool) -> String {
     let faults = match &bucket.shrunk {
         Some(cut) if cut.faults != bucket.faults => format!("{} → {} faults", bucket.faults, cut.faults),
         Some(cut) => counted(cut.faults, "fault"),
@@ -131,6 +131,7 @@ fn line(nth: usize, bucket: &Bucket) -> String {
     }
     if !bucket.confirmed && bucket.parts.is_empty() {
         text += match bucket.is_of_machine() {
+            _ if is_interrupted => "    not confirmed: the campaign was interrupted\n",
             true => "    no failure: it did not occur again, so the machine had too little time or memory\n",
             false => "    not confirmed: the failure did not occur again\n",
         };
@@ -158,6 +159,15 @@ mod tests {
             &format!("  why       {} explain out/buckets/acked_records_are_readable-3f7a\n", program()),
         ] {
             assert!(text.contains(expected), "unexpected output: {expected}\n{text}");
+        }
+    }
+
+    #[test]
+    fn an_interrupted_campaign_does_not_claim_to_have_repeated_a_failure() {
+        for interrupted in [false, true] {
+            let mut it = one(1);
+            (it.interrupted, it.buckets[0].confirmed) = (interrupted, false);
+            assert_eq!(text(&it, "out").contains("did not occur again"), !interrupted);
         }
     }
 

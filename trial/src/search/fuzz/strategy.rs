@@ -95,97 +95,97 @@ impl RunFeedback {
     }
 }
 
-/// The strategies by name, as `--strategy` takes them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum StrategyKind {
+/// What a strategy begins with.
+struct Start<'a> {
+    kind: StrategyKind,
+    options: DrawOptions,
+    corpus: &'a Corpus,
+    series: Series,
+}
+
+impl Start<'_> {
+    fn seeded(self, draw: fn(u64, DrawOptions) -> Scenario) -> Box<dyn Strategy> {
+        Box::new(SeededStrategy { by: self.kind, draw, options: self.options })
+    }
+
+    fn portfolio_with_drills(self) -> Box<dyn Strategy> {
+        let Start { options, corpus, series, .. } = self;
+        let whole: Box<dyn Strategy> = Box::new(Portfolio::new(options, corpus, series));
+        // A drill costs a sixth of another run. No drill is about transactions, or about a part that brings trouble.
+        let has_drills = !options.transactions && !options.are_troubled();
+        let drills = has_drills.then(|| StrategyKind::Drill.begin(options, corpus, series));
+        Box::new(Turns([whole].into_iter().chain(drills).collect()))
+    }
+}
+
+/// Makes [`StrategyKind`] from one row for each strategy: its variant, its name, and how it begins.
+macro_rules! strategies {
+    ($($(#[$about:meta])* $kind:ident $name:literal => $begin:expr,)*) => {
+        /// The strategies by name, as `--strategy` takes them.
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum StrategyKind {
+            $($(#[$about])* $kind,)*
+        }
+
+        impl StrategyKind {
+            /// All strategies.
+            pub const ALL: &'static [StrategyKind] = &[$(StrategyKind::$kind,)*];
+
+            /// The name on the command line.
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(StrategyKind::$kind => $name,)*
+                }
+            }
+
+            fn beginning(self) -> fn(Start<'_>) -> Box<dyn Strategy> {
+                match self {
+                    $(StrategyKind::$kind => $begin,)*
+                }
+            }
+        }
+    };
+}
+
+strategies! {
     /// Every kind of fault is equally likely, at random times. This is the baseline that the other strategies
     /// are compared with.
-    Uniform,
+    Uniform "uniform" => |it| it.seeded(draw),
     /// Every kind of fault is equally likely. Many faults strike right after an event, for example as a
     /// leader is elected or as a crashed broker restarts.
-    Ambush,
+    Ambush "ambush" => |it| it.seeded(draw),
     /// Swarm testing (Groce et al., ISSTA 2012): each seed leaves out some kinds of fault and weighs the
     /// others differently. A kind of fault can hide bugs that show only without it.
-    Swarm,
+    Swarm "swarm" => |it| it.seeded(draw),
     /// Probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010): delays kinds of messages behind
     /// all others, and changes which ones at a few random points.
-    Pct,
+    Pct "pct" => |it| it.seeded(pct::draw),
     /// Delays messages at one partition, then lets one to three nodes fail there. The rest of the cluster
     /// stays calm.
-    Story,
+    Story "story" => |it| it.seeded(story::draw),
     /// Runs a minimal cluster for a few seconds, with all faults at one log, one partition, one group or the
     /// quorum.
-    Sprint,
+    Sprint "sprint" => |it| it.seeded(sprint::draw),
     /// Runs a cluster with Kafka's timeouts for minutes, with planned operations and single faults.
-    Calm,
+    Calm "calm" => |it| it.seeded(calm::draw),
     /// Draws one kind of race at a time, in the smallest cluster that has it.
-    Drill,
+    Drill "drill" => |it| it.seeded(drill::draw),
     /// Starts from kept scenarios that once found a bug, and varies them, as AFL does with its corpus.
-    Corpus,
+    Corpus "corpus" => |it| Box::new(CorpusStrategy::new(it.options, it.corpus, it.series)),
     /// Coverage guidance, as in AFL: varies runs that reached something new.
-    Guided,
+    Guided "guided" => |it| Box::new(Guided::new(it.options)),
     /// Divides the runs among the other strategies, except `uniform` and `sprint`. Every second run is a
     /// drill. Of the others, most go to the strategy that recently found most for its cost.
     #[default]
-    Portfolio,
+    Portfolio "portfolio" => |it| it.portfolio_with_drills(),
 }
 
 impl StrategyKind {
-    /// All strategies.
-    pub const ALL: &'static [StrategyKind] = &[
-        StrategyKind::Uniform,
-        StrategyKind::Ambush,
-        StrategyKind::Swarm,
-        StrategyKind::Pct,
-        StrategyKind::Story,
-        StrategyKind::Sprint,
-        StrategyKind::Calm,
-        StrategyKind::Drill,
-        StrategyKind::Corpus,
-        StrategyKind::Guided,
-        StrategyKind::Portfolio,
-    ];
-
-    /// The name on the command line.
-    pub const fn name(self) -> &'static str {
-        match self {
-            StrategyKind::Uniform => "uniform",
-            StrategyKind::Ambush => "ambush",
-            StrategyKind::Swarm => "swarm",
-            StrategyKind::Pct => "pct",
-            StrategyKind::Story => "story",
-            StrategyKind::Sprint => "sprint",
-            StrategyKind::Calm => "calm",
-            StrategyKind::Drill => "drill",
-            StrategyKind::Corpus => "corpus",
-            StrategyKind::Guided => "guided",
-            StrategyKind::Portfolio => "portfolio",
-        }
-    }
-
     /// Starts this strategy for a series. It begins with `corpus` and without results of earlier runs.
     pub fn begin(self, options: DrawOptions, corpus: &Corpus, series: Series) -> Box<dyn Strategy> {
         let uniform = matches!(self, StrategyKind::Uniform | StrategyKind::Ambush);
         let options = DrawOptions { uniform, timed: self == StrategyKind::Uniform, ..options };
-        match self {
-            StrategyKind::Uniform | StrategyKind::Ambush | StrategyKind::Swarm => {
-                Box::new(SeededStrategy { by: self, draw, options })
-            }
-            StrategyKind::Pct => Box::new(SeededStrategy { by: self, draw: pct::draw, options }),
-            StrategyKind::Story => Box::new(SeededStrategy { by: self, draw: story::draw, options }),
-            StrategyKind::Sprint => Box::new(SeededStrategy { by: self, draw: sprint::draw, options }),
-            StrategyKind::Calm => Box::new(SeededStrategy { by: self, draw: calm::draw, options }),
-            StrategyKind::Drill => Box::new(SeededStrategy { by: self, draw: drill::draw, options }),
-            StrategyKind::Corpus => Box::new(CorpusStrategy::new(options, corpus, series)),
-            StrategyKind::Guided => Box::new(Guided::new(options)),
-            StrategyKind::Portfolio => {
-                let whole: Box<dyn Strategy> = Box::new(Portfolio::new(options, corpus, series));
-                // A drill costs a sixth of another run. No drill is about transactions, or about a part that brings trouble.
-                let has_drills = !options.transactions && !options.are_troubled();
-                let drills = has_drills.then(|| StrategyKind::Drill.begin(options, corpus, series));
-                Box::new(Turns([whole].into_iter().chain(drills).collect()))
-            }
-        }
+        self.beginning()(Start { kind: self, options, corpus, series })
     }
 
     /// The scenario that this strategy draws for a seed with an empty corpus and no results.

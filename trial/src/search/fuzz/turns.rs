@@ -16,6 +16,7 @@ impl DrawOptions {
         let mut all: Vec<DrawOptions> = Vec::new();
         for bug in planted.bugs().map(|bug| Museum::CLOSED.with(bug)) {
             let options = DrawOptions {
+                groups: self.groups || museum::need_groups(bug),
                 transactions: self.transactions || museum::need_transactions(bug),
                 damage: self.damage || museum::need_damage(bug),
                 quotas: self.quotas || museum::need_quotas(bug),
@@ -71,5 +72,11 @@ mod tests {
         let bugs = [Bug::TruncateToLocalHw, Bug::HwGoesBack, Bug::DiffWithoutTrunc];
         let turns = asked.for_each_need(bugs.into_iter().fold(Museum::CLOSED, Museum::with));
         assert_eq!(turns, [asked, DrawOptions { zookeeper: true, ..asked }]);
+        for bug in [Bug::RejoinNotRetried, Bug::WaitingMemberExpires] {
+            assert_eq!(
+                asked.for_each_need(Museum::CLOSED.with(bug)),
+                [DrawOptions { groups: true, ..asked }]
+            );
+        }
     }
 }

@@ -63,7 +63,7 @@ pub const FACES: &[Faces] = &[
         effects: &["leader-fenced"],
     },
     Faces { causes: &["deposed-controller-writes"], effects: &["added-fenced-broker"] },
-    Faces { causes: &["kept-old-registration"], effects: &["missed-restart"] },
+    Faces { causes: &["kept-old-registration"], effects: &["dropped-fetched-batch", "missed-restart"] },
     Faces {
         causes: &["kept-fenced-in-isr", "kept-leader-after-unclean-shutdown"],
         effects: &["fenced-in-sync", "last-in-sync-fenced"],
@@ -118,6 +118,11 @@ pub const FACES: &[Faces] = &[
         effects: &["truncates-below-own-high-watermark", "truncates-committed"],
     },
     Faces { causes: &["truncated-committed"], effects: &["appended-after-other-records"] },
+    // A follower keeps records that its leader does not have.
+    Faces {
+        causes: &["kept-other-records"],
+        effects: &["appended-after-other-records", "counted-without-records", "epoch-cached-without-records"],
+    },
     Faces { causes: &["reported-as-durable", "recovered-as-flushed"], effects: &["flushed-records-gone"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["snapshot-missing", "snapshot-unreadable"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["metadata-images-differ"] },
@@ -135,6 +140,7 @@ pub const FACES: &[Faces] = &[
         ],
     },
     Faces { causes: &["appended-twice"], effects: &["misremembered-producer"] },
+    Faces { causes: &["misremembered-producer"], effects: &["appended-twice"] },
     // A batch has other records than when it was first sent.
     Faces {
         causes: &["reused-sequence"],
@@ -206,7 +212,14 @@ pub const FACES: &[Faces] = &[
     },
     Faces {
         causes: &["served-open-transaction"],
-        effects: &["reads-aborted-record", "reads-uncommitted-record"],
+        effects: &["reads-aborted-record", "reads-uncommitted-record", "reset-elsewhere"],
+    },
+    // Records above the high watermark may belong to an open transaction, and a group commits their offsets.
+    Faces { causes: &["served-uncommitted"], effects: &["commits-too-early", "served-open-transaction"] },
+    // A coordinator raises a producer's epoch, and its log does not say so.
+    Faces {
+        causes: &["changed-without-record", "decided-twice"],
+        effects: &["producer-epoch-goes-back", "refused-current-producer"],
     },
     // No marker ends a transaction that the coordinator does not know.
     Faces { causes: &["joined-ended-transaction"], effects: &["left-transaction-open"] },
