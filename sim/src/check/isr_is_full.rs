@@ -70,6 +70,8 @@ impl Check for IsrIsFull {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::protocol::ErrorCode;
+
     use super::INFO;
     use crate::{
         judge::testing::*,
@@ -83,6 +85,17 @@ mod tests {
         assert!(bench.unsettled().is_empty());
         bench.shrink(1, 1, &[1, 2]).finish();
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn an_isr_that_was_full_a_moment_ago_is_not_blamed_for_a_longer_failure() {
+        for (seconds, fired) in [(1, 0), (10, 1)] {
+            let both = [INFO.name, "clients_recover"].map(String::from);
+            let mut bench = Bench::with(INFO.name, |setup| setup.only = Some(both.into())).begun();
+            bench.phase(Phase::Settle).send(P1, 1).say(P1, failed(ErrorCode::OutOfOrderSequenceNumber));
+            bench.looks().shrink(1, 1, &[1, 2]).wait(seconds).looks().finish();
+            assert_eq!(bench.fired(), fired, "the ISR has shrunk {seconds} s before the end");
+        }
     }
 
     #[test]

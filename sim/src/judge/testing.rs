@@ -323,6 +323,12 @@ impl Bench {
         self.judge.counts().iter().find(|(name, _)| *name == self.check).map_or(0, |(_, count)| *count)
     }
 
+    /// The simulated world asks whether the cluster has recovered.
+    pub fn looks(&mut self) -> &mut Self {
+        self.judge.recovery(self.now());
+        self
+    }
+
     pub fn unsettled(&self) -> Vec<String> {
         self.judge.unsettled(self.now())
     }

@@ -126,6 +126,7 @@ pub const FACES: &[Faces] = &[
     Faces { causes: &["reported-as-durable", "recovered-as-flushed"], effects: &["flushed-records-gone"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["snapshot-missing", "snapshot-unreadable"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["metadata-images-differ"] },
+    Faces { causes: &["metadata-images-differ"], effects: &["brokers-behind", "voter-behind"] },
     // A retry is not recognised.
     Faces {
         causes: &["appended-twice", "renumbered-appended", "sent-without-sequence"],
@@ -181,6 +182,7 @@ pub const FACES: &[Faces] = &[
             "group-stands-still",
             "group-unknown",
             "left-group-unstable",
+            "member-generation-goes-back",
             "member-left-out",
         ],
     },
