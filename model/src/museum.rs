@@ -738,6 +738,12 @@ museum! {
     /// A mutant: the heartbeat thread is switched on just before it sleeps, and does not notice.
     HeartbeatThreadMissesWakeup = "heartbeat-thread-misses-wakeup", "none: a mutant", "members_leave_for_a_reason",
         "the session of a healthy member expires";
+    /// A mutant: a new coordinator gives the loaded members of a KIP-848 group no time to find it.
+    LoadedMembersExpire = "loaded-members-expire", "none: a mutant", "members_leave_for_a_reason",
+        "all members with group.protocol=consumer are thrown out when the coordinator moves";
+    /// A mutant: a full disk ends a node's part in the quorum, but not its process.
+    FullDiskEndsOnlyTheQuorum = "full-disk-ends-only-the-quorum", "none: a mutant", "voters_catch_up",
+        "a controller never catches up, although its disk has room again";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

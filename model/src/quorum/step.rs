@@ -7,6 +7,7 @@ use crate::{
     disk::{DiskError, FileName},
     event::{Event, HaltReason},
     machine::{Caller, Outgoing},
+    museum::Bug,
     protocol::{Request, Response},
     time::{Instant, Now, earliest},
     units::{LeaderEpoch, NodeId},
@@ -193,6 +194,10 @@ impl Quorum {
     pub(super) fn fail(&mut self, file: FileName, error: DiskError, cx: &mut QuorumContext<'_>) {
         self.stage = Stage::Failed;
         self.deadline = None;
+        // BUG(full-disk-ends-only-the-quorum, none: a mutant): lets the process live on, so nobody starts it again.
+        if error == DiskError::Full && self.museum.has(Bug::FullDiskEndsOnlyTheQuorum) {
+            return;
+        }
         cx.effects.note(Event::DiskFailed { file: file.to_string(), error });
         cx.effects.note(Event::Halted { why: HaltReason::DiskFailed });
         cx.effects.halt = Some(HaltReason::DiskFailed);

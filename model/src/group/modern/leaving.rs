@@ -12,6 +12,7 @@ use crate::{
         record::GroupRecord,
     },
     machine::Caller,
+    museum::Bug,
     protocol::{
         ErrorCode, Response,
         consumer_group::{
@@ -185,6 +186,9 @@ impl Coordinator {
                 let classic = subscription.classic.as_ref().map(|it| it.session_timeout);
                 let modern =
                     cx.time_of(&id, "consumer.session.timeout.ms", self.settings.modern_session_timeout);
+                // BUG(loaded-members-expire, none: a mutant): has no session timeout in the member's record, and takes none.
+                let modern =
+                    if self.museum.has(Bug::LoadedMembersExpire) { Duration::from_millis(1) } else { modern };
                 let due = cx.now.monotonic + classic.unwrap_or(modern);
                 self.timers.set(due, Timer::Session(id.clone(), member.clone()));
                 let current = group.current(member);

@@ -342,7 +342,8 @@ impl Director {
                     Control::Start(auditor),
                 ]
             }
-            Some(began) if at_rest && now >= began + SHORTEST_AUDIT => {
+            // No check waits for a server that is down, although its partitions have not been audited.
+            Some(began) if at_rest && now >= began + SHORTEST_AUDIT && !self.plan.starts_a_server() => {
                 self.settled = Some(now);
                 vec![self.end()]
             }

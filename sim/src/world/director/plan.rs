@@ -9,7 +9,7 @@ use trial_model::{
     event::Event,
     rng::Rng,
     time::Instant,
-    units::{NodeId, NodeSet, TopicPartition},
+    units::{NodeId, NodeRole, NodeSet, TopicPartition},
 };
 
 use super::{
@@ -289,6 +289,13 @@ impl Plan {
         if let Some(after) = self.returning.remove(&node).or(self.healed.then_some(RETURN)) {
             self.schedule(now + after.max(TICK), Due::Do(Control::Start(node)));
         }
+    }
+
+    /// Whether the process of a server is down, and about to start again.
+    pub fn starts_a_server(&self) -> bool {
+        let starts =
+            |due: &Due| matches!(due, Due::Do(Control::Start(node)) if node.role() != NodeRole::Client);
+        self.agenda.values().any(starts)
     }
 
     /// Processes the events of a node's step. Faults that wait for them begin a little later.
