@@ -194,7 +194,7 @@ impl Quorum {
     pub(super) fn fail(&mut self, file: FileName, error: DiskError, cx: &mut QuorumContext<'_>) {
         self.stage = Stage::Failed;
         self.deadline = None;
-        // BUG(full-disk-ends-only-the-quorum, none: a mutant): lets the process live on, so nobody starts it again.
+        // BUG(full-disk-ends-only-the-quorum, none: a mutant): the node does not halt, so its process is never restarted.
         if error == DiskError::Full && self.museum.has(Bug::FullDiskEndsOnlyTheQuorum) {
             return;
         }

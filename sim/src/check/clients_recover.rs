@@ -45,10 +45,9 @@ impl Check for ClientsRecover {
             let Some((_, since)) = scene.history.since.iter().find(|(node, _)| *node == client.node) else {
                 continue;
             };
-            // Two cases are no fault of the producer: a timeout while the cluster recovers, also that of a transaction, and a
-            // record for a deleted topic.
-            let aborted = self.excused_records(scene, client.node, since.first.unwrap_or_default());
-            if since.done > 0 || since.sent <= since.timed_out + aborted {
+            // These records do not count against the producer: timeouts, excused ones, and those for a deleted topic.
+            let excused = self.excused_records(scene, client.node, since.first.unwrap_or_default());
+            if since.done > 0 || since.sent <= since.timed_out + excused {
                 continue;
             }
             let (all, waiting) =
@@ -83,7 +82,7 @@ impl ClientsRecover {
     fn excused_records(&self, scene: Scene<'_>, client: NodeId, first: Instant) -> u32 {
         let sent = scene.history.records.iter().rev().take_while(|sent| sent.at >= first);
         let excused = sent.filter(|sent| {
-            let transaction = sent.transaction.map(|at| &scene.history.transactions.all[at as usize]);
+            let transaction = scene.history.transaction_of(sent);
             sent.node == client
                 && matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
                 && transaction

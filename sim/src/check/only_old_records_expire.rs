@@ -57,7 +57,12 @@ impl Inspect for OnlyOldRecordsExpire {
         for event in inside.events {
             match *event {
                 Event::Appended { partition, end, max_timestamp, .. } if retention(partition).is_some() => {
-                    self.batches.entry((inside.node, partition)).or_default().push_back((end, max_timestamp));
+                    let batches = self.batches.entry((inside.node, partition)).or_default();
+                    // A replica on a new disk begins again at offset 0, without an event.
+                    if batches.back().is_some_and(|(last, _)| *last >= end) {
+                        batches.clear();
+                    }
+                    batches.push_back((end, max_timestamp));
                 }
                 Event::Truncated { partition, .. }
                 | Event::Recovered { partition, .. }

@@ -108,7 +108,6 @@ impl Check for ProducersFailForAReason {
             Event::BatchRetried { .. } => {
                 self.late_batches.hear(scene, event);
                 self.refused_batches.hear(scene, event);
-                self.forgotten_batches.hear(scene, event);
             }
             Event::TransactionFailed { transactional_id, error, .. }
                 if is_about_identity(*error) && !self.has_reason(scene, transactional_id, *error) =>
@@ -171,7 +170,7 @@ impl ProducersFailForAReason {
             self.late_markers.excuses(scene, (held.id, held.epoch), latest, error)
                 || self.late_batches.excuses(scene, held.since, latest, error)
                 || self.refused_batches.excuses(scene, latest, error)
-                || self.forgotten_batches.excuses(scene, latest, error)
+                || self.forgotten_batches.excuses(scene, &self.late_batches, latest, error)
                 || self.lowered.excuses(latest)
         }) {
             return true;

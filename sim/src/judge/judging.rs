@@ -308,7 +308,7 @@ impl Judge {
         self.ask(|check, scene, found| check.finish(scene, found));
         let mut missing: Vec<_> = self.missing(at).collect();
         missing.retain(|(info, _)| !self.cluster.has_slow_moves(at) || self.setup.demands(info.name));
-        // An ISR may shrink and grow all the time. What held a moment ago is not the cause of what has failed for long.
+        // A check that held a moment ago is not the cause of an older failure. For example, an ISR may shrink and grow often.
         let held = self.held.take();
         let is_lasting = |name| held.get(name).is_none_or(|then| at.since(*then) > MOMENT);
         missing.drain(..missing.iter().position(|(info, _)| is_lasting(info.name)).unwrap_or(0));

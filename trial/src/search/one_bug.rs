@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use self::faces::FACES;
+use self::faces::{FACES, RARE_FACES};
 use super::fuzz::FinishedRun;
 use crate::explain::{
     is_decision,
@@ -198,7 +198,8 @@ fn check_of(noticed: &str) -> &str {
 /// show together with it.
 fn faces_of<'a>((kind, seen): Named<'_>, order: &[Named<'a>], nth: usize) -> Vec<&'a str> {
     let rows = || FACES.iter().filter(|row| row.effects.contains(&kind));
-    let is_cause = |other: &str| rows().any(|row| row.causes.contains(&other));
+    let rare_rows = || RARE_FACES.iter().filter(|row| seen.runs() <= RARE && row.effects.contains(&kind));
+    let is_cause = |other: &str| rows().chain(rare_rows()).any(|row| row.causes.contains(&other));
     let is_effect = |other: &str| rows().any(|row| row.effects.contains(&other));
     // A wrong decision that is about as frequent as the other kind is a bug of its own.
     let is_minor = |by: &KindSeen| !is_decision(kind) || seen.runs() <= RARE.max(by.runs() / 2);
@@ -317,6 +318,14 @@ pub(crate) mod tests {
         // A wrong decision is a bug of its own, and a consumer fences no broker.
         assert_eq!(same(&[damaged(), Kind("kept-directory-untold", 1, "log_moves_end", &[])]), NONE);
         assert_eq!(same(&[Kind("consumer-goes-back", 20, "reads_never_go_back", &[]), fenced(1)]), NONE);
+    }
+
+    #[test]
+    fn a_rare_effect_of_one_bug_is_another_bug_if_it_is_frequent() {
+        let served = || Kind("served-uncommitted", 50, "reads_stay_in_bound", &[]);
+        let early = |runs| Kind("commits-too-early", runs, "commits_follow_processing", &[]);
+        assert_eq!(same(&[served(), early(2)]), ["commits-too-early is served-uncommitted"]);
+        assert_eq!(same(&[served(), early(20)]), NONE);
     }
 
     #[test]

@@ -186,7 +186,7 @@ impl Coordinator {
                 let classic = subscription.classic.as_ref().map(|it| it.session_timeout);
                 let modern =
                     cx.time_of(&id, "consumer.session.timeout.ms", self.settings.modern_session_timeout);
-                // BUG(loaded-members-expire, none: a mutant): has no session timeout in the member's record, and takes none.
+                // BUG(loaded-members-expire, none: a mutant): the session of a loaded member expires at once.
                 let modern =
                     if self.museum.has(Bug::LoadedMembersExpire) { Duration::from_millis(1) } else { modern };
                 let due = cx.now.monotonic + classic.unwrap_or(modern);

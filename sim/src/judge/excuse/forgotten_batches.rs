@@ -7,7 +7,7 @@ use trial_model::{
     units::{NodeId, TopicPartition},
 };
 
-use super::Excuse;
+use super::{Excuse, LateBatches};
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -16,34 +16,34 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
 };
 
-/// When replicas were loaded from their disks, and when producers gave up waiting for an answer.
+/// When replicas were loaded from their disks.
 #[derive(Default)]
 pub(crate) struct ForgottenBatches {
     loaded: Lookup<(TopicPartition, NodeId), Instant>,
-    unanswered: Lookup<(TopicPartition, NodeId), Instant>,
 }
 
 impl ForgottenBatches {
-    /// A broker has loaded a log, or a producer sends a batch again.
+    /// A broker has loaded a log.
     pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
-        use ErrorCode::{NetworkException, RequestTimedOut};
-        match event {
-            Event::Recovered { partition, .. } => self.loaded.insert((*partition, scene.node), scene.at),
-            Event::BatchRetried { partition, error: RequestTimedOut | NetworkException, .. } => {
-                self.unanswered.insert((*partition, scene.node), scene.at)
-            }
-            _ => None,
-        };
+        if let Event::Recovered { partition, .. } = event {
+            self.loaded.insert((*partition, scene.node), scene.at);
+        }
     }
 
     /// Whether a leader may have forgotten a batch of this transaction that the producer has sent again.
     ///
     /// Kafka: `ProducerStateManager.writeSnapshot` saves one batch of the five that a leader remembers.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction, error: ErrorCode) -> bool {
+    pub(crate) fn excuses(
+        &self,
+        scene: Scene<'_>,
+        retries: &LateBatches,
+        transaction: &SentTransaction,
+        error: ErrorCode,
+    ) -> bool {
         let is_during = |at: Option<&Instant>| at.is_some_and(|at| *at >= transaction.began);
         let has_forgotten = |partition| {
             let leader = scene.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
-            is_during(self.unanswered.get(&(partition, scene.node)))
+            is_during(retries.last_repeated(partition, scene.node))
                 && leader.is_some_and(|leader| is_during(self.loaded.get(&(partition, leader))))
         };
         error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(has_forgotten)

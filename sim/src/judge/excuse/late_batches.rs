@@ -35,6 +35,11 @@ impl LateBatches {
         }
     }
 
+    /// When the producer last sent an unanswered batch to the partition again.
+    pub(super) fn last_repeated(&self, partition: TopicPartition, producer: NodeId) -> Option<&Instant> {
+        self.repeated.get(&(partition, producer))
+    }
+
     /// Whether a batch of an earlier transaction may have come to a partition. The producer has its epoch since
     /// `since`.
     ///
@@ -48,7 +53,7 @@ impl LateBatches {
         error: ErrorCode,
     ) -> bool {
         let may_come = |partition| {
-            let repeated = self.repeated.get(&(partition, scene.node));
+            let repeated = self.last_repeated(partition, scene.node);
             repeated.is_some_and(|at| (since..transaction.began).contains(at))
         };
         error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(may_come)

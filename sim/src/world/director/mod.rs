@@ -342,7 +342,7 @@ impl Director {
                     Control::Start(auditor),
                 ]
             }
-            // No check waits for a server that is down, although its partitions have not been audited.
+            // Liveness checks skip a server that is down, so the audit waits until the server runs again.
             Some(began) if at_rest && now >= began + SHORTEST_AUDIT && !self.plan.starts_a_server() => {
                 self.settled = Some(now);
                 vec![self.end()]

@@ -126,7 +126,6 @@ pub const FACES: &[Faces] = &[
     Faces { causes: &["reported-as-durable", "recovered-as-flushed"], effects: &["flushed-records-gone"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["snapshot-missing", "snapshot-unreadable"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["metadata-images-differ"] },
-    Faces { causes: &["metadata-images-differ"], effects: &["brokers-behind", "voter-behind"] },
     // A retry is not recognised.
     Faces {
         causes: &["appended-twice", "renumbered-appended", "sent-without-sequence"],
@@ -182,7 +181,6 @@ pub const FACES: &[Faces] = &[
             "group-stands-still",
             "group-unknown",
             "left-group-unstable",
-            "member-generation-goes-back",
             "member-left-out",
         ],
     },
@@ -214,8 +212,19 @@ pub const FACES: &[Faces] = &[
     },
     Faces {
         causes: &["served-open-transaction"],
-        effects: &["reads-aborted-record", "reads-uncommitted-record", "reset-elsewhere"],
+        effects: &["reads-aborted-record", "reads-uncommitted-record"],
     },
+    // No marker ends a transaction that the coordinator does not know.
+    Faces { causes: &["joined-ended-transaction"], effects: &["left-transaction-open"] },
+    // A coordinator does not go on with a transaction.
+    Faces { causes: &[], effects: &["left-transaction-open", "producer-stuck"] },
+];
+
+/// Effects that a cause has only now and then. Other bugs have them often, so they join the cause only with a few runs.
+pub const RARE_FACES: &[Faces] = &[
+    Faces { causes: &["metadata-images-differ"], effects: &["brokers-behind", "voter-behind"] },
+    Faces { causes: &["left-group-unstable"], effects: &["member-generation-goes-back"] },
+    Faces { causes: &["served-open-transaction"], effects: &["reset-elsewhere"] },
     // Records above the high watermark may belong to an open transaction, and a group commits their offsets.
     Faces { causes: &["served-uncommitted"], effects: &["commits-too-early", "served-open-transaction"] },
     // A coordinator raises a producer's epoch, and its log does not say so.
@@ -223,10 +232,6 @@ pub const FACES: &[Faces] = &[
         causes: &["changed-without-record", "decided-twice"],
         effects: &["producer-epoch-goes-back", "refused-current-producer"],
     },
-    // No marker ends a transaction that the coordinator does not know.
-    Faces { causes: &["joined-ended-transaction"], effects: &["left-transaction-open"] },
-    // A coordinator does not go on with a transaction.
-    Faces { causes: &[], effects: &["left-transaction-open", "producer-stuck"] },
 ];
 
 #[cfg(test)]
@@ -237,7 +242,7 @@ mod tests {
     fn every_name_is_a_cause() {
         let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../snapshots/causes.txt");
         let known = std::fs::read_to_string(path).expect("the list of causes can be read");
-        for name in FACES.iter().flat_map(|row| row.causes.iter().chain(row.effects)) {
+        for name in FACES.iter().chain(RARE_FACES).flat_map(|row| row.causes.iter().chain(row.effects)) {
             assert!(known.lines().any(|line| line == *name), "there is no cause `{name}`");
         }
     }
