@@ -91,8 +91,14 @@ impl Quorum {
         }
         while self.delivery.ready_end < high_watermark && !self.delivery.is_reading {
             match self.log.read(self.delivery.ready_end, high_watermark, READ_BYTES, true) {
-                Ok(LogRead::Batches(batches)) if batches.is_empty() => break,
-                Ok(LogRead::Batches(batches)) => batches.iter().for_each(|batch| self.make_ready(batch)),
+                Ok(LogRead::Batches(batches)) => {
+                    let before = self.delivery.ready_end;
+                    batches.iter().for_each(|batch| self.make_ready(batch));
+                    // No batch fits below the high watermark, or the log has a gap here.
+                    if self.delivery.ready_end == before {
+                        break;
+                    }
+                }
                 Ok(LogRead::Cold(read)) => {
                     self.delivery.is_reading = true;
                     self.log.begin_cold(read, READ_NUMBER, &mut cx.effects.disk);

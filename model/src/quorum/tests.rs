@@ -13,7 +13,8 @@ use crate::{
     event::{Event, HaltReason, QuorumRole},
     museum::Museum,
     protocol::ErrorCode,
-    units::{NodeId, NodeSet, Ratio},
+    record::codec::BatchBuilder,
+    units::{NodeId, NodeSet, Offset, Ratio},
 };
 
 /// One run: a client writes for twenty seconds under random faults. Then all faults are mended, and every
@@ -383,6 +384,22 @@ fn a_single_voter_elects_itself_and_commits() {
         "a single voter must commit more than 50 records: {}",
         cluster.acked.len()
     );
+}
+
+#[test]
+fn delivery_ends_at_a_gap_in_the_log() {
+    let (mut cluster, leader) = settled(3, Museum::CLOSED);
+    cluster.step(leader, |quorum, now, cx| {
+        let mut batch = BatchBuilder::new();
+        batch.push(now.wall, None, Some(b"behind the gap"), &[]);
+        let mut batch = batch.build();
+        batch.assign(Offset(quorum.log.end().0 + 1), quorum.election.epoch);
+        let appended = quorum.log.append_follower(now, batch, &mut cx.effects.disk, &mut Vec::new());
+        appended.expect("a follower's log may have gaps");
+        quorum.high_watermark = Some(quorum.log.end());
+        quorum.deliver(cx);
+        assert_eq!(quorum.poll(), None);
+    });
 }
 
 /// Figure 8 of the Raft paper. A record of an earlier leader epoch reaches a majority under a later leader.
