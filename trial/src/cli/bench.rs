@@ -1,15 +1,13 @@
 //! `trial museum bench`: measures how long each fuzzing strategy takes to find each planted bug.
 
 mod table;
+mod watched;
 
 use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
-    sync::{
-        Mutex,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::{Arc, Mutex, PoisonError},
     time::Duration,
 };
 
@@ -18,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use trial_model::museum::Bug;
 use trial_sim::nth_seed;
 
+use self::watched::Unfinished;
 use super::{
     Common, Exit, Format, Output,
     fuzz::regressions,
@@ -41,6 +40,9 @@ use crate::{
     shown::ShowPath,
 };
 
+/// A run has at most a minute, and a failing one is repeated twice. After this time one of its steps will never end.
+const HANGS: Duration = Duration::from_secs(5 * 60);
+
 #[derive(Args)]
 pub struct Bench {
     /// The bugs to search for. Default: all.
@@ -58,7 +60,7 @@ pub struct Bench {
     /// Seed from which the base seeds are derived.
     #[arg(long, default_value = "1")]
     base: SeedArg,
-    /// Fuzzing strategies: all, or some of uniform, ambush, swarm, pct, story, sprint, calm, corpus, guided, portfolio.
+    #[arg(help = format!("Fuzzing strategies: all, or some of {}", StrategyKind::names()))]
     #[arg(long, value_name = "A,B|all", default_value = "portfolio", value_delimiter = ',')]
     strategy: Vec<StrategyArg>,
     /// Put consumer groups into every random cluster, instead of one in six. On by itself for a planted bug of groups.
@@ -161,7 +163,7 @@ fn bench(it: &Bench, common: &Common, output: &mut Output) -> Result<Exit, Exit>
             Some(manners) => manners,
             None => StrategyKind::ALL.to_vec(),
         };
-    let corpus = regressions::corpus(output)?;
+    let corpus = Arc::new(regressions::corpus(output)?);
     let human = common.format == Format::Human;
     if human {
         output.say(&table::head());
@@ -172,7 +174,7 @@ fn bench(it: &Bench, common: &Common, output: &mut Output) -> Result<Exit, Exit>
         let rows = results.entry(bug.slug().into()).or_default();
         let missing: Vec<StrategyKind> =
             manners.iter().copied().filter(|manner| !it.has(rows, *manner)).collect();
-        let hunts = it.hunts(*bug, &missing, &corpus);
+        let hunts = it.hunts(*bug, &missing, &corpus, output)?;
         if interrupt::interrupted() {
             // Incomplete measurements are dropped; earlier results are saved already.
             return Ok(Exit::Interrupted);
@@ -227,50 +229,49 @@ impl Bench {
             let (found, bases) = row.found_of;
             let enough = row.budget_s >= self.budget.0.as_secs_f64();
             bases >= self.bases && (found == bases || enough)
-                || enough && self.median_finds_nothing(bases - found)
+                || enough && median_finds_nothing(bases - found, self.bases)
         })
     }
 
-    /// True if so many base seeds found nothing that the median is "not found".
-    fn median_finds_nothing(&self, unsuccessful: u64) -> bool {
-        unsuccessful * 2 > self.bases
-    }
-
     /// Searches for a bug with each strategy and base seed, in parallel.
-    fn hunts(&self, bug: Bug, manners: &[StrategyKind], corpus: &Corpus) -> Vec<(StrategyKind, Vec<Hunt>)> {
-        let tasks: Vec<(StrategyKind, u64)> =
-            manners.iter().flat_map(|manner| (0..self.bases).map(move |nth| (*manner, nth))).collect();
-        let (next, done) = (AtomicUsize::new(0), Mutex::new(BTreeMap::<(StrategyKind, u64), Hunt>::new()));
-        // The remaining base seeds cannot change the median, and unsuccessful searches take longest.
-        let decided = |manner: StrategyKind| {
-            let done = done.lock().expect("no thread panicked while it held the lock");
-            let without = done.iter().filter(|((of, _), hunt)| *of == manner && hunt.found.is_none()).count();
-            self.median_finds_nothing(without as u64)
-        };
-        std::thread::scope(|scope| {
-            for _ in 0..self.jobs.min(tasks.len().try_into().unwrap_or(u16::MAX)) {
-                scope.spawn(|| {
-                    while let Some((manner, nth)) = tasks.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        if decided(*manner) {
-                            continue;
-                        }
-                        let base = nth_seed(self.base.0.0, *nth);
-                        let hunt = hunt(bug, self.groups, *manner, corpus, base, self.budget.0, || {
-                            !interrupt::interrupted()
-                        });
-                        done.lock()
-                            .expect("no thread panicked while it held the lock")
-                            .insert((*manner, *nth), hunt);
-                    }
-                });
-            }
-        });
-        let mut done = done.into_inner().expect("no thread panicked while it held the lock");
+    fn hunts(
+        &self,
+        bug: Bug,
+        manners: &[StrategyKind],
+        corpus: &Arc<Corpus>,
+        output: &mut Output,
+    ) -> Result<Vec<(StrategyKind, Vec<Hunt>)>, Exit> {
+        let Bench { bases, groups, budget, .. } = *self;
         let of = |manner: &StrategyKind| {
-            let hunts = (0..self.bases).filter_map(|nth| done.remove(&(*manner, nth))).collect();
-            (*manner, hunts)
+            let manner = *manner;
+            (0..bases).map(move |nth| (manner, nth_seed(self.base.0.0, nth)))
         };
-        manners.iter().map(of).collect()
+        let tasks: Arc<[(StrategyKind, u64)]> = manners.iter().flat_map(of).collect();
+        let done = Arc::new(Mutex::new(BTreeMap::<(StrategyKind, usize), Hunt>::new()));
+        let (searches, found, corpus) = (tasks.clone(), done.clone(), corpus.clone());
+        let search = move |task: usize, is_alive: &dyn Fn()| {
+            let (manner, base) = searches[task];
+            let found = || found.lock().unwrap_or_else(PoisonError::into_inner);
+            let without = found().iter().filter(|((of, _), it)| *of == manner && it.found.is_none()).count();
+            // The remaining base seeds cannot change the median, and unsuccessful searches take longest.
+            if !median_finds_nothing(without as u64, bases) {
+                let hunt = hunt(bug, groups, manner, &corpus, base, budget.0, || {
+                    is_alive();
+                    !interrupt::interrupted()
+                });
+                found().insert((manner, task), hunt);
+            }
+        };
+        let searched = watched::run((tasks.len(), self.jobs.into()), HANGS, interrupt::interrupted, search);
+        searched.map_err(|why| match why {
+            Unfinished::Interrupted => Exit::Interrupted,
+            Unfinished::Hangs(task) => output.fail(Exit::Internal, &hangs(bug, tasks[task])),
+        })?;
+        let mut done = done.lock().unwrap_or_else(PoisonError::into_inner);
+        let of = |manner: &StrategyKind| {
+            (*manner, (0..tasks.len()).filter_map(|task| done.remove(&(*manner, task))).collect())
+        };
+        Ok(manners.iter().map(of).collect())
     }
 
     /// Stores the results for a bug, and shrinks the find with the fewest faults.
@@ -315,7 +316,7 @@ impl Bench {
         })?;
         let kind = rows.values().find_map(|row| row.bucket.clone()).unwrap_or_default();
         let seed = scenario.seed.ok_or_else(|| failed(&"it contains no seed"))?.0;
-        Ok(Some(FailingRun { kind, seed, scenario: std::sync::Arc::new(scenario) }))
+        Ok(Some(FailingRun { kind, seed, scenario: Arc::new(scenario) }))
     }
 
     /// Shrinks a find, and stores the size of the result.
@@ -343,6 +344,20 @@ impl Bench {
             None => Ok(()),
         }
     }
+}
+
+/// True if so many base seeds found nothing that the median is "not found".
+fn median_finds_nothing(unsuccessful: u64, bases: u64) -> bool {
+    unsuccessful * 2 > bases
+}
+
+/// The message for a search in which a run does not end.
+fn hangs(bug: Bug, (strategy, base): (StrategyKind, u64)) -> String {
+    let (bug, base) = (bug.slug(), Seed(base));
+    format!(
+        "a run with {bug} does not end\n\
+         a campaign ends such a run and keeps it: trial fuzz --plant {bug} --strategy {strategy} --base {base}"
+    )
 }
 
 /// The note for a repro that might still become smaller. Saved results contain this text.
@@ -427,9 +442,8 @@ mod tests {
     use super::*;
 
     fn hunted(cpu: u64, found: bool) -> Hunt {
-        let scenario = std::sync::Arc::new(
-            crate::search::fuzz::cluster(1, crate::search::fuzz::DrawOptions::default()).0,
-        );
+        let scenario =
+            Arc::new(crate::search::fuzz::cluster(1, crate::search::fuzz::DrawOptions::default()).0);
         let find = FailingRun { kind: "replicas_agree/3f7a".into(), seed: 7, scenario };
         Hunt {
             runs: cpu,

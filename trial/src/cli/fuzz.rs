@@ -70,8 +70,7 @@ pub struct Fuzz {
     /// Run only this part of the campaign, such as 2/4; auto reads it from the job scheduler's environment.
     #[arg(long, value_name = "M/N|auto", default_value = "1/1")]
     shard: Shard,
-    /// How random clusters and faults are chosen: uniform, ambush, swarm, pct, story, sprint, calm, corpus, guided or
-    /// portfolio.
+    #[arg(help = format!("How random clusters and faults are chosen: {}", StrategyKind::names()))]
     #[arg(long, value_name = "NAME", default_value_t = StrategyKind::default(), conflicts_with = "files")]
     strategy: StrategyKind,
     /// Allow any number of simultaneous faults in random clusters. These may be unable to recover, so only safety

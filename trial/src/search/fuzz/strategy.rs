@@ -188,6 +188,11 @@ impl StrategyKind {
         self.beginning()(Start { kind: self, options, corpus, series })
     }
 
+    /// The names of all strategies, with commas between them.
+    pub(crate) fn names() -> String {
+        StrategyKind::ALL.iter().map(|kind| kind.name()).collect::<Vec<_>>().join(", ")
+    }
+
     /// The scenario that this strategy draws for a seed with an empty corpus and no results.
     pub fn draws(self, options: DrawOptions, seed: u64) -> Scenario {
         let series = Series { base: seed, shard: Shard::WHOLE, runs: 1 };
@@ -204,10 +209,8 @@ impl fmt::Display for StrategyKind {
 impl FromStr for StrategyKind {
     type Err = String;
     fn from_str(text: &str) -> Result<StrategyKind, String> {
-        StrategyKind::ALL.iter().copied().find(|kind| kind.name() == text).ok_or_else(|| {
-            let names: Vec<&str> = StrategyKind::ALL.iter().map(|kind| kind.name()).collect();
-            format!("there is no strategy `{text}`; the strategies are {}", names.join(", "))
-        })
+        let named = StrategyKind::ALL.iter().copied().find(|kind| kind.name() == text);
+        named.ok_or_else(|| format!("there is no strategy `{text}`; the strategies are {}", Self::names()))
     }
 }
 
