@@ -27,7 +27,7 @@ impl Partition {
 #[cfg(test)]
 mod tests {
     use trial_model::{
-        event::{Event, RecordTag},
+        event::{DamageReason, Event, LogDamage, LogDamages, RecordTag},
         protocol::ErrorCode,
         units::Offset,
     };
@@ -47,10 +47,18 @@ mod tests {
         }
     }
 
-    /// A broker crashes when the records of a producer are deleted, and leads later.
+    /// A broker crashes or loses a file when the records of a producer are deleted, and leads later.
     #[test]
     fn a_recovered_broker_may_not_know_the_producer() {
-        for (clean, start, fired) in [(false, 4, 0), (true, 4, 1), (false, 0, 1)] {
+        let missing = |to| vec![LogDamage { from: Offset(9), to, bytes: 1, why: DamageReason::Missing }];
+        for (clean, start, damage, fired) in [
+            (false, 4, vec![], 0),
+            (true, 4, vec![], 1),
+            (false, 0, vec![], 1),
+            (true, 4, missing(None), 0),
+            (true, 4, missing(Some(Offset(10))), 1),
+            (true, 0, missing(None), 1),
+        ] {
             let mut bench = Bench::of("no_duplicates").begun();
             bench.send(P1, 0).read(C1, 0, P1, 0).wait(1);
             let (start, end) = (Offset(start), Offset(9));
@@ -60,7 +68,7 @@ mod tests {
                 end,
                 clean,
                 cut: 0,
-                damage: Default::default(),
+                damage: LogDamages(damage),
                 last_epoch: None,
                 last_crc: None,
             };

@@ -336,11 +336,13 @@ impl Cluster {
                 }
                 partition.log_event(now, node, event);
             }
-            Event::Recovered { partition, start, clean, .. } => {
+            Event::Recovered { partition, start, clean, damage, .. } => {
                 let partition = self.partition_mut(*partition);
                 // While a broker recovers its first segment, it deletes all producer snapshots. What it then reads does not
                 // name the producers of records before the start.
-                if !clean && *start > Offset::ZERO {
+                // If damage has shortened the log, the broker deletes the snapshots behind its end, also after a clean shutdown.
+                let is_shortened = damage.0.iter().any(|it| it.to.is_none());
+                if (!clean || is_shortened) && *start > Offset::ZERO {
                     partition.forgetful_since.get_or_insert(now);
                 }
                 partition.opens_without_snapshot(now, node, *clean);
