@@ -135,6 +135,18 @@ pub fn is_liveness(check: &str) -> bool {
     CATALOGUE.iter().any(|it| it.name == check && it.kind == Kind::Liveness)
 }
 
+/// Whether two liveness checks wait for the same part: the nodes, the partitions, or the coordinators and their clients.
+pub fn wait_for_one_part(one: &str, other: &str) -> bool {
+    let firsts = ["partitions_have_leaders", "coordinators_are_there"];
+    let part = |check: &str| firsts.iter().filter(|first| place(first) <= place(check)).count();
+    is_liveness(one) && is_liveness(other) && part(one) == part(other)
+}
+
+/// The place of a check in the catalogue. There a liveness check comes after those that it depends on.
+fn place(check: &str) -> Option<usize> {
+    CATALOGUE.iter().position(|it| it.name == check)
+}
+
 /// Whether a check can fail only in a cluster with a consumer group.
 pub fn is_about_groups(check: &str) -> bool {
     const OTHERS: Checks = &[
@@ -154,7 +166,6 @@ pub fn is_far_from_cause(check: &str) -> bool {
 /// Whether the promise of `later` can break because that of `earlier` is broken, with no other broken promise in between.
 pub fn can_follow(earlier: &str, later: &str) -> bool {
     if is_liveness(earlier) {
-        let place = |check: &str| CATALOGUE.iter().position(|it| it.name == check);
         let waits = is_liveness(later) && place(earlier) <= place(later);
         let of_groups = earlier == "groups_become_stable" && later == "members_leave_for_a_reason";
         return waits
@@ -164,13 +175,13 @@ pub fn can_follow(earlier: &str, later: &str) -> bool {
     let reach: &[Checks] = match earlier {
         _ if DAMAGE.contains(&earlier) => return true,
         "no_panics"
-        | "one_isr_proposal_in_flight"
         | "metadata_never_goes_back"
         | "reassignments_keep_min_insync"
         | "dynamic_settings_apply"
         | "members_leave_for_a_reason"
         | "deleted_records_stay_deleted"
         | "brokers_support_the_features" => &[],
+        "one_isr_proposal_in_flight" => &[&["isr_is_full"]],
         "only_lagging_replicas_are_throttled" => &[CLIENTS, &["consumers_reach_the_end", "isr_is_full"]],
         "epoch_cache_matches_log" => &[&["replicas_agree", "follower_high_watermark_is_shared"]],
         "follower_high_watermark_is_shared" => {
@@ -179,10 +190,12 @@ pub fn can_follow(earlier: &str, later: &str) -> bool {
         "high_watermark_in_bounds" | "leaders_step_down" | "acks_all_needs_min_insync" => {
             &[REPLICAS, RECORDS, READING, ISOLATION]
         }
-        "epochs_increase" => {
-            &[REPLICAS, CLIENTS, &["isr_is_full", "partitions_have_leaders", "shutdown_completes"]]
-        }
-        "quorum_roles_are_valid" => {
+        "epochs_increase" => &[
+            REPLICAS,
+            CLIENTS,
+            &["isr_is_full", "partitions_have_leaders", "shutdown_completes", "one_value_per_offset"],
+        ],
+        "quorum_roles_are_valid" | "quorum_leader_has_majority" => {
             &[QUORUM, &["quorum_elects_leader", "brokers_are_unfenced", "metadata_converges"]]
         }
         "reads_stay_in_bound" => &[ISOLATION, &["one_value_per_offset", "no_phantom_records"]],
@@ -193,7 +206,8 @@ pub fn can_follow(earlier: &str, later: &str) -> bool {
         "producer_ids_are_unique" | "producer_epochs_only_grow" | "producers_fail_for_a_reason" => {
             &[RECORDS, READING, ISOLATION, TRANSACTIONS, CLIENTS]
         }
-        "one_coordinator_per_group" => &[GROUPS, READING],
+        // A transaction that commits offsets fails at the wrong coordinator.
+        "one_coordinator_per_group" => &[GROUPS, READING, &["producers_fail_for_a_reason"]],
         _ if QUORUM.contains(&earlier) => &[QUORUM],
         _ if REPLICAS.contains(&earlier) => &[REPLICAS, &["isr_is_full"]],
         _ if GROUPS.contains(&earlier) => &[GROUPS, READING],

@@ -9,6 +9,7 @@ use super::{
     bucket::Signature,
     fuzz::{BestRun, FinishedRun},
 };
+use crate::explain::is_decision;
 
 /// How many runs of a kind are kept. A run may fail to show it when one check alone judges it.
 const KEPT: usize = 4;
@@ -59,7 +60,16 @@ impl HiddenKinds {
         // Once is enough only if hardly any run could have shown it first.
         let fewest = if passing * 10 <= self.runs { 1 } else { 2 };
         let is_hidden = move |kind: &HiddenKind| kind.runs >= fewest && passing <= self.failing;
-        self.kinds.iter().filter(move |(cause, kind)| !is_found(cause) && is_hidden(kind))
+        let is_own = |cause: &str, kind: &HiddenKind| is_decision(cause) || !self.is_rare_effect(kind);
+        self.kinds
+            .iter()
+            .filter(move |(cause, kind)| !is_found(cause) && is_hidden(kind) && is_own(cause, kind))
+    }
+
+    /// Whether few failing runs show a kind, and yet so many that chance would have put one of them among the other runs.
+    fn is_rare_effect(&self, kind: &HiddenKind) -> bool {
+        let all_among_failing = (self.failing as f64 / self.runs as f64).powf(kind.runs as f64);
+        kind.runs * 20 <= self.failing && all_among_failing < 0.05
     }
 }
 
@@ -122,6 +132,18 @@ mod tests {
         let runs =
             (0..40).map(|nth| run(nth, (nth < 28).then_some("frequent"), (nth < 12).then_some("rare")));
         assert_eq!(alone(&runs.collect::<Vec<_>>()), [("rare".into(), 12)]);
+    }
+
+    #[test]
+    fn a_rare_effect_that_no_passing_run_shows_follows_from_the_frequent_failure() {
+        let runs = |failing: u64, cause| -> Vec<FinishedRun> {
+            (0..400)
+                .map(|nth| run(nth, (nth < failing).then_some("frequent"), (nth < 6).then_some(cause)))
+                .collect()
+        };
+        assert_eq!(alone(&runs(200, "effect")), []);
+        assert_eq!(alone(&runs(380, "effect")), [("effect".into(), 6)]);
+        assert_eq!(alone(&runs(200, "appended-twice")), [("appended-twice".into(), 6)]);
     }
 
     #[test]

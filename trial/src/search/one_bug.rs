@@ -15,11 +15,13 @@ use self::faces::{FACES, RARE_FACES};
 use super::fuzz::FinishedRun;
 use crate::explain::{
     is_decision,
-    reach::{can_follow, is_far_from_cause, is_liveness},
+    reach::{can_follow, is_far_from_cause, is_liveness, wait_for_one_part},
 };
 
 /// A kind is rare beside one that has this many times its runs.
 const RARE: u64 = 4;
+/// A kind is very rare beside one that has this many times its runs.
+const VERY_RARE: u64 = 16;
 /// So few runs cannot show whether an effect is typical of a bug. The effect gets its own bucket when more runs show it.
 const STRAY: u64 = 2;
 
@@ -27,8 +29,13 @@ const STRAY: u64 = 2;
 const UNREAD: &str = "acked_records_are_read";
 
 /// Wrong decisions that are concluded from what did not happen. Another node's bug can look the same.
-const INFERRED: &[&str] =
-    &["expired-healthy-member", "held-up-shutdown", "left-fenced", "stopped-without-handover"];
+const INFERRED: &[&str] = &[
+    "expired-healthy-member",
+    "held-up-shutdown",
+    "left-fenced",
+    "left-log-move",
+    "stopped-without-handover",
+];
 
 /// What the runs of a campaign say about each kind of failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +60,26 @@ struct KindSeen {
 
 /// A kind of failure with its name.
 type Named<'a> = (&'a str, &'a KindSeen);
+
+/// The kinds that are joined to each other.
+struct Family<'a>(Vec<&'a KindSeen>);
+
+impl Family<'_> {
+    fn runs(&self) -> u64 {
+        self.0.iter().fold(0, |runs, seen| seen.runs().saturating_add(runs))
+    }
+
+    fn runs_noticed_by(&self, check: &str) -> u64 {
+        let noticed = self.0.iter().flat_map(|seen| &seen.noticed).filter(|(it, _)| check_of(it) == check);
+        noticed.fold(0, |sum, (_, runs)| runs.saturating_add(sum))
+    }
+
+    /// Whether each check that has noticed the kind `seen` of this family has noticed `other` far more often.
+    fn is_variant_of(&self, seen: &KindSeen, other: &Family<'_>) -> bool {
+        let there = seen.checks().map(|check| other.runs_noticed_by(check)).min().unwrap_or(0);
+        self.runs() <= STRAY.max(there / VERY_RARE) && self.runs().saturating_mul(2 * RARE) <= there
+    }
+}
 
 impl KindsSeen {
     /// Whether no run has failed.
@@ -104,17 +131,20 @@ impl KindsSeen {
         // The most frequent comes first. Of equally frequent kinds, a wrong decision says more than its effect.
         order.sort_by_key(|(kind, seen)| std::cmp::Reverse((seen.runs(), is_decision(kind), *kind)));
         let mut into: BTreeMap<&str, &str> = BTreeMap::new();
+        // The table goes first, because the kinds that it joins count for each other.
         for (nth, one) in order.iter().enumerate().rev() {
-            // The kinds that were joined to it count for it.
-            let family = order.iter().filter(|(kind, _)| end_of(&into, kind) == one.0);
-            let runs = family.fold(0, |runs, (_, seen)| seen.runs().saturating_add(runs));
+            join(&mut into, one.0, faces_of(*one, &order, nth));
+        }
+        for (nth, one) in order.iter().enumerate().rev() {
+            let family = |kind: &str| {
+                let all = order.iter().filter(|(other, _)| end_of(&into, other) == end_of(&into, kind));
+                Family(all.map(|(_, seen)| *seen).collect())
+            };
             let noticed_later = order.iter().filter(|other| self.is_noticed_before(*one, **other));
-            let more_frequent = order[..nth].iter().filter(|other| self.comes_from(*one, runs, **other));
-            let by_runs = noticed_later.chain(more_frequent).map(|(kind, _)| *kind);
-            let mut bugs = faces_of(*one, &order, nth).into_iter().chain(by_runs);
-            if let Some(bug) = bugs.find(|other| end_of(&into, other) != one.0) {
-                into.insert(one.0, bug);
-            }
+            let comes_from =
+                |other: &&Named<'_>| self.comes_from(*one, **other, [one.0, other.0].map(family));
+            let bugs = noticed_later.chain(order[..nth].iter().filter(comes_from)).map(|it| it.0).collect();
+            join(&mut into, one.0, bugs);
         }
         into.keys().map(|kind| (kind.to_string(), end_of(&into, kind).to_string())).collect()
     }
@@ -129,12 +159,17 @@ impl KindsSeen {
             && by.checks().chain(always).any(|check| seen.always_shows(check) && leads_there(check))
     }
 
-    /// Whether a kind that `runs` runs show comes from the bug behind a more frequent one.
-    fn comes_from(&self, (kind, seen): Named<'_>, runs: u64, (other, by): Named<'_>) -> bool {
-        let is_rare = runs.saturating_mul(RARE) <= by.runs();
+    /// Whether a kind comes from the bug behind a more frequent one. `families` has the family of each.
+    fn comes_from(&self, (kind, seen): Named<'_>, (other, by): Named<'_>, families: [Family<'_>; 2]) -> bool {
+        // The explanation of a violation now and then blames a decision next to the wrong one.
+        if families[0].is_variant_of(seen, &families[1]) {
+            return true;
+        }
+        let runs = families[0].runs();
+        let is_rare = runs.saturating_mul(RARE) <= families[1].runs();
         // Each of its runs shows the other kind, too. That says nothing if many runs do.
         let always = by.checks().any(|check| seen.always_shows(check));
-        let many = self.runs / if is_decision(kind) { RARE } else { 2 };
+        let many = self.runs / if is_decision(kind) { RARE } else { 3 };
         // Two wrong decisions can meet in one run by chance.
         if always && is_rare && by.runs() < many && (runs > 1 || !is_decision(kind)) {
             return true;
@@ -159,9 +194,11 @@ impl KindsSeen {
         }
         // A cluster that does not recover is not always in the same state when the run ends.
         let is_stuck = |it: &KindSeen| it.checks().all(|check| is_liveness(check) || check == UNREAD);
+        let is_near = |it: &str| it == UNREAD || by.checks().any(|other| wait_for_one_part(it, other));
+        let is_other_state = is_stuck(seen) && is_stuck(by) && (runs <= RARE || seen.checks().any(is_near));
         is_rare
             && seen.checks().all(follows)
-            && (is_stuck(seen) && is_stuck(by) || seen.checks().any(|it| self.is_typical(it, by, runs)))
+            && (is_other_state || seen.checks().any(|it| self.is_typical(it, by, runs)))
     }
 
     /// Whether the runs of the kind `by` break the promise of a check more than twice as often as the other runs, of which
@@ -181,6 +218,10 @@ impl KindSeen {
         self.noticed.keys().map(|it| check_of(it))
     }
 
+    fn is_noticed_by(&self, check: &str) -> bool {
+        self.checks().any(|it| it == check)
+    }
+
     fn always_shows(&self, check: &str) -> bool {
         self.with(check) == self.runs()
     }
@@ -198,19 +239,34 @@ fn check_of(noticed: &str) -> &str {
 /// show together with it.
 fn faces_of<'a>((kind, seen): Named<'_>, order: &[Named<'a>], nth: usize) -> Vec<&'a str> {
     let rows = || FACES.iter().filter(|row| row.effects.contains(&kind));
-    let rare_rows = || RARE_FACES.iter().filter(|row| seen.runs() <= RARE && row.effects.contains(&kind));
-    let is_cause = |other: &str| rows().chain(rare_rows()).any(|row| row.causes.contains(&other));
+    let is_few = |by: &KindSeen| seen.runs() <= RARE.max(by.runs() / VERY_RARE);
+    let is_cause = |other: &str, by: &KindSeen| {
+        let rare_rows = RARE_FACES.iter().filter(|row| is_few(by) && row.effects.contains(&kind));
+        rows().chain(rare_rows).any(|row| row.causes.contains(&other))
+    };
     let is_effect = |other: &str| rows().any(|row| row.effects.contains(&other));
-    // A wrong decision that is about as frequent as the other kind is a bug of its own.
-    let is_minor = |by: &KindSeen| !is_decision(kind) || seen.runs() <= RARE.max(by.runs() / 2);
+    // A frequent wrong decision is a bug of its own, unless the same checks notice both kinds, or half of its runs show both.
+    let is_minor = |by: &KindSeen| {
+        !is_decision(kind)
+            || is_few(by)
+            || seen.checks().all(|it| by.is_noticed_by(it))
+            || by.checks().any(|it| seen.with(it) >= seen.runs().div_ceil(2))
+    };
     let fits = |(place, (other, by)): &(usize, &Named<'_>)| {
-        (is_cause(other) || *place < nth && is_effect(other)) && is_minor(by)
+        (is_cause(other, by) || *place < nth && is_effect(other)) && is_minor(by)
     };
     let mut found: Vec<Named<'a>> = order.iter().enumerate().filter(fits).map(|(_, it)| *it).collect();
     let are_together =
         |by: &KindSeen| seen.checks().any(|it| by.with(it) > 0) || by.checks().any(|it| seen.with(it) > 0);
-    found.sort_by_key(|(other, by)| (!is_cause(other), !are_together(by)));
+    found.sort_by_key(|(other, by)| (!is_cause(other, by), !are_together(by)));
     found.into_iter().map(|(other, _)| other).collect()
+}
+
+/// Joins a kind to the first of `bugs` that is not joined to it. A kind is joined only once.
+fn join<'a>(into: &mut BTreeMap<&'a str, &'a str>, kind: &'a str, bugs: Vec<&'a str>) {
+    if let Some(bug) = bugs.into_iter().find(|other| end_of(into, other) != kind) {
+        into.entry(kind).or_insert(bug);
+    }
 }
 
 /// The kind at the end of a chain.
@@ -288,6 +344,10 @@ pub(crate) mod tests {
         let torn = |runs| Kind("committed-incomplete", runs, "no_torn_transactions", &[]);
         assert_eq!(same(&[raised(), torn(3)]), ["committed-incomplete is raised-epoch-in-transaction"]);
         assert_eq!(same(&[raised(), torn(15)]), NONE);
+        // The runs of one kind never show the other.
+        assert_eq!(same(&[raised(), torn(8)]), NONE);
+        let with = Kind("committed-incomplete", 8, "no_torn_transactions", &[("no_skipped_records", 4)]);
+        assert_eq!(same(&[raised(), with]), ["committed-incomplete is raised-epoch-in-transaction"]);
     }
 
     #[test]
@@ -305,6 +365,10 @@ pub(crate) mod tests {
         let unstable = |runs| Kind("left-group-unstable", runs, "groups_become_stable", &[]);
         assert_eq!(same(&[leaderless(), unstable(1)]), ["left-group-unstable is no-quorum-leader"]);
         assert_eq!(same(&[leaderless(), unstable(9)]), NONE);
+        // Five runs are too many for a part that is far from the quorum, and not for a near one.
+        assert_eq!(same(&[leaderless(), unstable(5)]), NONE);
+        let fenced = Kind("broker-stays-fenced", 5, "brokers_are_unfenced", &[]);
+        assert_eq!(same(&[leaderless(), fenced]), ["broker-stays-fenced is no-quorum-leader"]);
         // A group does not keep the controllers from electing a leader.
         assert_eq!(same(&[Kind("no-quorum-leader", 1, "quorum_elects_leader", &[]), unstable(20)]), NONE);
     }
@@ -321,11 +385,59 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn the_faces_of_one_mechanism_count_together() {
+        let fenced = || Kind("broker-stays-fenced", 12, "brokers_are_unfenced", &[]);
+        let unwritable = || Kind("healthy-partition-unwritable", 4, "writes_are_available", &[]);
+        assert_eq!(same(&[fenced(), unwritable()]), NONE);
+        assert_eq!(
+            same(&[fenced(), Kind("brokers-behind", 9, "metadata_converges", &[]), unwritable()]),
+            ["brokers-behind is broker-stays-fenced", "healthy-partition-unwritable is broker-stays-fenced"]
+        );
+    }
+
+    #[test]
     fn a_rare_effect_of_one_bug_is_another_bug_if_it_is_frequent() {
         let served = || Kind("served-uncommitted", 50, "reads_stay_in_bound", &[]);
         let early = |runs| Kind("commits-too-early", runs, "commits_follow_processing", &[]);
         assert_eq!(same(&[served(), early(2)]), ["commits-too-early is served-uncommitted"]);
         assert_eq!(same(&[served(), early(20)]), NONE);
+    }
+
+    #[test]
+    fn a_rare_effect_may_grow_with_its_cause() {
+        let served = |runs| Kind("served-open-transaction", runs, "no_uncommitted_reads", &[]);
+        let reset = || Kind("reset-elsewhere", 5, "resets_follow_the_policy", &[]);
+        assert_eq!(same(&[served(80), reset()]), ["reset-elsewhere is served-open-transaction"]);
+        assert_eq!(same(&[served(40), reset()]), NONE);
+    }
+
+    #[test]
+    fn a_rare_name_for_the_violation_of_a_frequent_bug_joins_it() {
+        let added = |runs| Kind("added-fenced-broker", runs, "controller_state_is_valid", &[]);
+        let elected = |runs, check| Kind("elected-outside-isr", runs, check, &[]);
+        assert_eq!(
+            same(&[added(20), elected(2, "controller_state_is_valid")]),
+            ["elected-outside-isr is added-fenced-broker"]
+        );
+        assert_eq!(same(&[added(30), elected(3, "controller_state_is_valid")]), NONE);
+        assert_eq!(same(&[added(7), elected(1, "controller_state_is_valid")]), NONE);
+        assert_eq!(same(&[added(20), elected(1, "candidates_have_all_committed")]), NONE);
+        // This check has noticed the frequent bug only once.
+        let mut seen = campaign(100, &[added(20), elected(1, "candidates_have_all_committed")]);
+        let frequent = seen.kinds.get_mut("added-fenced-broker").expect("the campaign has this kind");
+        frequent.noticed.insert("candidates_have_all_committed/0000".into(), 1);
+        assert!(seen.same(|_| true).is_empty());
+    }
+
+    #[test]
+    fn a_frequent_face_joins_its_cause_if_the_same_check_notices_both() {
+        let elected = || Kind("elected-outside-isr", 29, "candidates_have_all_committed", &[]);
+        let added = |check| Kind("added-lagging-broker", 18, check, &[]);
+        assert_eq!(
+            same(&[elected(), added("candidates_have_all_committed")]),
+            ["added-lagging-broker is elected-outside-isr"]
+        );
+        assert_eq!(same(&[elected(), added("isr_members_agree")]), NONE);
     }
 
     #[test]

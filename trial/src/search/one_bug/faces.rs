@@ -62,7 +62,10 @@ pub const FACES: &[Faces] = &[
         causes: &["deposed-controller-writes", "kept-leader-after-unclean-shutdown"],
         effects: &["leader-fenced"],
     },
-    Faces { causes: &["deposed-controller-writes"], effects: &["added-fenced-broker"] },
+    Faces {
+        causes: &["deposed-controller-writes"],
+        effects: &["added-fenced-broker", "gave-producer-ids-twice"],
+    },
     Faces { causes: &["kept-old-registration"], effects: &["dropped-fetched-batch", "missed-restart"] },
     Faces {
         causes: &["kept-fenced-in-isr", "kept-leader-after-unclean-shutdown"],
@@ -109,10 +112,14 @@ pub const FACES: &[Faces] = &[
     },
     // A leader forgets a proposal that the controller may have accepted.
     Faces { causes: &["two-isr-proposals"], effects: &["committed-without-waiting"] },
+    Faces { causes: &["stopped-fetching"], effects: &["replica-stays-out-of-sync"] },
     // A replica that was moved away goes on with its work.
     Faces { causes: &["kept-moved-replica"], effects: &["appended-when-deposed"] },
     Faces { causes: &["kept-moved-replica", "kept-directory-untold"], effects: &["left-log-move"] },
-    Faces { causes: &["truncated-as-leader"], effects: &["own-epoch-not-cached"] },
+    Faces {
+        causes: &["truncated-as-leader"],
+        effects: &["own-epoch-not-cached", "two-records-in-one-epoch"],
+    },
     Faces {
         causes: &["truncated-committed"],
         effects: &["truncates-below-own-high-watermark", "truncates-committed"],
@@ -156,6 +163,8 @@ pub const FACES: &[Faces] = &[
         causes: &[],
         effects: &["acked-record-unread", "consumer-stands-still", "did-not-read", "reads-nothing"],
     },
+    // A member's position moves back, and it commits from there.
+    Faces { causes: &[], effects: &["committed-offset-goes-back", "consumer-goes-back"] },
     // A member commits an offset that is not its position.
     Faces { causes: &[], effects: &["commits-too-early", "committed-offset-goes-back"] },
     // A coordinator forgets a part of its log.
@@ -214,6 +223,7 @@ pub const FACES: &[Faces] = &[
         causes: &["served-open-transaction"],
         effects: &["reads-aborted-record", "reads-uncommitted-record"],
     },
+    Faces { causes: &["changed-without-record"], effects: &["refused-current-producer"] },
     // No marker ends a transaction that the coordinator does not know.
     Faces { causes: &["joined-ended-transaction"], effects: &["left-transaction-open"] },
     // A coordinator does not go on with a transaction.
@@ -223,15 +233,39 @@ pub const FACES: &[Faces] = &[
 /// Effects that a cause has only now and then. Other bugs have them often, so they join the cause only with a few runs.
 pub const RARE_FACES: &[Faces] = &[
     Faces { causes: &["metadata-images-differ"], effects: &["brokers-behind", "voter-behind"] },
+    // A member waits for a transaction to end before it joins its group again.
+    Faces { causes: &["left-transaction-open"], effects: &["left-group-unstable"] },
+    // A deposed controller does not know which brokers are fenced.
+    Faces { causes: &["leader-fenced"], effects: &["added-fenced-broker"] },
+    Faces { causes: &["added-fenced-broker"], effects: &["leader-fenced"] },
     Faces { causes: &["left-group-unstable"], effects: &["member-generation-goes-back"] },
-    Faces { causes: &["served-open-transaction"], effects: &["reset-elsewhere"] },
+    // The latest offset of a `read_committed` reader is the last stable offset.
+    Faces { causes: &["served-open-transaction"], effects: &["reset-elsewhere", "told-lower-end"] },
+    // A reader learns of a new leader epoch when its fetch is fenced.
+    Faces { causes: &["served-other-epoch"], effects: &["missed-truncation"] },
+    // The controller looks for a failed directory's replicas where it was last told that they are.
+    Faces { causes: &["kept-directory-untold"], effects: &["ignored-failed-directory"] },
+    // A broker that the controller counts as another process stays in the ISR.
+    Faces { causes: &["candidate-lacks-records", "leader-fenced"], effects: &["fenced-in-sync"] },
+    // A transaction that has ended wrongly takes further records, lacks some, or is never finished.
+    Faces {
+        causes: ENDED_WRONGLY,
+        effects: &["committed-incomplete", "joined-ended-transaction", "left-transaction-open"],
+    },
+    // A leader counts on records that its follower has truncated.
+    Faces { causes: &["truncated-committed"], effects: &["proposed-lagging-replica"] },
+    // A marker waits for a partition that has too few in-sync replicas.
+    Faces { causes: &["stopped-fetching"], effects: &["left-transaction-open"] },
     // Records above the high watermark may belong to an open transaction, and a group commits their offsets.
     Faces { causes: &["served-uncommitted"], effects: &["commits-too-early", "served-open-transaction"] },
     // A coordinator raises a producer's epoch, and its log does not say so.
     Faces {
         causes: &["changed-without-record", "decided-twice"],
-        effects: &["producer-epoch-goes-back", "refused-current-producer"],
+        effects: &["left-transaction-open", "producer-epoch-goes-back", "refused-current-producer"],
     },
+    // A coordinator that has skipped a part of its log lacks a member's subscription.
+    Faces { causes: &["coordinator-differs-from-log"], effects: &["assigned-wrongly"] },
+    Faces { causes: &["reads-without-asking"], effects: &["did-not-read"] },
 ];
 
 #[cfg(test)]
