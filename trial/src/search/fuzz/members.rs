@@ -162,8 +162,16 @@ fn member(name: &str, group: &str, shape: &Shape, dice: &mut Dice) -> Value {
         // A member must process all records of a poll within `max.poll.interval.ms`, or the group makes no
         // progress.
         let many = member["config"].get("max.poll.records").is_none();
-        let hasty = many && member["config"]["max.poll.interval.ms"].as_u64() <= Some(1_000);
-        member["per_record"] = dice.one(if hasty { &["100us", "1ms"] } else { &["1ms", "3ms"] }).into();
+        let interval = member["config"]["max.poll.interval.ms"].as_u64().unwrap_or(0);
+        let (short, middle, long) = (("100us", 100), ("1ms", 1_000), ("3ms", 3_000));
+        let (text, micros) =
+            dice.one(&if many && interval <= 1_000 { [short, middle] } else { [middle, long] });
+        member["per_record"] = text.into();
+        // A poll has up to 500 records by default. They may take half of the interval.
+        let fit = interval * 1_000 / 2 / micros;
+        if many && fit < 500 {
+            member["config"]["max.poll.records"] = fit.into();
+        }
     }
     if dice.one_in(4) {
         member["instance"] = name.into();

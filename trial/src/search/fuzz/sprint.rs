@@ -203,4 +203,23 @@ mod tests {
         }
         assert_eq!(draw(7, DrawOptions::default()), draw(7, DrawOptions::default()));
     }
+
+    /// Otherwise a member with a backlog leaves its group at each poll, and the group never becomes stable.
+    #[test]
+    fn a_member_processes_a_full_poll_within_its_interval() {
+        let mut slow = 0;
+        for nth in 0..100 {
+            let scenario = draw(nth_seed(1, nth), DrawOptions { groups: true, ..DrawOptions::default() });
+            let scenario = serde_json::to_value(scenario).expect("a scenario can be written as JSON");
+            for member in scenario["workload"].as_array().into_iter().flatten().map(|it| &it["consumer"]) {
+                let setting = |key: &str| member["config"][key].to_string().trim_matches('"').parse::<u32>();
+                let each = serde_json::from_value::<Span>(member["per_record"].clone());
+                let (Ok(each), Ok(interval)) = (each, setting("max.poll.interval.ms")) else { continue };
+                let poll = each.0 * setting("max.poll.records").unwrap_or(500);
+                assert!(poll.as_millis() < interval.into(), "seed {nth}: {member}");
+                slow += 1;
+            }
+        }
+        assert!(slow > 10, "only {slow} members need time for a record");
+    }
 }
