@@ -258,7 +258,7 @@ pub struct Found {
     /// Partitions for which only the `demanded` checks still report.
     given_up: Vec<TopicPartition>,
     /// The checks whose violations do not count.
-    excused: &'static [&'static str],
+    excused: std::collections::BTreeSet<&'static str>,
     demanded: Vec<String>,
 }
 
@@ -276,7 +276,7 @@ impl Found {
             aside: None,
             asides: Vec::new(),
             given_up: Vec::new(),
-            excused: &[],
+            excused: Default::default(),
             demanded: Vec::new(),
         }
     }
@@ -296,7 +296,8 @@ impl Found {
 
     /// Kafka does not promise what these checks ask for any more. Those in `demanded` go on.
     pub(super) fn excuse(&mut self, checks: &'static [&'static str], demanded: &[String]) {
-        (self.excused, self.demanded) = (checks, demanded.to_vec());
+        self.excused.extend(checks);
+        self.demanded = demanded.to_vec();
     }
 
     pub(super) fn is_given_up(&self, violation: &Violation) -> bool {

@@ -174,6 +174,8 @@ impl Judge {
             self.found.give_up(given_up, &self.setup.demanded);
             if super::excuse::takes_late_metadata(event) {
                 self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
+                // The audit is a client, too.
+                self.found.excuse(&["acked_records_are_read"], &self.setup.demanded);
             }
         }
         if is_clients(event) {

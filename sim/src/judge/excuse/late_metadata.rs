@@ -42,4 +42,19 @@ mod tests {
             assert_eq!(bench.fired(), fired, "{api:?}, late: {is_late}");
         }
     }
+
+    #[test]
+    fn the_audit_may_miss_a_record_only_after_late_metadata() {
+        for (is_late, fired) in [(true, 0), (false, 1)] {
+            let mut bench = Bench::on_zookeeper("acked_records_are_read");
+            let (controller, epoch, broker_epoch, error) = (b(2), LeaderEpoch(1), BrokerEpoch(99), None);
+            let api = ApiKey::UpdateMetadata;
+            bench.say(
+                b(1),
+                Event::ControlRequestHandled { api, controller, epoch, broker_epoch, is_late, error },
+            );
+            bench.send(P1, 0).ack(P1, 0, 0).phase(Phase::Audit).finish();
+            assert_eq!(bench.fired(), fired, "late: {is_late}");
+        }
+    }
 }
