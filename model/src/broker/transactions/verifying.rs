@@ -268,6 +268,10 @@ impl Broker {
 
     /// Goes on with a request whose batches have their permissions.
     fn continue_verified(&mut self, now: Now, verifying: Verifying, effects: &mut Effects) {
+        // A batch in a log that is closed would never be flushed, and the shutdown would wait for ever.
+        if self.shutdown.is_some() {
+            return;
+        }
         let Verifying { caller, request, mut permissions, topics, .. } = verifying;
         match request {
             TransactionalRequest::Produce(request) => {
