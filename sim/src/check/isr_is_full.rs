@@ -1,9 +1,16 @@
 //! Do all replicas return to the ISR? (`L-isr`)
 
-use trial_model::units::NodeSet;
+use std::collections::BTreeMap;
+
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::ErrorCode,
+    units::{NodeId, NodeSet, TopicPartition},
+};
 
 use super::{
-    Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness, partitions_have_leaders::is_led,
+    Check, CheckInfo, Finding, Found, Hears, Label, Scene, Violation, liveness,
+    partitions_have_leaders::is_led,
 };
 
 pub(super) const INFO: CheckInfo = liveness(
@@ -12,27 +19,39 @@ pub(super) const INFO: CheckInfo = liveness(
     "Every unfenced replica of a partition with a leader returns to the ISR.",
 );
 
-struct IsrIsFull;
+#[derive(Default)]
+struct IsrIsFull {
+    /// The error with which each reader's fetch was last refused.
+    refused: BTreeMap<(TopicPartition, NodeId), ErrorCode>,
+}
 
 pub(super) fn check() -> Box<dyn Check> {
-    Box::new(IsrIsFull)
+    Box::<IsrIsFull>::default()
 }
 
 impl Check for IsrIsFull {
     fn hears(&self) -> Hears {
-        Hears::default()
+        Hears { after: &[EventKind::FetchRefused], ..Hears::default() }
+    }
+
+    fn after(&mut self, _: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::FetchRefused { partition, reader, error } = event {
+            self.refused.insert((*partition, *reader), *error);
+        }
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         scene.cluster.partitions.iter().filter(|partition| !partition.deleted).find_map(|partition| {
             let state = partition.truth.as_ref().filter(|_| is_led(scene, partition))?;
-            let stays = |node: &trial_model::units::NodeId| {
+            let stays = |node: &NodeId| {
                 let leaving = scene.cluster.broker(*node).is_some_and(|broker| broker.leaving);
                 let waits =
                     partition.replica(*node).is_some_and(|replica| partition.stops_readers(replica.end));
+                let refused = self.refused.get(&(partition.id, *node));
                 scene.cluster.serves_replica(*node, partition.id)
                     && !leaving
                     && !waits
+                    && !refused.is_some_and(|error| partition.may_name_unknown_epoch(*node, *error))
                     && !state.isr.contains(*node)
             };
             let out: NodeSet = state.replicas.iter().copied().filter(stays).collect();

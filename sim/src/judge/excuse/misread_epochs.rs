@@ -1,13 +1,13 @@
 //! A digit of a log's `leader-epoch-checkpoint` is damaged. The file has no checksum.
 
-use trial_model::units::NodeId;
+use trial_model::{protocol::ErrorCode, units::NodeId};
 
 use super::Excuse;
 use crate::judge::mirror::Partition;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
-    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again",
+    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again. A follower that believes in a later epoch than its leader's is refused with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
     ticket: "",
 };
 
@@ -17,15 +17,47 @@ impl Partition {
         let leads = |it: &NodeId| self.leaderships.last().is_some_and(|last| last.node == *it);
         self.damaged_epochs.iter().any(|it| *it == node || leads(it))
     }
+
+    /// Whether the follower on `node` may name an epoch that its leader does not know, given that its fetch was refused with
+    /// `error`. It then finds nothing to truncate, and names the same epoch again.
+    pub(crate) fn may_name_unknown_epoch(&self, node: NodeId, error: ErrorCode) -> bool {
+        error == ErrorCode::OffsetOutOfRange && self.damaged_epochs.contains(&node)
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use trial_model::disk::{FileKind, FileName};
-
-    use crate::{
-        judge::testing::*, scenario::damage::Damage, trace::world_event::WorldEvent, world::disk::DamageDone,
+    use trial_model::{
+        disk::{FileKind, FileName},
+        event::Event,
     };
+
+    use super::*;
+    use crate::{
+        judge::testing::*,
+        scenario::damage::Damage,
+        trace::world_event::{Phase, WorldEvent},
+        world::disk::DamageDone,
+    };
+
+    fn damaged(broker: u32, damage: Damage) -> WorldEvent {
+        let hit = Some((FileName::of_log(P, FileKind::LeaderEpochs), 9));
+        WorldEvent::DiskDamaged { node: b(broker), hit, done: Some(DamageDone { damage, records: None }) }
+    }
+
+    #[test]
+    fn only_a_refused_follower_with_a_changed_file_may_stay_out_of_the_isr() {
+        use ErrorCode::{FencedLeaderEpoch, OffsetOutOfRange};
+        for (broker, error, fired) in
+            [(3, OffsetOutOfRange, 0), (3, FencedLeaderEpoch, 1), (2, OffsetOutOfRange, 1)]
+        {
+            let mut bench = Bench::of("isr_is_full").begun();
+            bench.world(damaged(broker, Damage::ByteMissing));
+            bench.say(b(1), Event::FetchRefused { partition: P, reader: b(3), error });
+            bench.phase(Phase::Settle).shrink(1, 1, &[1, 2]).finish();
+            assert_eq!(bench.fired(), fired, "{error:?} after damage on broker-{broker}");
+        }
+    }
 
     #[test]
     fn only_the_replica_with_a_changed_file_and_its_followers_may_truncate_too_much() {
@@ -35,11 +67,7 @@ mod tests {
         {
             let mut bench = Bench::of("no_truncation_below_high_watermark").begun();
             bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
-            let (hit, done) = (
-                Some((FileName::of_log(P, FileKind::LeaderEpochs), 9)),
-                Some(DamageDone { damage, records: None }),
-            );
-            bench.world(WorldEvent::DiskDamaged { node: b(broker), hit, done });
+            bench.world(damaged(broker, damage));
             assert_eq!(bench.truncate(2, 0, 0).fired(), fired, "{damage:?} on broker-{broker}");
         }
     }

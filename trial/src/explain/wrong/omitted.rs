@@ -176,8 +176,10 @@ fn proposal(record: &CausalTrace, names: &RunNames, id: TopicPartition) -> Optio
     })
 }
 
-/// A follower that never fetched again after OFFSET_OUT_OF_RANGE.
+/// A follower that never got records again after OFFSET_OUT_OF_RANGE.
 fn out_of_range(record: &CausalTrace, names: &RunNames, id: TopicPartition) -> Option<Wrong> {
+    /// A follower that was refused so shortly before the end of the run has not given up.
+    const STILL_ASKS: std::time::Duration = std::time::Duration::from_secs(1);
     let (nth, leader, follower) =
         record.entries.iter().enumerate().rev().find_map(|(nth, entry)| match entry.event()? {
             (leader, Event::FetchRefused { partition, reader, error: ErrorCode::OffsetOutOfRange })
@@ -200,15 +202,30 @@ fn out_of_range(record: &CausalTrace, names: &RunNames, id: TopicPartition) -> O
         return None;
     }
     let (follower_name, partition) = (names.node_name(follower), names.partition_name(id));
+    let leader = names.node_name(leader);
+    let end = record.entries.last()?.at;
+    let (what, but, mark) = if end.since(record.entries[nth].at) < STILL_ASKS {
+        let but =
+            format!("{leader} refused it with {} until the end of the run", ErrorCode::OffsetOutOfRange);
+        (format!("{follower_name} repeated a fetch of {partition}"), but, "still refused")
+    } else {
+        let what =
+            format!("{follower_name} stopped fetching {partition} after {}", ErrorCode::OffsetOutOfRange);
+        (
+            what,
+            format!("it never fetched it from {leader} again until the end of the run"),
+            "never fetched again",
+        )
+    };
     Some(Wrong {
         mistake: Mistake::StoppedFetching,
         place: Place::Entry(nth),
         at: record.entries[nth].at,
         node: follower,
         partition: Some(id),
-        what: format!("{follower_name} stopped fetching {partition} after {}", ErrorCode::OffsetOutOfRange),
-        but: format!("it never fetched it from {} again until the end of the run", names.node_name(leader)),
-        mark: "never fetched again".into(),
+        what,
+        but,
+        mark: mark.into(),
         against: None,
     })
 }
