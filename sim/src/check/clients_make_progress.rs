@@ -310,6 +310,9 @@ impl Application {
                 if is_stable && groups.holders(group, unread.partition).next().is_none() {
                     return None;
                 }
+                if groups.group(group).is_some_and(|it| scene.waits_for_wall_clock(it)) {
+                    return None;
+                }
                 let can_read = || self.clients.iter().any(|node| unread_by(scene, *node).is_some());
                 (!self.plan.commits_once || can_read()).then_some(Some(unread))
             }
@@ -321,7 +324,12 @@ impl Application {
             (WorkResult::Acknowledgement | WorkResult::Transaction, _) => {
                 can_write(scene, self.clients[0], &self.plan).then_some(None)
             }
-            (WorkResult::Answer, _) => (self.plan.calls.made(scene.at) > self.answers).then_some(None),
+            (WorkResult::Answer, _) => {
+                // A process that starts again has forgotten its calls.
+                let restarted = scene.cluster.process(self.clients[0]).filter(|process| process.lives > 1);
+                let forgotten = restarted.map_or(0, |process| self.plan.calls.made(process.since));
+                (self.plan.calls.made(scene.at) > self.answers.max(forgotten)).then_some(None)
+            }
         }
     }
 
@@ -700,6 +708,16 @@ mod tests {
         is_done(&mut other, None);
         is_done(&mut other, Some(ErrorCode::TopicAlreadyExists));
         assert_eq!(other.wait(60).fired(), 0);
+    }
+
+    #[test]
+    fn an_operator_that_starts_again_has_forgotten_its_earlier_calls() {
+        for (down, fired) in [(5, 0), (0, 1)] {
+            let mut bench = at_work(P1, WorkResult::Answer);
+            is_done(bench.wait(21), None);
+            bench.stop(P1, crate::trace::world_event::Stop::Crash).wait(down).start(P1);
+            assert_eq!(bench.wait(120).fired(), fired, "down for {down} s");
+        }
     }
 
     /// `default.api.timeout.ms` ends each call, even without any broker.
