@@ -54,7 +54,8 @@ impl Check for SendsKeepTheirOrder {
                 // compacted before any consumer read it.
                 let idempotent = scene.setup.client(sent.node).is_some_and(|client| client.idempotent);
                 let gone_unread = known.is_some_and(|known| {
-                    let mut deleted = 0..last.2.min(known.committed_log.start.0);
+                    let start = if known.deleted { u64::MAX } else { known.committed_log.start.0 };
+                    let mut deleted = 0..last.2.min(start);
                     known.committed_log.cleaned > Offset::ZERO
                         || deleted.any(|offset| scene.history.read(place as u32, Offset(offset)).is_none())
                 });
@@ -156,6 +157,22 @@ mod tests {
             bench.send(P1, 0).send(P1, 1).ack(P1, 0, 2).ack(P1, 1, 1).deletes(1, deleted);
             bench.read(C1, 1, P1, 1).read(C1, 2, P1, 0).finish();
             assert_eq!(bench.fired(), fired, "idempotent: {idempotent}, deleted before {deleted}");
+        }
+    }
+
+    #[test]
+    fn the_first_copy_may_have_gone_unread_with_its_topic() {
+        for (all_read, fired) in [(false, 0), (true, 1)] {
+            let mut bench = Bench::with(INFO.name, |setup| {
+                (setup.clients[0].idempotent, setup.clients[0].max_in_flight) = (false, 1);
+            });
+            bench.named("orders").replicated(0, 1, 7, &[2, 3]);
+            bench.send(P9, 0).send(P1, 0).send(P1, 1).ack(P1, 0, 2).ack(P1, 1, 1);
+            if all_read {
+                bench.read(C1, 0, P9, 0);
+            }
+            bench.read(C1, 1, P1, 1).read(C1, 2, P1, 0).deleted().finish();
+            assert_eq!(bench.fired(), fired);
         }
     }
 
