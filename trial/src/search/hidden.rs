@@ -68,8 +68,10 @@ impl HiddenKinds {
 
     /// Whether few failing runs show a kind, and yet so many that chance would have put one of them among the other runs.
     fn is_rare_effect(&self, kind: &HiddenKind) -> bool {
-        let all_among_failing = (self.failing as f64 / self.runs as f64).powf(kind.runs as f64);
-        kind.runs * 20 <= self.failing && all_among_failing < 0.05
+        const CERTAIN: u128 = 1 << 32;
+        let (failing, runs) = (u128::from(self.failing), u128::from(self.runs));
+        let all_among_failing = (0..kind.runs).fold(CERTAIN, |chance, _| chance * failing / runs);
+        kind.runs * 20 <= self.failing && all_among_failing < CERTAIN / 20
     }
 }
 

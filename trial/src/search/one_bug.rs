@@ -6,36 +6,23 @@
 //! Nothing here knows which bugs are planted.
 
 mod faces;
+mod pair;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use self::faces::{FACES, RARE_FACES};
-use super::fuzz::FinishedRun;
-use crate::explain::{
-    is_decision,
-    reach::{can_follow, is_far_from_cause, is_liveness, wait_for_one_part},
+use self::{
+    faces::{FACES, RARE_FACES},
+    pair::{Family, Pair},
 };
+use super::fuzz::FinishedRun;
+use crate::explain::{is_decision, reach::can_follow};
 
 /// A kind is rare beside one that has this many times its runs.
 const RARE: u64 = 4;
 /// A kind is very rare beside one that has this many times its runs.
 const VERY_RARE: u64 = 16;
-/// So few runs cannot show whether an effect is typical of a bug. The effect gets its own bucket when more runs show it.
-const STRAY: u64 = 2;
-
-/// This check fails with any liveness check, and is reported before it.
-const UNREAD: &str = "acked_records_are_read";
-
-/// Wrong decisions that are concluded from what did not happen. Another node's bug can look the same.
-const INFERRED: &[&str] = &[
-    "expired-healthy-member",
-    "held-up-shutdown",
-    "left-fenced",
-    "left-log-move",
-    "stopped-without-handover",
-];
 
 /// What the runs of a campaign say about each kind of failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,26 +47,6 @@ struct KindSeen {
 
 /// A kind of failure with its name.
 type Named<'a> = (&'a str, &'a KindSeen);
-
-/// The kinds that are joined to each other.
-struct Family<'a>(Vec<&'a KindSeen>);
-
-impl Family<'_> {
-    fn runs(&self) -> u64 {
-        self.0.iter().fold(0, |runs, seen| seen.runs().saturating_add(runs))
-    }
-
-    fn runs_noticed_by(&self, check: &str) -> u64 {
-        let noticed = self.0.iter().flat_map(|seen| &seen.noticed).filter(|(it, _)| check_of(it) == check);
-        noticed.fold(0, |sum, (_, runs)| runs.saturating_add(sum))
-    }
-
-    /// Whether each check that has noticed the kind `seen` of this family has noticed `other` far more often.
-    fn is_variant_of(&self, seen: &KindSeen, other: &Family<'_>) -> bool {
-        let there = seen.checks().map(|check| other.runs_noticed_by(check)).min().unwrap_or(0);
-        self.runs() <= STRAY.max(there / VERY_RARE) && self.runs().saturating_mul(2 * RARE) <= there
-    }
-}
 
 impl KindsSeen {
     /// Whether no run has failed.
@@ -141,8 +108,9 @@ impl KindsSeen {
                 Family(all.map(|(_, seen)| *seen).collect())
             };
             let noticed_later = order.iter().filter(|other| self.is_noticed_before(*one, **other));
-            let comes_from =
-                |other: &&Named<'_>| self.comes_from(*one, **other, [one.0, other.0].map(family));
+            let comes_from = |other: &&Named<'_>| {
+                Pair::new(self.runs, (*one, family(one.0)), (**other, family(other.0))).is_one_bug()
+            };
             let bugs = noticed_later.chain(order[..nth].iter().filter(comes_from)).map(|it| it.0).collect();
             join(&mut into, one.0, bugs);
         }
@@ -157,55 +125,6 @@ impl KindsSeen {
         !is_decision(kind)
             && by.runs() < self.runs - self.runs / RARE
             && by.checks().chain(always).any(|check| seen.always_shows(check) && leads_there(check))
-    }
-
-    /// Whether a kind comes from the bug behind a more frequent one. `families` has the family of each.
-    fn comes_from(&self, (kind, seen): Named<'_>, (other, by): Named<'_>, families: [Family<'_>; 2]) -> bool {
-        // The explanation of a violation now and then blames a decision next to the wrong one.
-        if families[0].is_variant_of(seen, &families[1]) {
-            return true;
-        }
-        let runs = families[0].runs();
-        let is_rare = runs.saturating_mul(RARE) <= families[1].runs();
-        // Each of its runs shows the other kind, too. That says nothing if many runs do.
-        let always = by.checks().any(|check| seen.always_shows(check));
-        let many = self.runs / if is_decision(kind) { RARE } else { 3 };
-        // Two wrong decisions can meet in one run by chance.
-        if always && is_rare && by.runs() < many && (runs > 1 || !is_decision(kind)) {
-            return true;
-        }
-        let follows = |check: &str| by.checks().any(|earlier| can_follow(earlier, check));
-        let is_vague = INFERRED.contains(&kind) || !is_decision(kind) && seen.checks().all(is_far_from_cause);
-        if runs <= STRAY && is_rare && is_vague && seen.checks().all(follows) {
-            return true;
-        }
-        if is_decision(kind) {
-            return false;
-        }
-        // More runs have explained the same violation. Many bugs keep a cluster from recovering, so there it takes far more.
-        let is_explained = |(noticed, runs): (&String, &u64)| {
-            let fewest = if is_liveness(check_of(noticed)) { runs.saturating_mul(RARE) } else { *runs };
-            check_of(noticed) != UNREAD && by.noticed.get(noticed).is_some_and(|there| *there >= fewest)
-        };
-        let can_explain =
-            is_decision(other) || kind.contains('/') || seen.checks().all(|it| it == "no_panics");
-        if can_explain && seen.noticed.iter().any(is_explained) {
-            return true;
-        }
-        // A cluster that does not recover is not always in the same state when the run ends.
-        let is_stuck = |it: &KindSeen| it.checks().all(|check| is_liveness(check) || check == UNREAD);
-        let is_near = |it: &str| it == UNREAD || by.checks().any(|other| wait_for_one_part(it, other));
-        let is_other_state = is_stuck(seen) && is_stuck(by) && (runs <= RARE || seen.checks().any(is_near));
-        is_rare
-            && seen.checks().all(follows)
-            && (is_other_state || seen.checks().any(|it| self.is_typical(it, by, runs)))
-    }
-
-    /// Whether the runs of the kind `by` break the promise of a check more than twice as often as the other runs, of which
-    /// `alone` do.
-    fn is_typical(&self, check: &str, by: &KindSeen, alone: u64) -> bool {
-        let (there, others) = (u128::from(by.with(check)), u128::from(self.runs.saturating_sub(by.runs())));
-        there > 1 && there * others / 2 > u128::from(alone) * u128::from(by.runs())
     }
 }
 
