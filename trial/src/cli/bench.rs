@@ -265,7 +265,7 @@ impl Bench {
         let searched = watched::run((tasks.len(), self.jobs.into()), HANGS, interrupt::interrupted, search);
         searched.map_err(|why| match why {
             Unfinished::Interrupted => Exit::Interrupted,
-            Unfinished::Hangs(task) => output.fail(Exit::Internal, &hangs(bug, tasks[task])),
+            Unfinished::Hangs(task) => output.fail(Exit::Internal, &hangs(bug, groups, tasks[task])),
         })?;
         let mut done = done.lock().unwrap_or_else(PoisonError::into_inner);
         let of = |manner: &StrategyKind| {
@@ -352,11 +352,12 @@ fn median_finds_nothing(unsuccessful: u64, bases: u64) -> bool {
 }
 
 /// The message for a search in which a run does not end.
-fn hangs(bug: Bug, (strategy, base): (StrategyKind, u64)) -> String {
-    let (bug, base) = (bug.slug(), Seed(base));
+fn hangs(bug: Bug, groups: bool, (strategy, base): (StrategyKind, u64)) -> String {
+    let (bug, base, groups) = (bug.slug(), Seed(base), if groups { " --groups" } else { "" });
     format!(
         "a run with {bug} does not end\n\
-         a campaign ends such a run and keeps it: trial fuzz --plant {bug} --strategy {strategy} --base {base}"
+         a campaign ends such a run and keeps it: \
+         trial fuzz --plant {bug}{groups} --strategy {strategy} --base {base} --time 10m"
     )
 }
 
