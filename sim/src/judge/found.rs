@@ -1,6 +1,6 @@
 //! A broken promise: the text that people read, and the fields that programs use.
 
-use std::{cell::RefCell, fmt};
+use std::{cell::RefCell, collections::BTreeSet, fmt};
 
 use trial_model::{
     event::EventNames,
@@ -258,7 +258,7 @@ pub struct Found {
     /// Partitions for which only the `demanded` checks still report.
     given_up: Vec<TopicPartition>,
     /// The checks whose violations do not count.
-    excused: std::collections::BTreeSet<&'static str>,
+    excused: BTreeSet<&'static str>,
     demanded: Vec<String>,
 }
 
@@ -276,7 +276,7 @@ impl Found {
             aside: None,
             asides: Vec::new(),
             given_up: Vec::new(),
-            excused: Default::default(),
+            excused: BTreeSet::new(),
             demanded: Vec::new(),
         }
     }
