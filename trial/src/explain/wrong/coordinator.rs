@@ -7,7 +7,7 @@ use trial_model::{
     event::Event,
     protocol::{ApiKey, transactions::TransactionState},
     time::Instant,
-    units::{NodeId, ProducerEpoch, ProducerId, TransactionalId},
+    units::{NodeId, ProducerEpoch, ProducerId, TopicPartition, TransactionalId},
 };
 use trial_sim::{
     check::{Finding, Label, Violation},
@@ -27,6 +27,8 @@ pub(super) struct Memory {
     identities: BTreeMap<NodeId, Identity>,
     /// Whether the application has asked to end its latest transaction, by the identity in which that began.
     asked: BTreeMap<Identity, bool>,
+    /// When each partition of `__transaction_state` was last loaded.
+    loaded: BTreeMap<TopicPartition, Instant>,
 }
 
 impl Memory {
@@ -38,6 +40,9 @@ impl Memory {
             }
             Event::TransactionOpened { .. } => self.told(scene.node, false),
             Event::TransactionEnding { .. } | Event::TransactionFailed { .. } => self.told(scene.node, true),
+            Event::TransactionsLoaded { partition, .. } => {
+                self.loaded.insert(*partition, scene.at);
+            }
             Event::TransactionStateChanged { .. } => return self.changed(scene, event),
             _ => {}
         }
@@ -53,13 +58,21 @@ impl Memory {
     /// Compares the new state of a transactional id with the one before, if the same coordinator has written both.
     fn changed(&self, scene: &Scene<'_>, event: &Event) -> Option<Wrong> {
         let Event::TransactionStateChanged {
-            transactional_id: id, coordinator, state, producer, epoch, ..
+            transactional_id: id,
+            by,
+            coordinator,
+            state,
+            producer,
+            epoch,
+            ..
         } = event
         else {
             return None;
         };
         let known = scene.cluster.transactions.get(id)?;
-        if known.coordinator != *coordinator || known.producer != *producer {
+        // On ZooKeeper a broker can start again with a shorter log, and lead on in the same epoch.
+        let has_restarted = self.loaded.get(by).is_some_and(|loaded| *loaded > known.at);
+        if has_restarted || known.coordinator != *coordinator || known.producer != *producer {
             return None;
         }
         let (by, at) = (scene.name(scene.node), seconds(known.at.0, 3));
