@@ -21,7 +21,7 @@ pub(super) const INFO: CheckInfo = liveness(
 
 #[derive(Default)]
 struct IsrIsFull {
-    /// The error with which each reader's fetch was last refused.
+    /// The error of each follower's last fetch, if that was refused.
     refused: BTreeMap<(TopicPartition, NodeId), ErrorCode>,
 }
 
@@ -31,12 +31,18 @@ pub(super) fn check() -> Box<dyn Check> {
 
 impl Check for IsrIsFull {
     fn hears(&self) -> Hears {
-        Hears { after: &[EventKind::FetchRefused], ..Hears::default() }
+        Hears { after: &[EventKind::FetchRefused, EventKind::ReadServed], ..Hears::default() }
     }
 
     fn after(&mut self, _: Scene<'_>, event: &Event, _: &mut Found) {
-        if let Event::FetchRefused { partition, reader, error } = event {
-            self.refused.insert((*partition, *reader), *error);
+        match event {
+            Event::FetchRefused { partition, reader, error } => {
+                self.refused.insert((*partition, *reader), *error);
+            }
+            Event::ReadServed { partition, reader, replica: true, .. } => {
+                self.refused.remove(&(*partition, *reader));
+            }
+            _ => {}
         }
     }
 

@@ -30,6 +30,7 @@ mod tests {
     use trial_model::{
         disk::{FileKind, FileName},
         event::Event,
+        units::{LeaderEpoch, Offset},
     };
 
     use super::*;
@@ -57,6 +58,21 @@ mod tests {
             bench.phase(Phase::Settle).shrink(1, 1, &[1, 2]).finish();
             assert_eq!(bench.fired(), fired, "{error:?} after damage on broker-{broker}");
         }
+    }
+
+    #[test]
+    fn a_follower_that_is_served_again_must_return_to_the_isr() {
+        let mut bench = Bench::of("isr_is_full").begun();
+        bench.world(damaged(3, Damage::ByteMissing));
+        let (partition, reader, at) = (P, b(3), Offset::ZERO);
+        bench.say(b(1), Event::FetchRefused { partition, reader, error: ErrorCode::OffsetOutOfRange });
+        let epoch = LeaderEpoch(1);
+        bench.say(
+            b(1),
+            Event::ReadServed { partition, reader, replica: true, epoch, from: at, end: at, bound: at },
+        );
+        bench.phase(Phase::Settle).shrink(1, 1, &[1, 2]).finish();
+        assert_eq!(bench.fired(), 1);
     }
 
     #[test]
