@@ -3,10 +3,7 @@
 //! The log on disk is compared before and after each compaction. If the broker dies meanwhile, the log is compared
 //! after it has been recovered.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
 use trial_model::{
@@ -19,7 +16,7 @@ use trial_model::{
 };
 
 use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
-use crate::{trace::world_event::WorldEvent, world::disk::Disk};
+use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent, world::disk::Disk};
 
 pub(super) const INFO: CheckInfo = safety(
     "compaction_keeps_newest",
@@ -168,20 +165,31 @@ impl Inspect for CompactionKeepsNewest {
     }
 }
 
+impl StoredBatch {
+    fn record(&self, offset: Offset) -> Option<&StoredRecord> {
+        self.records.binary_search_by_key(&offset, |it| it.offset).ok().map(|at| &self.records[at])
+    }
+}
+
 impl Compaction {
+    /// The offset of the newest record of each key before the compaction, in ascending order.
+    fn newest(&self) -> Vec<Offset> {
+        let records = self.before.iter().filter(|held| !held.aborted).flat_map(|held| &held.records);
+        let by_key: Lookup<&Bytes, Offset> =
+            records.filter_map(|it| Some((it.key.as_ref()?, it.offset))).collect();
+        let mut offsets: Vec<Offset> = by_key.into_values().collect();
+        offsets.sort_unstable();
+        offsets
+    }
+
     /// The first mistake of the compaction, with the offset of the record if the mistake concerns a single record.
     ///
     /// `after` has the batches that are in the compacted part now. Records before `start` were deleted by retention.
     /// `whole` is false if a crash interrupted the compaction.
     fn wrong(&self, after: &[StoredBatch], start: Offset, whole: bool) -> Option<(Option<Offset>, String)> {
-        let mut newest: BTreeMap<&Bytes, Offset> = BTreeMap::new();
-        for record in self.before.iter().filter(|held| !held.aborted).flat_map(|held| &held.records) {
-            newest.extend(record.key.as_ref().map(|key| (key, record.offset)));
-        }
-        let is_newest = |record: &StoredRecord| {
-            record.key.as_ref().is_some_and(|key| newest.get(key) == Some(&record.offset))
-        };
-        let there: BTreeMap<Offset, &StoredBatch> = after.iter().map(|held| (held.base, held)).collect();
+        let newest = self.newest();
+        let is_newest = |record: &StoredRecord| newest.binary_search(&record.offset).is_ok();
+        let there: Lookup<Offset, &StoredBatch> = after.iter().map(|held| (held.base, held)).collect();
         for held in self.before.iter().filter(|held| held.end > start) {
             let now = there.get(&held.base).filter(|now| (now.epoch, now.end) == (held.epoch, held.end));
             let is_over = held.horizon.is_some_and(|horizon| horizon <= self.began);
@@ -189,10 +197,10 @@ impl Compaction {
             if now.map_or(0, |now| now.marks) != held.marks && !is_over {
                 return Some((Some(held.base), format!("the control batch @{} is gone", held.base)));
             }
-            let left: BTreeSet<Offset> =
-                now.iter().flat_map(|now| &now.records).map(|record| record.offset).collect();
             for record in held.records.iter().filter(|it| it.offset >= start && is_newest(it)) {
-                if left.contains(&record.offset) || (record.value.is_none() && is_over) {
+                if now.is_some_and(|now| now.record(record.offset).is_some())
+                    || (record.value.is_none() && is_over)
+                {
                     continue;
                 }
                 let key = show(record.key.as_ref());
@@ -237,8 +245,7 @@ impl Compaction {
         whole: bool,
         is_newest: &dyn Fn(&StoredRecord) -> bool,
     ) -> Option<(Option<Offset>, String)> {
-        let there: BTreeMap<Offset, &StoredBatch> =
-            self.before.iter().map(|held| (held.base, held)).collect();
+        let there: Lookup<Offset, &StoredBatch> = self.before.iter().map(|held| (held.base, held)).collect();
         let retention = i64::try_from(self.retention.as_millis()).unwrap_or(i64::MAX);
         let from_now = Timestamp(self.began.0.saturating_add(retention));
         for held in after.iter().filter(|held| held.end > start && held.base < self.to) {
@@ -261,7 +268,7 @@ impl Compaction {
                 return Some((Some(record.offset), wrong));
             }
             for record in &held.records {
-                if !was.records.contains(record) {
+                if was.record(record.offset) != Some(record) {
                     return Some((Some(record.offset), format!("the record @{} has changed", record.offset)));
                 }
                 if whole && record.offset >= start && !is_newest(record) {
