@@ -355,7 +355,7 @@ impl Judge {
     }
 
     /// What a check would see now, outside of any node's step.
-    fn scene(&self) -> Scene<'_> {
+    pub fn scene(&self) -> Scene<'_> {
         let (at, node) = (self.now, NodeId(0));
         Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup }
     }

@@ -67,6 +67,11 @@ pub fn is_decision(cause: &str) -> bool {
     Mistake::ALL.iter().any(|mistake| !EFFECTS.contains(mistake) && of_mistake(*mistake) == cause)
 }
 
+/// Whether a cause is named after a wrong decision that is only inferred.
+pub(crate) fn is_inferred(cause: &str) -> bool {
+    Mistake::ALL.iter().any(|mistake| mistake.is_inferred() && of_mistake(*mistake) == cause)
+}
+
 /// The name of a violation without a known wrong decision. A panic is named after its source file.
 fn of_violation(violation: &Violation) -> String {
     let name = of_finding(violation.finding);

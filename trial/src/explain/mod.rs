@@ -33,8 +33,9 @@ pub use record::{
     TracedSteps,
 };
 
-use self::wrong::WrongSearch;
 #[cfg(not(target_family = "wasm"))]
+pub(crate) use self::cause::is_inferred;
+use self::wrong::WrongSearch;
 pub use self::{cause::is_decision, later::LaterFailure};
 pub use self::{
     chain::{Line, event_text, first_registration},

@@ -11,7 +11,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Scene<'_> {
     /// Whether a partition may have lost markers, or other records of transactions.
-    pub(super) fn may_lack_markers(&self, partition: &Partition) -> bool {
+    pub fn may_lack_markers(&self, partition: &Partition) -> bool {
         partition.lacks_marker || partition.may_forget_transactions || self.may_lack_records(partition)
     }
 }

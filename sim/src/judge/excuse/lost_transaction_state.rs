@@ -13,7 +13,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Scene<'_> {
     /// Whether a transaction coordinator may have lost what it knew.
-    pub(super) fn has_lost_transaction_state(&self) -> bool {
+    pub fn has_lost_transaction_state(&self) -> bool {
         let coordinates = |it: &&Partition| self.cluster.topic_name(it.id.topic) == Some(TRANSACTIONS_TOPIC);
         let mut logs = self.cluster.partitions.iter().filter(coordinates);
         logs.any(|log| self.may_lack_records(log))

@@ -19,7 +19,7 @@ impl Scene<'_> {
     }
 
     /// The same for one replica, which may also be shorter because a file of its log was damaged.
-    pub(crate) fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
+    pub fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
         self.excuses_losses_in(partition) || partition.may_be_cut_on(node)
     }
 
@@ -54,7 +54,7 @@ impl Scene<'_> {
 
     /// Whether a client may be told the end `offset` of a partition although it knew `before`. `isolated` clients read
     /// only committed records.
-    pub(crate) fn excuses_lower_end(
+    pub fn excuses_lower_end(
         &self,
         partition: &Partition,
         before: Offset,

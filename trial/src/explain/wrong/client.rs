@@ -131,7 +131,9 @@ impl Memory {
             _ => None,
         };
         match event {
-            Event::Appended { partition, base, end, producer: Some(stamp), .. } => {
+            Event::Appended { partition, base, end, epoch, producer: Some(stamp), .. }
+                if !scene.is_past(*partition, *epoch) =>
+            {
                 let list = self.appended.entry((*partition, stamp.id)).or_default();
                 if list.iter().rev().take(64).all(|other| other.stamp != *stamp) {
                     let entry = scene.noted();
@@ -148,6 +150,13 @@ impl Memory {
             }
             Event::ProduceAnswered { partition, error: Some(ErrorCode::MessageTooLarge), .. } => {
                 self.too_large.insert(*partition, scene.step);
+            }
+            // A response that names its topic without an id is not recorded.
+            Event::RecordAcked { partition, .. } => {
+                let is_earlier = |(_, at): &(u64, Instant)| *at < scene.at;
+                if self.open.get(&(scene.node, *partition)).is_some_and(is_earlier) {
+                    self.open.remove(&(scene.node, *partition));
+                }
             }
             Event::RecordFailed { partition, .. } => {
                 self.open.retain(|(of, id), _| *of != scene.node || partition.is_some_and(|it| it != *id));
@@ -209,7 +218,8 @@ impl Memory {
             return;
         }
         let Some((open, at)) = self.open.insert((by.node, id), (content, by.at)) else { return };
-        if open == content {
+        let is_of_former_process = scene.cluster.process(by.node).is_some_and(|it| at < it.since);
+        if open == content || is_of_former_process {
             return;
         }
         let wrong = Wrong {
@@ -358,6 +368,13 @@ impl Memory {
         epoch: LeaderEpoch,
         leader: Option<NodeId>,
     ) -> Option<Wrong> {
+        // A client forgets the epochs of a topic when its name gets another id.
+        let topic = scene.cluster.first_namesake(id.topic);
+        if scene.cluster.has_namesake(topic) {
+            let is_replaced =
+                |it: &TopicPartition| it.topic != id.topic && scene.cluster.first_namesake(it.topic) == topic;
+            self.epochs.retain(|(of, it), _| *of != scene.node || !is_replaced(it));
+        }
         let known = self.epochs.insert((scene.node, id), (epoch, scene.entry));
         // A client forgets a deleted topic, and a broker with old metadata may tell it of the topic again.
         let (before, entry) =
@@ -387,10 +404,12 @@ impl Memory {
         }
         let known = self.ends.insert((scene.node, id), (offset, scene.entry));
         let (before, entry) = known.filter(|(before, _)| *before > offset)?;
-        // The last stable offset goes back if a new leader lacks the marker of a transaction.
         let isolated = scene.setup.client(scene.node).is_some_and(|client| client.read_committed);
-        let may_lack_marker = isolated && (partition.lacks_marker || !partition.losses.is_empty());
-        if partition.high_watermark < before || partition.deleted || may_lack_marker {
+        // The last stable offset goes back if a new leader lacks the marker of a transaction.
+        let is_excused = isolated && !partition.losses.is_empty()
+            || scene.judged.excuses_lower_end(partition, before, offset, isolated)
+            || scene.cluster.is_ambiguous(id.topic);
+        if partition.high_watermark < before || is_excused {
             return None;
         }
         let answered = scene.record.steps[scene.step].cause?;

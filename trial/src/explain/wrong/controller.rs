@@ -374,6 +374,7 @@ impl Memory {
             let short = replica.open && !replica.holds(&partition.committed_log, partition.high_watermark);
             let excused = partition.excused
                 || partition.conceded
+                || scene.judged.excuses_replica(partition, member)
                 || scene.setup.excuses(partition.lossy(), partition.min_insync());
             if short && scene.cluster.serves(member) && !excused {
                 if let Some((entry, at, leader)) = self.proposer(scene, id, member) {
@@ -449,7 +450,7 @@ fn elect(scene: &Scene<'_>, id: TopicPartition, leader: Option<NodeId>, unclean:
     // KIP-966: once ISR and ELR are empty, the last known leader may be elected. A broker that registers after an
     // unclean shutdown leaves the ELR in the same batch of records.
     let nobody = truth.isr.is_empty() && (truth.elr.is_empty() || partition.is_exhausted());
-    if unclean && scene.setup.elr && nobody {
+    if unclean && (scene.setup.elr || scene.setup.elr_changes) && nobody {
         return None;
     }
     let told = scene.truths.get(id);

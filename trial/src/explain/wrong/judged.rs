@@ -10,7 +10,7 @@ use trial_sim::{
     trace::names::RunNames,
 };
 
-use super::{Mistake, Place, Wrong};
+use super::{Mistake, Place, Wrong, committed_states};
 use crate::explain::record::{CausalTrace, StepId};
 
 /// The event at which a check noticed a violation.
@@ -85,15 +85,15 @@ fn named(noticed: &NoticedEvent<'_>, violation: &Violation, plain: &Wrong) -> Op
         }
         (Finding::AppendsInOldEpoch, Event::Appended { partition, base, end, epoch, .. }) => {
             // The election that the broker had already learned of.
-            let newer =
-                record.entries.iter().enumerate().rev().find_map(|(nth, entry)| match entry.event()?.1 {
-                    Event::LeaderElected { partition: id, state, .. }
-                        if id == partition && state.leader_epoch > *epoch =>
-                    {
-                        Some((nth, state.leader_epoch, state.leader))
-                    }
-                    _ => None,
-                });
+            let before = &record.entries[..noticed.entry.min(record.entries.len())];
+            let newer = before.iter().enumerate().rev().find_map(|(nth, entry)| match entry.event()?.1 {
+                Event::LeaderElected { partition: id, state, .. }
+                    if id == partition && state.leader_epoch > *epoch =>
+                {
+                    Some((nth, state.leader_epoch, state.leader))
+                }
+                _ => None,
+            });
             let but = match newer {
                 Some((_, epoch, Some(leader))) => {
                     format!("it had applied the election of {} for epoch {epoch}", names.node_name(leader))
@@ -102,7 +102,13 @@ fn named(noticed: &NoticedEvent<'_>, violation: &Violation, plain: &Wrong) -> Op
             };
             let what = format!("appended @{base}..{end} to {} as leader of epoch {epoch}", part(*partition));
             let against = newer.map(|(nth, ..)| nth);
-            Some(Wrong { against, ..told(Mistake::AppendedWhenDeposed, what, but)? })
+            let is_moved =
+                committed_states(before).get(partition).is_some_and(|it| !it.replicas.contains(node));
+            let (mistake, but) = match is_moved {
+                true => (Mistake::KeptMovedReplica, format!("{but}, and its replica was moved away")),
+                false => (Mistake::AppendedWhenDeposed, but),
+            };
+            Some(Wrong { against, ..told(mistake, what, but)? })
         }
         (Finding::SnapshotMissing, Event::LogStartMoved { to, .. }) => told(
             Mistake::DeletedMetadataWithoutSnapshot,

@@ -223,6 +223,15 @@ mistakes! {
 }
 
 impl Mistake {
+    /// Whether it is concluded from what did not happen. The effect of another mistake can look the same.
+    pub(crate) fn is_inferred(self) -> bool {
+        use Mistake::*;
+        matches!(
+            self,
+            ExpiredHealthyMember | HeldUpShutdown | LeftFenced | LeftLogMove | StoppedWithoutHandover
+        )
+    }
+
     /// The word that marks the decision in an explanation. Kafka's rules may permit a decision that loses records.
     pub fn word(self) -> &'static str {
         match self {

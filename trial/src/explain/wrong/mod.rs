@@ -97,8 +97,8 @@ fn choose(
         .or_else(|| transactional::reopened(violation, all))
         .or_else(|| coordinator::omitted(record, names, violation))
         .or_else(|| transactional::omitted(record, names, violation));
-    if omitted.is_some() {
-        return omitted;
+    if let Some(omitted) = omitted {
+        return Some(misled_by(&omitted, all).cloned().unwrap_or(omitted));
     }
     let past = anchor.and_then(|entry| record.entries[entry].step()).map(|step| record.past_of(&[step]));
     // The last step of each node that led to the violation. What the node decided before that is still in its memory or
@@ -142,6 +142,15 @@ fn choose(
         && found.as_ref().is_none_or(|wrong| wrong.mistake == Mistake::Noticed);
     let repeated = only_read.then(|| records::repeated(record, names, violation)).flatten();
     repeated.or(found)
+}
+
+/// The earlier wrong decision of the node that seems to have omitted something. The node may have acted rightly on the
+/// state that this decision left.
+fn misled_by<'a>(omitted: &Wrong, all: &'a [Wrong]) -> Option<&'a Wrong> {
+    let is_about =
+        |it: &Wrong| it.partition.is_none_or(|id| id.is_metadata() || Some(id) == omitted.partition);
+    let own = all.iter().filter(|it| it.node == omitted.node && it.at < omitted.at);
+    own.filter(|_| omitted.mistake.is_inferred()).find(|it| it.mistake != Mistake::Noticed && is_about(it))
 }
 
 /// If no earlier decision was wrong, the event that the check noticed is itself the decision.

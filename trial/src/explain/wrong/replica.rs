@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use trial_model::{
-    event::{Event, HaltReason, ReplicaRole, TruncateReason},
+    event::{BrokerState, Event, HaltReason, ReplicaRole, TruncateReason},
     protocol::produce::Acks,
     record::batch::ProducerStamp,
     time::Instant,
@@ -44,7 +44,7 @@ pub(super) struct Memory {
     followed: BTreeMap<(NodeId, TopicPartition), Told<LeaderEpoch>>,
     /// When a leader last found that a follower's log has diverged.
     diverged: BTreeMap<(NodeId, TopicPartition), Instant>,
-    /// The brokers that have not appended since they shut down in order. A power loss then takes nothing from them.
+    /// The brokers that have not appended since they closed their logs. A power loss then takes nothing from them.
     closed: NodeSet,
 }
 
@@ -81,6 +81,11 @@ impl Memory {
             }
             Event::ReadServed { partition, replica: true, epoch, reader, .. } if !partition.is_metadata() => {
                 serve(scene, *partition, *epoch, *reader)
+            }
+            // A broker may die between its marker of a clean shutdown and its end.
+            Event::BrokerStateChanged { state: BrokerState::ShuttingDown } => {
+                self.closed.insert(scene.node);
+                None
             }
             Event::Recovered { partition, clean: true, .. } if !self.closed.contains(scene.node) => {
                 recover(scene, *partition)

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use trial_model::{
     event::{Event, EventKind},
     time::Instant,
-    units::{NodeId, TopicPartition},
+    units::{LeaderEpoch, NodeId, TopicPartition},
 };
 use trial_sim::{
-    check::{Judge, JudgeSetup, Violation},
+    check::{self, Judge, JudgeSetup, Violation},
     judge::mirror::Cluster,
     trace::names::RunNames,
 };
@@ -53,6 +53,8 @@ pub(super) struct Scene<'a> {
     pub(super) names: &'a RunNames,
     pub(super) setup: &'a JudgeSetup,
     pub(super) cluster: &'a Cluster,
+    /// What the checks see. It knows which situations Kafka's rules permit.
+    pub(super) judged: check::Scene<'a>,
     /// The events that last changed each partition's committed state.
     pub(super) truths: &'a LatestEvents,
     /// The events that last moved each partition's high watermark.
@@ -73,6 +75,14 @@ impl Scene<'_> {
 
     pub(super) fn part(&self, partition: TopicPartition) -> String {
         if partition.is_metadata() { "the metadata log".into() } else { self.names.partition_name(partition) }
+    }
+
+    /// Whether the leader of a later epoch has started. What the leader of `epoch` appends now will be truncated.
+    pub(super) fn is_past(&self, id: TopicPartition, epoch: LeaderEpoch) -> bool {
+        self.cluster.partition(id).is_some_and(|partition| {
+            let leader = partition.truth.as_ref().and_then(|truth| partition.replica(truth.leader?));
+            leader.is_some_and(|leader| leader.epoch > epoch)
+        })
     }
 
     /// Names the event that committed a value: `controller-1 had committed {1,2,3} at 3.060s`.
@@ -261,6 +271,7 @@ impl WrongSearch {
             names: &self.names,
             setup: &self.setup,
             cluster: self.judge.cluster(),
+            judged: self.judge.scene(),
             truths: &self.truths,
             marks: &self.marks,
             at,

@@ -5,17 +5,16 @@ use std::collections::BTreeMap;
 
 use trial_model::{
     event::{Event, ReplicaRole},
-    protocol::{ApiKey, transactions::TransactionResult},
+    protocol::{ApiKey, ErrorCode, transactions::TransactionResult},
     record::batch::ProducerStamp,
     time::Instant,
     units::{GroupId, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition},
 };
 use trial_sim::{
     check::Violation,
+    judge::mirror::Partition,
     trace::{InputKind, names::RunNames, world_event::WorldEvent},
 };
-
-use trial_sim::judge::mirror::Partition;
 
 use super::{
     super::record::{CausalTrace, EventSource},
@@ -44,6 +43,16 @@ struct ApplicationTransaction {
 /// What a transaction commits for a group.
 type PendingKey = (GroupId, TopicPartition);
 
+/// An offset that a transaction commits.
+#[derive(Clone, Copy)]
+struct PendingOffset {
+    producer: ProducerId,
+    /// The event in which the coordinator accepted it.
+    entry: usize,
+    /// The coordinator's log, and where that ended then.
+    log: Option<(TopicPartition, Offset)>,
+}
+
 /// What earlier events said.
 #[derive(Default)]
 pub(super) struct Memory {
@@ -57,8 +66,8 @@ pub(super) struct Memory {
     applications: BTreeMap<NodeId, ApplicationTransaction>,
     /// The client that has each producer id.
     clients: BTreeMap<ProducerId, NodeId>,
-    /// The producer whose transaction commits an offset, and the event in which it did so last.
-    pending: BTreeMap<PendingKey, (ProducerId, usize)>,
+    /// The offset that a transaction has committed last.
+    pending: BTreeMap<PendingKey, PendingOffset>,
     /// The pending offsets of partitions whose committed offset a client has asked for.
     asked: BTreeMap<(NodeId, TopicPartition), usize>,
 }
@@ -97,17 +106,27 @@ impl Memory {
                 served(scene, *partition, *reader, (*from, *end))
             }
             Event::OffsetPending { group, partition, offset, producer, .. } => {
-                self.pending.insert((group.clone(), *partition), (*producer, scene.entry));
+                let log = log_end_of_coordinator(scene, group);
+                let pending = PendingOffset { producer: *producer, entry: scene.entry, log };
+                // What a former coordinator accepts is never committed.
+                if log.is_none_or(|(log, _)| leads(scene, log)) {
+                    self.pending.insert((group.clone(), *partition), pending);
+                }
                 self.accepted(scene, group, (*partition, *offset), *producer)
             }
             Event::PendingOffsetsEnded { group, producer, .. } => {
-                self.pending.retain(|(of, _), (by, _)| of != group || by != producer);
+                self.pending.retain(|(of, _), it| of != group || it.producer != *producer);
+                None
+            }
+            // A new coordinator may lack the last records of the former one.
+            Event::CoordinatorLoaded { partition, end, .. } => {
+                self.pending.retain(|_, it| it.log.is_none_or(|(log, at)| log != *partition || at < *end));
                 None
             }
             Event::CommittedAsked { group, partitions } => {
                 for partition in partitions {
                     match self.pending.get(&(group.clone(), *partition)) {
-                        Some((_, entry)) => drop(self.asked.insert((scene.node, *partition), *entry)),
+                        Some(it) => drop(self.asked.insert((scene.node, *partition), it.entry)),
                         None => drop(self.asked.remove(&(scene.node, *partition))),
                     }
                 }
@@ -127,7 +146,7 @@ impl Memory {
         base: Offset,
     ) -> Option<Wrong> {
         let open = self.open.get(&(id, stamp.id)).filter(|open| open.epoch < stamp.epoch)?;
-        if !leads(scene, id) {
+        if !leads(scene, id) || is_doubtful(scene, id) {
             return None;
         }
         let (by, name) = (scene.name(scene.node), scene.part(id));
@@ -156,7 +175,7 @@ impl Memory {
         base: Offset,
     ) -> Option<Wrong> {
         let (ended, marker) = self.ended.get(&(id, stamp.id))?;
-        if stamp.epoch <= ended.epoch || !(ended.first..*marker).contains(&base) {
+        if stamp.epoch <= ended.epoch || !(ended.first..*marker).contains(&base) || is_doubtful(scene, id) {
             return None;
         }
         scene.wrong(
@@ -241,7 +260,7 @@ impl Memory {
         offset: Option<Offset>,
     ) -> Option<Wrong> {
         let asked = self.asked.remove(&(scene.node, id))?;
-        let (producer, entry) = *self.pending.get(&(group.clone(), id))?;
+        let PendingOffset { producer, entry, .. } = *self.pending.get(&(group.clone(), id))?;
         let answered = scene.record.steps[scene.step].cause?;
         let coordinator = &scene.record.steps[answered];
         if entry != asked {
@@ -275,6 +294,8 @@ impl Memory {
                 self.applications.insert(node, ApplicationTransaction::default());
                 None
             }
+            // A producer that is closing takes no record into its transaction.
+            Event::RecordFailed { partition: None, error: ErrorCode::InvalidRequest, .. } => None,
             Event::RecordFailed { .. } => {
                 if let Some(open) = self.applications.get_mut(&node) {
                     open.failed.get_or_insert((scene.at, scene.noted()));
@@ -331,14 +352,26 @@ fn leads(scene: &Scene<'_>, id: TopicPartition) -> bool {
     truth.is_some_and(|truth| truth.leader == Some(scene.node))
 }
 
+/// The log of a group's coordinator, and where it ends on the node that states an event.
+fn log_end_of_coordinator(scene: &Scene<'_>, group: &GroupId) -> Option<(TopicPartition, Offset)> {
+    let (log, ..) = scene.cluster.groups.group(group)?.coordinator;
+    Some((log, scene.cluster.partition(log)?.replica(scene.node)?.end))
+}
+
+/// Whether a partition or a coordinator has lost what it knew of transactions. These then end in any way.
+fn is_doubtful(scene: &Scene<'_>, id: TopicPartition) -> bool {
+    let lacks = |it: &Partition| !it.losses.is_empty() || scene.judged.may_lack_markers(it);
+    scene.cluster.partition(id).is_some_and(lacks) || scene.judged.has_lost_transaction_state()
+}
+
 /// A leader begins a transaction although its coordinator does not count this partition to any transaction.
 fn began(scene: &Scene<'_>, id: TopicPartition, producer: ProducerId, first: Offset) -> Option<Wrong> {
     let known = scene.cluster.transactions.of_producer(producer)?;
     // A new coordinator reports only what it changes.
     let is_former = scene.cluster.groups.is_former(known.by, known.coordinator);
-    // A coordinator knows partitions by name, so the partition of a deleted topic with this name counts, too.
-    let is_added = |it: &TopicPartition| scene.part(*it) == scene.part(id);
-    if known.partitions.iter().any(is_added) || is_former || !leads(scene, id) {
+    // A coordinator knows partitions by name, so it may have added this one while another topic, or none, had the name.
+    let may_be_added = known.partitions.contains(&id) || scene.cluster.is_ambiguous(id.topic);
+    if may_be_added || is_former || !leads(scene, id) || is_doubtful(scene, id) {
         return None;
     }
     let (by, name) = (scene.name(scene.node), scene.part(id));
@@ -368,14 +401,15 @@ fn served(
     if !reads_committed || end <= from || !leads(scene, id) {
         return None;
     }
-    // After an election that lost records, the leader may still have a marker that the committed log lacks.
-    // Without a producer snapshot it does not know the transaction.
-    let is_whole = |it: &&Partition| it.losses.is_empty() && !it.may_forget_transactions;
-    let partition = scene.cluster.partition(id).filter(is_whole)?;
-    let (producer, first, since) = partition.transactions.first_open()?;
+    let partition = scene.cluster.partition(id)?;
+    // A replica that has begun anew at the start of its leader's log does not know an older transaction.
+    let is_known = |(_, first, _): &(_, Offset, _)| end > *first && !partition.may_return_deleted(*first);
+    let (producer, first, since) = partition.transactions.first_open().filter(is_known)?;
+    if is_doubtful(scene, id) {
+        return None;
+    }
     let known = scene.cluster.transactions.of_producer(producer);
     let of = known.map_or(format!("producer {producer}"), |known| known.id.to_string());
-    (end > first).then_some(())?;
     scene.wrong(
         Mistake::ServedOpenTransaction,
         Some(id),

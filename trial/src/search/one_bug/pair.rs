@@ -2,7 +2,7 @@
 
 use super::{KindSeen, Named, RARE, VERY_RARE, check_of};
 use crate::explain::{
-    is_decision,
+    is_decision, is_inferred,
     reach::{can_follow, is_far_from_cause, is_liveness, wait_for_one_part},
 };
 
@@ -11,15 +11,6 @@ const STRAY: u64 = 2;
 
 /// This check fails with any liveness check, and is reported before it.
 const UNREAD: &str = "acked_records_are_read";
-
-/// Wrong decisions that are concluded from what did not happen. Another node's bug can look the same.
-const INFERRED: &[&str] = &[
-    "expired-healthy-member",
-    "held-up-shutdown",
-    "left-fenced",
-    "left-log-move",
-    "stopped-without-handover",
-];
 
 /// The kinds that are joined to each other.
 pub(super) struct Family<'a>(pub Vec<&'a KindSeen>);
@@ -108,14 +99,19 @@ impl<'a> Pair<'a> {
     /// A few runs show an effect that many bugs can have, the frequent one among them.
     fn is_stray_effect(&self) -> bool {
         let Side { name, seen, .. } = self.rare;
-        let is_vague = INFERRED.contains(&name) || !is_decision(name) && seen.checks().all(is_far_from_cause);
+        let is_vague = is_inferred(name) || !is_decision(name) && seen.checks().all(is_far_from_cause);
         self.rare.runs() <= STRAY && self.is_rare() && is_vague && self.can_follow()
     }
 
     /// More runs have explained the same violation. Many bugs keep a cluster from recovering, so there it takes far more.
+    /// A panic names its place in the code, and often ends the run before the wrong decision is reported: it takes fewer.
     fn is_explained_elsewhere(&self) -> bool {
         let is_explained = |(noticed, runs): (&String, &u64)| {
-            let fewest = if is_liveness(check_of(noticed)) { runs.saturating_mul(RARE) } else { *runs };
+            let fewest = match check_of(noticed) {
+                "no_panics" => runs.div_ceil(RARE),
+                check if is_liveness(check) => runs.saturating_mul(RARE),
+                _ => *runs,
+            };
             let there = self.frequent.seen.noticed.get(noticed);
             check_of(noticed) != UNREAD && there.is_some_and(|there| *there >= fewest)
         };

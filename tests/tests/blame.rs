@@ -1,0 +1,77 @@
+//! `explain` blames no node that keeps Kafka's rules. A false blame would give a failure another name, and with it a
+//! second bucket.
+
+use trial::{
+    Scenario,
+    explain::{Case, recorded, setup_of, suspects},
+    fuzz::{DrawOptions, StrategyKind},
+    nth_seed,
+};
+use trial_model::time::Instant;
+use trial_tests::{load, root, searched, seed_of};
+
+fn kept(name: &str) -> Scenario {
+    load(&root().join(format!("tests/blame/{name}.scenario.json")))
+}
+
+/// The first wrong decision that is found in a run. The run must break no promise.
+fn blame(scenario: &Scenario, seed: u64, until: Option<Instant>) -> Option<String> {
+    let (run, record) = recorded(scenario, seed, until);
+    let broken: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
+    assert_eq!(broken, [""; 0], "{} with seed {seed:#x}", scenario.name);
+    let found = suspects(&record, &setup_of(scenario), &run.names);
+    found.first().map(|it| format!("{} with seed {seed:#x}: {} ({})", scenario.name, it.what, it.but))
+}
+
+#[test]
+fn no_node_is_blamed_for_what_the_rules_permit() {
+    let names = [
+        "answer-names-no-topic-id",
+        "closing-producer-refuses-record",
+        "crash-after-clean-marker",
+        "deleted-topic-is-served",
+        "elr-switched-on-later",
+        "former-coordinator-accepts-offset",
+        "former-leader-appends",
+        "only-replica-is-damaged",
+        "open-transaction-is-deleted",
+        "producer-crashes-with-batch-in-flight",
+        "stable-offset-goes-back",
+        "topic-created-again-in-transaction",
+        "transaction-log-loses-records",
+        "two-topics-of-one-name",
+    ];
+    let blamed: Vec<String> = names.map(kept).iter().filter_map(|it| blame(it, seed_of(it), None)).collect();
+    assert_eq!(blamed, [""; 0]);
+}
+
+#[test]
+fn a_coordinator_is_not_blamed_for_a_pending_offset_that_it_never_had() {
+    let scenario = kept("pending-offset-is-lost");
+    // The scenario's bug shows after this time.
+    assert_eq!(blame(&scenario, seed_of(&scenario), Some(Instant(8_850_000_000))), None);
+}
+
+#[test]
+fn drawn_runs_have_no_wrong_decision() {
+    const STRATEGIES: [StrategyKind; 4] =
+        [StrategyKind::Swarm, StrategyKind::Pct, StrategyKind::Story, StrategyKind::Uniform];
+    let blamed = |index: u64| {
+        let seed = nth_seed(37, index);
+        let options = DrawOptions { transactions: index.is_multiple_of(3), ..DrawOptions::default() };
+        blame(&STRATEGIES[index as usize % STRATEGIES.len()].draws(options, seed), seed, None)
+    };
+    assert_eq!((0..searched(8, 300)).filter_map(blamed).collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn an_effect_is_named_after_the_earlier_decision_of_its_node() {
+    for (name, check, cause) in [
+        ("misled-controller", "brokers_are_unfenced", "active-before-replay"),
+        ("moved-leader-appends", "leaders_step_down", "kept-moved-replica"),
+    ] {
+        let scenario = kept(name);
+        let case = Case::of(&scenario, seed_of(&scenario)).expect("the run breaks a promise");
+        assert_eq!((case.violation.check, case.cause().as_str()), (check, cause));
+    }
+}
