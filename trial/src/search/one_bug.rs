@@ -158,7 +158,7 @@ fn check_of(noticed: &str) -> &str {
 /// show together with it.
 fn faces_of<'a>((kind, seen): Named<'_>, order: &[Named<'a>], nth: usize) -> Vec<&'a str> {
     let rows = || FACES.iter().filter(|row| row.effects.contains(&kind));
-    let is_few = |by: &KindSeen| seen.runs() <= RARE.max(by.runs() / VERY_RARE);
+    let is_few = |by: &KindSeen| seen.runs() <= RARE.max(by.runs() / (2 * RARE));
     let is_cause = |other: &str, by: &KindSeen| {
         let rare_rows = RARE_FACES.iter().filter(|row| is_few(by) && row.effects.contains(&kind));
         rows().chain(rare_rows).any(|row| row.causes.contains(&other))
@@ -326,8 +326,8 @@ pub(crate) mod tests {
     fn a_rare_effect_may_grow_with_its_cause() {
         let served = |runs| Kind("served-open-transaction", runs, "no_uncommitted_reads", &[]);
         let reset = || Kind("reset-elsewhere", 5, "resets_follow_the_policy", &[]);
-        assert_eq!(same(&[served(80), reset()]), ["reset-elsewhere is served-open-transaction"]);
-        assert_eq!(same(&[served(40), reset()]), NONE);
+        assert_eq!(same(&[served(40), reset()]), ["reset-elsewhere is served-open-transaction"]);
+        assert_eq!(same(&[served(39), reset()]), NONE);
     }
 
     #[test]
@@ -370,7 +370,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_panic_joins_the_violation_that_comes_before_it_in_most_runs() {
+    fn a_panic_joins_the_violation_that_comes_before_it_in_several_runs() {
         let mut seen = campaign(
             100,
             &[
@@ -380,7 +380,10 @@ pub(crate) mod tests {
         );
         assert!(seen.same(|_| true).is_empty());
         let before = seen.kinds.get_mut("appends-before-log-end").expect("the campaign has this kind");
-        before.noticed.insert("no_panics/0000".into(), 20);
+        before.noticed.insert("no_panics/0000".into(), 1);
+        assert!(seen.same(|_| true).is_empty());
+        let before = seen.kinds.get_mut("appends-before-log-end").expect("the campaign has this kind");
+        before.noticed.insert("no_panics/0000".into(), 2);
         assert_eq!(seen.same(|_| true)["run-panicked-shard"], "appends-before-log-end");
     }
 

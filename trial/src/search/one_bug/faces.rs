@@ -233,8 +233,12 @@ pub const FACES: &[Faces] = &[
 /// Effects that a cause has only now and then. Other bugs have them often, so they join the cause only with a few runs.
 pub const RARE_FACES: &[Faces] = &[
     Faces { causes: &["metadata-images-differ"], effects: &["brokers-behind", "voter-behind"] },
-    // A member waits for a transaction to end before it joins its group again.
-    Faces { causes: &["left-transaction-open"], effects: &["left-group-unstable"] },
+    // A member waits for a transaction to end before it joins its group again, and a producer before it writes.
+    Faces { causes: &["left-transaction-open"], effects: &["left-group-unstable", "write-unanswered"] },
+    // A controller becomes active once a majority of the voters has the first record of its epoch.
+    Faces { causes: &["voter-behind"], effects: &["no-active-controller"] },
+    // A former leader that serves a reader of a newer epoch returns records that its successor has not committed.
+    Faces { causes: &["served-other-epoch"], effects: &["served-uncommitted"] },
     // A deposed controller does not know which brokers are fenced.
     Faces { causes: &["leader-fenced"], effects: &["added-fenced-broker"] },
     Faces { causes: &["added-fenced-broker"], effects: &["leader-fenced"] },
@@ -265,6 +269,13 @@ pub const RARE_FACES: &[Faces] = &[
     },
     // A coordinator that has skipped a part of its log lacks a member's subscription.
     Faces { causes: &["coordinator-differs-from-log"], effects: &["assigned-wrongly"] },
+    // A producer that begins its sequences anew gives old numbers to new batches, and new numbers to old ones.
+    Faces { causes: &["reused-sequence"], effects: &["renumbered-appended", "renumbered-out-of-order"] },
+    // A leader refuses for ever a producer whose sequences do not fit its log.
+    Faces {
+        causes: &["renumbered-out-of-order", "reused-sequence"],
+        effects: &["healthy-partition-unwritable", "producer-stuck", "write-unanswered"],
+    },
     Faces { causes: &["reads-without-asking"], effects: &["did-not-read"] },
 ];
 
