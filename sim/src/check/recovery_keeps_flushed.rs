@@ -9,7 +9,10 @@ use trial_model::{
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 use crate::{
-    judge::mirror::{Partition, Replica},
+    judge::{
+        excuse::FormerLogStarts,
+        mirror::{Partition, Replica},
+    },
     trace::world_event::{Stop, WorldEvent},
 };
 
@@ -25,6 +28,7 @@ struct RecoveryKeepsFlushed {
     damaged: NodeSet,
     /// The logs that were opened, and whose broker has not begun to shut down since.
     opened: BTreeSet<(NodeId, TopicPartition)>,
+    former_starts: FormerLogStarts,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -33,7 +37,10 @@ pub(super) fn check() -> Box<dyn Check> {
 
 impl Check for RecoveryKeepsFlushed {
     fn hears(&self) -> Hears {
-        Hears { before: &[EventKind::Recovered, EventKind::BrokerStateChanged], ..Hears::default() }
+        Hears {
+            before: &[EventKind::Recovered, EventKind::BrokerStateChanged, EventKind::Truncated],
+            ..Hears::default()
+        }
     }
 
     fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
@@ -45,6 +52,7 @@ impl Check for RecoveryKeepsFlushed {
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         self.trusts(scene, event, found);
+        self.former_starts.hear(scene, event);
         let Event::Recovered { partition: id, start, end, last_epoch, last_crc, .. } = *event else { return };
         let Some(partition) = scene.cluster.partition(id).filter(|partition| !partition.deleted) else {
             return;
@@ -53,6 +61,9 @@ impl Check for RecoveryKeepsFlushed {
         let Some(ended) = scene.cluster.process(scene.node).and_then(|process| process.ended) else { return };
         let is_damaged = partition.damaged.iter().any(|damaged| damaged.node == scene.node);
         if is_damaged || self.damaged.contains(scene.node) || ended == Stop::Halted(HaltReason::DiskFailed) {
+            return;
+        }
+        if start == end && end > replica.end && self.former_starts.excuses(scene.node, id, start) {
             return;
         }
         // After a power loss only flushed records are safe, also if the broker crashes again during recovery.

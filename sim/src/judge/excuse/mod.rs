@@ -16,6 +16,7 @@ mod forgotten_deletions;
 mod forgotten_producers;
 mod former_epochs;
 mod former_leaders;
+mod former_log_starts;
 mod former_processes;
 mod former_registrations;
 mod half_rebalances;
@@ -63,9 +64,10 @@ mod wall_clocks;
 pub(super) use self::late_metadata::takes_late_metadata;
 
 pub(crate) use self::{
-    forgotten_batches::ForgottenBatches, late_batches::LateBatches, late_markers::LateMarkers,
-    lowered_version::LoweredVersion, old_changelog_ends::OldChangelogEnds, overtaken_batches::RefusedBatches,
-    replaced_transaction_coordinators::TransactionCoordinators, same_names::MovesByName,
+    forgotten_batches::ForgottenBatches, former_log_starts::FormerLogStarts, late_batches::LateBatches,
+    late_markers::LateMarkers, lowered_version::LoweredVersion, old_changelog_ends::OldChangelogEnds,
+    overtaken_batches::RefusedBatches, replaced_transaction_coordinators::TransactionCoordinators,
+    same_names::MovesByName,
 };
 use std::fmt;
 
@@ -114,6 +116,7 @@ excuses! {
     fetched_records
     former_leaders
     forgotten_deletions
+    former_log_starts
     forgotten_producers
     missing_snapshots
     forgotten_batches

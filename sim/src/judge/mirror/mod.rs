@@ -35,7 +35,7 @@ use rustc_hash::FxHashMap;
 use trial_model::{
     disk::Dir,
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
-    protocol::features::TRANSACTION_VERSION,
+    protocol::{ErrorCode, features::TRANSACTION_VERSION},
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
 };
@@ -441,8 +441,13 @@ impl Cluster {
                 self.partition_mut(*partition).moving = (!is_over).then(|| moved.clone());
             }
             Event::FeatureLevelChanged { feature, level, at, .. } => {
-                self.transactions.cannot_write |=
-                    self.news(now, node, *at) && feature == TRANSACTION_VERSION && *level == 0;
+                if self.news(now, node, *at) && feature == TRANSACTION_VERSION {
+                    self.transactions.cannot_write |= *level == 0;
+                    self.transactions.first_level_change.get_or_insert(*at);
+                }
+            }
+            Event::TransactionFailed { error: ErrorCode::UnsupportedVersion, .. } => {
+                self.transactions.cannot_write |= self.has_broker_at_first_level();
             }
             Event::BrokerStateChanged { state } => {
                 if let Some(broker) = self.broker_mut(node) {

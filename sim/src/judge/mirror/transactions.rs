@@ -249,9 +249,11 @@ pub struct CoordinatedTransactions {
     pub expired: Vec<TransactionalId>,
     /// The ids of all producers that write transactions.
     pub(super) producers: FxHashSet<ProducerId>,
-    /// Whether an operator has lowered `transaction.version` to 0. Coordinators cannot write the states of producers that
-    /// have followed version 2, and never complete their transactions.
+    /// Whether a coordinator with `transaction.version` 0 may have met a producer that follows version 2. It cannot write
+    /// the state of such a producer, and never completes its transaction.
     pub cannot_write: bool,
+    /// The metadata record with which an operator first changed `transaction.version`.
+    pub first_level_change: Option<Offset>,
 }
 
 impl CoordinatedTransactions {
