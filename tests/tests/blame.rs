@@ -65,10 +65,11 @@ fn drawn_runs_have_no_wrong_decision() {
 }
 
 #[test]
-fn an_effect_is_named_after_the_earlier_decision_of_its_node() {
+fn a_failure_is_named_after_the_decision_that_caused_it() {
     for (name, check, cause) in [
         ("misled-controller", "brokers_are_unfenced", "active-before-replay"),
         ("moved-leader-appends", "leaders_step_down", "kept-moved-replica"),
+        ("snapshot-survives-restart", "snapshot_covers_log_start", "deleted-metadata-without-snapshot"),
     ] {
         let scenario = kept(name);
         let case = Case::of(&scenario, seed_of(&scenario)).expect("the run breaks a promise");

@@ -225,6 +225,8 @@ pub fn can_break(mistake: Mistake, check: &str) -> bool {
         _ if CATALOGUE.iter().all(|it| it.name != check) => return true,
         // No other node can make ZooKeeper break a promise.
         _ if ZOOKEEPER.contains(&check) && mistake != Noticed => return false,
+        // The cleaner must do right with any log.
+        _ if check == "compaction_keeps_newest" && mistake != Noticed => return false,
         EpochStartNotRecorded => &[&["epoch_cache_matches_log", "replicas_agree"]],
         CommittedUnflushed | CommittedEarlierEpochs | VotedTwice => &[QUORUM],
         CampaignedAsObserver | LedWithoutElection => &[QUORUM, &["quorum_roles_are_valid"]],
@@ -309,5 +311,6 @@ mod tests {
         // The records would be lost before a consumer skips them, and a check would notice that.
         assert!(!can_follow("epoch_cache_matches_log", "no_skipped_records"));
         assert!(!can_break(Mistake::CommittedUnflushed, "no_panics"));
+        assert!(!can_break(Mistake::AbortedWithoutFencing, "compaction_keeps_newest"));
     }
 }

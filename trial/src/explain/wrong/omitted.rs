@@ -14,7 +14,7 @@ use trial_sim::{
 };
 
 use super::{
-    super::record::{CausalTrace, EventSource, MessageContent},
+    super::record::{CausalTrace, EventSource, MessageContent, TraceEntry},
     Mistake, Place, Wrong, records, registration,
 };
 use crate::report::words::seconds;
@@ -116,6 +116,15 @@ fn snapshot(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Op
             (of, Event::SnapshotWritten { end, .. }) if of == node => Some((nth, *end)),
             _ => None,
         })?;
+    let has_it_again = |entry: &TraceEntry| match entry.event() {
+        Some((of, Event::SnapshotLoaded { end: there, .. } | Event::SnapshotWritten { end: there, .. })) => {
+            of == node && *there >= end && entry.at < violation.at
+        }
+        _ => false,
+    };
+    if record.entries[died..].iter().any(has_it_again) {
+        return None;
+    }
     Some(Wrong {
         mistake: Mistake::SnapshotNotDurable,
         place: Place::Entry(nth),

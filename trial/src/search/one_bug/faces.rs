@@ -237,6 +237,8 @@ pub const RARE_FACES: &[Faces] = &[
     Faces { causes: &["left-transaction-open"], effects: &["left-group-unstable", "write-unanswered"] },
     // A controller becomes active once a majority of the voters has the first record of its epoch.
     Faces { causes: &["voter-behind"], effects: &["no-active-controller"] },
+    // A controller that has stopped working on its log neither follows a leader nor resigns.
+    Faces { causes: &["voter-behind"], effects: &["quorum-leader-alone"] },
     // A former leader that serves a reader of a newer epoch returns records that its successor has not committed.
     Faces { causes: &["served-other-epoch"], effects: &["served-uncommitted"] },
     // A deposed controller does not know which brokers are fenced.
