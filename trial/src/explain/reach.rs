@@ -264,6 +264,13 @@ pub fn can_break(mistake: Mistake, check: &str) -> bool {
         AppendedTwice | AnsweredWrongOffset | RenumberedAppended | RenumberedOutOfOrder
         | SentWithoutSequence | SentBeforeAnswer | ReusedSequence => &[RECORDS],
         AcceptedFormerMember | ToldUnstableOffset => &[READING],
+        // The log lacks only a record that was never acknowledged, so no reader misses one.
+        CommittedIncomplete => &[
+            TRANSACTIONS,
+            CLIENTS,
+            &["no_torn_transactions", "transactions_end_one_way", "results_count_once", "stores_count_once"],
+            &["producers_fail_for_a_reason", "groups_process_every_record"],
+        ],
         EndedOtherTransaction
         | AbortedWithoutFencing
         | DecidedTwice
@@ -271,7 +278,6 @@ pub fn can_break(mistake: Mistake, check: &str) -> bool {
         | BeganEndedTransaction
         | JoinedEndedTransaction
         | AcceptedOldMarker
-        | CommittedIncomplete
         | RaisedEpochInTransaction
         | AnsweredNewAsDuplicate
         | RefusedCurrentProducer => &[RECORDS, READING, ISOLATION, TRANSACTIONS, CLIENTS],
@@ -311,6 +317,7 @@ mod tests {
         // The records would be lost before a consumer skips them, and a check would notice that.
         assert!(!can_follow("epoch_cache_matches_log", "no_skipped_records"));
         assert!(!can_break(Mistake::CommittedUnflushed, "no_panics"));
+        assert!(!can_break(Mistake::CommittedIncomplete, "no_skipped_records"));
         assert!(!can_break(Mistake::AbortedWithoutFencing, "compaction_keeps_newest"));
     }
 }
