@@ -440,11 +440,11 @@ impl Cluster {
                 }
                 self.partition_mut(*partition).moving = (!is_over).then(|| moved.clone());
             }
-            Event::FeatureLevelChanged { feature, level, at, .. } => {
-                if self.news(now, node, *at) && feature == TRANSACTION_VERSION {
-                    self.transactions.cannot_write |= *level == 0;
-                    self.transactions.first_level_change.get_or_insert(*at);
-                }
+            Event::FeatureLevelChanged { feature, level, at, .. }
+                if self.news(now, node, *at) && feature == TRANSACTION_VERSION =>
+            {
+                self.transactions.cannot_write |= *level == 0;
+                self.transactions.first_level_change.get_or_insert(*at);
             }
             Event::TransactionFailed { error: ErrorCode::UnsupportedVersion, .. } => {
                 self.transactions.cannot_write |= self.has_broker_at_first_level();
