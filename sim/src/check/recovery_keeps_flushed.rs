@@ -54,6 +54,7 @@ impl Check for RecoveryKeepsFlushed {
         self.trusts(scene, event, found);
         self.former_starts.hear(scene, event);
         let Event::Recovered { partition: id, start, end, last_epoch, last_crc, .. } = *event else { return };
+        let is_former_start = self.former_starts.recovers(scene.node, id, start);
         let Some(partition) = scene.cluster.partition(id).filter(|partition| !partition.deleted) else {
             return;
         };
@@ -63,7 +64,7 @@ impl Check for RecoveryKeepsFlushed {
         if is_damaged || self.damaged.contains(scene.node) || ended == Stop::Halted(HaltReason::DiskFailed) {
             return;
         }
-        if start == end && end > replica.end && self.former_starts.excuses(scene.node, id, start) {
+        if start == end && end > replica.end && is_former_start {
             return;
         }
         // After a power loss only flushed records are safe, also if the broker crashes again during recovery.

@@ -14,7 +14,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
 };
 
-/// The highest start that each replica has given up.
+/// The highest start that each replica has given up since it last recovered its log.
 #[derive(Default)]
 pub(crate) struct FormerLogStarts(Lookup<(NodeId, TopicPartition), Offset>);
 
@@ -29,9 +29,9 @@ impl FormerLogStarts {
         }
     }
 
-    /// Whether a replica may recover an empty log at `start`, behind the end that it had.
-    pub(crate) fn excuses(&self, node: NodeId, partition: TopicPartition, start: Offset) -> bool {
-        self.0.get(&(node, partition)).is_some_and(|former| start <= *former)
+    /// Notes a recovery. Returns whether the log may be empty at `start`, behind the end that it had.
+    pub(crate) fn recovers(&mut self, node: NodeId, partition: TopicPartition, start: Offset) -> bool {
+        self.0.remove(&(node, partition)).is_some_and(|former| start <= former)
     }
 }
 
@@ -40,20 +40,36 @@ mod tests {
     use super::*;
     use crate::{judge::testing::*, trace::world_event::Stop};
 
+    /// Broker 2 loses power and recovers an empty log.
+    fn recovers_empty(bench: &mut Bench, at: u64) {
+        bench.stop(b(2), Stop::PowerLoss).start(b(2));
+        let (start, end, damage, last_epoch, last_crc) =
+            (Offset(at), Offset(at), Default::default(), None, None);
+        let clean = false;
+        bench.say(
+            b(2),
+            Event::Recovered { partition: P, start, end, clean, cut: 0, damage, last_epoch, last_crc },
+        );
+    }
+
     #[test]
     fn an_empty_log_may_begin_only_at_a_start_that_it_has_had() {
         for (at, fired) in [(5, 0), (6, 1)] {
             let mut bench = Bench::of("recovery_keeps_flushed").begun();
             bench.reset(2, 0, 5).truncate(2, 0, 0).append(b(2), Follower, 0, 1, 7).flushed(b(2), P, 1);
-            bench.stop(b(2), Stop::PowerLoss).start(b(2));
-            let (start, end, damage, last_epoch, last_crc) =
-                (Offset(at), Offset(at), Default::default(), None, None);
-            let clean = false;
-            bench.say(
-                b(2),
-                Event::Recovered { partition: P, start, end, clean, cut: 0, damage, last_epoch, last_crc },
-            );
+            recovers_empty(&mut bench, at);
             assert_eq!(bench.fired(), fired, "the log begins at {at}");
         }
+    }
+
+    #[test]
+    fn a_recovery_at_the_new_start_shows_that_the_checkpoint_has_it() {
+        let mut bench = Bench::of("recovery_keeps_flushed").begun();
+        bench.reset(2, 0, 5).truncate(2, 0, 0);
+        recovers_empty(&mut bench, 0);
+        assert_eq!(bench.fired(), 0);
+        bench.append(b(2), Follower, 0, 1, 7).flushed(b(2), P, 1);
+        recovers_empty(&mut bench, 5);
+        assert_eq!(bench.fired(), 1);
     }
 }
