@@ -53,8 +53,6 @@ pub enum Recovery {
     WaitsForClients,
     /// Work is left that needs no more time than the settle phase has.
     Unsettled,
-    /// A check has failed, so more time does not help.
-    Failed,
 }
 
 /// Judges a run: which promises does it break?
@@ -267,7 +265,8 @@ impl Judge {
         self.missing(at).map(|(info, unsettled)| format!("{}: {}", info.name, unsettled.headline)).collect()
     }
 
-    /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for.
+    /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for. A violation changes nothing:
+    /// a run that ended early would break promises only for lack of time.
     pub fn recovery(&self, at: Instant) -> Recovery {
         // A partition that can never get a leader again would keep the run going until its last instant.
         let is_open = |(_, it): &(CheckInfo, Unsettled)| !self.has_stranded || !self.found.is_given_up(it);
@@ -279,7 +278,6 @@ impl Judge {
         match first {
             None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
-            Some(_) if !self.violations().is_empty() => Recovery::Failed,
             // Throttled clients still work, so a follower may lag for a moment.
             Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
             // A throttled move takes the time that the operator has chosen.

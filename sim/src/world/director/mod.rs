@@ -321,7 +321,7 @@ impl Director {
             Recovery::WaitsForSessions => now < self.ends.settle + self.ends.sessions,
             // Once the brokers are back, the cluster has the rest of the same time.
             Recovery::Unsettled => self.waited && now < self.ends.settle + self.ends.sessions,
-            Recovery::Settled | Recovery::Failed => false,
+            Recovery::Settled => false,
         };
         self.waited |= self.in_overtime && recovery == Recovery::WaitsForSessions;
         if self.in_overtime && !at_rest && !may_settle_later {
