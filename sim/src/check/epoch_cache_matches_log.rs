@@ -71,6 +71,8 @@ struct PendingTruncation {
     kept: Offset,
     /// The new start of the log, if it started anew.
     begun: Option<Offset>,
+    /// The end of the log in memory after the truncation.
+    end: Offset,
 }
 
 impl PendingTruncation {
@@ -79,6 +81,7 @@ impl PendingTruncation {
         PendingTruncation {
             kept: self.kept.min(later.kept),
             begun: later.begun.filter(|_| self.begun.is_some()),
+            end: later.end,
         }
     }
 
@@ -152,7 +155,7 @@ impl Inspect for EpochCacheMatchesLog {
             let Some(starts) = logs.get_mut(key) else { return false };
             let replica = broker.replica(key.1).filter(|_| key.0 == node);
             // The disk performs a log's operations in order, so a later write proves that the truncation is done.
-            let after = starts.cut.map_or(Offset::ZERO, |cut| cut.begun.unwrap_or(cut.kept));
+            let after = starts.cut.map_or(Offset::ZERO, |cut| cut.end);
             if replica.is_some_and(|replica| !replica.log.is_truncating() && replica.log.written() > after) {
                 starts.cut = None;
             }
@@ -222,8 +225,8 @@ impl EpochCacheMatchesLog {
                 starts.ends(to);
                 starts.floor = starts.floor.min(to);
                 let cut = match to > from {
-                    true => PendingTruncation { kept: Offset::ZERO, begun: Some(to) },
-                    false => PendingTruncation { kept: to, begun: None },
+                    true => PendingTruncation { kept: Offset::ZERO, begun: Some(to), end: to },
+                    false => PendingTruncation { kept: to, begun: None, end: to },
                 };
                 starts.cut = Some(starts.cut.map_or(cut, |before| before.and(cut)));
                 if !self.cuts.contains(&key) {

@@ -1,9 +1,9 @@
 //! On ZooKeeper, a broker that has lost records in a restart is taken for the broker that it was.
 
-use trial_model::units::NodeId;
+use trial_model::units::{NodeId, TopicPartition};
 
 use super::Excuse;
-use crate::judge::mirror::Partition;
+use crate::judge::{mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "with ZooKeeper, a broker loses records in a restart and stays in the ISR: there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart",
@@ -20,6 +20,13 @@ impl Partition {
         let has_lost = replica.lossy || replica.lost_to.is_some_and(|to| to > replica.end);
         let counts = state.isr.contains(node) && (state.isr.len() > 1 || state.leader == Some(node));
         has_lost && counts && !std::mem::replace(&mut self.trusts_restarted, true)
+    }
+}
+
+impl Scene<'_> {
+    /// Whether a marker in this partition may never be committed, because its followers have stopped fetching.
+    pub(crate) fn excuses_marker_in(&self, check: &str, id: TopicPartition) -> bool {
+        !self.setup.demands(check) && self.cluster.partition(id).is_some_and(|it| it.trusts_restarted)
     }
 }
 

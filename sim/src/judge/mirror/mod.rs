@@ -497,6 +497,7 @@ impl Cluster {
             | Event::VotersChanged { .. }
             | Event::SnapshotWritten { .. }
             | Event::SnapshotLoaded { .. } => self.quorum.apply(now, node, event),
+            Event::Halted { .. } => self.quorum.forget_role(node),
             Event::TransactionsLoaded { .. }
             | Event::TransactionsUnloaded { .. }
             | Event::CoordinatorLoaded { .. }
@@ -680,6 +681,10 @@ impl Cluster {
             partition.stopped(node, end);
         }
         self.quorum.stopped(node, end);
+        // The world reports a halt before the events of the step that halts. `Event::Halted` is the last of them.
+        if !matches!(how, Stop::Halted(_)) || node.role() != NodeRole::Controller {
+            self.quorum.forget_role(node);
+        }
         self.ensemble.stopped(node, lost_disk);
         self.groups.stopped(now, node);
         self.directories.stopped(node);

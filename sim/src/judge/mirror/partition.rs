@@ -559,9 +559,11 @@ impl Partition {
             Event::Truncated { to, why: TruncateReason::Snapshot, .. } => replica.wipe(to),
             Event::Truncated { to, .. } => replica.truncate(to),
             Event::LogStartMoved { to, .. } => replica.start = replica.start.max(to),
-            Event::Recovered { start, end, clean, last_epoch, last_crc, .. } => {
+            Event::Recovered { start, end, clean, last_epoch, last_crc, ref damage, .. } => {
                 let before = replica.end;
-                replica.recovered(start, end, last_epoch.zip(last_crc), committed_log);
+                // If the log ends with a gap, its last batch says nothing about its end.
+                let last = last_epoch.zip(last_crc).filter(|_| damage.0.iter().all(|it| it.to != Some(end)));
+                replica.recovered(start, end, last, committed_log);
                 self.lossy_restarts += u32::from(replica.lossy);
                 if !self.damaged.is_empty() {
                     self.recovered_damaged(now, node, clean, end, before);

@@ -219,12 +219,16 @@ impl Quorum {
 
     pub(super) fn stopped(&mut self, node: NodeId, end: ProcessEnd) {
         self.log.stopped(node, end);
+        if end.lost_disk {
+            self.snapshots.retain(|(owner, _)| *owner != node);
+        }
+    }
+
+    /// The process of a voter has done its last step.
+    pub(super) fn forget_role(&mut self, node: NodeId) {
         if let Some(voter) = self.voter_mut(node) {
             (voter.role, voter.leader, voter.active) = (QuorumRole::Unattached, None, None);
             (voter.high_watermark, voter.epoch) = (Offset::ZERO, LeaderEpoch(0));
-        }
-        if end.lost_disk {
-            self.snapshots.retain(|(owner, _)| *owner != node);
         }
     }
 }
