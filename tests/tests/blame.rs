@@ -25,23 +25,11 @@ fn blame(scenario: &Scenario, seed: u64, until: Option<Instant>) -> Option<Strin
 
 #[test]
 fn no_node_is_blamed_for_what_the_rules_permit() {
-    let names = [
-        "answer-names-no-topic-id",
-        "closing-producer-refuses-record",
-        "crash-after-clean-marker",
-        "deleted-topic-is-served",
-        "elr-switched-on-later",
-        "former-coordinator-accepts-offset",
-        "former-leader-appends",
-        "only-replica-is-damaged",
-        "open-transaction-is-deleted",
-        "producer-crashes-with-batch-in-flight",
-        "stable-offset-goes-back",
-        "topic-created-again-in-transaction",
-        "transaction-log-loses-records",
-        "two-topics-of-one-name",
-    ];
-    let blamed: Vec<String> = names.map(kept).iter().filter_map(|it| blame(it, seed_of(it), None)).collect();
+    let files = std::fs::read_dir(root().join("tests/blame")).expect("the directory can be read");
+    let all = files.map(|file| load(&file.expect("the directory can be read").path()));
+    let sound: Vec<Scenario> = all.filter(|it| it.plant.is_empty()).collect();
+    assert!(!sound.is_empty());
+    let blamed: Vec<String> = sound.iter().filter_map(|it| blame(it, seed_of(it), None)).collect();
     assert_eq!(blamed, [""; 0]);
 }
 

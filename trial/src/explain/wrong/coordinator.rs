@@ -1,7 +1,7 @@
 //! Wrong decisions of transaction coordinators. A coordinator may end a transaction without a request, change its
 //! decision, or leave the transaction unfinished.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::Event,
@@ -146,7 +146,7 @@ pub(super) fn omitted(record: &CausalTrace, names: &RunNames, violation: &Violat
     let id = match violation.check {
         "no_hanging_transactions" => hanging(record, violation)?,
         "clients_recover" | "clients_make_progress" => id_of(record, violation.node?)?,
-        "writes_are_available" => unfinished(record)?,
+        "writes_are_available" => unfinished(record, violation.partition?)?,
         "coordinator_state_matches_log" => return unlogged(record, names, violation),
         _ => return None,
     };
@@ -218,15 +218,25 @@ fn hanging(record: &CausalTrace, violation: &Violation) -> Option<TransactionalI
     })
 }
 
-/// A transactional id that has been about to complete its transaction for a second when the run ended.
-fn unfinished(record: &CausalTrace) -> Option<TransactionalId> {
+/// The transactional id of a writer of `partition` that has been about to complete its transaction for a second when the
+/// run ended.
+fn unfinished(record: &CausalTrace, partition: TopicPartition) -> Option<TransactionalId> {
     let end = record.entries.last()?.at;
     let mut last: BTreeMap<&TransactionalId, (bool, Instant)> = BTreeMap::new();
+    let mut writers = BTreeSet::new();
     for entry in &record.entries {
-        if let Some((_, Event::TransactionStateChanged { transactional_id, state, .. })) = entry.event() {
-            last.insert(transactional_id, (state.is_prepared(), entry.at));
+        match entry.event() {
+            Some((_, Event::TransactionStateChanged { transactional_id, state, .. })) => {
+                last.insert(transactional_id, (state.is_prepared(), entry.at));
+            }
+            Some((node, Event::RecordSent { partition: to, .. })) if *to == partition => {
+                writers.insert(node);
+            }
+            _ => {}
         }
     }
+    let ids: Vec<TransactionalId> = writers.into_iter().filter_map(|node| id_of(record, node)).collect();
+    last.retain(|id, _| ids.contains(id));
     let stays = |(_, (is_prepared, at)): &(_, (bool, Instant))| *is_prepared && end.since(*at).as_secs() > 0;
     last.into_iter().find(stays).map(|(id, _)| id.clone())
 }
