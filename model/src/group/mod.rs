@@ -447,8 +447,10 @@ impl Coordinator {
         self.pending_offsets.committed_to(high_watermark);
         self.shard.committed_to(high_watermark.min(self.shard.appended().unwrap_or(high_watermark)));
         while let Some((id, then)) = self.shard.pop_ready() {
-            let caller = self.pending_writes.remove(&id).and_then(|write| write.caller);
-            self.run_after_commit(then, caller, cx);
+            // A write that has timed out has had its result.
+            if let Some(write) = self.pending_writes.remove(&id) {
+                self.run_after_commit(then, write.caller, cx);
+            }
         }
     }
 

@@ -23,6 +23,7 @@ pub(super) fn is_due(scene: Scene<'_>, sent: &SentRecord) -> bool {
         && !scene.excuses_loss_of(INFO.name, sent)
         && !scene.is_deleted(partition, sent.acked_at.unwrap_or_default())
         && !scene.is_hidden_by_damage(partition, place.audited_to)
+        && !scene.waits_for_shut_out(partition)
 }
 
 struct AckedRecordsAreRead;

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use crate::judge::mirror::{Lookup, Partition};
 
 pub(super) const INFO: CheckInfo = safety(
     "commits_follow_processing",
@@ -23,6 +23,21 @@ struct CommitsFollowProcessing {
 
 pub(super) fn check() -> Box<dyn Check> {
     Box::<CommitsFollowProcessing>::default()
+}
+
+/// The first record in `from..to` that a consumer gets. A damaged file may have taken others. If it has taken a marker,
+/// the records before it may count as aborted.
+fn first_readable(partition: &Partition, from: Offset, to: Offset, isolated: bool) -> Option<Offset> {
+    let is_damaged = |at: Offset| partition.is_damaged_at(at, Instant::FOREVER);
+    let readable = |from| partition.transactions.next_readable(from, to, isolated).filter(|next| *next < to);
+    let mut next = readable(from)?;
+    if isolated && let Some(last) = (next.0..to.0).rev().map(Offset).find(|at| is_damaged(*at)) {
+        next = last;
+    }
+    while is_damaged(next) {
+        next = readable(next.next())?;
+    }
+    Some(next)
 }
 
 impl Check for CommitsFollowProcessing {
@@ -64,7 +79,7 @@ impl Check for CommitsFollowProcessing {
                 let from = done.max(known.map_or(Offset::ZERO, |it| it.committed_log.cleaned));
                 let isolated = scene.setup.client(node).is_some_and(|client| client.read_committed);
                 let unread = known
-                    .map_or(Some(from), |it| it.transactions.next_readable(from, *offset, isolated))
+                    .map_or(Some(from), |it| first_readable(it, from, *offset, isolated))
                     .filter(|unread| unread < offset);
                 if unread.is_none() || scene.excuses_early_commit(node, *partition, since) {
                     // The member may commit the same offset again after the log has lost records.

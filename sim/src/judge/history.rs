@@ -7,7 +7,7 @@ use std::{collections::VecDeque, ops::Range};
 
 use trial_model::{
     event::{Event, Payload},
-    protocol::TopicName,
+    protocol::{ErrorCode, TopicName},
     time::Instant,
     units::{NodeId, NodeRole, Offset, TopicId, TopicPartition},
 };
@@ -198,6 +198,8 @@ pub struct History {
     pub counted: Vec<CountedRecord>,
     /// When producers raised their epoch.
     pub raised: Vec<(NodeId, Instant)>,
+    /// When producers sent a batch again whose request had got no answer. That request may still arrive.
+    pub unanswered: Vec<(Instant, NodeId, TopicPartition)>,
     /// When processes of clients ended.
     ends: Vec<(NodeId, Instant)>,
     settling: Option<Instant>,
@@ -379,6 +381,11 @@ impl History {
                 self.latest.place = place;
             }
             Event::ProducerEpochRaised { epoch, .. } if epoch.0 > 0 => self.raised.push((node, now)),
+            Event::BatchRetried {
+                partition,
+                error: ErrorCode::RequestTimedOut | ErrorCode::NetworkException,
+                ..
+            } => self.unanswered.push((now, node, *partition)),
             Event::TruncationDetected { partition, .. } => {
                 let place = self.place(*partition);
                 self.position(node, place).next = None;

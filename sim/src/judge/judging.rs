@@ -164,16 +164,14 @@ impl Judge {
         if let Some(partition) = self.cluster.loses_last_candidate(event) {
             self.has_stranded = true;
             self.found.give_up(vec![partition], &self.setup.demanded);
-            self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
+            self.excuse_clients();
         }
         self.cluster.apply(at, node, event);
         if self.setup.has_zookeeper() {
             let given_up = self.cluster.newly_trusting(node, event);
             self.found.give_up(given_up, &self.setup.demanded);
             if super::excuse::takes_late_metadata(event) {
-                self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
-                // The audit is a client, too.
-                self.found.excuse(&["acked_records_are_read"], &self.setup.demanded);
+                self.excuse_clients();
             }
         }
         if is_clients(event) {
@@ -263,6 +261,12 @@ impl Judge {
     /// cause. Empty if the cluster is at rest; [`Judge::finish`] then reports no liveness violation.
     pub fn unsettled(&self, at: Instant) -> Vec<String> {
         self.missing(at).map(|(info, unsettled)| format!("{}: {}", info.name, unsettled.headline)).collect()
+    }
+
+    /// Clients may wait for ever from now on. The audit is a client, too.
+    fn excuse_clients(&mut self) {
+        self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
+        self.found.excuse(&["acked_records_are_read"], &self.setup.demanded);
     }
 
     /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for. A violation changes nothing:
@@ -439,6 +443,7 @@ fn is_clients(event: &Event) -> bool {
             | Event::PositionMoved { .. }
             | Event::TruncationDetected { .. }
             | Event::ProducerEpochRaised { .. }
+            | Event::BatchRetried { .. }
             | Event::TransactionOpened { .. }
             | Event::TransactionEnding { .. }
             | Event::TransactionEnded { .. }

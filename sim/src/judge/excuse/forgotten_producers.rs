@@ -4,6 +4,7 @@ use super::Excuse;
 use crate::judge::{
     history::{SendOutcome, SentRecord},
     mirror::Partition,
+    promise::Scene,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -12,15 +13,24 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
 };
 
-impl Partition {
+impl Scene<'_> {
     /// Whether a leader may take a repetition of this record for a new one.
     ///
     /// Followers rebuild producer state from the records that they copy. Suppose a follower starts after old records
     /// were deleted, or crashes and recovers what is left of its log, and becomes leader. It does not know their
     /// producer, so it accepts a retry, or a delayed request that the producer had given up, as new records.
-    pub(super) fn may_forget_producer_of(&self, sent: &SentRecord) -> bool {
-        let may_come = matches!(sent.outcome, SendOutcome::InFlight | SendOutcome::Unknown);
-        self.forgetful_since.is_some_and(|since| may_come || sent.told >= since)
+    pub(super) fn may_forget_producer_of(&self, partition: &Partition, sent: &SentRecord) -> bool {
+        partition
+            .forgetful_since
+            .is_some_and(|since| sent.told >= since || self.may_still_come(partition, sent))
+    }
+
+    /// Whether a request with this record has got no answer.
+    pub(super) fn may_still_come(&self, partition: &Partition, sent: &SentRecord) -> bool {
+        let all = &self.history.unanswered;
+        let since = all[all.partition_point(|it| it.0 < sent.at)..].iter();
+        matches!(sent.outcome, SendOutcome::InFlight | SendOutcome::Unknown)
+            || since.take_while(|it| it.0 <= sent.told).any(|it| (it.1, it.2) == (sent.node, partition.id))
     }
 }
 

@@ -1,9 +1,9 @@
 //! A registration of a broker's former process comes late.
 
-use trial_model::units::BrokerEpoch;
+use trial_model::units::{BrokerEpoch, TopicPartition};
 
 use super::Excuse;
-use crate::judge::mirror::Broker;
+use crate::judge::{mirror::Broker, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a broker has started again, and a registration of its former process comes late",
@@ -25,6 +25,16 @@ impl Broker {
             (Some(mine), Some(other)) => self.epoch < self.registered && mine != other,
             _ => false,
         }
+    }
+}
+
+impl Scene<'_> {
+    /// Whether a partition has no leader because a replica that could lead is shut out.
+    pub(crate) fn waits_for_shut_out(&self, id: TopicPartition) -> bool {
+        let is_out = |node| self.cluster.broker(node).is_some_and(Broker::is_shut_out);
+        self.cluster.partition(id).is_some_and(|it| {
+            it.truth.as_ref().is_some_and(|state| state.leader.is_none()) && it.candidates().any(is_out)
+        })
     }
 }
 

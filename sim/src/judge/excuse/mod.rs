@@ -10,6 +10,7 @@ mod close_elections;
 mod damaged_files;
 mod deleted_topics;
 mod expired_ids;
+mod expired_producers;
 mod fetched_records;
 mod forgotten_batches;
 mod forgotten_deletions;
@@ -118,6 +119,7 @@ excuses! {
     forgotten_deletions
     former_log_starts
     forgotten_producers
+    expired_producers
     missing_snapshots
     forgotten_batches
     overtaken_batches

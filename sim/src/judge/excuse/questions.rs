@@ -49,7 +49,9 @@ impl Scene<'_> {
 
     /// Whether a record of an idempotent producer may be in a partition twice.
     pub(crate) fn excuses_repeat_of(&self, partition: &Partition, sent: &SentRecord) -> bool {
-        self.was_renumbered(partition.id.topic, sent) || partition.may_forget_producer_of(sent)
+        self.was_renumbered(partition.id.topic, sent)
+            || self.may_forget_producer_of(partition, sent)
+            || self.may_have_expired_before(partition, sent)
     }
 
     /// Whether a client may be told the end `offset` of a partition although it knew `before`. `isolated` clients read
