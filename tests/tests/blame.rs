@@ -64,3 +64,20 @@ fn a_failure_is_named_after_the_decision_that_caused_it() {
         assert_eq!((case.violation.check, case.cause().as_str()), (check, cause));
     }
 }
+
+/// The later failures of a run that no earlier one explains. A campaign may take each for another bug.
+fn own_failures(name: &str) -> Vec<String> {
+    let scenario = kept(name);
+    let (_, later) = Case::with_later(&scenario, seed_of(&scenario)).expect("the run breaks a promise");
+    later.iter().filter(|it| !it.follows).map(|it| it.signature.check().into()).collect()
+}
+
+#[test]
+fn a_run_that_has_failed_breaks_no_promise_for_lack_of_time() {
+    assert_eq!(own_failures("failed-run-has-overtime"), [""; 0]);
+}
+
+#[test]
+fn an_unread_record_follows_from_a_cluster_that_does_not_recover() {
+    assert_eq!(own_failures("audit-of-a-fenced-cluster"), ["brokers_are_unfenced"]);
+}

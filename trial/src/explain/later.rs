@@ -75,6 +75,8 @@ impl Case {
 fn in_order<'a>(all: &'a [Violation], reported: &'a Violation) -> Vec<&'a Violation> {
     let mut checks = BTreeSet::from([reported.check]);
     let mut order: Vec<&Violation> = all.iter().filter(|it| checks.insert(it.check)).collect();
+    // The audit is judged before the liveness checks, but it cannot read from a cluster that does not recover.
+    order.sort_by_key(|it| it.check == "acked_records_are_read");
     let is_panic = matches!(reported.finding, Finding::RunPanicked | Finding::NodePanicked);
     order.insert(if is_panic { order.len() } else { 0 }, reported);
     order
