@@ -13,6 +13,8 @@ use crate::explain::is_decision;
 
 /// How many runs of a kind are kept. A run may fail to show it when one check alone judges it.
 const KEPT: usize = 4;
+/// A wrong decision that so many runs show is a bug of its own, however many runs pass.
+const OFTEN: u64 = 8;
 
 /// What the runs of a campaign show beside their first violation.
 #[derive(Clone, Debug, Default)]
@@ -61,9 +63,10 @@ impl HiddenKinds {
         let fewest = if passing * 10 <= self.runs { 1 } else { 2 };
         let is_hidden = move |kind: &HiddenKind| kind.runs >= fewest && passing <= self.failing;
         let is_own = |cause: &str, kind: &HiddenKind| is_decision(cause) || !self.is_rare_effect(kind);
-        self.kinds
-            .iter()
-            .filter(move |(cause, kind)| !is_found(cause) && is_hidden(kind) && is_own(cause, kind))
+        let is_often = |cause: &str, kind: &HiddenKind| is_decision(cause) && kind.runs >= OFTEN;
+        self.kinds.iter().filter(move |(cause, kind)| {
+            !is_found(cause) && (is_often(cause, kind) || is_hidden(kind) && is_own(cause, kind))
+        })
     }
 
     /// Whether few failing runs show a kind, and yet so many that chance would have put one of them among the other runs.
@@ -146,6 +149,18 @@ mod tests {
         assert_eq!(alone(&runs(200, "effect")), []);
         assert_eq!(alone(&runs(380, "effect")), [("effect".into(), 6)]);
         assert_eq!(alone(&runs(200, "appended-twice")), [("appended-twice".into(), 6)]);
+    }
+
+    #[test]
+    fn a_wrong_decision_that_many_runs_show_is_a_bug_although_most_runs_pass() {
+        let runs = |shown: u64, cause| -> Vec<FinishedRun> {
+            (0..100)
+                .map(|nth| run(nth, (nth < 40).then_some("frequent"), (nth < shown).then_some(cause)))
+                .collect()
+        };
+        assert_eq!(alone(&runs(8, "appended-twice")), [("appended-twice".into(), 8)]);
+        assert_eq!(alone(&runs(7, "appended-twice")), []);
+        assert_eq!(alone(&runs(8, "effect")), []);
     }
 
     #[test]

@@ -117,14 +117,14 @@ impl KindsSeen {
         into.keys().map(|kind| (kind.to_string(), end_of(&into, kind).to_string())).collect()
     }
 
-    /// Whether a kind is an effect of another one that is noticed later in each of its runs. For example, the audit misses a
+    /// Whether a kind is an effect of another one that is noticed later in most of its runs. For example, the audit misses a
     /// record, and the next check finds that its consumer has skipped it.
     fn is_noticed_before(&self, (kind, seen): Named<'_>, (_, by): Named<'_>) -> bool {
         let leads_there = |check: &str| seen.checks().all(|effect| can_follow(check, effect));
         let always = by.with.keys().map(String::as_str).filter(|check| by.always_shows(check));
         !is_decision(kind)
             && by.runs() < self.runs - self.runs / RARE
-            && by.checks().chain(always).any(|check| seen.always_shows(check) && leads_there(check))
+            && by.checks().chain(always).any(|check| seen.mostly_shows(check) && leads_there(check))
     }
 }
 
@@ -143,6 +143,12 @@ impl KindSeen {
 
     fn always_shows(&self, check: &str) -> bool {
         self.with(check) == self.runs()
+    }
+
+    /// Whether two thirds of its runs show a check, or all if they are few.
+    fn mostly_shows(&self, check: &str) -> bool {
+        let runs = self.runs();
+        self.with(check) >= if runs < RARE { runs } else { runs - runs / 3 }
     }
 
     fn with(&self, check: &str) -> u64 {
@@ -236,14 +242,14 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_lost_record_belongs_to_a_consumer_only_if_that_has_skipped_it_each_time() {
+    fn a_lost_record_belongs_to_a_consumer_only_if_that_has_mostly_skipped_it() {
         let gone = |with| Kind("acked-record-gone", 9, "acked_records_are_readable", with);
         let skipped = || Kind("skipped-records", 5, "no_skipped_records", &[]);
         assert_eq!(
-            same(&[gone(&[("no_skipped_records", 9)]), skipped()]),
+            same(&[gone(&[("no_skipped_records", 6)]), skipped()]),
             ["acked-record-gone is skipped-records"]
         );
-        assert_eq!(same(&[gone(&[("no_skipped_records", 8)]), skipped()]), NONE);
+        assert_eq!(same(&[gone(&[("no_skipped_records", 5)]), skipped()]), NONE);
     }
 
     #[test]
@@ -270,11 +276,11 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn an_effect_that_often_comes_without_its_usual_cause_is_another_bug() {
-        let unfenced =
-            || Kind("commit-not-fenced", 20, "commits_are_fenced", &[("committed_offsets_never_go_back", 9)]);
+    fn an_effect_that_comes_without_its_usual_cause_in_three_runs_is_another_bug() {
+        let with = &[("committed_offsets_never_go_back", 18)];
+        let unfenced = || Kind("commit-not-fenced", 20, "commits_are_fenced", with);
         let back = |runs| Kind("committed-offset-goes-back", runs, "committed_offsets_never_go_back", &[]);
-        assert_eq!(same(&[unfenced(), back(8)]), NONE);
+        assert_eq!(same(&[unfenced(), back(3)]), NONE);
         assert_eq!(same(&[unfenced(), back(1)]), ["committed-offset-goes-back is commit-not-fenced"]);
     }
 
@@ -295,8 +301,8 @@ pub(crate) mod tests {
     #[test]
     fn a_stray_effect_joins_a_bug_that_can_lead_to_it_until_more_runs_show_it() {
         let damaged = || Kind("metadata-images-differ", 20, "metadata_images_agree", &[]);
-        let fenced = |runs| Kind("broker-stays-fenced", runs, "brokers_are_unfenced", &[]);
-        assert_eq!(same(&[damaged(), fenced(2)]), ["broker-stays-fenced is metadata-images-differ"]);
+        let fenced = |runs| Kind("broker-not-registered", runs, "brokers_are_unfenced", &[]);
+        assert_eq!(same(&[damaged(), fenced(2)]), ["broker-not-registered is metadata-images-differ"]);
         assert_eq!(same(&[damaged(), fenced(3)]), NONE);
         // A wrong decision is a bug of its own, and a consumer fences no broker.
         assert_eq!(same(&[damaged(), Kind("kept-directory-untold", 1, "log_moves_end", &[])]), NONE);
@@ -306,11 +312,11 @@ pub(crate) mod tests {
     #[test]
     fn the_faces_of_one_mechanism_count_together() {
         let fenced = || Kind("broker-stays-fenced", 12, "brokers_are_unfenced", &[]);
-        let unwritable = || Kind("healthy-partition-unwritable", 4, "writes_are_available", &[]);
+        let unwritable = || Kind("replica-stays-out-of-sync", 4, "isr_is_full", &[]);
         assert_eq!(same(&[fenced(), unwritable()]), NONE);
         assert_eq!(
             same(&[fenced(), Kind("brokers-behind", 9, "metadata_converges", &[]), unwritable()]),
-            ["brokers-behind is broker-stays-fenced", "healthy-partition-unwritable is broker-stays-fenced"]
+            ["brokers-behind is broker-stays-fenced", "replica-stays-out-of-sync is broker-stays-fenced"]
         );
     }
 
@@ -385,6 +391,16 @@ pub(crate) mod tests {
         let before = seen.kinds.get_mut("appends-before-log-end").expect("the campaign has this kind");
         before.noticed.insert("no_panics/0000".into(), 2);
         assert_eq!(seen.same(|_| true)["run-panicked-shard"], "appends-before-log-end");
+    }
+
+    #[test]
+    fn panics_at_two_places_are_two_bugs() {
+        let kinds =
+            [Kind("run-panicked-log", 64, "no_panics", &[]), Kind("run-panicked-role", 3, "no_panics", &[])];
+        let mut seen = campaign(100, &kinds);
+        let frequent = seen.kinds.get_mut("run-panicked-log").expect("the campaign has this kind");
+        frequent.noticed = [("no_panics/1111".into(), 64)].into();
+        assert!(seen.same(|_| true).is_empty());
     }
 
     #[test]

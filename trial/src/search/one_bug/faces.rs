@@ -66,7 +66,7 @@ pub const FACES: &[Faces] = &[
         causes: &["deposed-controller-writes"],
         effects: &["added-fenced-broker", "gave-producer-ids-twice"],
     },
-    Faces { causes: &["kept-old-registration"], effects: &["dropped-fetched-batch", "missed-restart"] },
+    Faces { causes: &["kept-old-registration"], effects: &["dropped-fetched-batch"] },
     Faces {
         causes: &["kept-fenced-in-isr", "kept-leader-after-unclean-shutdown"],
         effects: &["fenced-in-sync", "last-in-sync-fenced"],
@@ -131,6 +131,8 @@ pub const FACES: &[Faces] = &[
         effects: &["appended-after-other-records", "counted-without-records", "epoch-cached-without-records"],
     },
     Faces { causes: &["reported-as-durable", "recovered-as-flushed"], effects: &["flushed-records-gone"] },
+    // Recovery cuts records that are whole.
+    Faces { causes: &[], effects: &["clean-restart-moves-log-end", "undamaged-records-gone"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["snapshot-missing", "snapshot-unreadable"] },
     Faces { causes: &["snapshot-not-durable"], effects: &["metadata-images-differ"] },
     // A retry is not recognised.
@@ -232,7 +234,10 @@ pub const FACES: &[Faces] = &[
 
 /// Effects that a cause has only now and then. Other bugs have them often, so they join the cause only with a few runs.
 pub const RARE_FACES: &[Faces] = &[
-    Faces { causes: &["metadata-images-differ"], effects: &["brokers-behind", "voter-behind"] },
+    Faces {
+        causes: &["metadata-images-differ"],
+        effects: &["broker-stays-fenced", "brokers-behind", "voter-behind"],
+    },
     // A member waits for a transaction to end before it joins its group again, and a producer before it writes.
     Faces { causes: &["left-transaction-open"], effects: &["left-group-unstable", "write-unanswered"] },
     // A controller becomes active once a majority of the voters has the first record of its epoch.
@@ -247,6 +252,8 @@ pub const RARE_FACES: &[Faces] = &[
     Faces { causes: &["left-group-unstable"], effects: &["member-generation-goes-back"] },
     // The latest offset of a `read_committed` reader is the last stable offset.
     Faces { causes: &["served-open-transaction"], effects: &["reset-elsewhere", "told-lower-end"] },
+    // A reader of an open transaction gets a part of it.
+    Faces { causes: &["served-open-transaction"], effects: &["transaction-torn"] },
     // A reader learns of a new leader epoch when its fetch is fenced.
     Faces { causes: &["served-other-epoch"], effects: &["missed-truncation"] },
     // The controller looks for a failed directory's replicas where it was last told that they are.
@@ -258,8 +265,6 @@ pub const RARE_FACES: &[Faces] = &[
         causes: ENDED_WRONGLY,
         effects: &["committed-incomplete", "joined-ended-transaction", "left-transaction-open"],
     },
-    // A leader counts on records that its follower has truncated.
-    Faces { causes: &["truncated-committed"], effects: &["proposed-lagging-replica"] },
     // A marker waits for a partition that has too few in-sync replicas.
     Faces { causes: &["stopped-fetching"], effects: &["left-transaction-open"] },
     // Records above the high watermark may belong to an open transaction, and a group commits their offsets.
@@ -272,13 +277,85 @@ pub const RARE_FACES: &[Faces] = &[
     // A coordinator that has skipped a part of its log lacks a member's subscription.
     Faces { causes: &["coordinator-differs-from-log"], effects: &["assigned-wrongly"] },
     // A producer that begins its sequences anew gives old numbers to new batches, and new numbers to old ones.
-    Faces { causes: &["reused-sequence"], effects: &["renumbered-appended", "renumbered-out-of-order"] },
+    Faces {
+        causes: &["reused-sequence"],
+        effects: &["answered-wrong-offset", "renumbered-appended", "renumbered-out-of-order"],
+    },
     // A leader refuses for ever a producer whose sequences do not fit its log.
     Faces {
         causes: &["renumbered-out-of-order", "reused-sequence"],
         effects: &["healthy-partition-unwritable", "producer-stuck", "write-unanswered"],
     },
-    Faces { causes: &["reads-without-asking"], effects: &["did-not-read"] },
+    Faces { causes: &["reads-without-asking"], effects: &["count-too-low", "did-not-read"] },
+    // A replica that has truncated committed records can still be elected, and its leader counts on them.
+    Faces {
+        causes: &["truncated-committed"],
+        effects: &[
+            "candidate-lacks-records",
+            "counted-without-records",
+            "leader-lacks-records",
+            "newer-leader-lacks-records",
+            "proposed-lagging-replica",
+        ],
+    },
+    // A leader that truncates its log can cut committed records.
+    Faces { causes: &["truncated-as-leader"], effects: &["truncated-committed"] },
+    // A follower finds the place to truncate by the epochs of its log.
+    Faces { causes: &["epoch-not-cached"], effects: &["appended-after-other-records"] },
+    // Each of two coordinators counts the generations for itself.
+    Faces {
+        causes: &["two-coordinators"],
+        effects: &["group-generation-goes-back", "member-generation-goes-back"],
+    },
+    // A producer that is refused cannot end its transaction.
+    Faces { causes: &["refused-current-producer"], effects: &["left-transaction-open"] },
+    // A controller with old metadata refuses brokers, and misses that a move has ended.
+    Faces {
+        causes: &["active-before-replay"],
+        effects: &["broker-not-registered", "kept-move-open", "left-log-move"],
+    },
+    Faces {
+        causes: &["added-fenced-broker", "deposed-controller-writes"],
+        effects: &["broker-not-registered"],
+    },
+    // A leader judges a producer's next batch by what it remembers.
+    Faces {
+        causes: &["misremembered-producer"],
+        effects: &["refused-current-producer", "sequence-repeated", "sequence-skipped"],
+    },
+    // A follower does not catch up with a leader that has another epoch.
+    Faces {
+        causes: &["kept-old-partition-epoch", "served-other-epoch"],
+        effects: &["replica-stays-out-of-sync"],
+    },
+    Faces {
+        causes: &["kept-old-partition-epoch", "replica-stays-out-of-sync"],
+        effects: &["dropped-fetched-batch"],
+    },
+    // A broker without new metadata does not know that it leads.
+    Faces {
+        causes: &["broker-stays-fenced", "brokers-behind"],
+        effects: &["handover-stalls-writes", "healthy-partition-unwritable", "write-unanswered"],
+    },
+    // A node that fetches no metadata does not count for the leader of the quorum.
+    Faces { causes: &["broker-stays-fenced", "brokers-behind"], effects: &["quorum-leader-alone"] },
+    // A group keeps its state in a partition.
+    Faces {
+        causes: &["healthy-partition-unwritable", "no-leader-elected", "write-unanswered"],
+        effects: &["left-group-unstable"],
+    },
+    // A member that has got a wrong assignment joins again and again.
+    Faces { causes: &["assigned-wrongly"], effects: &["left-group-unstable"] },
+    // A consumer that misses a truncation stands behind records that it has never read.
+    Faces { causes: &["missed-truncation"], effects: &["commits-too-early", "skipped-records"] },
+    // A broker that has restarted unnoticed keeps its places.
+    Faces { causes: &["candidate-lacks-records", "leader-lacks-records"], effects: &["leader-fenced"] },
+    Faces { causes: &["kept-leader-after-unclean-shutdown"], effects: &["kept-fenced-in-isr"] },
+    // A ZooKeeper server with another history cuts what the ensemble has committed.
+    Faces {
+        causes: &["zookeeper-epoch-without-history", "zookeeper-history-forks"],
+        effects: &["truncates-committed"],
+    },
 ];
 
 #[cfg(test)]

@@ -36,9 +36,12 @@ impl Side<'_> {
         self.family.0.iter().fold(0, |runs, seen| seen.runs().saturating_add(runs))
     }
 
-    fn runs_noticed_by(&self, check: &str) -> u64 {
+    /// The runs of its family that the same check has noticed. Panics are alike only at the same place in the code.
+    fn runs_noticed_like(&self, noticed: &str) -> u64 {
+        let check = check_of(noticed);
+        let is_like = |it: &str| it == noticed || check_of(it) == check && check != "no_panics";
         let all = self.family.0.iter().flat_map(|seen| &seen.noticed);
-        all.filter(|(it, _)| check_of(it) == check).fold(0, |sum, (_, runs)| runs.saturating_add(sum))
+        all.filter(|(it, _)| is_like(it)).fold(0, |sum, (_, runs)| runs.saturating_add(sum))
     }
 
     /// Whether its runs only show a cluster that does not recover.
@@ -58,10 +61,8 @@ impl<'a> Pair<'a> {
     }
 
     pub(super) fn is_one_bug(&self) -> bool {
-        let is_effect = || {
-            self.is_explained_elsewhere()
-                || self.is_rare() && self.can_follow() && (self.is_other_state() || self.is_typical())
-        };
+        let is_effect =
+            || self.is_explained_elsewhere() || self.is_rare() && self.can_follow() && self.is_other_state();
         self.is_variant()
             || self.never_comes_alone()
             || self.is_stray_effect()
@@ -80,7 +81,8 @@ impl<'a> Pair<'a> {
     /// Each check that has noticed the rare kind has noticed the frequent one far more often. The explanation of a
     /// violation now and then blames a decision next to the wrong one.
     fn is_variant(&self) -> bool {
-        let there = self.rare.seen.checks().map(|it| self.frequent.runs_noticed_by(it)).min().unwrap_or(0);
+        let there =
+            self.rare.seen.noticed.keys().map(|it| self.frequent.runs_noticed_like(it)).min().unwrap_or(0);
         let runs = self.rare.runs();
         runs <= STRAY.max(there / VERY_RARE) && runs.saturating_mul(2 * RARE) <= there
     }
@@ -127,13 +129,5 @@ impl<'a> Pair<'a> {
         self.rare.is_stuck()
             && self.frequent.is_stuck()
             && (self.rare.runs() <= RARE || self.rare.seen.checks().any(is_near))
-    }
-
-    /// The runs of the frequent kind break a promise of the rare one more than twice as often as the other runs.
-    fn is_typical(&self) -> bool {
-        let by = self.frequent.seen;
-        let (alone, others) = (u128::from(self.rare.runs()), u128::from(self.runs.saturating_sub(by.runs())));
-        let mut there = self.rare.seen.checks().map(|check| u128::from(by.with(check)));
-        there.any(|there| there > 1 && there * others / 2 > alone * u128::from(by.runs()))
     }
 }
