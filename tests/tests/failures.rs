@@ -103,6 +103,26 @@ fn a_month_of_nights() {
     assert!(exit == 0 && line.starts_with("no new failures (2 known, in "), "both are known: {exit} {line}");
 }
 
+/// The second bug shows in every run, also in the repro of the first.
+#[test]
+fn an_open_failure_does_not_bring_a_fixed_one_back() {
+    const ALWAYS: &str = "epoch-start-not-recorded-on-election";
+    let it = Repository::new("beside");
+    let (bug, cause) = FIRST;
+    for (base, bug) in [("1", bug), ("2", ALWAYS)] {
+        assert_eq!(it.night(base, &[bug], &[]).0, 1);
+        it.failures(&["add"]);
+    }
+    let checked = it.failures(&["check", "--plant", ALWAYS]);
+    assert!(checked.contains(&format!("{cause} no longer occurs")), "{checked}");
+    assert!(checked.contains("open   epoch-start-not-recorded   fails"), "{checked}");
+    it.failures(&["fixed", cause]);
+    let (exit, line) = it.night("3", &[ALWAYS], &[]);
+    assert!(exit == 0 && line.starts_with("no new failures (1 known, in "), "{exit} {line}");
+    let (exit, line) = it.night("4", &[bug, ALWAYS], &[]);
+    assert!(exit == 1 && line.starts_with(&format!("BACK: {cause}")), "{exit} {line}");
+}
+
 /// The second of three shards is killed in the middle, as when its machine runs out of memory.
 #[test]
 fn a_night_with_a_killed_shard_shows_what_there_is() {

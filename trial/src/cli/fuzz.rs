@@ -193,7 +193,7 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         files: plan.files.clone(),
         causes: KnownCauses::default(),
     };
-    let past = regressions::run(&executor, old);
+    let past = regressions::run(&executor, old, &plan.all_kept());
     if common.format == Format::Human && !common.quiet {
         output.say(&head(&plan, &past.fixed));
     }

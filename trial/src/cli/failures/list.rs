@@ -190,6 +190,12 @@ impl FailureList {
         }
     }
 
+    /// Whether a kind of failure is open, and is not the failure called `own`.
+    pub fn is_open_beside(&self, own: &str, kind: &str, noticed: &BTreeSet<String>) -> bool {
+        let like = || self.0.iter().filter(|it| it.is(kind, noticed));
+        like().any(|it| it.state == State::Open) && like().all(|it| it.name != own)
+    }
+
     /// The failures in this state.
     pub fn in_state(&self, state: State) -> impl Iterator<Item = &KeptFailure> {
         self.0.iter().filter(move |it| it.state == state)

@@ -35,6 +35,7 @@ use crate::{
         diagnostic::suggest,
         values::{BugName, Seed},
     },
+    search::bucket::Signature,
     shown::ShowPath,
     studio::edit::{Edit, EditError, edited},
 };
@@ -298,7 +299,7 @@ fn fixed(name: &str, common: &Common, output: &mut Output) -> Result<Exit, Refus
     let scenario = input::load_quietly(file, &[], output)?.scenario;
     let seeds = occurs::enough_seeds(occurs::strength_of(&scenario));
     interrupt::listen();
-    match still_fails(&scenario, &[], seeds) {
+    match still_fails(name, &scenario, &[], &list, seeds) {
         None => return Ok(Exit::Interrupted),
         Some((Some(seed), _)) => {
             let why = format!("{name} still fails, with seed {seed}: trial run {} --seed {seed}", path(file));
@@ -373,7 +374,7 @@ fn check(plant: &[BugName], common: &Common, output: &mut Output) -> Result<Exit
         looked += 1;
         let scenario = input::load_quietly(repro, &[], output)?.scenario;
         let seeds = occurs::enough_seeds(occurs::strength_of(&scenario));
-        let (state, text) = match still_fails(&scenario, plant, seeds) {
+        let (state, text) = match still_fails(name, &scenario, plant, &list, seeds) {
             None => return Ok(Exit::Interrupted),
             Some((Some(seed), _)) => ("open", format!("fails with seed {seed}")),
             Some((None, _)) => ("gone?", GoneFailure { name: name.into(), seeds }.advice(program())),
@@ -388,12 +389,20 @@ fn check(plant: &[BugName], common: &Common, output: &mut Output) -> Result<Exit
 }
 
 /// Runs a repro without the bugs that it plants itself, but with those of `plant`.
-fn still_fails(scenario: &Scenario, plant: &[BugName], seeds: u64) -> Option<(Option<Seed>, u64)> {
+fn still_fails(
+    name: &str,
+    scenario: &Scenario,
+    plant: &[BugName],
+    kept: &FailureList,
+    seeds: u64,
+) -> Option<(Option<Seed>, u64)> {
     let promise = occurs::as_promise(scenario);
     let museum = plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
+    let rerun = occurs::Rerun { name, promise: &promise, planted: museum, kept };
     occurs::find(&promise, seeds, |seed| {
         let options = Options { engine: Engine::Direct, museum, stop_at_first: true, ..Options::default() };
-        let fails = !simulate(&promise, seed.0, options).violations.is_empty();
+        let noticed = Signature::of(&simulate(&promise, seed.0, options)).map(|it| it.to_string());
+        let fails = noticed.is_some() && !rerun.shows_only_others(seed, noticed);
         (!interrupt::interrupted()).then_some(fails)
     })
 }

@@ -3,9 +3,17 @@
 //! A change of the code changes the trace of a run, so the seed of a repro may miss the failure by chance. Other seeds then
 //! decide.
 
+use trial_model::museum::Museum;
 use trial_sim::nth_seed;
 
-use crate::scenario::{Scenario, values::Seed};
+use super::list::{FailureList, State};
+use crate::{
+    explain::Case,
+    scenario::{
+        Scenario,
+        values::{BugName, Seed},
+    },
+};
 
 /// At least this many seeds are tried.
 const FEWEST: u64 = 20;
@@ -37,6 +45,36 @@ pub fn as_promise(scenario: &Scenario) -> Scenario {
     promise.plant.clear();
     promise.properties.retain(|property| property.event.is_none());
     promise
+}
+
+/// A past failure, and the program that runs it.
+#[derive(Clone, Copy)]
+pub struct Rerun<'a> {
+    /// The name of the failure.
+    pub name: &'a str,
+    /// Its repro: see [`as_promise`].
+    pub promise: &'a Scenario,
+    /// The bugs that stand for those of the program.
+    pub planted: Museum,
+    /// All failures of the repository.
+    pub kept: &'a FailureList,
+}
+
+impl Rerun<'_> {
+    /// Whether a run that has failed shows only other failures, which are open. `noticed` is its first violation.
+    pub fn shows_only_others(self, seed: Seed, noticed: Option<String>) -> bool {
+        if self.kept.in_state(State::Open).all(|it| it.name == self.name) {
+            return false;
+        }
+        let scenario = Scenario { plant: self.planted.bugs().map(BugName).collect(), ..self.promise.clone() };
+        let Some((_, cause, later)) = Case::with_causes(&scenario, seed.0) else { return false };
+        let own =
+            later.into_iter().filter(|it| !it.follows).map(|it| (it.cause, Some(it.signature.to_string())));
+        let mut all = own.chain([(cause, noticed)]);
+        all.all(|(cause, noticed)| {
+            self.kept.is_open_beside(self.name, &cause, &noticed.into_iter().collect())
+        })
+    }
 }
 
 /// The first seed with which a failure still occurs, and how many were tried. `fails` runs the scenario with a seed.

@@ -197,6 +197,11 @@ impl Plan {
         compares.then(|| self.standing(kind, noticed) != Standing::Known)
     }
 
+    /// The failures of the repository, and those that were known at the place of `--new-since`.
+    pub fn all_kept(&self) -> FailureList {
+        FailureList(self.kept.0.iter().chain(self.known.iter().flat_map(|it| &it.0)).cloned().collect())
+    }
+
     /// The number of open failures that are known.
     pub fn known_count(&self) -> usize {
         let open = |list: &FailureList| list.in_state(State::Open).count();

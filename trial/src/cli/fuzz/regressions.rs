@@ -12,8 +12,8 @@ use crate::{
     cli::{
         Exit, Output,
         failures::{
-            list::{FOLDERS, is_failure, is_open, name_of},
-            occurs,
+            list::{FOLDERS, FailureList, is_failure, is_open, name_of},
+            occurs::{self, Rerun},
         },
         input,
     },
@@ -107,8 +107,8 @@ pub fn corpus(output: &mut Output) -> Result<Corpus, Exit> {
     Ok(Corpus::of(fixed.map(|once| once.scenario)))
 }
 
-/// Runs the past failures, in parallel.
-pub fn run(executor: &RunExecutor<'_>, all: Vec<PastFailure>) -> PastResults {
+/// Runs the past failures, in parallel. None of them fails because of another one that is open in `kept`.
+pub fn run(executor: &RunExecutor<'_>, all: Vec<PastFailure>, kept: &FailureList) -> PastResults {
     let waiting = Mutex::new(all.into_iter());
     let done = Mutex::new(PastResults::default());
     std::thread::scope(|scope| {
@@ -119,9 +119,9 @@ pub fn run(executor: &RunExecutor<'_>, all: Vec<PastFailure>) -> PastResults {
                     let next = waiting.lock().map(|mut all| all.next());
                     let Ok(Some(once)) = next else { return };
                     let (fixed, gone) = if once.open {
-                        (None, no_longer(executor, &mut worker, once))
+                        (None, no_longer(executor, &mut worker, once, kept))
                     } else {
-                        (repeated(executor, &mut worker, once), None)
+                        (repeated(executor, &mut worker, once, kept), None)
                     };
                     if let Ok(mut done) = done.lock() {
                         done.fixed.extend(fixed);
@@ -138,7 +138,12 @@ pub fn run(executor: &RunExecutor<'_>, all: Vec<PastFailure>) -> PastResults {
 }
 
 /// Runs a past failure that is fixed. `None` after an interruption.
-fn repeated(executor: &RunExecutor<'_>, worker: &mut WorkerSlot, once: PastFailure) -> Option<Regression> {
+fn repeated(
+    executor: &RunExecutor<'_>,
+    worker: &mut WorkerSlot,
+    once: PastFailure,
+    kept: &FailureList,
+) -> Option<Regression> {
     let name = if once.found { name_of(&once.file) } else { once.scenario.name.clone() };
     let scenario = if once.found { occurs::as_promise(&once.scenario) } else { once.scenario };
     let seed = scenario.seed.unwrap_or(Seed(1));
@@ -146,7 +151,13 @@ fn repeated(executor: &RunExecutor<'_>, worker: &mut WorkerSlot, once: PastFailu
     if !(executor.keeps_waiting)() {
         return None;
     }
+    let rerun = Rerun { name: &name, promise: &scenario, planted: executor.campaign.museum, kept };
     let (verdict, because) = match judged {
+        Ok((summary, noticed))
+            if summary.verdict == Verdict::Fail && rerun.shows_only_others(seed, noticed.clone()) =>
+        {
+            (Verdict::Pass, None)
+        }
         Ok((summary, _)) => {
             let headline = summary.violations.first().map(|broken| broken.headline.clone());
             (summary.verdict, summary.because.or(headline))
@@ -159,16 +170,26 @@ fn repeated(executor: &RunExecutor<'_>, worker: &mut WorkerSlot, once: PastFailu
 }
 
 /// Runs an open failure with so many seeds that it would occur. `None` if it does, or after an interruption.
-fn no_longer(executor: &RunExecutor<'_>, worker: &mut WorkerSlot, once: PastFailure) -> Option<GoneFailure> {
+fn no_longer(
+    executor: &RunExecutor<'_>,
+    worker: &mut WorkerSlot,
+    once: PastFailure,
+    kept: &FailureList,
+) -> Option<GoneFailure> {
     let seeds = occurs::enough_seeds(occurs::strength_of(&once.scenario)).min(MOST_SEEDS);
     let promise = occurs::as_promise(&once.scenario);
+    let name = name_of(&once.file);
+    let rerun = Rerun { name: &name, promise: &promise, planted: executor.campaign.museum, kept };
     let found = occurs::find(&promise, seeds, |seed| {
         let judged = executor.judge(worker, &promise, seed, JudgeEngine::Direct);
-        (executor.keeps_waiting)()
-            .then(|| judged.map_or(true, |(summary, _)| summary.verdict == Verdict::Fail))
+        (executor.keeps_waiting)().then(|| {
+            judged.map_or(true, |(summary, noticed)| {
+                summary.verdict == Verdict::Fail && !rerun.shows_only_others(seed, noticed)
+            })
+        })
     });
     let (None, seeds) = found? else { return None };
-    Some(GoneFailure { name: name_of(&once.file), seeds })
+    Some(GoneFailure { name, seeds })
 }
 
 #[cfg(test)]
