@@ -447,7 +447,7 @@ impl Coordinator {
         self.pending_offsets.committed_to(high_watermark);
         self.shard.committed_to(high_watermark.min(self.shard.appended().unwrap_or(high_watermark)));
         while let Some((id, then)) = self.shard.pop_ready() {
-            // A write that has timed out has had its result.
+            // A write that has timed out was reported as failed. Its commit is not reported.
             if let Some(write) = self.pending_writes.remove(&id) {
                 self.run_after_commit(then, write.caller, cx);
             }

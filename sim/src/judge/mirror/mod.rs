@@ -681,7 +681,7 @@ impl Cluster {
             partition.stopped(node, end);
         }
         self.quorum.stopped(node, end);
-        // The world reports a halt before the events of the step that halts. `Event::Halted` is the last of them.
+        // The world reports a halt before the events of the step that halts. So the role ends at `Event::Halted`.
         if !matches!(how, Stop::Halted(_)) || node.role() != NodeRole::Controller {
             self.quorum.forget_role(node);
         }

@@ -137,6 +137,28 @@ pub fn run(executor: &RunExecutor<'_>, all: Vec<PastFailure>, kept: &FailureList
     done
 }
 
+/// The verdict of one run of a past failure, and its reason. `None` after an interruption.
+fn judged(
+    executor: &RunExecutor<'_>,
+    worker: &mut WorkerSlot,
+    rerun: Rerun<'_>,
+    seed: Seed,
+) -> Option<(Verdict, Option<String>)> {
+    let judged = executor.judge(worker, rerun.promise, seed, JudgeEngine::Direct);
+    if !(executor.keeps_waiting)() {
+        return None;
+    }
+    let (summary, noticed) = match judged {
+        Ok(judged) => judged,
+        Err(why) => return Some((Verdict::Fail, Some(why))),
+    };
+    if summary.verdict == Verdict::Fail && rerun.shows_only_others(seed, noticed) {
+        return Some((Verdict::Pass, None));
+    }
+    let headline = summary.violations.first().map(|broken| broken.headline.clone());
+    Some((summary.verdict, summary.because.or(headline)))
+}
+
 /// Runs a past failure that is fixed. `None` after an interruption.
 fn repeated(
     executor: &RunExecutor<'_>,
@@ -147,23 +169,8 @@ fn repeated(
     let name = if once.found { name_of(&once.file) } else { once.scenario.name.clone() };
     let scenario = if once.found { occurs::as_promise(&once.scenario) } else { once.scenario };
     let seed = scenario.seed.unwrap_or(Seed(1));
-    let judged = executor.judge(worker, &scenario, seed, JudgeEngine::Direct);
-    if !(executor.keeps_waiting)() {
-        return None;
-    }
     let rerun = Rerun { name: &name, promise: &scenario, planted: executor.campaign.museum, kept };
-    let (verdict, because) = match judged {
-        Ok((summary, noticed))
-            if summary.verdict == Verdict::Fail && rerun.shows_only_others(seed, noticed.clone()) =>
-        {
-            (Verdict::Pass, None)
-        }
-        Ok((summary, _)) => {
-            let headline = summary.violations.first().map(|broken| broken.headline.clone());
-            (summary.verdict, summary.because.or(headline))
-        }
-        Err(why) => (Verdict::Fail, Some(why)),
-    };
+    let (verdict, because) = judged(executor, worker, rerun, seed)?;
     let because = because.filter(|_| verdict != Verdict::Pass);
     let file = once.file.shown().to_string();
     Some(Regression { name, file, verdict, because, was_fixed: once.found })
@@ -180,14 +187,8 @@ fn no_longer(
     let promise = occurs::as_promise(&once.scenario);
     let name = name_of(&once.file);
     let rerun = Rerun { name: &name, promise: &promise, planted: executor.campaign.museum, kept };
-    let found = occurs::find(&promise, seeds, |seed| {
-        let judged = executor.judge(worker, &promise, seed, JudgeEngine::Direct);
-        (executor.keeps_waiting)().then(|| {
-            judged.map_or(true, |(summary, noticed)| {
-                summary.verdict == Verdict::Fail && !rerun.shows_only_others(seed, noticed)
-            })
-        })
-    });
+    let found =
+        occurs::find(&promise, seeds, |seed| Some(judged(executor, worker, rerun, seed)?.0 == Verdict::Fail));
     let (None, seeds) = found? else { return None };
     Some(GoneFailure { name, seeds })
 }
