@@ -1,6 +1,6 @@
 //! The text that `trial run` and `trial replay` print before and after a run.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use trial_sim::judge::{
     counts::StoreTotal,
@@ -179,8 +179,8 @@ fn remark(text: &str) -> String {
 
 /// The scenario's faults that never began: the run does not show what they do.
 fn never_began(summary: &Summary, scenario: &Scenario) -> String {
-    let began = |fault: &&Fault| summary.faults.iter().any(|done| done.id == fault.id);
-    let missing: Vec<&Fault> = scenario.faults.iter().filter(|fault| !began(fault)).collect();
+    let began: BTreeSet<&String> = summary.faults.iter().map(|done| &done.id).collect();
+    let missing: Vec<&Fault> = scenario.faults.iter().filter(|fault| !began.contains(&fault.id)).collect();
     match &missing[..] {
         [] => String::new(),
         [fault] => remark(&format!("the fault `{}` ({}) never began", fault.id, trigger(fault))),

@@ -133,7 +133,7 @@ impl ModernGroup {
             GroupState::Empty
         } else if self.epoch() > self.assignment_epoch() {
             GroupState::Assigning
-        } else if self.members.keys().any(|member| !self.is_reconciled(member)) {
+        } else if !self.are_all_reconciled() {
             GroupState::Reconciling
         } else {
             GroupState::Stable
@@ -142,9 +142,19 @@ impl ModernGroup {
 
     /// Whether a member owns its whole target assignment.
     pub fn is_reconciled(&self, member: &MemberId) -> bool {
-        self.current.get(member).is_some_and(|current| {
-            current.state == MemberState::Stable && current.epoch == self.assignment_epoch()
+        self.current.get(member).is_some_and(|current| self.is_on_target(current))
+    }
+
+    /// The same for all members. Both maps have the same order, so one pass is enough.
+    fn are_all_reconciled(&self) -> bool {
+        let mut assignments = self.current.iter();
+        self.members.keys().all(|member| {
+            assignments.find(|(owner, _)| *owner == member).is_some_and(|(_, it)| self.is_on_target(it))
         })
+    }
+
+    fn is_on_target(&self, current: &CurrentAssignment) -> bool {
+        current.state == MemberState::Stable && current.epoch == self.assignment_epoch()
     }
 
     /// The member that owns a partition or has not confirmed its revocation yet.

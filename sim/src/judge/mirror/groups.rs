@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustc_hash::FxHashSet;
 use trial_model::{
     event::{Event, GroupState, MembershipEnd},
     time::Instant,
@@ -382,7 +383,8 @@ impl Groups {
         group.generation = *generation;
         group.members.clone_from(members);
         group.since = now;
-        group.standings.retain(|it| members.contains(&it.member));
+        let present: FxHashSet<&MemberId> = members.iter().collect();
+        group.standings.retain(|it| present.contains(&it.member));
         match state {
             GroupState::PreparingRebalance | GroupState::CompletingRebalance => group.standings.clear(),
             GroupState::Stable if group.is_modern() => {}
