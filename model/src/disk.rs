@@ -236,6 +236,9 @@ pub enum DiskOp {
     /// Removes the file. Succeeds even if it does not exist.
     Remove,
     /// Lists all files on a disk with their lengths, in order. Only the disk of the request's file name counts.
+    ///
+    /// It first syncs the root directory. The former process may have removed a file there, such as the marker of a clean
+    /// shutdown, and ended before its own sync. A power loss must not bring back what the listing did not show.
     List,
     /// Flushes the creations, renames and removals in the file's directory.
     SyncDir,

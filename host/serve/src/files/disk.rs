@@ -175,6 +175,7 @@ impl OpenFiles {
             }
             DiskOp::List => {
                 self.links.remove_broken();
+                self.sync_dir(Dir::Root)?;
                 self.list().map(DiskDone::Listed)
             }
             DiskOp::SyncDir => self.sync_dir(file.dir).map(|()| DiskDone::Flushed),

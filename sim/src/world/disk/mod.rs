@@ -313,7 +313,12 @@ impl Disk {
                 let read = self.files.read(file, at, len).ok_or(DiskError::NotFound)?;
                 return Ok(DiskDone::Read(self.rot_read(&name, read)));
             }
-            DiskOp::List => return Ok(DiskDone::Listed(self.files())),
+            DiskOp::List => {
+                if !self.is_lying() {
+                    self.files.sync_dir(Dir::Root);
+                }
+                return Ok(DiskDone::Listed(self.files()));
+            }
         }
         Ok(DiskDone::Written)
     }

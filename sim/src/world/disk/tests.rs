@@ -571,3 +571,21 @@ fn removed_files_free_their_memory() {
     let kept = bench.disk.files.inodes_in_memory();
     assert!(kept < 400, "{kept} of 2000 removed files are still held");
 }
+
+#[test]
+fn a_root_file_that_a_listing_has_not_shown_stays_away() {
+    let comes_back = |seed, lists: bool| {
+        let mut bench = Bench::seeded(seed);
+        bench.write(VOTES, "vote");
+        bench.flush(VOTES);
+        assert_eq!(bench.act(VOTES, DiskOp::SyncDir), Ok(DiskDone::Flushed));
+        assert_eq!(bench.act(VOTES, DiskOp::Remove), Ok(DiskDone::Written));
+        if lists {
+            assert_eq!(bench.act(VOTES, DiskOp::List), Ok(DiskDone::Listed(Vec::new())));
+        }
+        bench.disk.power_lost(bench.now);
+        !bench.disk.files().is_empty()
+    };
+    assert!((0..20).any(|seed| comes_back(seed, false)), "a removal alone is not durable");
+    assert!(!(0..20).any(|seed| comes_back(seed, true)));
+}
