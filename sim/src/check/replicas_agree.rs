@@ -77,14 +77,41 @@ impl Check for ReplicasAgree {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::{
+        event::{Event, LogDamages},
+        units::Offset,
+    };
+
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::{judge::testing::*, trace::world_event::Stop};
 
     #[test]
     fn a_log_that_diverged_below_its_high_watermark_is_reported() {
         let mut bench = Bench::of(INFO.name).begun();
         bench.replicated(0, 1, 7, &[2]).append(b(3), Follower, 0, 0, 9).hw(1, 1, 1, &[1, 2]).adopt(3, 1, 1);
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn only_records_that_a_replica_still_has_must_agree() {
+        for (start, fired) in [(0, 1), (1, 0)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.append(b(3), Follower, 0, 0, 9).stop(b(3), Stop::Crash).start(b(3));
+            let (start, end, damage) = (Offset(start), Offset(1), LogDamages::default());
+            let (partition, last_epoch, last_crc) = (P, None, None);
+            let recovered = Event::Recovered {
+                partition,
+                start,
+                end,
+                clean: false,
+                cut: 0,
+                damage,
+                last_epoch,
+                last_crc,
+            };
+            bench.say(b(3), recovered).replicated(0, 1, 7, &[2]).hw(1, 1, 1, &[1, 2]).adopt(3, 1, 1);
+            assert_eq!(bench.fired(), fired, "the log starts at {start}");
+        }
     }
 
     #[test]

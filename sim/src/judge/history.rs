@@ -171,6 +171,8 @@ pub struct History {
     topics: Vec<(TopicId, TopicName)>,
     /// Whether two topics have had the same name.
     renewed: bool,
+    /// When each client first learned of a partition, once two topics have had the same name.
+    learned: Lookup<(NodeId, TopicPartition), Instant>,
     /// Each consumer's positions, by the partition's index.
     positions: Lookup<NodeId, Vec<(u32, Position)>>,
     /// The texts in front of the numbers in values.
@@ -379,6 +381,11 @@ impl History {
                 let place = self.place(*partition);
                 self.position(node, place).next = Some(*to);
                 self.latest.place = place;
+            }
+            Event::MetadataLearned { partition, .. } => {
+                if self.renewed {
+                    self.learned.entry((node, *partition)).or_insert(now);
+                }
             }
             Event::ProducerEpochRaised { epoch, .. } if epoch.0 > 0 => self.raised.push((node, now)),
             Event::BatchRetried {

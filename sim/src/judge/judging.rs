@@ -444,10 +444,12 @@ fn is_clients(event: &Event) -> bool {
             | Event::TruncationDetected { .. }
             | Event::ProducerEpochRaised { .. }
             | Event::BatchRetried { .. }
+            | Event::MetadataLearned { .. }
             | Event::TransactionOpened { .. }
             | Event::TransactionEnding { .. }
             | Event::TransactionEnded { .. }
             | Event::RecordCounted { .. }
             | Event::TransactionFailed { .. }
+            | Event::TransactionCallTimedOut { .. }
     )
 }

@@ -80,6 +80,8 @@ pub struct SentTransactions {
     pub decided: Option<u32>,
     /// Producers that run and can send nothing more, because another producer has taken over their `transactional.id`.
     fenced: Vec<NodeId>,
+    /// Producers whose `initTransactions` has timed out before their first transaction.
+    slow_starters: Vec<NodeId>,
 }
 
 impl SentTransactions {
@@ -110,6 +112,11 @@ impl SentTransactions {
     /// Whether a producer can send nothing more, because another one has taken over its `transactional.id`.
     pub fn is_fenced(&self, node: NodeId) -> bool {
         self.fenced.contains(&node)
+    }
+
+    /// Whether a producer has waited so long for its first epoch that a request for it may still be on its way.
+    pub(super) fn has_started_slowly(&self, node: NodeId) -> bool {
+        self.slow_starters.contains(&node)
     }
 
     /// A process has ended.
@@ -156,6 +163,9 @@ impl SentTransactions {
                     asked: None,
                 });
                 return;
+            }
+            Event::TransactionCallTimedOut { nth: 0, .. } if !self.has_started_slowly(node) => {
+                return self.slow_starters.push(node);
             }
             Event::TransactionEnding { result: TransactionResult::Commit, .. } => {
                 TransactionOutcome::Committing

@@ -13,7 +13,7 @@ use crate::judge::{
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a producer asks twice for an epoch, and the first request comes when it already writes with the second answer",
-    then: "the coordinator takes it for another producer and aborts the transaction. The producer gets `PRODUCER_FENCED`, and stays silent",
+    then: "the coordinator takes it for another producer and aborts the transaction, if it knows of one. The producer gets `PRODUCER_FENCED`, and stays silent",
     ticket: "",
 };
 
@@ -29,6 +29,15 @@ impl Scene<'_> {
             })
     }
 
+    /// Whether the coordinator has given out another epoch after a slow producer had begun to work with its own.
+    pub(super) fn was_renewed_unasked(&self, producer: NodeId) -> bool {
+        let Some(known) = self.transactional_id_of(producer) else { return false };
+        let sent = &self.history.transactions;
+        known.state == TransactionState::Empty
+            && sent.has_started_slowly(producer)
+            && sent.all.iter().any(|it| it.node == producer && it.began < known.at)
+    }
+
     /// Whether a coordinator may be aborting an open transaction for such a request. By the old rules it raises the epoch
     /// in its memory at once, and reports the abort only when the record is committed.
     pub(crate) fn may_abort_unreported(&self, known: &CoordinatedTransaction) -> bool {
@@ -42,12 +51,12 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use trial_model::event::ReplicaRole::Leader;
+    use trial_model::event::{Event, ReplicaRole::Leader, TransactionCall::InitTransactions};
     use trial_model::protocol::{
         ErrorCode::ProducerFenced,
         transactions::{
             TransactionResult::Abort,
-            TransactionState::{Ongoing, PrepareAbort},
+            TransactionState::{Empty, Ongoing, PrepareAbort},
         },
     };
 
@@ -65,6 +74,27 @@ mod tests {
             fails_with(&mut bench, ProducerFenced);
             bench.phase(Phase::Settle).wait(1);
             assert_eq!(bench.unsettled().len(), unsettled, "it has asked first: {asks_first}");
+        }
+    }
+
+    #[test]
+    fn a_late_request_also_fences_it_before_its_coordinator_knows_of_a_transaction() {
+        for (is_slow, is_renewed, unsettled) in [(true, true, 0), (false, true, 1), (true, false, 1)] {
+            let mut bench = at_work(P1, WorkResult::Transaction);
+            if is_slow {
+                let (transactional_id, call) = (TXN.into(), InitTransactions);
+                bench.say(
+                    P1,
+                    Event::TransactionCallTimedOut { transactional_id, nth: 0, call, repeats: true },
+                );
+            }
+            bench.leads_transactions(1, 1).txn_state(1, 1, Empty, 7, 3).opens(P1, 1).wait(1);
+            if is_renewed {
+                bench.txn_state(1, 1, Empty, 7, 4);
+            }
+            fails_with(&mut bench, ProducerFenced);
+            bench.phase(Phase::Settle).wait(1);
+            assert_eq!(bench.unsettled().len(), unsettled, "slow: {is_slow}, renewed: {is_renewed}");
         }
     }
 

@@ -172,6 +172,7 @@ impl Scene<'_> {
                 || self.has_former_process(producer)
                 || self.has_timed_out_by_old_rules(producer)
                 || self.has_begun_late(producer)
-                || self.was_aborted_unasked(producer))
+                || self.was_aborted_unasked(producer)
+                || self.was_renewed_unasked(producer))
     }
 }

@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use trial_model::time::Instant;
+use trial_model::{
+    time::Instant,
+    units::{NodeId, Offset, TopicPartition},
+};
 
 use super::Excuse;
 use crate::judge::mirror::Cluster;
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "when the run ends, a replica still waits for the quota of replication, or an operator has just begun the next batch of moves",
+    happens: "when the run ends, a replica still waits for the quota of replication or copies what the quota has held back, or an operator has just begun the next batch of moves",
     then: "the replica stays out of sync until it has copied the log. The cluster does not settle, and its recovery is not judged",
     ticket: "KIP-73",
 };
@@ -19,6 +22,27 @@ const WINDOWS: Duration = Duration::from_secs(11);
 const COPY: Duration = Duration::from_secs(30);
 
 impl Cluster {
+    /// A replica waits for the quota of replication.
+    pub(in crate::judge) fn holds_back(&mut self, now: Instant, id: TopicPartition, reader: NodeId) {
+        self.replica_throttled = Some(now);
+        let leader = self.partition(id).and_then(|it| it.replica(it.truth.as_ref()?.leader?));
+        let end = leader.map_or(Offset::ZERO, |it| it.end);
+        self.held_back.insert((reader, id), end);
+    }
+
+    /// A replica appends a batch. Until it has the records that the quota has held back, the quota is why it lags.
+    pub(in crate::judge) fn copies_backlog(
+        &mut self,
+        now: Instant,
+        node: NodeId,
+        id: TopicPartition,
+        base: Offset,
+    ) {
+        if !self.held_back.is_empty() && self.held_back.get(&(node, id)).is_some_and(|end| base < *end) {
+            self.replica_throttled = Some(now);
+        }
+    }
+
     /// Whether a replica has waited for the quota of replication shortly before `at`, or has begun to move after the faults.
     pub(in crate::judge) fn has_slow_moves(&self, at: Instant) -> bool {
         self.replica_throttled.is_some_and(|last| at.since(last) < WINDOWS)
@@ -44,5 +68,17 @@ mod tests {
                 .fired()
         };
         assert_eq!((fired(1), fired(20)), (0, 1));
+    }
+
+    #[test]
+    fn it_may_also_lag_while_it_copies_what_was_held_back() {
+        let fired = |copied| {
+            let mut bench = Bench::of("isr_is_full").begun();
+            bench.shrink(1, 1, &[1, 2]).replicated(0, 1, 7, &[2]).phase(Phase::Settle);
+            bench.say(b(1), Event::ReplicaThrottled { partition: P, reader: b(3) });
+            bench.replicated(1, 1, 8, &[2]).wait(20).append(b(3), Follower, copied, 1, 7 + copied as u32);
+            bench.wait(1).finish().fired()
+        };
+        assert_eq!((fired(0), fired(1)), (0, 1));
     }
 }

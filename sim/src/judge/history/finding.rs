@@ -153,6 +153,9 @@ impl History {
     /// topic by name sends again to the new id. Records that were acknowledged or failed are not sent again. But before
     /// `transaction.version` 2 a transactional producer names only the topic, and does not know which one has acknowledged
     /// the record. And its first attempt may arrive at the new topic after the old one has acknowledged the second.
+    ///
+    /// Any producer may also try the new topic, learn of the old one again from a broker that lags, and get its
+    /// acknowledgement there.
     pub(super) fn find_in_namesakes(
         &mut self,
         id: TopicPartition,
@@ -165,6 +168,8 @@ impl History {
             let sent = &self.records[at as usize];
             let open = matches!(sent.outcome, SendOutcome::InFlight | SendOutcome::Unknown);
             let is_newer = topic < id.topic && sent.outcome == SendOutcome::Acked;
+            let has_tried = is_newer && self.learned.get(&(sent.node, id)).is_some_and(|at| *at < sent.told);
+            let open = open || has_tried;
             let open = open || (sent.transaction.is_some() && (sent.acked_at == Some(offset) || is_newer));
             (open && self.are_namesakes(id, self.partitions[sent.place as usize].id)).then_some(at)
         })?;

@@ -20,7 +20,7 @@ fn a_record_without_an_outcome_may_move_to_a_recreated_topic() {
         let (topic, name) = (id.topic, TopicName::from(name));
         history.apply(Instant(0), p1, &Event::TopicCreated { topic, name, at: Offset(1), active: true });
     }
-    for tag in 0..4 {
+    for tag in 0..5 {
         let sent = Event::RecordSent { tag: RecordTag(tag), partition: old, value: value(tag), timestamp };
         history.apply(Instant(1), p1, &sent);
     }
@@ -43,6 +43,14 @@ fn a_record_without_an_outcome_may_move_to_a_recreated_topic() {
     );
     assert_eq!(place_of(None, other, 3), None, "a record has no offset in a topic with another name");
     assert_eq!(place_of(None, old, 3), Some(old));
+    history.apply(Instant(4), p1, &Event::MetadataLearned { partition: new, leader: None, epoch });
+    history.apply(Instant(5), p1, &acked(4, old));
+    for (tag, is_found) in [(2, false), (4, true)] {
+        let read =
+            Event::Delivered { partition: new, offset: Offset(tag), epoch, value: value(tag), timestamp };
+        history.apply(Instant(6), c1, &read);
+        assert_eq!(history.latest.record.is_some(), is_found, "only the later record may have tried both");
+    }
 }
 
 #[test]

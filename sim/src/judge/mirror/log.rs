@@ -280,11 +280,13 @@ impl Replica {
         self.tail.get(at).filter(|entry| entry.base == base)
     }
 
-    /// Moves batches that the committed log contains from `tail` below `agreed`.
+    /// Moves batches that the committed log contains from `tail` below `agreed`. A batch before the log's start may differ,
+    /// because the replica no longer has it.
     pub(super) fn settle(&mut self, committed_log: &CommittedLog) {
         while let Some(first) = self.tail.front() {
             let differs = committed_log.compare(first) == Compared::Other;
-            if first.base >= committed_log.end || (differs && first.end > committed_log.need_agree_from()) {
+            let counts = first.end > committed_log.need_agree_from().max(self.start);
+            if first.base >= committed_log.end || (differs && counts) {
                 return;
             }
             if differs {

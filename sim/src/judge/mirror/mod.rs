@@ -99,8 +99,10 @@ pub struct Cluster {
     pub disturbed: Instant,
     /// The clients that brokers have throttled.
     pub throttled: ThrottledClients,
-    /// When a replica last waited for the quota of replication.
+    /// When a replica last waited for the quota of replication, or copied what the quota had held back.
     pub replica_throttled: Option<Instant>,
+    /// For each replica that has waited for that quota: where its leader's log ended then.
+    pub(in crate::judge) held_back: Lookup<(NodeId, TopicPartition), Offset>,
     /// When a reassignment last began after the chaos phase.
     pub moved_late: Option<Instant>,
     /// The ids of the active faults. One that ends a process is over at once.
@@ -118,6 +120,7 @@ impl Cluster {
         Cluster {
             throttled: ThrottledClients::default(),
             replica_throttled: None,
+            held_back: Lookup::default(),
             moved_late: None,
             brokers: vec![Broker::default(); most(&mut setup.brokers.iter().copied())],
             clients: vec![Process::default(); most(&mut setup.clients.iter().map(|client| client.node))],
@@ -328,6 +331,7 @@ impl Cluster {
                 }
             }
             Event::Appended { partition, base, .. } => {
+                self.copies_backlog(now, node, *partition, *base);
                 let partition = self.partition_mut(*partition);
                 // All records were deleted, and the log starts again with a batch that begins before the log's start
                 // (KAFKA-6975).
@@ -424,7 +428,7 @@ impl Cluster {
             | Event::BrokerUnfenced { .. }
             | Event::BrokerUnregistered { .. }
             | Event::BrokerLeaving { .. } => self.registration(now, node, event),
-            Event::ReplicaThrottled { .. } => self.replica_throttled = Some(now),
+            Event::ReplicaThrottled { partition, reader } => self.holds_back(now, *partition, *reader),
             Event::ClientThrottled { of, time } => self.throttled.note(of, now + *time),
             Event::ProducerIdsAllocated { at, .. }
             | Event::QuotaChanged { at, .. }
