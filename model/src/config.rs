@@ -222,6 +222,7 @@ config! {
         broker_heartbeat_interval_ms: Duration, "broker.heartbeat.interval.ms", ms(2_000), 1, INT, "how often a broker sends a heartbeat";
         broker_session_timeout_ms: Duration, "broker.session.timeout.ms", ms(9_000), 1, INT, "how long a broker without heartbeats counts as alive (only the controller's value has an effect)";
         initial_broker_registration_timeout_ms: Duration, "initial.broker.registration.timeout.ms", ms(60_000), 1, INT, "how long a broker tries to register before it gives up";
+        listeners_open_at_start: bool, "listeners.open.at.start", false, 0, 0, "whether a simulated broker that starts again accepts connections at once, as behind a proxy. Requests then wait until it serves them (Trial's own)";
         controlled_shutdown_enable: bool, "controlled.shutdown.enable", true, 0, 0, "whether a broker moves its leaderships away before it stops";
         zookeeper_session_timeout_ms: Duration, "zookeeper.session.timeout.ms", ms(18_000), 1, INT, "on ZooKeeper: how long a silent broker stays registered";
         controller_socket_timeout_ms: Duration, "controller.socket.timeout.ms", ms(30_000), 1, INT, "on ZooKeeper: how long the controller waits for a broker's response";

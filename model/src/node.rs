@@ -135,6 +135,14 @@ impl Node {
         self
     }
 
+    /// Whether the process has opened its port.
+    pub fn is_listening(&self) -> bool {
+        match self {
+            Node::Broker(broker) => broker.is_listening(),
+            _ => true,
+        }
+    }
+
     /// How many threads the configuration asks for. `None` for a client.
     pub fn thread_counts(&self) -> Option<ThreadCounts> {
         match self {

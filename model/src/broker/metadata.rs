@@ -63,6 +63,12 @@ pub(super) struct MetadataChanges {
 }
 
 impl Broker {
+    /// Whether the broker has opened its port. Under KRaft it first applies the metadata up to its own registration. Under
+    /// ZooKeeper the metadata comes through that port.
+    pub(crate) fn is_listening(&self) -> bool {
+        self.metadata.has_own_registration || self.zookeeper.is_some() || self.config.listeners_open_at_start
+    }
+
     /// Applies committed metadata, once all logs are loaded.
     pub(super) fn apply_committed_metadata(&mut self, now: Now, effects: &mut Effects) {
         if self.startup.is_some() || self.shutdown.is_some() || self.zookeeper.is_some() {

@@ -98,6 +98,7 @@ mod tests {
             "metadata.version",
             "controller.quorum.first.election.timeout.ms",
             "eligible.leader.replicas.enable",
+            "listeners.open.at.start",
             "log.cache.bytes",
             "log.cache.overhead.bytes",
             "metadata.log.cache.bytes",

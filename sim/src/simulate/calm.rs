@@ -20,7 +20,8 @@ pub(super) fn hiccups(scenario: &Scenario) -> BTreeSet<String> {
 }
 
 /// How long brokers may take to hand a partition over. `answers` is the time for some requests, one after the other.
-/// `None` if the scenario has troubles without any fault, or if a broker does not shut down in a controlled way.
+/// `None` if the scenario has troubles without any fault, if a broker does not shut down in a controlled way, or if
+/// requests wait for a broker that starts.
 pub(super) fn handover(scenario: &Scenario, answers: Duration) -> Option<Duration> {
     let topology = &scenario.topology;
     let network = &topology.network;
@@ -35,7 +36,7 @@ pub(super) fn handover(scenario: &Scenario, answers: Duration) -> Option<Duratio
     let mut longest = Duration::ZERO;
     for nth in 1..=topology.brokers {
         let config = broker_config(topology, NodeId::broker(nth));
-        if is_troubled || !config.controlled_shutdown_enable {
+        if is_troubled || !config.controlled_shutdown_enable || config.listeners_open_at_start {
             return None;
         }
         // A follower may ask the new leader before that leads.

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use trial_model::{command::NodeCommand, machine::Input, units::NodeId};
+use trial_model::{
+    command::NodeCommand,
+    machine::Input,
+    units::{NodeId, NodeRole},
+};
 
 use super::{
     Life, NodeIndex, World,
@@ -118,7 +122,12 @@ impl World {
         }
         slot.start(now);
         let node = slot.id;
-        self.network.process_started(now, node);
+        // Clients start together with a new cluster. Their first requests wait for it.
+        slot.is_port_closed = node.role() == NodeRole::Broker && slot.incarnation > 1;
+        match slot.is_port_closed {
+            true => self.network.process_starts(node),
+            false => self.network.process_started(now, node),
+        }
         self.instant.starts.push(index);
         self.instant.ready.push(index);
         self.say(WorldEvent::NodeStarted { node });

@@ -353,6 +353,10 @@ impl World {
             self.mirror_stepped(node);
         }
         let slot = &mut self.slots[index];
+        if slot.is_port_closed && node.is_listening() {
+            slot.is_port_closed = false;
+            self.network.process_started(self.now, slot.id);
+        }
         slot.nth += 1;
         self.steps += 1;
         slot.chain.step(self.now, &effects.events);

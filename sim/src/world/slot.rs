@@ -44,6 +44,8 @@ pub struct Slot {
     pub life: Life,
     /// How many processes the node has had.
     pub incarnation: u64,
+    /// Whether its process still refuses connections.
+    pub is_port_closed: bool,
     /// How many steps all its processes have taken.
     pub nth: u64,
     /// How long each step keeps the process busy. Zero unless a fault slows it down.
@@ -94,6 +96,7 @@ impl Slot {
             chain: Chain::default(),
             life: Life::Down,
             incarnation: 0,
+            is_port_closed: false,
             nth: 0,
             slow: Duration::ZERO,
             first_drift,

@@ -139,10 +139,18 @@ struct Machine {
 enum Power {
     /// A process runs and accepts connections.
     Running,
+    /// A process runs, but has not opened its port yet. Connections are refused.
+    Starting,
     /// The machine runs, but no process does. Connections are refused.
     Idle,
     /// The machine has no power. Nothing answers.
     Off,
+}
+
+impl Power {
+    fn has_process(self) -> bool {
+        matches!(self, Power::Running | Power::Starting)
+    }
 }
 
 impl Network {
@@ -205,7 +213,7 @@ impl Network {
             Outgoing::Mute { .. } => return,
         };
         let (me, peer) = (self.place(from), self.place(peer));
-        if self.machines[me].power != Power::Running {
+        if !self.machines[me].power.has_process() {
             return;
         }
         let (link, mut wire) = self.link(now, me, peer);
@@ -269,7 +277,7 @@ impl Network {
     /// connections and refuses new ones.
     pub fn process_stopped(&mut self, now: Instant, node: NodeId) {
         let me = self.place(node);
-        if self.machines[me].power != Power::Running {
+        if !self.machines[me].power.has_process() {
             return;
         }
         self.machines[me].power = Power::Idle;
@@ -291,6 +299,12 @@ impl Network {
     pub fn process_started(&mut self, _now: Instant, node: NodeId) {
         let me = self.place(node);
         self.machines[me].power = Power::Running;
+    }
+
+    /// A process has started. It can connect to others, but refuses connections until `process_started`.
+    pub(super) fn process_starts(&mut self, node: NodeId) {
+        let me = self.place(node);
+        self.machines[me].power = Power::Starting;
     }
 
     /// Begins a fault at `fault.since`, which must be now. It replaces a fault with the same id.
