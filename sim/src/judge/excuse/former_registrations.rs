@@ -40,7 +40,23 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::event::Event;
+
     use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn a_record_may_stay_unread_only_while_its_partition_waits_for_a_broker_that_is_shut_out() {
+        for (shut_out, leader, fired) in [(2, None, 0), (3, None, 1), (2, Some(1), 1)] {
+            let mut bench = Bench::of("acked_records_are_read").begun();
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).send(P1, 0).ack(P1, 0, 0);
+            bench.registered(shut_out, 70).receives_broker_epoch(shut_out).registered(shut_out, 60);
+            let (state, at) = (Box::new(bench.state(leader, 2, &[1, 2])), bench.next_record());
+            let (partition, from, unclean, active) = (P, None, false, true);
+            bench.say(c(1), Event::LeaderElected { partition, from, state, unclean, at, active });
+            let found = bench.phase(Phase::Audit).finish().fired();
+            assert_eq!(found, fired, "broker-{shut_out} is shut out, the leader is {leader:?}");
+        }
+    }
 
     /// A late registration of the former process replaces that of the current one. The current process does not
     /// register again, as in Kafka.

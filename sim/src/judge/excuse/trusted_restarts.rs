@@ -32,7 +32,24 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use trial_model::protocol::transactions::TransactionState::PrepareAbort;
+
+    use crate::{
+        judge::testing::*,
+        trace::world_event::{Phase, Stop},
+    };
+
+    #[test]
+    fn a_marker_may_wait_only_for_a_leader_that_has_lost_records() {
+        for (kept, unsettled) in [(0, 0), (1, 1)] {
+            let mut bench = Bench::on_zookeeper("no_hanging_transactions").begun();
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).leads_transactions(2, 1);
+            bench.stop(b(1), Stop::PowerLoss).join(1).recovered(1, kept, (kept > 0).then_some(7));
+            bench.receives_broker_epoch(1).leads(1, 1).txn_state(2, 1, PrepareAbort, 7, 4);
+            bench.phase(Phase::Settle).wait(60);
+            assert_eq!(bench.unsettled().len(), unsettled, "the leader has kept {kept} of 1 records");
+        }
+    }
 
     /// The leader loses a record, registers again, and writes another one in the same epoch.
     fn writes_offset_again(mut bench: Bench) -> u64 {

@@ -272,6 +272,16 @@ mod tests {
     }
 
     #[test]
+    fn a_member_may_commit_past_only_those_records_that_the_leader_has_lost() {
+        for (damaged, committed, fired) in [(1, 4, 0), (1, 5, 1), (2, 4, 1)] {
+            let mut bench = replicated("commits_follow_processing");
+            damage(&mut bench, damaged, Damage::FileMissing, 2, 4);
+            bench.processed(C1, 0, 2).commit_sent(C1, committed);
+            assert_eq!(bench.fired(), fired, "broker-{damaged} is damaged, @{committed} is committed");
+        }
+    }
+
+    #[test]
     fn only_a_leader_loses_records_by_damage() {
         let mut bench = replicated("no_skipped_records");
         damage(&mut bench, 2, Damage::FileMissing, 1, 3);
