@@ -14,8 +14,8 @@ use super::{Check, CheckInfo, ClientInfo, Finding, Found, Hears, Label, Name, Sc
 use crate::{
     judge::{
         excuse::{
-            ForgottenBatches, LateBatches, LateMarkers, LoweredVersion, RefusedBatches,
-            TransactionCoordinators,
+            ForgottenBatches, ForgottenVerifications, LateBatches, LateMarkers, LoweredVersion,
+            RefusedBatches, TransactionCoordinators,
         },
         mirror::{CoordinatedTransaction, Lookup},
         transactions::{SentTransaction, TransactionOutcome},
@@ -50,6 +50,7 @@ struct ProducersFailForAReason {
     late_batches: LateBatches,
     refused_batches: RefusedBatches,
     forgotten_batches: ForgottenBatches,
+    forgotten_verifications: ForgottenVerifications,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -81,6 +82,7 @@ impl Check for ProducersFailForAReason {
             EventKind::MarkerAppended,
             EventKind::BatchRetried,
             EventKind::Recovered,
+            EventKind::ReplicaStopped,
             EventKind::RecordFailed,
         ];
         Hears { before, ..Hears::default() }
@@ -105,6 +107,7 @@ impl Check for ProducersFailForAReason {
             Event::TransactionRulesChanged { .. } => self.lowered.hear(scene, event),
             Event::MarkerAppended { .. } => self.late_markers.hear(scene, event),
             Event::Recovered { .. } => self.forgotten_batches.hear(scene, event),
+            Event::ReplicaStopped { .. } => self.forgotten_verifications.hear(scene, event),
             Event::BatchRetried { .. } => {
                 self.late_batches.hear(scene, event);
                 self.refused_batches.hear(scene, event);
@@ -171,6 +174,7 @@ impl ProducersFailForAReason {
                 || self.late_batches.excuses(scene, held.since, latest, error)
                 || self.refused_batches.excuses(scene, latest, error)
                 || self.forgotten_batches.excuses(scene, &self.late_batches, latest, error)
+                || self.forgotten_verifications.excuses(scene, latest, error)
                 || self.lowered.excuses(latest)
         }) {
             return true;

@@ -44,6 +44,7 @@ impl Check for RecoveryKeepsFlushed {
     }
 
     fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
+        self.former_starts.world(event);
         // `recovery_keeps_undamaged` judges logs with a damage that is known exactly.
         if let WorldEvent::DiskDamaged { node, done: None, .. } = event {
             self.damaged.insert(*node);

@@ -254,6 +254,12 @@ impl Judge {
         // Liveness is judged only after the faults are over.
         let calm = self.cluster.phase.0 > Phase::Chaos;
         let liveness = self.checks.iter().filter(move |(info, _)| calm && info.kind == Kind::Liveness);
+        let is_excused = move |name| {
+            HELD_UP_BY_CLIENTS.contains(&name)
+                && !self.setup.demands(name)
+                && scene.has_partition_of_shut_out()
+        };
+        let liveness = liveness.filter(move |(info, _)| !is_excused(info.name));
         liveness.filter_map(move |(info, check)| Some((*info, check.unsettled(scene)?)))
     }
 

@@ -1,44 +1,69 @@
-//! A replica truncates its log below its start, and dies before it has saved the new start.
+//! The checkpoint of a replica has a log start behind the end of the log.
 
 use trial_model::{
-    event::Event,
-    units::{NodeId, Offset, TopicPartition},
+    disk::FileKind,
+    event::{BrokerState, Event},
+    units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
 use super::Excuse;
-use crate::judge::{mirror::Lookup, promise::Scene};
+use crate::{
+    judge::{mirror::Lookup, promise::Scene},
+    scenario::damage::Damage,
+    trace::world_event::WorldEvent,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "a replica truncates its log below its start, and dies before it has saved the new start",
-    then: "it finds the former start in its checkpoint, deletes its segments, and begins there with an empty log",
+    happens: "a replica truncates its log below its start, and dies before it has saved the new start. Or a bit flips in `log-start-offset-checkpoint`, which has no checksum",
+    then: "it finds a start behind its end in the checkpoint, deletes its segments, and begins there with an empty log",
     ticket: "",
 };
 
-/// The highest start that each replica has given up since it last recovered its log.
+/// The starts that checkpoints may have, although the logs do not.
 #[derive(Default)]
-pub(crate) struct FormerLogStarts(Lookup<(NodeId, TopicPartition), Offset>);
+pub(crate) struct FormerLogStarts {
+    /// The highest start that each replica has given up since it last recovered its log.
+    given_up: Lookup<(NodeId, TopicPartition), Offset>,
+    /// Brokers in whose checkpoint a bit has flipped since they last loaded their logs.
+    flipped: NodeSet,
+}
 
 impl FormerLogStarts {
+    /// Takes an event from outside.
+    pub(crate) fn world(&mut self, event: &WorldEvent) {
+        if let WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } = event
+            && (file.kind, done.damage) == (FileKind::LogStarts, Damage::ByteFlipped)
+        {
+            self.flipped.insert(*node);
+        }
+    }
+
     /// Takes an event before the mirror does. Kafka's `LogManager.truncateTo` saves only the recovery points.
     pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::BrokerStateChanged { state: BrokerState::Starting } = event {
+            self.flipped.remove(scene.node);
+        }
         let Event::Truncated { partition, to, .. } = *event else { return };
         let replica = scene.cluster.partition(partition).and_then(|it| it.replica(scene.node));
         if let Some(replica) = replica.filter(|it| to < it.start) {
-            let former = self.0.entry((scene.node, partition)).or_default();
+            let former = self.given_up.entry((scene.node, partition)).or_default();
             *former = replica.start.max(*former);
         }
     }
 
     /// Notes a recovery. Returns whether the log may be empty at `start`, behind the end that it had.
     pub(crate) fn recovers(&mut self, node: NodeId, partition: TopicPartition, start: Offset) -> bool {
-        self.0.remove(&(node, partition)).is_some_and(|former| start <= former)
+        self.given_up.remove(&(node, partition)).is_some_and(|former| start <= former)
+            || self.flipped.contains(node)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_model::disk::FileName;
+
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::{judge::testing::*, trace::world_event::Stop, world::disk::DamageDone};
 
     /// Broker 2 loses power and recovers an empty log.
     fn recovers_empty(bench: &mut Bench, at: u64) {
@@ -59,6 +84,28 @@ mod tests {
             bench.reset(2, 0, 5).truncate(2, 0, 0).append(b(2), Follower, 0, 1, 7).flushed(b(2), P, 1);
             recovers_empty(&mut bench, at);
             assert_eq!(bench.fired(), fired, "the log begins at {at}");
+        }
+    }
+
+    #[test]
+    fn a_flipped_bit_moves_the_start_only_in_its_own_checkpoint_and_only_once() {
+        use FileKind::{HighWatermarks, LogStarts};
+        for (kind, was_loaded, fired) in
+            [(LogStarts, false, 0), (LogStarts, true, 1), (HighWatermarks, false, 1)]
+        {
+            let mut bench = Bench::of("recovery_keeps_flushed").begun();
+            bench.append(b(2), Follower, 0, 1, 7).flushed(b(2), P, 1);
+            let done = Some(DamageDone { damage: Damage::ByteFlipped, records: None });
+            bench.world(WorldEvent::DiskDamaged {
+                node: b(2),
+                hit: Some((FileName::of_root(kind), 8)),
+                done,
+            });
+            if was_loaded {
+                bench.say(b(2), Event::BrokerStateChanged { state: BrokerState::Starting });
+            }
+            recovers_empty(&mut bench, 8);
+            assert_eq!(bench.fired(), fired, "{kind:?}, the logs were loaded since: {was_loaded}");
         }
     }
 

@@ -7,7 +7,7 @@ use crate::judge::{mirror::Broker, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a broker has started again, and a registration of its former process comes late",
-    then: "it replaces that of the present process, which stays fenced until it starts again",
+    then: "it replaces that of the present process, which stays fenced until it starts again. If a partition has no other leader, clients may wait as long",
     ticket: "",
 };
 
@@ -29,6 +29,12 @@ impl Broker {
 }
 
 impl Scene<'_> {
+    /// Whether any partition has no leader because a replica that could lead is shut out.
+    pub(in crate::judge) fn has_partition_of_shut_out(&self) -> bool {
+        self.cluster.brokers().any(|(_, broker)| broker.is_shut_out())
+            && self.cluster.partitions.iter().any(|it| !it.deleted && self.waits_for_shut_out(it.id))
+    }
+
     /// Whether a partition has no leader because a replica that could lead is shut out.
     pub(crate) fn waits_for_shut_out(&self, id: TopicPartition) -> bool {
         let is_out = |node| self.cluster.broker(node).is_some_and(Broker::is_shut_out);
@@ -43,6 +49,18 @@ mod tests {
     use trial_model::event::Event;
 
     use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn a_group_may_wait_only_while_a_partition_waits_for_a_broker_that_is_shut_out() {
+        for (leader, unsettled) in [(None, 0), (Some(1), 1)] {
+            let mut bench = Bench::of("groups_become_stable").begun();
+            bench.registered(2, 70).receives_broker_epoch(2).registered(2, 60);
+            let (state, at) = (Box::new(bench.state(leader, 2, &[1, 2])), bench.next_record());
+            bench.say(c(1), Event::PartitionChanged { partition: P, state, at, active: true });
+            bench.start(C1).phase(Phase::Settle);
+            assert_eq!(bench.unsettled().len(), unsettled, "the leader is {leader:?}");
+        }
+    }
 
     #[test]
     fn a_record_may_stay_unread_only_while_its_partition_waits_for_a_broker_that_is_shut_out() {

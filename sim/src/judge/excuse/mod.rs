@@ -13,6 +13,7 @@ mod expired_ids;
 mod expired_producers;
 mod fetched_records;
 mod forgotten_batches;
+mod forgotten_verifications;
 mod forgotten_deletions;
 mod forgotten_producers;
 mod former_epochs;
@@ -65,10 +66,10 @@ mod wall_clocks;
 pub(super) use self::late_metadata::takes_late_metadata;
 
 pub(crate) use self::{
-    forgotten_batches::ForgottenBatches, former_log_starts::FormerLogStarts, late_batches::LateBatches,
-    late_markers::LateMarkers, lowered_version::LoweredVersion, old_changelog_ends::OldChangelogEnds,
-    overtaken_batches::RefusedBatches, replaced_transaction_coordinators::TransactionCoordinators,
-    same_names::MovesByName,
+    forgotten_batches::ForgottenBatches, forgotten_verifications::ForgottenVerifications,
+    former_log_starts::FormerLogStarts, late_batches::LateBatches, late_markers::LateMarkers,
+    lowered_version::LoweredVersion, old_changelog_ends::OldChangelogEnds, overtaken_batches::RefusedBatches,
+    replaced_transaction_coordinators::TransactionCoordinators, same_names::MovesByName,
 };
 use std::fmt;
 
@@ -148,6 +149,7 @@ excuses! {
     late_identities
     late_markers
     late_batches
+    forgotten_verifications
     late_ends
     lost_places
     old_timeouts

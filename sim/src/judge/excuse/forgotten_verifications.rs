@@ -1,0 +1,70 @@
+//! A replica is moved away and back while a batch waits there for the coordinator.
+
+use trial_model::{
+    event::Event,
+    protocol::ErrorCode,
+    time::Instant,
+    units::{NodeId, TopicPartition},
+};
+
+use super::Excuse;
+use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    happens: "a leader asks the coordinator whether its partition belongs to a transaction. Before the answer comes, the replica is moved away and back, and leads again",
+    then: "the new log knows nothing of the question, and refuses the batch with `INVALID_TXN_STATE`. The transaction fails",
+    ticket: "KIP-890",
+};
+
+/// When each replica was last deleted.
+#[derive(Default)]
+pub(crate) struct ForgottenVerifications {
+    deleted: Lookup<(TopicPartition, NodeId), Instant>,
+}
+
+impl ForgottenVerifications {
+    /// A broker has stopped a replica.
+    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::ReplicaStopped { partition, deleted: true, .. } = event {
+            self.deleted.insert((*partition, scene.node), scene.at);
+        }
+    }
+
+    /// Whether the leader of a partition of this transaction has had another log when the transaction began.
+    ///
+    /// Kafka: `UnifiedLog.batchMissingRequiredVerification` looks for the guard of the request in the present log.
+    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction, error: ErrorCode) -> bool {
+        let has_forgotten = |partition| {
+            let leader = scene.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
+            let deleted = leader.and_then(|leader| self.deleted.get(&(partition, leader)));
+            deleted.is_some_and(|at| *at >= transaction.began)
+        };
+        error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(has_forgotten)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{
+        event::Event,
+        protocol::{
+            ErrorCode::{InvalidTxnState, ProducerFenced},
+            transactions::TransactionState::Ongoing,
+        },
+    };
+
+    use crate::judge::testing::*;
+
+    #[test]
+    fn only_a_leader_with_a_new_log_may_refuse_a_verified_batch() {
+        for (moved, error, fired) in
+            [(1, InvalidTxnState, 0), (2, InvalidTxnState, 1), (1, ProducerFenced, 1)]
+        {
+            let mut bench = Bench::of("producers_fail_for_a_reason").begun();
+            bench.txn_state(1, 1, Ongoing, 7, 4);
+            holds(&mut bench, 7, 4).opens(P1, 1).send(P1, 1).wait(1);
+            bench.say(b(moved), Event::ReplicaStopped { partition: P, deleted: true });
+            assert_eq!(fails_with(&mut bench, error), fired, "broker-{moved} has a new log, {error}");
+        }
+    }
+}
