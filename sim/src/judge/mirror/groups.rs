@@ -339,7 +339,10 @@ impl Groups {
                 self.left.retain(|it| *it != node);
                 // In a modern group, members learn only what the coordinator has committed to its log.
                 if let Some(known) = self.group_mut(group).filter(|known| known.is_modern()) {
-                    known.settled = known.settled.max(*generation);
+                    // A late response may still name an epoch of a deleted group with this name.
+                    if *generation <= known.generation || known.assigned_before_deletion.is_empty() {
+                        known.settled = known.settled.max(*generation);
+                    }
                     if !known.written.contains(member) {
                         known.written.push(member.clone());
                     }

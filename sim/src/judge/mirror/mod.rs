@@ -389,12 +389,14 @@ impl Cluster {
                 });
                 self.note_transactions(now, *id);
             }
-            Event::LeaderStarted { partition, epoch, log_end, high_watermark, .. } => {
+            Event::LeaderStarted { partition: id, epoch, log_end, high_watermark, .. } => {
                 let by = Leadership { at: now, node, epoch: *epoch, log_end: *log_end };
-                let partition = self.partition_mut(*partition);
+                let partition = self.partition_mut(*id);
                 partition.begins(node, *log_end);
                 partition.leader_started(by, *high_watermark);
                 partition.transactions.cut(partition.committed_log.end);
+                // Its high watermark may commit batches again that an unclean leader had lost.
+                self.note_transactions(now, *id);
             }
             Event::FollowerStarted { partition, epoch, log_end, .. } => {
                 let partition = self.partition_mut(*partition);

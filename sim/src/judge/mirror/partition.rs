@@ -308,7 +308,9 @@ impl Partition {
     /// The replicas that lost committed records on their disks and have not caught up since.
     pub fn lossy(&self) -> LossyReplicas {
         let lossy = || self.replicas.iter().filter(|replica| replica.lossy);
-        let mut in_sync = self.truth.iter().flat_map(|state| state.isr.iter()).peekable();
+        // An operator may switch eligible leader replicas on after the loss. The last member of the ISR may then be one.
+        let last = self.truth.iter().map(|state| if state.isr.is_empty() { &state.elr } else { &state.isr });
+        let mut in_sync = last.flat_map(|nodes| nodes.iter()).peekable();
         LossyReplicas {
             replicas: lossy().count(),
             deceived: lossy().filter(|replica| replica.deceived).count(),
