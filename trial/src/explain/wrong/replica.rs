@@ -188,7 +188,8 @@ impl Memory {
         let other = replica
             .departs(&partition.committed_log)
             .or_else(|| parted(partition.replica(led.node)?, replica, partition.committed_log.cleaned))
-            .filter(|other| other.end <= base)?;
+            // Below a leader that has kept its epoch after a loss, no follower can notice the difference.
+            .filter(|other| other.end <= base && !partition.trusts_restarted)?;
         // A follower of an older epoch may still truncate.
         if replica.epoch != led.epoch || led.node == scene.node || partition.deleted {
             return None;
@@ -296,7 +297,8 @@ impl Memory {
             let other = replica
                 .departs(&partition.committed_log)
                 .or_else(|| parted(partition.replica(scene.node)?, replica, partition.committed_log.cleaned))
-                .filter(|first| first.end <= to);
+                // A leader that has kept its epoch after a loss cannot tell the new records from the lost ones.
+                .filter(|first| first.end <= to && !partition.trusts_restarted);
             if !replica.open || replica.opaque || moved_on || !(short || other.is_some()) {
                 continue;
             }
@@ -481,7 +483,7 @@ fn propose(scene: &Scene<'_>, id: TopicPartition, epoch: LeaderEpoch, more: &Nod
             continue;
         }
         let short = replica.end < led.log_end;
-        let parts = replica.parts(&partition.committed_log);
+        let parts = replica.parts(&partition.committed_log) && !partition.trusts_restarted;
         if !short && !parts {
             continue;
         }
