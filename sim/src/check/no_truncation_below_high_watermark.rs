@@ -161,7 +161,7 @@ mod tests {
     use trial_model::{
         disk::{FileKind, FileName},
         event::{Event, QuorumRole, TruncateReason},
-        units::{LeaderEpoch, Offset, TopicPartition},
+        units::{Offset, TopicPartition},
     };
 
     use super::INFO;
@@ -276,19 +276,7 @@ mod tests {
         for (start, fired) in [(1, 0), (0, 1)] {
             let mut bench = Bench::of(INFO.name).begun();
             bench.append(b(1), Leader, 0, 1, 7).append(b(1), Leader, 1, 1, 8).crash(b(1)).start(b(1));
-            let (partition, start, end) = (P, Offset(start), Offset(2));
-            let (last_epoch, last_crc, damage) = (Some(LeaderEpoch(1)), Some(8), Default::default());
-            let recovered = Event::Recovered {
-                partition,
-                start,
-                end,
-                clean: false,
-                cut: 0,
-                damage,
-                last_epoch,
-                last_crc,
-            };
-            bench.say(b(1), recovered).truncate(1, 0, 1);
+            bench.recovered_from(1, start, 2, Some(8)).truncate(1, 0, 1);
             assert_eq!(bench.fired(), fired, "the log starts at {start}");
         }
     }

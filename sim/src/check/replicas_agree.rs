@@ -77,11 +77,6 @@ impl Check for ReplicasAgree {
 
 #[cfg(test)]
 mod tests {
-    use trial_model::{
-        event::{Event, LogDamages},
-        units::Offset,
-    };
-
     use super::INFO;
     use crate::{judge::testing::*, trace::world_event::Stop};
 
@@ -97,19 +92,11 @@ mod tests {
         for (start, fired) in [(0, 1), (1, 0)] {
             let mut bench = Bench::of(INFO.name).begun();
             bench.append(b(3), Follower, 0, 0, 9).stop(b(3), Stop::Crash).start(b(3));
-            let (start, end, damage) = (Offset(start), Offset(1), LogDamages::default());
-            let (partition, last_epoch, last_crc) = (P, None, None);
-            let recovered = Event::Recovered {
-                partition,
-                start,
-                end,
-                clean: false,
-                cut: 0,
-                damage,
-                last_epoch,
-                last_crc,
-            };
-            bench.say(b(3), recovered).replicated(0, 1, 7, &[2]).hw(1, 1, 1, &[1, 2]).adopt(3, 1, 1);
+            bench
+                .recovered_from(3, start, 1, None)
+                .replicated(0, 1, 7, &[2])
+                .hw(1, 1, 1, &[1, 2])
+                .adopt(3, 1, 1);
             assert_eq!(bench.fired(), fired, "the log starts at {start}");
         }
     }

@@ -587,7 +587,12 @@ impl Bench {
 
     /// Broker `nth` recovers its log up to `end`; the last batch is of epoch 1.
     pub fn recovered(&mut self, nth: u32, end: u64, last_crc: Option<u32>) -> &mut Self {
-        let (start, end, last_epoch) = (Offset::ZERO, Offset(end), last_crc.map(|_| LeaderEpoch(1)));
+        self.recovered_from(nth, 0, end, last_crc)
+    }
+
+    /// The same for a log that begins at `start`.
+    pub fn recovered_from(&mut self, nth: u32, start: u64, end: u64, last_crc: Option<u32>) -> &mut Self {
+        let (start, end, last_epoch) = (Offset(start), Offset(end), last_crc.map(|_| LeaderEpoch(1)));
         self.say(
             b(nth),
             Event::Recovered {

@@ -125,7 +125,7 @@ impl World {
         // Clients start together with a new cluster. Their first requests wait for it.
         slot.is_port_closed = node.role() == NodeRole::Broker && slot.incarnation > 1;
         match slot.is_port_closed {
-            true => self.network.process_starts(node),
+            true => self.network.process_started_with_closed_port(node),
             false => self.network.process_started(now, node),
         }
         self.instant.starts.push(index);

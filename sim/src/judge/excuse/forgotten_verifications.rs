@@ -12,7 +12,7 @@ use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a leader asks the coordinator whether its partition belongs to a transaction. Before the answer comes, the replica is moved away and back, and leads again",
-    then: "the new log knows nothing of the question, and refuses the batch with `INVALID_TXN_STATE`. The transaction fails",
+    then: "the new log has no verification state, so the leader refuses the batch with `INVALID_TXN_STATE`. The transaction fails",
     ticket: "KIP-890",
 };
 

@@ -19,7 +19,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
 };
 
-/// The starts that checkpoints may have, although the logs do not.
+/// Why the checkpoint of a broker may have a wrong log start.
 #[derive(Default)]
 pub(crate) struct FormerLogStarts {
     /// The highest start that each replica has given up since it last recovered its log.
@@ -67,14 +67,7 @@ mod tests {
 
     /// Broker 2 loses power and recovers an empty log.
     fn recovers_empty(bench: &mut Bench, at: u64) {
-        bench.stop(b(2), Stop::PowerLoss).start(b(2));
-        let (start, end, damage, last_epoch, last_crc) =
-            (Offset(at), Offset(at), Default::default(), None, None);
-        let clean = false;
-        bench.say(
-            b(2),
-            Event::Recovered { partition: P, start, end, clean, cut: 0, damage, last_epoch, last_crc },
-        );
+        bench.stop(b(2), Stop::PowerLoss).start(b(2)).recovered_from(2, at, at, None);
     }
 
     #[test]

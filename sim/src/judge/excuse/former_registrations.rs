@@ -7,7 +7,7 @@ use crate::judge::{mirror::Broker, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a broker has started again, and a registration of its former process comes late",
-    then: "it replaces that of the present process, which stays fenced until it starts again. If a partition has no other leader, clients may wait as long",
+    then: "it replaces that of the present process, which stays fenced until it starts again. If a partition has no leader without that broker, no client's progress is judged",
     ticket: "",
 };
 

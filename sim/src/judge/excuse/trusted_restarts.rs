@@ -1,9 +1,15 @@
 //! On ZooKeeper, a broker that has lost records in a restart is taken for the broker that it was.
 
-use trial_model::units::{NodeId, TopicPartition};
+use trial_model::{
+    event::Event,
+    units::{NodeId, NodeSet, TopicPartition},
+};
 
 use super::Excuse;
-use crate::judge::{mirror::Partition, promise::Scene};
+use crate::judge::{
+    mirror::{Cluster, Partition},
+    promise::Scene,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "with ZooKeeper, a broker loses records in a restart and stays in the ISR: there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart",
@@ -11,11 +17,26 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "KIP-903, KIP-966",
 };
 
+impl Cluster {
+    /// After an event in a cluster on ZooKeeper: the partitions that now count on a broker which has lost records.
+    pub(in crate::judge) fn newly_trusting(&mut self, node: NodeId, event: &Event) -> Vec<TopicPartition> {
+        let (brokers, only): (NodeSet, _) = match event {
+            Event::BrokerUnfenced { broker, .. } => ([*broker].into_iter().collect(), None),
+            Event::BrokerEpochReceived { .. } => ([node].into_iter().collect(), None),
+            Event::IsrExpanded { partition, state, from, .. } => (state.isr.minus(from), Some(*partition)),
+            _ => return Vec::new(),
+        };
+        let serving: NodeSet = brokers.iter().filter(|broker| self.serves(*broker)).collect();
+        let partitions = self.partitions.iter_mut().filter(|it| only.is_none_or(|id| id == it.id));
+        partitions.filter_map(|it| serving.iter().any(|broker| it.trusts(broker)).then_some(it.id)).collect()
+    }
+}
+
 impl Partition {
     /// A broker on ZooKeeper serves. Returns whether it is the first of this partition to be trusted without reason.
     ///
     /// The last member of an ISR stays in it in any case. If it has lost its leadership, `lost_replicas.rs` applies.
-    pub(in crate::judge) fn trusts(&mut self, node: NodeId) -> bool {
+    fn trusts(&mut self, node: NodeId) -> bool {
         let (Some(state), Some(replica)) = (&self.truth, self.replica(node)) else { return false };
         let has_lost = replica.lossy || replica.lost_to.is_some_and(|to| to > replica.end);
         let counts = state.isr.contains(node) && (state.isr.len() > 1 || state.leader == Some(node));

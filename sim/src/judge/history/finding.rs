@@ -169,9 +169,10 @@ impl History {
             let open = matches!(sent.outcome, SendOutcome::InFlight | SendOutcome::Unknown);
             let is_newer = topic < id.topic && sent.outcome == SendOutcome::Acked;
             let has_tried = is_newer && self.learned.get(&(sent.node, id)).is_some_and(|at| *at < sent.told);
-            let open = open || has_tried;
-            let open = open || (sent.transaction.is_some() && (sent.acked_at == Some(offset) || is_newer));
-            (open && self.are_namesakes(id, self.partitions[sent.place as usize].id)).then_some(at)
+            let by_name = sent.transaction.is_some() && (sent.acked_at == Some(offset) || is_newer);
+            ((open || has_tried || by_name)
+                && self.are_namesakes(id, self.partitions[sent.place as usize].id))
+            .then_some(at)
         })?;
         let sent = &mut self.records[at as usize];
         if sent.outcome == SendOutcome::Acked && sent.acked_at != Some(offset) {

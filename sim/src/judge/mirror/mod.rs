@@ -37,7 +37,7 @@ use trial_model::{
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
     protocol::{ErrorCode, features::TRANSACTION_VERSION},
     time::Instant,
-    units::{LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
+    units::{LeaderEpoch, NodeId, NodeRole, Offset, TopicId, TopicPartition},
 };
 
 pub use self::{
@@ -395,7 +395,7 @@ impl Cluster {
                 partition.begins(node, *log_end);
                 partition.leader_started(by, *high_watermark);
                 partition.transactions.cut(partition.committed_log.end);
-                // Its high watermark may commit batches again that an unclean leader had lost.
+                // The new leader's high watermark may commit markers again that an unclean election had lost.
                 self.note_transactions(now, *id);
             }
             Event::FollowerStarted { partition, epoch, log_end, .. } => {
@@ -537,19 +537,6 @@ impl Cluster {
             }
             _ => {}
         }
-    }
-
-    /// After an event in a cluster on ZooKeeper: the partitions that now count on a broker which has lost records.
-    pub(super) fn newly_trusting(&mut self, node: NodeId, event: &Event) -> Vec<TopicPartition> {
-        let (brokers, only): (NodeSet, _) = match event {
-            Event::BrokerUnfenced { broker, .. } => ([*broker].into_iter().collect(), None),
-            Event::BrokerEpochReceived { .. } => ([node].into_iter().collect(), None),
-            Event::IsrExpanded { partition, state, from, .. } => (state.isr.minus(from), Some(*partition)),
-            _ => return Vec::new(),
-        };
-        let serving: NodeSet = brokers.iter().filter(|broker| self.serves(*broker)).collect();
-        let partitions = self.partitions.iter_mut().filter(|it| only.is_none_or(|id| id == it.id));
-        partitions.filter_map(|it| serving.iter().any(|broker| it.trusts(broker)).then_some(it.id)).collect()
     }
 
     /// The high watermark of a partition has moved. Most clusters have no transactions.

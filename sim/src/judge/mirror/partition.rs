@@ -308,7 +308,7 @@ impl Partition {
     /// The replicas that lost committed records on their disks and have not caught up since.
     pub fn lossy(&self) -> LossyReplicas {
         let lossy = || self.replicas.iter().filter(|replica| replica.lossy);
-        // An operator may switch eligible leader replicas on after the loss. The last member of the ISR may then be one.
+        // An operator may enable the ELR after the loss. The ISR's last member may then move to the ELR.
         let last = self.truth.iter().map(|state| if state.isr.is_empty() { &state.elr } else { &state.isr });
         let mut in_sync = last.flat_map(|nodes| nodes.iter()).peekable();
         LossyReplicas {

@@ -302,7 +302,7 @@ impl Network {
     }
 
     /// A process has started. It can connect to others, but refuses connections until `process_started`.
-    pub(super) fn process_starts(&mut self, node: NodeId) {
+    pub(super) fn process_started_with_closed_port(&mut self, node: NodeId) {
         let me = self.place(node);
         self.machines[me].power = Power::Starting;
     }

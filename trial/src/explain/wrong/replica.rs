@@ -185,11 +185,7 @@ impl Memory {
         let partition = scene.cluster.partition(id)?;
         let replica = partition.replica(scene.node)?;
         let led = partition.leaderships.last()?;
-        let other = replica
-            .departs(&partition.committed_log)
-            .or_else(|| parted(partition.replica(led.node)?, replica, partition.committed_log.cleaned))
-            // Below a leader that has kept its epoch after a loss, no follower can notice the difference.
-            .filter(|other| other.end <= base && !partition.trusts_restarted)?;
+        let other = diverged(partition, replica, Some(led.node)).filter(|other| other.end <= base)?;
         // A follower of an older epoch may still truncate.
         if replica.epoch != led.epoch || led.node == scene.node || partition.deleted {
             return None;
@@ -294,11 +290,7 @@ impl Memory {
             // The mirror's committed_log does not yet have the records that this event commits. So the member's log is also
             // compared with the leader's own log.
             let short = replica.end < to;
-            let other = replica
-                .departs(&partition.committed_log)
-                .or_else(|| parted(partition.replica(scene.node)?, replica, partition.committed_log.cleaned))
-                // A leader that has kept its epoch after a loss cannot tell the new records from the lost ones.
-                .filter(|first| first.end <= to && !partition.trusts_restarted);
+            let other = diverged(partition, replica, Some(scene.node)).filter(|first| first.end <= to);
             if !replica.open || replica.opaque || moved_on || !(short || other.is_some()) {
                 continue;
             }
@@ -399,6 +391,19 @@ impl Memory {
     }
 }
 
+/// The first batch of a replica that differs from the committed log, or from the log of `leader`.
+///
+/// On ZooKeeper a leader may lose records and keep its leader epoch. No broker can notice a difference then, so none counts.
+fn diverged<'a>(
+    partition: &'a Partition,
+    replica: &'a Replica,
+    leader: Option<NodeId>,
+) -> Option<&'a LoggedBatch> {
+    let committed = &partition.committed_log;
+    let from_leader = || parted(partition.replica(leader?)?, replica, committed.cleaned);
+    replica.departs(committed).or_else(from_leader).filter(|_| !partition.trusts_restarted)
+}
+
 /// The first batch of `other` for which `one` has a different batch at the same offset, as far as both are known.
 /// Batches before `cleaned` are left out: compaction may have changed them.
 fn parted<'a>(one: &Replica, other: &'a Replica, cleaned: Offset) -> Option<&'a LoggedBatch> {
@@ -483,7 +488,7 @@ fn propose(scene: &Scene<'_>, id: TopicPartition, epoch: LeaderEpoch, more: &Nod
             continue;
         }
         let short = replica.end < led.log_end;
-        let parts = replica.parts(&partition.committed_log) && !partition.trusts_restarted;
+        let parts = diverged(partition, replica, None).is_some();
         if !short && !parts {
             continue;
         }
