@@ -39,7 +39,8 @@ pub(super) struct Memory {
 
 impl Memory {
     pub(super) fn world(&mut self, event: &WorldEvent) {
-        if let WorldEvent::NodeStopped { node, .. } = event {
+        // The last step of a process comes after its end.
+        if let WorldEvent::NodeStarted { node } = event {
             self.elected.remove(node);
             self.candidates.remove(node);
         }

@@ -166,6 +166,7 @@ impl Memory {
                     .take(5)
                     .find(|held| held.stamp == stamp)
             })
+            && !scene.cluster.partition(id).is_some_and(|it| scene.judged.may_have_expired_in(it))
         {
             return scene.wrong(
                 Mistake::AppendedTwice,
