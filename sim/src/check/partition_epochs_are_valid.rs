@@ -84,8 +84,7 @@ fn wrong(group: &ModernGroup, image: &Image) -> Option<(String, Option<TopicPart
         return Some(("the target assignment is newer than the group's epoch".into(), None));
     }
     let (mut owners, mut targets) = (BTreeMap::new(), BTreeMap::new());
-    for (member, wants) in group.members() {
-        let current = group.current(member);
+    for (member, wants, current, target) in group.assignments() {
         if current.epoch > group.assignment_epoch() {
             return Some((
                 format!("{member} is in epoch {}, which has no assignment yet", current.epoch),
@@ -104,7 +103,7 @@ fn wrong(group: &ModernGroup, image: &Image) -> Option<(String, Option<TopicPart
             }
         }
         let subscribed = std::cell::LazyCell::new(|| wants.ids_in(group.resolved(), image));
-        for at in group.target(member) {
+        for at in target.iter().copied() {
             if let Some(other) = targets.insert(at, member) {
                 return Some((twice("is to be assigned to", other, member), Some(at)));
             }

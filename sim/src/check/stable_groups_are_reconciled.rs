@@ -67,8 +67,7 @@ fn wrong(group: &ModernGroup, image: &Image) -> Option<(String, Option<TopicPart
         GroupState::Stable => {}
         _ => return None,
     }
-    for (member, wants) in group.members() {
-        let (current, target) = (group.current(member), group.target(member));
+    for (member, wants, current, target) in group.assignments() {
         if current.epoch != group.epoch() {
             return Some((format!("{member} is still in epoch {}", current.epoch), None));
         }
@@ -82,7 +81,7 @@ fn wrong(group: &ModernGroup, image: &Image) -> Option<(String, Option<TopicPart
             ));
         }
         // Partitions of topics that were deleted or that the member no longer subscribes to need not be assigned.
-        let wanted = wants.ids_in(group.resolved(), image);
+        let wanted = std::cell::LazyCell::new(|| wants.ids_in(group.resolved(), image));
         let missing = target.iter().filter(|at| wanted.contains(&at.topic));
         if let Some(at) = missing.into_iter().find(|at| !current.assigned.contains_key(at)) {
             return Some((format!("{member} does not own a partition of its target assignment"), Some(*at)));

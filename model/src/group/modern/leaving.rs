@@ -240,12 +240,13 @@ impl Coordinator {
             }
         }
         let Some(group) = self.shard.state().and_then(|state| state.consumer(id)) else { return };
-        let stands = (group.state(), group.epoch(), group.members.keys().cloned().collect::<Vec<_>>());
-        if self.reported.get(id) == Some(&stands) {
+        let (state, generation, members) = (group.state(), group.epoch(), group.members.keys());
+        let reported = self.reported.get(id).filter(|it| (it.0, it.1) == (state, generation));
+        if reported.is_some_and(|it| members.eq(&it.2)) {
             return;
         }
-        self.reported.insert(id.clone(), stands.clone());
-        let (state, generation, members) = stands;
+        let members: Vec<MemberId> = group.members.keys().cloned().collect();
+        self.reported.insert(id.clone(), (state, generation, members.clone()));
         cx.events.push(Event::GroupStateChanged {
             group: id.clone(),
             partition: self.partition,

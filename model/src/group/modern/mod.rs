@@ -32,7 +32,7 @@ mod describing;
 #[cfg(test)]
 mod tests;
 
-use alloc::vec::Vec;
+use alloc::{borrow::Cow, vec::Vec};
 use core::time::Duration;
 
 use self::assigning::ServerAssignor;
@@ -117,6 +117,16 @@ impl ModernGroup {
         self.target.get(member).cloned().unwrap_or_default()
     }
 
+    /// Each member with its subscription, its current assignment and its target assignment, in one pass.
+    pub fn assignments(
+        &self,
+    ) -> impl Iterator<
+        Item = (&MemberId, &Subscription, Cow<'_, CurrentAssignment>, Cow<'_, FlatSet<TopicPartition>>),
+    > {
+        let (mut current, mut target) = (in_order(&self.current), in_order(&self.target));
+        self.members.iter().map(move |(member, wants)| (member, wants, current(member), target(member)))
+    }
+
     /// The regular expressions of the members, with the topics that matched when they were last resolved.
     pub fn resolved(&self) -> &ResolvedPatterns {
         &self.resolved
@@ -175,8 +185,13 @@ impl ModernGroup {
     }
 
     /// The existing topics that any member is subscribed to.
-    pub fn topics(&self, metadata: &Image) -> FlatSet<TopicName> {
-        self.members.values().flat_map(|member| member.topics_in(&self.resolved, metadata)).collect()
+    pub fn topics<'a>(&'a self, metadata: &Image) -> FlatSet<TopicName> {
+        // Most members have the subscription of the member before them.
+        let mut last = None;
+        let differs = |it: &&'a Subscription| {
+            last.replace((&it.topics, &it.pattern)) != Some((&it.topics, &it.pattern))
+        };
+        self.members.values().filter(differs).flat_map(|it| it.topics_in(&self.resolved, metadata)).collect()
     }
 
     /// The assignor that most members ask for. `None` if no member asks for one.
@@ -291,6 +306,24 @@ impl ModernGroup {
             records.push(GroupRecord::Epoch { group: of(), value: None });
         }
         records
+    }
+}
+
+/// Looks up members that are asked for in ascending order. A member without an entry gets the default.
+fn in_order<'a, T: Clone + Default>(all: &'a FlatMap<MemberId, T>) -> impl FnMut(&MemberId) -> Cow<'a, T> {
+    let mut rest = all.iter().peekable();
+    move |member| {
+        while let Some((next, value)) = rest.peek().copied() {
+            let order = next.cmp(member);
+            if order.is_gt() {
+                break;
+            }
+            rest.next();
+            if order.is_eq() {
+                return Cow::Borrowed(value);
+            }
+        }
+        Cow::Owned(T::default())
     }
 }
 

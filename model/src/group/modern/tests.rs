@@ -601,3 +601,20 @@ fn only_an_empty_group_can_be_deleted() {
     bench.moves();
     assert_eq!(bench.coordinator.committed(), &crate::group::image::Groups::default());
 }
+
+#[test]
+fn one_pass_gives_each_member_its_own_assignments() {
+    let share = |nth| FlatSet::from_iter([TopicPartition::new(ORDERS, nth)]);
+    let at = |epoch| CurrentAssignment { epoch, ..CurrentAssignment::default() };
+    // Some members lack an assignment, and some assignments have outlived their member.
+    let group = ModernGroup {
+        members: [1, 3, 4, 7].into_iter().map(|nth| (id(nth), Subscription::default())).collect(),
+        current: [0, 3, 5, 6, 7].into_iter().map(|nth| (id(nth), at(nth.cast_signed()))).collect(),
+        target: [1, 2, 4, 8].into_iter().map(|nth| (id(nth), share(nth))).collect(),
+        ..ModernGroup::default()
+    };
+    assert_eq!(group.assignments().count(), 4);
+    for (member, _, current, target) in group.assignments() {
+        assert_eq!((&*current, &*target), (&group.current(member), &group.target(member)), "{member}");
+    }
+}
