@@ -19,6 +19,15 @@ impl Partition {
     pub fn may_return_deleted(&self, offset: Offset) -> bool {
         offset < self.committed_log.start
     }
+
+    /// Whether a leader's last stable offset may be `offset` because of a transaction whose records were deleted.
+    ///
+    /// A replica that had the records keeps the transaction open, and its stable part ends where its log starts. A replica
+    /// that began its log behind them does not know the transaction.
+    pub(super) fn may_wait_for_deleted(&self, offset: Offset) -> bool {
+        self.may_return_deleted(offset)
+            || offset == self.committed_log.start && self.transactions.has_one_across(offset)
+    }
 }
 
 impl Scene<'_> {
@@ -30,7 +39,25 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::protocol::transactions::TransactionState::Ongoing;
+
     use crate::judge::testing::*;
+
+    /// The first two records are deleted. The first belongs to `producer`, and producer 7 has an open transaction.
+    #[test]
+    fn a_deleted_transaction_may_end_the_stable_part_at_the_log_start() {
+        for (producer, isolated, told, fired) in
+            [(7, true, 2, 0), (8, true, 2, 1), (7, false, 2, 1), (7, true, 3, 1)]
+        {
+            let mut bench =
+                Bench::with("end_offsets_never_decrease", |it| it.clients[1].read_committed = isolated)
+                    .begun();
+            bench.txn_state(1, 1, Ongoing, 7, 3).append_as(b(1), Leader, P, 0, 1, 5, stamp(producer, 3, 0));
+            bench.replicated(1, 1, 6, &[]).replicated(2, 1, 7, &[]).hw(1, 1, 3, &[1]).deletes(1, 2);
+            bench.say(C1, listed(4, true)).say(C1, listed(told, true));
+            assert_eq!(bench.fired(), fired, "producer {producer}, isolated {isolated}, told {told}");
+        }
+    }
 
     #[test]
     fn a_deleted_record_may_be_another_one_on_a_later_leader() {

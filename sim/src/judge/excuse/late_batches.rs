@@ -16,10 +16,10 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
 };
 
-/// When each producer last sent a batch to a partition again, without an answer to the first one.
+/// When each producer sent a batch to a partition again, without an answer to the first one.
 #[derive(Default)]
 pub(crate) struct LateBatches {
-    repeated: Lookup<(TopicPartition, NodeId), Instant>,
+    repeated: Lookup<(TopicPartition, NodeId), Vec<Instant>>,
 }
 
 impl LateBatches {
@@ -31,13 +31,13 @@ impl LateBatches {
             ..
         } = event
         {
-            self.repeated.insert((*partition, scene.node), scene.at);
+            self.repeated.entry((*partition, scene.node)).or_default().push(scene.at);
         }
     }
 
     /// When the producer last sent an unanswered batch to the partition again.
     pub(super) fn last_repeated(&self, partition: TopicPartition, producer: NodeId) -> Option<&Instant> {
-        self.repeated.get(&(partition, producer))
+        self.repeated.get(&(partition, producer))?.last()
     }
 
     /// Whether a batch of an earlier transaction may have come to a partition. The producer has its epoch since
@@ -53,8 +53,8 @@ impl LateBatches {
         error: ErrorCode,
     ) -> bool {
         let may_come = |partition| {
-            let repeated = self.last_repeated(partition, scene.node);
-            repeated.is_some_and(|at| (since..transaction.began).contains(at))
+            let mut repeated = self.repeated.get(&(partition, scene.node)).into_iter().flatten();
+            repeated.any(|at| (since..transaction.began).contains(at))
         };
         error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(may_come)
     }
@@ -77,15 +77,17 @@ mod tests {
             let mut bench = Bench::of("producers_fail_for_a_reason").begun();
             bench.txn_state(1, 1, Ongoing, 7, 4);
             holds(&mut bench, 7, 4).opens(P1, 1).send(P1, 1);
+            let retry =
+                Event::BatchRetried { partition: P, attempt: 1, error: RequestTimedOut, base_sequence: None };
             if retries {
-                let (attempt, error, base_sequence) = (1, RequestTimedOut, None);
-                bench.say(P1, Event::BatchRetried { partition: P, attempt, error, base_sequence });
+                bench.say(P1, retry.clone());
             }
             bench.wait(1).ending(P1, 1, Commit).ended(P1, 1, Commit);
             if raises {
                 holds(bench.txn_state(1, 1, Ongoing, 7, 5), 7, 5);
             }
-            bench.opens(P1, 2).send(P1, 2);
+            // A retry within the present transaction changes nothing.
+            bench.opens(P1, 2).send(P1, 2).say(P1, retry);
             let why = format!("it was sent again: {retries}, the epoch was raised: {raises}");
             assert_eq!(fails_with(&mut bench, OutOfOrderSequenceNumber), fired, "{why}");
         }

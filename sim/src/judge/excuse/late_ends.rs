@@ -59,16 +59,21 @@ impl History {
             .any(|latest| wanted(latest.outcome).is_some_and(|wanted| wanted != result))
     }
 
+    /// Whether the producer has not asked for this end of its open transaction.
+    fn is_late(&self, id: &TransactionalId, epoch: ProducerEpoch, result: TransactionResult) -> bool {
+        // Only an end that was asked for before can come late.
+        let is_repeated = self.late_ends.decisions.get(&(id.clone(), result)) == Some(&epoch);
+        is_repeated && self.wants_otherwise(id, result) || self.is_unfinished(id)
+    }
+
     /// Processes an event of a coordinator or a leader, before the mirror does.
     pub(in crate::judge) fn look_for_late_ends(&mut self, known: &CoordinatedTransactions, event: &Event) {
         match event {
             Event::TransactionStateChanged { transactional_id, state, epoch, .. } => {
                 let Some(result) = decision(*state) else { return };
-                let was_open = known.was_open(transactional_id, *epoch);
-                // Only an end that was asked for before can come late.
-                let before = self.late_ends.decisions.insert((transactional_id.clone(), result), *epoch);
-                let contradicts = before == Some(*epoch) && self.wants_otherwise(transactional_id, result);
-                self.late_ends.any |= was_open && (contradicts || self.is_unfinished(transactional_id));
+                self.late_ends.any |= known.was_open(transactional_id, *epoch)
+                    && self.is_late(transactional_id, *epoch, result);
+                self.late_ends.decisions.insert((transactional_id.clone(), result), *epoch);
             }
             Event::MarkerAppended { partition, producer, epoch, result, coordinator, first, .. } => {
                 // Leaders refuse a former coordinator with every version.
@@ -81,6 +86,12 @@ impl History {
                         && decided != Some(*result)
                 });
                 self.late_ends.any |= first.is_some() && before == Some(marker) && is_another;
+                // A coordinator that stops may have written a decision without reporting it. The next one carries it out.
+                self.late_ends.any |= known.of_producer(*producer).is_some_and(|it| {
+                    it.coordinator < *coordinator
+                        && known.was_open(&it.id, *epoch)
+                        && self.is_late(&it.id, *epoch, *result)
+                });
             }
             _ => {}
         }
@@ -125,6 +136,21 @@ mod tests {
             bench.opens(P1, 1).send(P1, 0).ending(P1, 1, Abort);
             bench.txn_state(1, 1, Ongoing, 7, 0).txn_state(1, 1, PrepareCommit, 7, 0);
             assert_eq!(bench.read(C1, 0, P1, 0).fired(), fired, "committed before: {before}");
+        }
+    }
+
+    /// The first sign of the second commit is a marker.
+    #[test]
+    fn a_late_commit_that_the_next_coordinator_carries_out_excuses_what_follows() {
+        use TransactionState::{Ongoing, PrepareCommit};
+        for (before, coordinator, fired) in [(true, 2, 0), (true, 1, 1), (false, 2, 1)] {
+            let mut bench = bench("no_aborted_reads", true);
+            if before {
+                bench.txn_state(1, 1, Ongoing, 7, 0).txn_state(1, 1, PrepareCommit, 7, 0);
+            }
+            bench.opens(P1, 1).send(P1, 0).ending(P1, 1, Abort).txn_state(1, 1, Ongoing, 7, 0);
+            bench.marker(1, coordinator, 7, 0, Commit, Some(0), 1);
+            assert_eq!(bench.read(C1, 0, P1, 0).fired(), fired, "{before}, coordinator {coordinator}");
         }
     }
 

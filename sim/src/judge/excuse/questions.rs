@@ -72,8 +72,7 @@ impl Scene<'_> {
             || self.excuses_loss_at(partition, offset, Instant::ZERO)
             || (isolated && self.excuses_loss_at(partition, last, Instant::ZERO))
             || (isolated && (partition.lacks_marker || partition.losses.iter().any(may_be_marker)))
-            // A new leader may not know yet that an open transaction was deleted.
-            || (isolated && partition.may_return_deleted(offset))
+            || (isolated && partition.may_wait_for_deleted(offset))
             // The chosen leader has not begun yet, but may still lead by an earlier election.
             || partition.gives_up_records()
     }

@@ -82,6 +82,15 @@ impl LoggedTransactions {
         })
     }
 
+    /// Whether a transaction that began before `offset` is open, or has its marker at `offset` or later.
+    pub fn has_one_across(&self, offset: Offset) -> bool {
+        self.entries.iter().take_while(|entry| entry.base < offset).any(|entry| match entry.is {
+            TransactionalBatch::Open => true,
+            TransactionalBatch::Ended { marker, .. } => marker >= offset,
+            TransactionalBatch::Control => false,
+        })
+    }
+
     /// Whether some committed batches are unknown. What a consumer can read there is unknown, too.
     pub fn has_gaps(&self) -> bool {
         self.has_gaps
