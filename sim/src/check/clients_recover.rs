@@ -78,15 +78,15 @@ impl Check for ClientsRecover {
 
 impl ClientsRecover {
     /// How many records that a producer has sent since `first` were refused for a reason: so late that the coordinator may
-    /// have aborted their transaction, or while `transaction.version` was lowered.
+    /// have aborted their transaction, while `transaction.version` was lowered, or because of a damaged batch.
     fn excused_records(&self, scene: Scene<'_>, client: NodeId, first: Instant) -> u32 {
         let sent = scene.history.records.iter().rev().take_while(|sent| sent.at >= first);
         let excused = sent.filter(|sent| {
             let transaction = scene.history.transaction_of(sent);
-            sent.node == client
-                && matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
+            let is_late = matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
                 && transaction
-                    .is_some_and(|it| scene.may_have_timed_out(it, sent.told) || self.lowered.excuses(it))
+                    .is_some_and(|it| scene.may_have_timed_out(it, sent.told) || self.lowered.excuses(it));
+            sent.node == client && (is_late || scene.is_refused_by_damage(sent))
         });
         excused.count() as u32
     }

@@ -42,7 +42,7 @@ impl Check for CommittedRecordsExist {
 fn look(partition: &Partition, found: &mut Found) {
     let excused = partition.deleted
         || partition.id.is_metadata()
-        || partition.lossy_restarts as usize >= partition.min_insync()
+        || partition.lossy_restarts as usize >= partition.copies()
         || partition.gives_up_records()
         || partition.committed_log.end <= partition.committed_log.start;
     if excused

@@ -308,7 +308,10 @@ fn compare(
             return Some((Finding::EpochCachedAtLogEnd, wrong));
         }
         let within = start < *known && *known < end;
-        if within && !told.iter().any(|told| told.epoch == *epoch) {
+        // A leader's epoch without records stays if the next batch begins behind it: Kafka's `LeaderEpochFileCache`
+        // removes only entries that do not start before the new one.
+        let is_in_gap = gone.is_some() && !told.iter().any(|told| (told.base..told.end).contains(known));
+        if within && !is_in_gap && !told.iter().any(|told| told.epoch == *epoch) {
             let wrong = format!("the cache starts epoch {epoch} at {known}, but the log has no record of it");
             return Some((Finding::EpochCachedWithoutRecords, wrong));
         }
@@ -367,6 +370,16 @@ mod tests {
             None,
             "until the leader has answered where to truncate"
         );
+    }
+
+    #[test]
+    fn an_epoch_without_records_may_start_in_a_gap() {
+        let records = [told(0, 0, 4), told(2, 7, 9)];
+        for (start, is_wrong) in [(3, true), (4, false), (6, false)] {
+            let cache = epochs(&[(0, 0), (1, start), (2, 7)]);
+            let wrong = compare(&cache, (Offset(0), Offset(9)), Some(Offset(0)), &records, None);
+            assert_eq!(wrong.is_some(), is_wrong, "epoch 1 starts at {start}");
+        }
     }
 
     #[test]

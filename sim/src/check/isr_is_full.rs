@@ -51,12 +51,10 @@ impl Check for IsrIsFull {
             let state = partition.truth.as_ref().filter(|_| is_led(scene, partition))?;
             let stays = |node: &NodeId| {
                 let leaving = scene.cluster.broker(*node).is_some_and(|broker| broker.leaving);
-                let waits =
-                    partition.replica(*node).is_some_and(|replica| partition.stops_readers(replica.end));
                 let refused = self.refused.get(&(partition.id, *node));
                 scene.cluster.serves_replica(*node, partition.id)
                     && !leaving
-                    && !waits
+                    && !partition.waits_at_damage(*node)
                     && !refused.is_some_and(|error| partition.may_name_unknown_epoch(*node, *error))
                     && !state.isr.contains(*node)
             };

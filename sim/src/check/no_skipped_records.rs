@@ -22,6 +22,8 @@ struct Gap {
     at: Instant,
     /// The record that the consumer read before the gap, and its offset.
     before: Option<(u32, Offset)>,
+    /// The record behind the gap.
+    behind: Option<u32>,
 }
 
 /// The gaps in what consumers read. Whether there was a record in a gap is known only at the end of the run.
@@ -44,8 +46,8 @@ impl Check for NoSkippedRecords {
         let latest = scene.history.latest;
         let Some(from) = latest.expected.filter(|from| *from < to) else { return };
         if self.gaps.len() < 4_096 {
-            let (place, before) = (latest.place, latest.previous);
-            self.gaps.push(Gap { node: scene.node, place, from, to, at: scene.at, before });
+            let (place, before, behind) = (latest.place, latest.previous, latest.record);
+            self.gaps.push(Gap { node: scene.node, place, from, to, at: scene.at, before, behind });
         }
     }
 
@@ -54,6 +56,7 @@ impl Check for NoSkippedRecords {
             let partition = &scene.history.partitions[gap.place as usize];
             if scene.excuses_skips_in(partition.id.topic)
                 || scene.excuses_gap_behind(partition.id, gap.before)
+                || scene.excuses_gap_before(partition.id, gap.from, gap.behind.zip(Some(gap.to)))
             {
                 continue;
             }

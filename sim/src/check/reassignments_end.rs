@@ -31,9 +31,7 @@ pub(super) fn can_end(scene: Scene<'_>, partition: &Partition) -> bool {
     let is_out = |node| scene.cluster.broker(node).is_some_and(Broker::is_shut_out);
     !partition.moves_for_ever()
         && super::partitions_have_leaders::can_be_led(scene, partition)
-        && wanted.all(|node| {
-            !is_out(*node) && partition.replica(*node).is_none_or(|it| !partition.stops_readers(it.end))
-        })
+        && wanted.all(|node| !is_out(*node) && !partition.waits_at_damage(*node))
 }
 
 fn hangs(scene: Scene<'_>, partition: &Partition, finding: Finding, why: &str) -> Option<Violation> {

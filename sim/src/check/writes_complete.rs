@@ -21,9 +21,9 @@ pub(super) fn check() -> Box<dyn Check> {
 /// Whether a partition has enough serving replicas for acks=all. The partition need not have a leader.
 pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(state) = &partition.truth else { return false };
-    let serving =
-        state.replicas.iter().filter(|node| scene.cluster.serves_replica(**node, partition.id)).count();
-    !partition.deleted && serving >= partition.min_insync()
+    let serves = |node| scene.cluster.serves_replica(node, partition.id) && !partition.waits_at_damage(node);
+    !partition.deleted
+        && state.replicas.iter().filter(|node| serves(**node)).count() >= partition.min_insync()
 }
 
 impl Check for WritesComplete {

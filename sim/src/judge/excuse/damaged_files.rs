@@ -11,7 +11,7 @@ use crate::judge::{
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a file of a leader's log is damaged, or of a follower that consumers read from",
-    then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch",
+    then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch. A follower that has to copy it stays out of the ISR, which may then be too small for writes",
     ticket: "",
 };
 
@@ -20,12 +20,27 @@ impl Partition {
     pub(super) fn may_be_cut_on(&self, node: NodeId) -> bool {
         self.replica(node).is_some_and(Replica::may_lead_damaged)
     }
+
+    /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged.
+    pub(crate) fn waits_at_damage(&self, node: NodeId) -> bool {
+        !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_readers(it.end))
+    }
 }
 
 impl Scene<'_> {
     /// Whether damage has taken a record at `offset` from a leader.
     pub(crate) fn was_damaged(&self, partition: TopicPartition, offset: Offset, sent: &SentRecord) -> bool {
         self.cluster.partition(partition).is_some_and(|it| it.is_damaged_at(offset, sent.at))
+    }
+
+    /// Whether a record cannot be acknowledged, because too many followers of its partition wait at a damaged batch.
+    pub(crate) fn is_refused_by_damage(&self, sent: &SentRecord) -> bool {
+        let place = self.history.partitions.get(sent.place as usize);
+        place.and_then(|place| self.cluster.partition(place.id)).is_some_and(|known| {
+            let replicas = known.truth.as_ref().map_or(&[][..], |state| &state.replicas);
+            let waiting = replicas.iter().filter(|node| known.waits_at_damage(**node)).count();
+            waiting > 0 && replicas.len() - waiting < known.min_insync()
+        })
     }
 
     /// Whether readers at `next` do not come past a damaged batch of the leader.
@@ -43,7 +58,10 @@ mod tests {
 
     use super::Offset;
     use crate::{
-        check::WorkResult, judge::testing::*, scenario::damage::Damage, trace::world_event::WorldEvent,
+        check::WorkResult,
+        judge::testing::*,
+        scenario::damage::Damage,
+        trace::world_event::{Phase, WorldEvent},
         world::disk::DamageDone,
     };
 
@@ -63,6 +81,42 @@ mod tests {
             bench.world(WorldEvent::DiskDamaged { node: b(damaged), hit, done });
             bench.read(C1, 0, P1, 0).read(C1, 2, P1, 2).finish();
             assert_eq!(bench.fired(), fired, "a file of broker {damaged} is damaged");
+        }
+    }
+
+    /// The client knew the end 5, and is then told 2. One record is missing, which may have been a marker.
+    #[test]
+    fn a_missing_marker_may_end_the_stable_part_earlier() {
+        for (missing, isolated, fired) in [(3, true, 0), (3, false, 1), (1, true, 1), (5, true, 1)] {
+            let mut bench =
+                Bench::with("end_offsets_never_decrease", |it| it.clients[1].read_committed = isolated)
+                    .begun();
+            for nth in 0..6 {
+                bench.replicated(nth, 1, nth as u32, &[2, 3]);
+            }
+            bench.hw(1, 1, 6, &[1, 2, 3]).say(C1, listed(5, true));
+            let hit = Some((FileName::of_log(P, FileKind::Segment(Offset(missing))), 0));
+            let records = Some((Offset(missing), Offset(missing + 1)));
+            let done = Some(DamageDone { damage: Damage::FileMissing, records });
+            bench.world(WorldEvent::DiskDamaged { node: b(1), hit, done }).say(C1, listed(2, true));
+            assert_eq!(bench.fired(), fired, "@{missing} is missing, isolated {isolated}");
+        }
+    }
+
+    /// Both followers have only the record @0, and are out of the ISR.
+    #[test]
+    fn a_write_may_wait_only_if_the_followers_wait_at_a_damaged_batch() {
+        let (writes, clients) = ("writes_complete", "clients_recover");
+        for (check, damaged, unsettled) in [(writes, 1, 0), (writes, 0, 1), (clients, 1, 0), (clients, 0, 1)]
+        {
+            let mut bench = Bench::of(check).begun();
+            bench.replicated(0, 1, 7, &[2, 3]).replicated(1, 1, 8, &[]).elect(1, 2, &[1]);
+            let hit = Some((FileName::of_log(P, FileKind::Segment(Offset(0))), 9));
+            let records = Some((Offset(damaged), Offset(damaged + 1)));
+            let done = Some(DamageDone { damage: Damage::ByteFlipped, records });
+            bench.world(WorldEvent::DiskDamaged { node: b(1), hit, done });
+            bench.phase(Phase::Settle).send(P1, 0).wait(10);
+            assert_eq!(bench.unsettled().len(), unsettled, "{check}: the batch @{damaged} is damaged");
         }
     }
 

@@ -25,6 +25,20 @@ impl Scene<'_> {
             self.was_lost(partition, offset, &self.history.records[record as usize])
         })
     }
+
+    /// Whether a consumer may go from `from` to the record `behind` the gap. If an election has lost both offsets, the
+    /// gap is one of the former log, such as a marker.
+    pub(crate) fn excuses_gap_before(
+        &self,
+        partition: TopicPartition,
+        from: Offset,
+        behind: Option<(u32, Offset)>,
+    ) -> bool {
+        behind.is_some_and(|(record, to)| {
+            let sent = &self.history.records[record as usize];
+            self.was_lost(partition, from, sent) && self.was_lost(partition, to, sent)
+        })
+    }
 }
 
 #[cfg(test)]
@@ -49,6 +63,22 @@ mod tests {
             bench.wait(1).send(P1, 2).send(P1, 3).read(C9, 2, P1, 2).read(C9, 3, P1, 3);
             bench.read(C1, 0, P1, 0).read(C1, 1, P1, 1).read(C1, 3, P1, 3).finish();
             assert_eq!(bench.fired(), fired);
+        }
+    }
+
+    /// The consumer has fetched @0 and @2 before the election. The new leader has `kept` records.
+    #[test]
+    fn a_gap_may_be_one_of_the_lost_log() {
+        for (kept, fired) in [(1, 0), (2, 1), (3, 1)] {
+            let mut bench =
+                Bench::with("no_skipped_records", |setup| setup.topic_defaults.unclean = true).begun();
+            for nth in 0..3 {
+                bench.replicated(nth, 1, nth as u32, if nth < kept { &[2] } else { &[] });
+            }
+            bench.hw(1, 1, 3, &[1]).send(P1, 0).send(P1, 2).elected(2, 2, &[2], true).leads(2, 2);
+            bench.wait(1).send(P1, 1).read(C9, 1, P1, 1);
+            bench.read(C1, 0, P1, 0).read(C1, 2, P1, 2).finish();
+            assert_eq!(bench.fired(), fired, "the new leader has {kept} records");
         }
     }
 }

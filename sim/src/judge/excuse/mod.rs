@@ -6,6 +6,7 @@
 //! `questions` has what the checks ask. To add an excuse, write its file, declare it, and add it to the list at the
 //! end. "Adding an excuse" in `ARCHITECTURE.md` has all steps; `wall_clocks.rs` is a small example.
 
+mod cancelled_moves;
 mod close_elections;
 mod damaged_files;
 mod deleted_topics;
@@ -130,6 +131,7 @@ excuses! {
     former_epochs
     former_registrations
     replaced_moves
+    cancelled_moves
     replaced_coordinators
     lost_group_state
     lost_group_epochs

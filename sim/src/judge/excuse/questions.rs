@@ -72,6 +72,7 @@ impl Scene<'_> {
             || self.excuses_loss_at(partition, offset, Instant::ZERO)
             || (isolated && self.excuses_loss_at(partition, last, Instant::ZERO))
             || (isolated && (partition.lacks_marker || partition.losses.iter().any(may_be_marker)))
+            || (isolated && partition.is_damaged_between(offset, before, Instant::ZERO))
             || (isolated && partition.may_wait_for_deleted(offset))
             // The chosen leader has not begun yet, but may still lead by an earlier election.
             || partition.gives_up_records()

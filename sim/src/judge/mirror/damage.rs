@@ -154,11 +154,16 @@ impl Partition {
 
     /// Whether damage has taken the record at `offset`, sent at `sent`, from a replica that has led since.
     pub fn is_damaged_at(&self, offset: Offset, sent: Instant) -> bool {
+        self.is_damaged_between(offset, Offset(offset.0.saturating_add(1)), sent)
+    }
+
+    /// The same for any record from `from` on and before `to`.
+    pub(crate) fn is_damaged_between(&self, from: Offset, to: Offset, sent: Instant) -> bool {
         let is_lost = |it: &DamagedRecords| match it.replaced {
             Some(replaced) => sent <= replaced,
             None => self.has_served_since(it.node, it.since),
         };
-        self.damaged.iter().any(|it| it.from <= offset && offset < it.to && is_lost(it))
+        self.damaged.iter().any(|it| it.from < to && from < it.to && is_lost(it))
     }
 
     /// Whether a damaged batch in the leader's log is the next one for a reader at `next`. Consumers and followers wait there

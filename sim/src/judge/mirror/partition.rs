@@ -43,7 +43,7 @@ pub struct Leadership {
 /// Replicas that lost committed records on their disks and have not caught up since.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LossyReplicas {
-    /// Their number.
+    /// Their number. If there are any, the copies that a cancelled reassignment has dropped count, too.
     pub replicas: usize,
     /// How many of them have a disk that returned wrong data or ignored flushes.
     pub deceived: usize,
@@ -165,6 +165,8 @@ pub struct Partition {
     pub lossy_restarts: u32,
     /// How often the disk of a replica was replaced by an empty one.
     pub lost_disks: u32,
+    /// How many copies of committed records are missing because a reassignment was cancelled.
+    pub dropped_copies: usize,
     /// When a replica first skipped records that were deleted, or recovered a log that begins behind them. It does not know
     /// the producers of these records. If it leads one day, it accepts a retry of them as new records.
     pub forgetful_since: Option<Instant>,
@@ -213,6 +215,7 @@ impl Partition {
             grown: Vec::new(),
             lossy_restarts: 0,
             lost_disks: 0,
+            dropped_copies: 0,
             forgetful_since: None,
             transactions: LoggedTransactions::default(),
             lacks_marker: false,
@@ -311,9 +314,10 @@ impl Partition {
         // An operator may enable the ELR after the loss. The ISR's last member may then move to the ELR.
         let last = self.truth.iter().map(|state| if state.isr.is_empty() { &state.elr } else { &state.isr });
         let mut in_sync = last.flat_map(|nodes| nodes.iter()).peekable();
+        let with_dropped = |count: usize| if count > 0 { count + self.dropped_copies } else { 0 };
         LossyReplicas {
-            replicas: lossy().count(),
-            deceived: lossy().filter(|replica| replica.deceived).count(),
+            replicas: with_dropped(lossy().count()),
+            deceived: with_dropped(lossy().filter(|replica| replica.deceived).count()),
             all_in_sync: in_sync.peek().is_some()
                 && in_sync.all(|member| lossy().any(|replica| replica.node == member)),
         }
@@ -364,7 +368,9 @@ impl Partition {
                 self.elected.remove(0);
             }
         }
-        self.truth = Some(state.clone());
+        if let Some(before) = self.truth.replace(state.clone()) {
+            self.dropped_copies = self.copies_dropped_since(&before);
+        }
         self.truth_since = at;
     }
 
