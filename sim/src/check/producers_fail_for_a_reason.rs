@@ -181,7 +181,9 @@ impl ProducersFailForAReason {
         }
         let Some(known) = scene.cluster.transactions.get(id) else { return false };
         // The id was not used for `transactional.id.expiration.ms`.
-        if known.state == TransactionState::Dead {
+        if known.state == TransactionState::Dead
+            || error == ErrorCode::InvalidProducerIdMapping && scene.may_have_expired_unreported(known)
+        {
             return true;
         }
         if self.is_ahead(known, held) {

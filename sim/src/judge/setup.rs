@@ -228,6 +228,8 @@ pub struct Patience {
     pub lag: Duration,
     /// `producer.id.expiration.ms`.
     pub producer_expiration: Duration,
+    /// `transactional.id.expiration.ms`.
+    pub id_expiration: Duration,
     /// How long a group may take to become stable: time to notice dead members, join and assign partitions.
     pub rebalance: Duration,
     /// How far apart the wall clocks of two nodes may be, or of one node at two times.
@@ -250,6 +252,7 @@ impl Default for Patience {
             delivery: Duration::from_secs(150),
             lag: Duration::from_secs(3),
             producer_expiration: Duration::from_secs(86_400),
+            id_expiration: Duration::from_secs(604_800),
             rebalance: Duration::from_secs(3),
             clocks: Duration::ZERO,
             progress: Duration::from_secs(10),

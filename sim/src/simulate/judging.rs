@@ -345,6 +345,7 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
             + backlog.unwrap_or_default(),
         delivery: delivery.max().map_or(defaults.delivery, |longest| longest + Duration::from_secs(30)),
         producer_expiration: expirations.fold(broker.producer_id_expiration_ms, Duration::min),
+        id_expiration: broker.transactional_id_expiration_ms,
         clocks: clock_shifts(scenario),
         handover: calm::handover(scenario, answers),
         offsets_retention: offsets_retention(scenario),

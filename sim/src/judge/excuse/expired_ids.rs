@@ -1,9 +1,9 @@
 //! The transactional id of a producer expires.
 
-use trial_model::units::NodeId;
+use trial_model::{protocol::transactions::TransactionState, units::NodeId};
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::{mirror::CoordinatedTransaction, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a producer begins no transaction for `transactional.id.expiration.ms`",
@@ -16,13 +16,47 @@ impl Scene<'_> {
     pub(super) fn has_expired_id(&self, client: NodeId) -> bool {
         self.transactional_id_of(client).is_some_and(|it| self.cluster.transactions.expired.contains(&it.id))
     }
+
+    /// Whether an id may have expired without an event. A coordinator reports it when the tombstone is committed, but the
+    /// next coordinator also loads a tombstone that was only written.
+    pub(crate) fn may_have_expired_unreported(&self, known: &CoordinatedTransaction) -> bool {
+        let present = self.cluster.partition(known.by).and_then(|log| log.truth.as_ref());
+        known.state != TransactionState::Ongoing
+            && !known.state.is_prepared()
+            && self.at.since(known.at) + self.setup.patience.clocks >= self.setup.patience.id_expiration
+            && present.is_some_and(|present| present.leader_epoch > known.coordinator)
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use trial_model::protocol::transactions::TransactionState::{Dead, Empty, Ongoing};
+    use std::time::Duration;
+
+    use trial_model::{
+        event::Event,
+        protocol::{
+            ErrorCode::InvalidProducerIdMapping,
+            transactions::TransactionState::{Dead, Empty, Ongoing},
+        },
+    };
 
     use crate::judge::testing::*;
+
+    #[test]
+    fn only_a_later_coordinator_forgets_an_idle_id_without_a_report() {
+        for (state, seconds, epoch, fired) in
+            [(Empty, 3, 2, 0), (Empty, 2, 2, 1), (Empty, 3, 1, 1), (Ongoing, 3, 2, 1)]
+        {
+            let expiration = Duration::from_secs(3);
+            let mut bench =
+                Bench::with("producers_fail_for_a_reason", |it| it.patience.id_expiration = expiration);
+            holds(bench.txn_state(1, 1, state, 7, 0), 7, 0).wait(seconds);
+            let (truth, at) = (Box::new(bench.state(Some(1), epoch, &[1])), bench.next_record());
+            bench.say(c(1), Event::PartitionChanged { partition: T, state: truth, at, active: true });
+            let why = format!("{state:?} for {seconds} s, leader epoch {epoch}");
+            assert_eq!(fails_with(&mut bench, InvalidProducerIdMapping), fired, "{why}");
+        }
+    }
 
     #[test]
     fn only_an_id_without_an_open_transaction_may_expire() {
