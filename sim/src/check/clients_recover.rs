@@ -1,13 +1,12 @@
 //! Do producers that survived the faults work again? (`L-client`)
 
-use trial_model::{
-    event::{Event, EventKind},
-    time::Instant,
-    units::NodeId,
-};
+use trial_model::{event::Event, time::Instant, units::NodeId};
 
 use super::{Check, CheckInfo, ClientKind, Finding, Found, Hears, Label, Scene, Violation, liveness};
-use crate::judge::{excuse::LoweredVersion, history::SendOutcome};
+use crate::{
+    judge::{excuse::Refusals, history::SendOutcome},
+    trace::world_event::WorldEvent,
+};
 
 pub(super) const INFO: CheckInfo = liveness(
     "clients_recover",
@@ -17,7 +16,9 @@ pub(super) const INFO: CheckInfo = liveness(
 
 #[derive(Default)]
 struct ClientsRecover {
-    lowered: LoweredVersion,
+    refusals: Refusals,
+    /// The transactions that were refused for a reason: the producer, and when the transaction began.
+    refused: Vec<(NodeId, Instant)>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -26,11 +27,21 @@ pub(super) fn check() -> Box<dyn Check> {
 
 impl Check for ClientsRecover {
     fn hears(&self) -> Hears {
-        Hears { after: &[EventKind::TransactionRulesChanged], ..Hears::default() }
+        Hears { before: Refusals::EVENTS, ..Hears::default() }
     }
 
-    fn after(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
-        self.lowered.hear(scene, event);
+    fn before(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        self.refusals.hear(scene, event);
+        if let Event::TransactionFailed { transactional_id, error, .. } = event {
+            let latest =
+                scene.history.transactions.latest_of(transactional_id).find(|it| it.node == scene.node);
+            let excused = latest.filter(|it| self.refusals.excuses(scene, it, *error));
+            self.refused.extend(excused.map(|it| (it.node, it.began)));
+        }
+    }
+
+    fn world(&mut self, _: Scene<'_>, event: &WorldEvent, _: &mut Found) {
+        self.refusals.world(event);
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
@@ -78,15 +89,18 @@ impl Check for ClientsRecover {
 
 impl ClientsRecover {
     /// How many records that a producer has sent since `first` were refused for a reason: so late that the coordinator may
-    /// have aborted their transaction, while `transaction.version` was lowered, or because of a damaged batch.
+    /// have aborted their transaction, with an excuse of [`Refusals`], or because of a damaged batch.
     fn excused_records(&self, scene: Scene<'_>, client: NodeId, first: Instant) -> u32 {
         let sent = scene.history.records.iter().rev().take_while(|sent| sent.at >= first);
         let excused = sent.filter(|sent| {
             let transaction = scene.history.transaction_of(sent);
-            let is_late = matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
-                && transaction
-                    .is_some_and(|it| scene.may_have_timed_out(it, sent.told) || self.lowered.excuses(it));
-            sent.node == client && (is_late || scene.is_refused_by_damage(sent))
+            let has_reason = matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
+                && transaction.is_some_and(|it| {
+                    scene.may_have_timed_out(it, sent.told)
+                        || self.refusals.lowered.excuses(it)
+                        || self.refused.contains(&(client, it.began))
+                });
+            sent.node == client && (has_reason || scene.is_refused_by_damage(sent))
         });
         excused.count() as u32
     }
@@ -143,6 +157,17 @@ mod tests {
             }
             bench.say(P1, failed(ErrorCode::TransactionAbortable)).ended(P1, 1, TransactionResult::Abort);
             assert_eq!(bench.finish().fired(), fired, "it fails: {fails}, it began earlier: {earlier}");
+        }
+    }
+
+    #[test]
+    fn a_transaction_that_a_late_marker_fails_is_excused() {
+        for (marker_epoch, unsettled) in [(3, 0), (4, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            holds(&mut bench, 7, 4).phase(Phase::Settle).opens(P1, 1).send(P1, 1);
+            bench.marker(1, 1, 7, marker_epoch, TransactionResult::Abort, None, 5);
+            fails_with(bench.say(P1, failed(ErrorCode::InvalidTxnState)), ErrorCode::InvalidTxnState);
+            assert_eq!(bench.unsettled().len(), unsettled, "the marker has epoch {marker_epoch}");
         }
     }
 

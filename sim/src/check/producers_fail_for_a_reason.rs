@@ -1,22 +1,18 @@
 //! Does a producer get a fatal error only for a reason? (`WB-ProducerFails`)
 
 use trial_model::{
-    event::{Event, EventKind},
+    event::Event,
     protocol::{
         ErrorCode,
         transactions::{TransactionResult, TransactionState},
     },
-    time::Instant,
-    units::{NodeId, ProducerEpoch, ProducerId, TransactionalId},
+    units::{ProducerEpoch, ProducerId, TransactionalId},
 };
 
 use super::{Check, CheckInfo, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
 use crate::{
     judge::{
-        excuse::{
-            ForgottenBatches, ForgottenVerifications, LateBatches, LateMarkers, LoweredVersion,
-            RefusedBatches, TransactionCoordinators,
-        },
+        excuse::{Identity, Refusals, TransactionCoordinators},
         mirror::{CoordinatedTransaction, Lookup},
         transactions::{SentTransaction, TransactionOutcome},
     },
@@ -29,28 +25,12 @@ pub(super) const INFO: CheckInfo = safety(
     "A producer is told that it is fenced, or that its id, epoch or sequence is wrong, only if another producer has taken over its transactional.id, if its transaction has timed out, or if the cluster has lost what it knew of the producer (KIP-98, KIP-360, KIP-890).",
 );
 
-/// The identity of a producer: its id and its epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Identity {
-    id: ProducerId,
-    epoch: ProducerEpoch,
-    /// When the producer got it.
-    since: Instant,
-}
-
 #[derive(Default)]
 struct ProducersFailForAReason {
-    /// The identity of each client that runs.
-    held: Lookup<NodeId, Identity>,
     /// The producer ids that each transactional id has had, also the present one.
     ids: Lookup<TransactionalId, Vec<ProducerId>>,
     coordinators: TransactionCoordinators,
-    lowered: LoweredVersion,
-    late_markers: LateMarkers,
-    late_batches: LateBatches,
-    refused_batches: RefusedBatches,
-    forgotten_batches: ForgottenBatches,
-    forgotten_verifications: ForgottenVerifications,
+    refusals: Refusals,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -72,29 +52,13 @@ fn is_about_identity(error: ErrorCode) -> bool {
 
 impl Check for ProducersFailForAReason {
     fn hears(&self) -> Hears {
-        let before = &[
-            EventKind::ProducerEpochRaised,
-            EventKind::TransactionStateChanged,
-            EventKind::TransactionsLoaded,
-            EventKind::TransactionsUnloaded,
-            EventKind::TransactionFailed,
-            EventKind::TransactionRulesChanged,
-            EventKind::MarkerAppended,
-            EventKind::BatchRetried,
-            EventKind::Recovered,
-            EventKind::ReplicaStopped,
-            EventKind::RecordFailed,
-        ];
-        Hears { before, ..Hears::default() }
+        Hears { before: Refusals::EVENTS, ..Hears::default() }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let node = scene.node;
+        self.refusals.hear(scene, event);
         match event {
-            Event::ProducerEpochRaised { id, epoch } => {
-                let identity = Identity { id: *id, epoch: *epoch, since: scene.at };
-                self.held.insert(node, identity);
-            }
             Event::TransactionStateChanged { transactional_id, producer, .. } => {
                 let ids = self.ids.entry(transactional_id.clone()).or_default();
                 if !ids.contains(producer) {
@@ -104,18 +68,10 @@ impl Check for ProducersFailForAReason {
             Event::TransactionsLoaded { .. } | Event::TransactionsUnloaded { .. } => {
                 self.coordinators.hear(scene, event);
             }
-            Event::TransactionRulesChanged { .. } => self.lowered.hear(scene, event),
-            Event::MarkerAppended { .. } => self.late_markers.hear(scene, event),
-            Event::Recovered { .. } => self.forgotten_batches.hear(scene, event),
-            Event::ReplicaStopped { .. } => self.forgotten_verifications.hear(scene, event),
-            Event::BatchRetried { .. } => {
-                self.late_batches.hear(scene, event);
-                self.refused_batches.hear(scene, event);
-            }
             Event::TransactionFailed { transactional_id, error, .. }
                 if is_about_identity(*error) && !self.has_reason(scene, transactional_id, *error) =>
             {
-                let held = self.held.get(&node).copied();
+                let held = self.refusals.held.get(&node).copied();
                 let known = scene.cluster.transactions.get(transactional_id);
                 found.report(INFO.name, |n| {
                     let headline = format!("{} gets {error} without a reason", Name(n, node));
@@ -131,7 +87,7 @@ impl Check for ProducersFailForAReason {
                 if partition.is_none_or(|it| scene.excuses_unknown_producer(INFO.name, it)) {
                     return;
                 }
-                let held = self.held.get(&node).copied();
+                let held = self.refusals.held.get(&node).copied();
                 found.report(INFO.name, |n| {
                     let headline =
                         format!("a record of {} fails with {error} without a reason", Name(n, node));
@@ -145,10 +101,7 @@ impl Check for ProducersFailForAReason {
 
     fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _: &mut Found) {
         self.coordinators.world(scene, event);
-        // The last step of a process comes after its end.
-        if let WorldEvent::NodeStarted { node } = event {
-            self.held.remove(node);
-        }
+        self.refusals.world(event);
     }
 }
 
@@ -158,7 +111,7 @@ impl ProducersFailForAReason {
         if scene.excuses_outcomes(INFO.name) || !scene.cluster.alive(scene.node) {
             return true;
         }
-        let Some(held) = self.held.get(&scene.node) else { return false };
+        let Some(held) = self.refusals.held.get(&scene.node) else { return false };
         let latest = scene.history.transactions.latest_of(id).find(|it| it.node == scene.node);
         let about_log = matches!(
             error,
@@ -169,14 +122,7 @@ impl ProducersFailForAReason {
         if about_log && latest.is_some_and(|latest| wrote_to_forgetful(scene, latest)) {
             return true;
         }
-        if latest.is_some_and(|latest| {
-            self.late_markers.excuses(scene, (held.id, held.epoch), latest, error)
-                || self.late_batches.excuses(scene, held.since, latest, error)
-                || self.refused_batches.excuses(scene, latest, error)
-                || self.forgotten_batches.excuses(scene, &self.late_batches, latest, error)
-                || self.forgotten_verifications.excuses(scene, latest, error)
-                || self.lowered.excuses(latest)
-        }) {
+        if latest.is_some_and(|latest| self.refusals.excuses(scene, latest, error)) {
             return true;
         }
         let Some(known) = scene.cluster.transactions.get(id) else { return false };

@@ -7,7 +7,7 @@ use trial_model::{
     units::{NodeId, TopicPartition},
 };
 
-use super::{Excuse, LateBatches};
+use super::{Excuse, late_batches::LateBatches};
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {

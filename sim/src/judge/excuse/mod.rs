@@ -45,6 +45,7 @@ mod overtaken_batches;
 mod pending_offsets;
 mod questions;
 mod raised_min_insync;
+mod refusals;
 mod renumbered_batches;
 mod repeated_epochs;
 mod repeated_requests;
@@ -67,10 +68,11 @@ mod wall_clocks;
 pub(super) use self::late_metadata::takes_late_metadata;
 
 pub(crate) use self::{
-    forgotten_batches::ForgottenBatches, forgotten_verifications::ForgottenVerifications,
-    former_log_starts::FormerLogStarts, late_batches::LateBatches, late_markers::LateMarkers,
-    lowered_version::LoweredVersion, old_changelog_ends::OldChangelogEnds, overtaken_batches::RefusedBatches,
-    replaced_transaction_coordinators::TransactionCoordinators, same_names::MovesByName,
+    former_log_starts::FormerLogStarts,
+    old_changelog_ends::OldChangelogEnds,
+    refusals::{Identity, Refusals},
+    replaced_transaction_coordinators::TransactionCoordinators,
+    same_names::MovesByName,
 };
 use std::fmt;
 
