@@ -7,7 +7,7 @@ use crate::judge::mirror::Partition;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a reassignment is cancelled, and without its new replicas the ISR is smaller than `min.insync.replicas`",
-    then: "the new replicas are deleted at once. Until the ISR has grown, committed records have fewer copies, so fewer failed disks lose them",
+    then: "the new replicas are deleted at once. Until the ISR has grown again, committed records have fewer than `min.insync.replicas` copies. One failed disk may then be enough to lose them",
     ticket: "",
 };
 
