@@ -37,7 +37,7 @@ impl Partition {
     pub fn is_exhausted(&self) -> bool {
         let dead = self.replicas.iter().filter(|replica| replica.unclean && replica.returned);
         self.candidates().all(|node| dead.clone().any(|replica| replica.node == node))
-            && dead.count() >= self.copies()
+            && dead.count() >= self.min_insync()
     }
 }
 

@@ -43,7 +43,7 @@ pub struct Leadership {
 /// Replicas that lost committed records on their disks and have not caught up since.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LossyReplicas {
-    /// Their number. If there are any, the copies that a cancelled reassignment has dropped count, too.
+    /// Their number.
     pub replicas: usize,
     /// How many of them have a disk that returned wrong data or ignored flushes.
     pub deceived: usize,
@@ -314,10 +314,9 @@ impl Partition {
         // An operator may enable the ELR after the loss. The ISR's last member may then move to the ELR.
         let last = self.truth.iter().map(|state| if state.isr.is_empty() { &state.elr } else { &state.isr });
         let mut in_sync = last.flat_map(|nodes| nodes.iter()).peekable();
-        let with_dropped = |count: usize| if count > 0 { count + self.dropped_copies } else { 0 };
         LossyReplicas {
-            replicas: with_dropped(lossy().count()),
-            deceived: with_dropped(lossy().filter(|replica| replica.deceived).count()),
+            replicas: lossy().count(),
+            deceived: lossy().filter(|replica| replica.deceived).count(),
             all_in_sync: in_sync.peek().is_some()
                 && in_sync.all(|member| lossy().any(|replica| replica.node == member)),
         }
