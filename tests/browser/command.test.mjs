@@ -26,7 +26,7 @@ test('without a run it says how to make one', () => {
 });
 
 test('the page of the latest run stands beside it, and JSON tells where', () => {
-  assert.equal(results.trial('run', 'tests/tests/cli/small.scenario.json', '--no-progress').status, 0);
+  assert.equal(results.trial('run', 'tests/tests/suite/cli/small.scenario.json', '--no-progress').status, 0);
   const { status, stdout } = view('--format', 'json');
   assert.equal(status, 0);
   const { page, bytes, events, left_out: leftOut } = JSON.parse(stdout);

@@ -122,7 +122,7 @@ test('a link leads to the same moment of the same run', async () => {
 });
 
 test('a run beside itself has no difference', async () => {
-  const small = 'tests/tests/cli/small.scenario.json';
+  const small = 'tests/tests/suite/cli/small.scenario.json';
   const tab = await browser.open(results.view('same', small, small), READY);
   assert.match(await text(tab, 'difference-short'), /^The two runs are equal/);
   assert.equal(await tab.value('document.getElementById("apart").hidden'), true);

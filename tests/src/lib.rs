@@ -26,7 +26,7 @@ pub fn assert_committed(path: &Path, actual: &str) {
         std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     assert!(
         committed == actual,
-        "{} is out of date: INSTA_UPDATE=always cargo test -p trial-tests writes it",
+        "{} is out of date: INSTA_UPDATE=always cargo test --workspace writes it",
         path.display()
     );
 }
@@ -57,6 +57,12 @@ pub fn scenario_files(folder: &str) -> Vec<PathBuf> {
     }
     found.sort();
     found
+}
+
+/// The path of a scenario file below `scenarios/`, without the file ending.
+pub fn name_of(path: &Path) -> String {
+    let name = path.strip_prefix(root().join("scenarios")).expect("the file is below scenarios/");
+    name.to_string_lossy().replace(".scenario.json", "").replace(".repro.json", "")
 }
 
 /// Loads a scenario file of the repository. Panics if it is invalid.

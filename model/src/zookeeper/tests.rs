@@ -1,4 +1,4 @@
-//! The tree and the election by themselves. `tests/tests/zookeeper.rs` tests whole ensembles.
+//! The tree and the election by themselves. `tests/tests/suite/zookeeper.rs` tests whole ensembles.
 
 use alloc::{string::String, vec, vec::Vec};
 use core::time::Duration;

@@ -78,7 +78,7 @@ pub fn useless_option(matches: &ArgMatches, reports: bool, format: bool) -> Opti
 mod tests {
     use super::*;
 
-    /// Commands with a report. `tests/tests/formats.rs` tries them.
+    /// Commands with a report. `tests/tests/suite/formats.rs` tries them.
     const REPORT: [&str; 14] = [
         "run",
         "replay",

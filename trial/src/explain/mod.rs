@@ -36,6 +36,7 @@ pub use record::{
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use self::cause::is_inferred;
 use self::wrong::WrongSearch;
+#[cfg(not(target_family = "wasm"))]
 pub use self::{cause::is_decision, later::LaterFailure};
 pub use self::{
     chain::{Line, event_text, first_registration},

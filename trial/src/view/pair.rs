@@ -220,7 +220,7 @@ mod tests {
     use super::*;
     use crate::{explain, report::summary::Circumstances, view::EventTexts};
 
-    const SMALL: &str = include_str!("../../../tests/tests/cli/small.scenario.json");
+    const SMALL: &str = include_str!("../../../tests/tests/suite/cli/small.scenario.json");
 
     /// The text of the page of two runs of a small scenario, with at most `most` events.
     fn page(seeds: [u64; 2], most: usize) -> ViewedPage {

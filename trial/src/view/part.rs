@@ -98,7 +98,7 @@ mod tests {
         view::{EventTexts, ViewedRun, page},
     };
 
-    const SMALL: &str = include_str!("../../../tests/tests/cli/small.scenario.json");
+    const SMALL: &str = include_str!("../../../tests/tests/suite/cli/small.scenario.json");
 
     #[test]
     fn the_page_of_a_part_is_the_same_if_only_that_part_is_recorded() {

@@ -112,7 +112,7 @@ mod tests {
     use super::*;
     use crate::explain::CauseRecorder;
 
-    const SMALL: &str = include_str!("../../../tests/tests/cli/small.scenario.json");
+    const SMALL: &str = include_str!("../../../tests/tests/suite/cli/small.scenario.json");
 
     #[test]
     fn texts_are_the_same_during_a_run_and_afterwards() {

@@ -12,7 +12,7 @@
 //! At the end every acknowledged record must have been read, every replica must be in sync, and the process must not
 //! use more memory and files than its settings allow. `TRIAL_SEED` repeats the choice of brokers and members.
 
-#[path = "../client/mod.rs"]
+#[path = "../served/client.rs"]
 mod client;
 mod ledger;
 mod load;

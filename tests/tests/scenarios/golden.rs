@@ -1,0 +1,140 @@
+//! Runs every scenario file on both engines, checks the verdict, and compares the golden trace.
+//!
+//! The golden trace of a scenario is under `snapshots/`, with the same path. `snapshots/digests.txt` has the digest of
+//! each run, which covers more than the golden trace shows. A regression has only its digest.
+//! An unexpected difference is a bug, or shows that a change had
+//! more effects than intended.
+//!
+//! With `INSTA_UPDATE=always` the test writes the new traces and digests. `git diff snapshots` shows what changed.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    sync::Mutex,
+};
+
+use libtest_mimic::{Failed, Trial};
+use trial::{Engine, Options, Run, Scenario, Scheduling, require::REQUIREMENTS, simulate};
+use trial_tests::{
+    accepts_new_texts, load, name_of, root, run_with_golden, scenario_files, seed_of, verdict,
+};
+
+/// The digests of the runs of this test, by scenario.
+static DIGESTS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+
+fn digests_path() -> PathBuf {
+    root().join("snapshots/digests.txt")
+}
+
+/// The digests of `snapshots/digests.txt`, by scenario.
+fn known_digests() -> BTreeMap<String, String> {
+    let text = std::fs::read_to_string(digests_path()).expect("snapshots/digests.txt can be read");
+    let pair = |line: &str| line.split_once(' ').map(|(digest, name)| (name.to_owned(), digest.to_owned()));
+    text.lines()
+        .map(|line| pair(line).expect("a line of snapshots/digests.txt has a digest and a scenario"))
+        .collect()
+}
+
+/// What is kept of the run of a scenario.
+#[derive(Clone, Copy, PartialEq)]
+enum Kept {
+    Digest,
+    DigestAndTrace,
+}
+
+/// What is kept of a scenario's run, by its folder. `None` if this file does not run it.
+fn kept(name: &str) -> Option<Kept> {
+    match name.split('/').next() {
+        // These have tests of their own, with their bugs.
+        Some("gate" | "museum") => None,
+        // These are too large.
+        Some("bench") => None,
+        // Their traces are too many and too long for a review.
+        Some("regressions" | "soak" | "outages") => Some(Kept::Digest),
+        _ => Some(Kept::DigestAndTrace),
+    }
+}
+
+fn scenarios() -> impl Iterator<Item = (PathBuf, String, Kept)> {
+    scenario_files("").into_iter().filter_map(|path| {
+        let name = name_of(&path);
+        kept(&name).map(|kept| (path, name, kept))
+    })
+}
+
+/// Writes the new list. Scenarios that did not run keep their lines, and deleted ones lose theirs.
+pub fn write_digests() {
+    let all: Vec<String> = scenarios().map(|(_, name, _)| name).collect();
+    let mut digests = known_digests();
+    digests.extend(DIGESTS.lock().expect("no test panicked while it wrote").clone());
+    digests.retain(|name, _| all.contains(name));
+    let text: String = digests.iter().map(|(name, digest)| format!("{digest} {name}\n")).collect();
+    std::fs::write(digests_path(), text).expect("snapshots/digests.txt can be written");
+}
+
+pub fn tests() -> Vec<Trial> {
+    let runs =
+        scenarios().map(|(path, name, kept)| Trial::test(name.clone(), move || check(&path, &name, kept)));
+    let listed = Trial::test("digests.txt names only scenarios that are there", || {
+        let all: Vec<String> = scenarios().map(|(_, name, _)| name).collect();
+        let gone: Vec<String> = known_digests().into_keys().filter(|name| !all.contains(name)).collect();
+        if gone.is_empty() || accepts_new_texts() {
+            Ok(())
+        } else {
+            Err(format!("there is no {}", gone.join(", ")).into())
+        }
+    });
+    runs.chain([listed]).collect()
+}
+
+fn check(path: &Path, name: &str, kept: Kept) -> Result<(), Failed> {
+    const ACCEPT: &str = "if this is meant: INSTA_UPDATE=always cargo test --workspace --test scenarios";
+    let scenario = load(path);
+    let seed = seed_of(&scenario);
+    let run_on = |engine: Engine| match kept {
+        Kept::DigestAndTrace => run_with_golden(&scenario, seed, engine),
+        Kept::Digest => (simulate(&scenario, seed, Options { engine, ..Options::default() }), String::new()),
+    };
+    let (run, golden) = run_on(Engine::Direct);
+    if name.starts_with("outages/") { is_outage(&run) } else { verdict(&scenario, &run) }?;
+    let (other, other_golden) = run_on(Engine::Tasks(Scheduling::default()));
+    if run.digest != other.digest || golden != other_golden {
+        return Err(format!("the engines differ: {} and {}", run.digest, other.digest).into());
+    }
+    let digest = run.digest.to_string();
+    DIGESTS.lock().expect("no test panicked while it wrote").insert(name.to_owned(), digest.clone());
+    if kept == Kept::DigestAndTrace && !is_golden(&scenario, name, &golden) {
+        return Err(format!("the golden trace differs; {ACCEPT}").into());
+    }
+    match known_digests().get(name) {
+        _ if accepts_new_texts() => Ok(()),
+        Some(known) if *known == digest => Ok(()),
+        Some(known) => Err(format!("the digest is {digest}, no longer {known}; {ACCEPT}").into()),
+        None => Err(format!("digests.txt lacks {digest} {name}; {ACCEPT}").into()),
+    }
+}
+
+/// An outage breaks a requirement of its user, and no check.
+fn is_outage(run: &Run) -> Result<(), String> {
+    let is_requirement = |check: &str| REQUIREMENTS.iter().any(|it| it.name == check);
+    let broken: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
+    if !broken.is_empty() && broken.iter().all(|check| is_requirement(check)) {
+        Ok(())
+    } else {
+        Err(format!("an outage must break only requirements, but this breaks {broken:?}"))
+    }
+}
+
+/// Compares a trace with the kept one, and prints the difference.
+fn is_golden(scenario: &Scenario, name: &str, golden: &str) -> bool {
+    let (folder, file) = name.rsplit_once('/').unwrap_or(("", name));
+    let mut settings = insta::Settings::clone_current();
+    settings.set_snapshot_path(root().join("snapshots").join(folder));
+    settings.set_prepend_module_to_snapshot(false);
+    settings.set_omit_expression(true);
+    settings.set_description(scenario.about.clone().unwrap_or_default());
+    let compared = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+        settings.bind(|| insta::assert_snapshot!(file, golden));
+    }));
+    compared.is_ok()
+}
