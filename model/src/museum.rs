@@ -6,6 +6,8 @@
 //! slug. Builds without the feature `museum` contain no bugs: there, [`Museum::has`] is always `false`, and
 //! the compiler removes the branch.
 //!
+//! A bug that Kafka 4.3.1 still has keeps its name, but has no branch: every run has it. Its comment is `UNFIXED(slug, ticket)`.
+//!
 //! To plant another bug, add it at the end of the list below. "Planting a bug" in `docs/museum.md` has all steps.
 
 macro_rules! museum {

@@ -1,4 +1,4 @@
-//! Every scenario of the museum passes, and fails with its bug planted.
+//! Every scenario of the museum passes, and fails with its bug planted. That of an unfixed bug passes with a "but".
 
 use libtest_mimic::{Failed, Trial};
 use trial::{Engine, Options, Run};
@@ -46,7 +46,16 @@ fn check(path: &std::path::Path) -> Result<(), Failed> {
         let options = Options { engine: Engine::Direct, museum, ..Options::default() };
         trial::simulate(&scenario, seed_of(&scenario), options)
     };
-    verdict(&scenario, &run(Museum::CLOSED))?;
+    let plain = run(Museum::CLOSED);
+    verdict(&scenario, &plain)?;
+    if trial::museum::unfixed().contains(&bug) {
+        let is_shown = !plain.against.is_empty();
+        return if is_shown {
+            Ok(())
+        } else {
+            Err("the report does not say that Kafka breaks a promise".into())
+        };
+    }
     let planted = run(Museum::CLOSED.with(bug));
     match planted.violations.first() {
         Some(first) if first.check == bug.caught_by() => Ok(()),

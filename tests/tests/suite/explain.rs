@@ -40,7 +40,7 @@ fn case(slug: &str) -> Case {
 fn decisions() -> Vec<(&'static str, Mistake)> {
     let told =
         |story: Story| Some((story.bug.0.slug(), story.decision.filter(|_| story.scenario.is_some())?));
-    stories().into_iter().filter_map(told).collect()
+    stories().into_iter().filter(|story| story.unfixed.is_none()).filter_map(told).collect()
 }
 
 #[test]

@@ -104,6 +104,7 @@ fn the_folder_of_checks_has_only_checks() {
 fn a_comment_stands_at_every_planted_bug() {
     const ABOVE: usize = 8;
     let mut missing = Vec::new();
+    let unfixed = trial::museum::unfixed();
     for (path, text) in ["model/src", "sim/src", "trial/src"].into_iter().flat_map(sources) {
         let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
@@ -116,6 +117,11 @@ fn a_comment_stands_at_every_planted_bug() {
                     .iter()
                     .find(|bug| format!("{bug:?}") == name)
                     .expect("the code that compiles names only bugs that exist");
+                assert!(
+                    !unfixed.contains(bug),
+                    "{}: every run has {name}, so nothing asks for it",
+                    path.display()
+                );
                 let form = format!("// BUG({}, {}): ", bug.slug(), bug.ticket());
                 if !lines[nth.saturating_sub(ABOVE)..=nth].iter().any(|line| line.contains(&form)) {
                     missing.push(format!("{}:{}: {form}...", path.display(), nth + 1));

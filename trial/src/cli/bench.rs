@@ -27,7 +27,7 @@ use super::{
     seed::SeedArg,
 };
 use crate::{
-    json,
+    json, museum,
     report::test_report::TestReport,
     scenario::values::{BugName, Seed, Span},
     search::{
@@ -157,7 +157,13 @@ fn bench(it: &Bench, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     }
     interrupt::listen();
     let named: Vec<Bug> = it.bugs.iter().chain(&it.listed).map(|bug| bug.0).collect();
-    let bugs = if named.is_empty() { Bug::ALL.to_vec() } else { named };
+    let mut bugs = if named.is_empty() { Bug::ALL.to_vec() } else { named };
+    // No run passes without an unfixed bug and fails with it, so a search would only use up its budget.
+    let unfixed = museum::unfixed();
+    bugs.retain(|bug| !unfixed.contains(bug));
+    if let Some(note) = museum::unfixed_note(&[&it.bugs[..], &it.listed].concat()) {
+        output.note(&format!("{note}\n"));
+    }
     let manners: Vec<StrategyKind> =
         match it.strategy.iter().map(|strategy| strategy.0).collect::<Option<Vec<_>>>() {
             Some(manners) => manners,

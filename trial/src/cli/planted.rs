@@ -3,7 +3,7 @@
 
 use super::launch::Launch;
 use crate::{
-    museum::{gate::witness_of, story},
+    museum::{gate::witness_of, story, unfixed_note},
     report::{Summary, Verdict},
     scenario::{Scenario, values::BugName},
 };
@@ -13,6 +13,9 @@ pub fn remark(launch: &Launch<'_>, summary: &Summary) -> Option<String> {
     let bugs = &launch.scenario.plant;
     if bugs.is_empty() || summary.verdict == Verdict::Inconclusive {
         return None;
+    }
+    if let Some(note) = unfixed_note(bugs) {
+        return Some(note);
     }
     let scenario = &Scenario { plant: Vec::new(), ..launch.scenario.clone() };
     let sound = Launch { scenario, without: launch.without.clone(), ..*launch }.run(Vec::new()).ok()?;
@@ -27,6 +30,9 @@ pub fn remark(launch: &Launch<'_>, summary: &Summary) -> Option<String> {
 /// A sentence for a campaign that found no failure although these bugs were planted. `None` without such bugs.
 pub fn not_found(bugs: &[BugName]) -> Option<String> {
     let first = bugs.first()?;
+    if let Some(note) = unfixed_note(bugs) {
+        return Some(note);
+    }
     let names: Vec<String> = bugs.iter().map(|bug| format!("`{bug}`")).collect();
     Some(format!("no run shows the planted {}; {}", names.join(", "), shown_by(*first)))
 }

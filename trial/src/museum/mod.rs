@@ -29,13 +29,16 @@ pub struct Story {
     pub story: String,
     /// What makes the bug show.
     pub trigger: String,
-    /// How it was fixed.
+    /// How it was fixed. For an unfixed bug: how it could be.
     pub mended: String,
+    /// Where Kafka 4.3.1 still has the bug, in a sentence. Then every run has it, and planting it changes nothing.
+    #[serde(default)]
+    pub unfixed: Option<String>,
     /// The file of the model that has the planted bug.
     pub file: String,
     /// The function in that file.
     pub function: String,
-    /// The scenario that fails with the bug and passes without it, if there is one.
+    /// The scenario that fails with the bug and passes without it, if there is one. That of an unfixed bug shows it as it is.
     #[serde(default)]
     pub scenario: Option<String>,
     /// What a node decides wrongly because of the bug. `trial explain` must find exactly this decision. Every story
@@ -52,6 +55,22 @@ pub fn stories() -> Vec<Story> {
 /// The story of a bug. `None` for a mutant.
 pub fn story(bug: BugName) -> Option<Story> {
     stories().into_iter().find(|story| story.bug == bug)
+}
+
+/// The bugs that Kafka 4.3.1 still has, and so every run. Their names remain valid wherever a bug is named.
+pub fn unfixed() -> Vec<Bug> {
+    stories().iter().filter(|story| story.unfixed.is_some()).map(|story| story.bug.0).collect()
+}
+
+/// A note for a user who plants one of the [`unfixed`] bugs. `None` if Kafka has fixed all of `bugs`.
+pub fn unfixed_note(bugs: &[BugName]) -> Option<String> {
+    let unfixed = if bugs.is_empty() { Vec::new() } else { unfixed() };
+    let names: Vec<String> =
+        bugs.iter().filter(|bug| unfixed.contains(&bug.0)).map(|bug| format!("`{bug}`")).collect();
+    let (names, them) = (names.join(", "), if names.len() == 1 { "it" } else { "them" });
+    (!names.is_empty()).then(|| {
+        format!("Kafka 4.3.1 still has {names}, and so has every run: planting {them} changes nothing")
+    })
 }
 
 /// Whether only clusters with transactions can have one of these bugs, according to their area. A mutant has no
@@ -132,12 +151,21 @@ mod tests {
         for story in stories() {
             let slug = story.bug.0.slug();
             assert!(AREAS.contains(&&story.area[..]), "{slug}: there is no area {:?}", story.area);
-            for (what, text) in
-                [("story", &story.story), ("trigger", &story.trigger), ("mended", &story.mended)]
-            {
+            let texts = [("story", &story.story), ("trigger", &story.trigger), ("mended", &story.mended)];
+            for (what, text) in texts.into_iter().chain(story.unfixed.iter().map(|text| ("unfixed", text))) {
                 let whole = text.len() > 15 && text.ends_with('.');
                 assert!(whole, "{slug}: its {what} is not a sentence: {text:?}");
             }
+        }
+    }
+
+    #[test]
+    fn only_an_unfixed_bug_has_a_note() {
+        let fixed = BugName(Bug::TruncateToLocalHw);
+        assert_eq!(unfixed_note(&[fixed]), None);
+        for bug in unfixed() {
+            let note = unfixed_note(&[fixed, BugName(bug)]).expect("one of the bugs is unfixed");
+            assert!(note.contains(&format!("still has `{}`, and", bug.slug())), "{note}");
         }
     }
 
@@ -153,7 +181,10 @@ mod tests {
     fn each_bug_is_planted_where_its_story_says() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         for story in stories() {
-            let bug = format!("Bug::{:?}", story.bug.0);
+            let bug = match story.unfixed {
+                Some(_) => format!("// UNFIXED({}, {}):", story.bug.0.slug(), story.bug.0.ticket()),
+                None => format!("Bug::{:?}", story.bug.0),
+            };
             let text =
                 fs::read_to_string(root.join(&story.file)).expect("the story names a file that exists");
             let begins = text.find(&format!("fn {}(", story.function));

@@ -21,7 +21,7 @@ it, under the same seed.
 ```console
 $ cargo trial museum show SLUG                       # its story
 $ cargo trial run FILE --plant SLUG                  # a scenario with it; scenarios/museum/ has one for many
-$ cargo trial fuzz --plant SLUG --stop-after 1       # look for it with nothing but its name
+$ cargo trial fuzz --plant SLUG --stop-after 1       # look for it in random clusters that have its area
 $ cargo trial museum bench --save museum/results.json   # how soon each is found: where the figures come from
 $ cargo trial museum page > MUSEUM.md                # this page
 ```
@@ -39,10 +39,24 @@ const LEGEND: &str = "\
 | uniform | the median CPU seconds of the baseline, which draws all kinds of fault at random times; `> 120` if it mostly found nothing in that time |
 | faults | how many faults the shrunk scenario has, and in brackets how many of 50 other seeds make it fail |
 
+The search is told the bug's area: for a bug of transactions, consumer groups, ZooKeeper, operators, quotas or damaged files,
+every cluster has these. Plain `trial fuzz` draws most of them in few clusters, and transactions in none, so it takes longer
+or never finds the bug.
+
 A dash means not measured or not found. Below the table, a list explains results with more than four faults or fewer than 40
 seeds. The seconds come from several machines, the fastest about three times as fast as the slowest, so only the second table
 is a comparison.
 
+";
+
+/// The text above the bugs that Kafka still has.
+const UNFIXED: &str = "
+## Not fixed in Kafka 4.3.1
+
+Every run has these bugs, as Kafka has. Where one breaks a promise, the report says `PASS  but`. Planting them changes nothing.
+
+| bug | ticket | what it breaks | where Kafka has it |
+|---|---|---|---|
 ";
 
 /// The text above the mutants.
@@ -58,7 +72,8 @@ Invented bugs. Each exists for a check that no historical bug breaks first.
 /// The page with the figures of `results`.
 pub fn page(results: &Results) -> String {
     let mut page = HEAD.to_owned();
-    let stories = stories();
+    let (unfixed, stories): (Vec<Story>, Vec<Story>) =
+        stories().into_iter().partition(|story| story.unfixed.is_some());
     let found = |story: &&Story| row(results, story).is_some_and(|(_, row)| row.median_cpu_s.is_some());
     let staged = stories.iter().filter(|story| story.scenario.is_some()).count();
     // Writing to a string does not fail.
@@ -76,6 +91,13 @@ pub fn page(results: &Results) -> String {
     }
     page += &notes(&stories, results);
     page += &sooner::table(results);
+    if !unfixed.is_empty() {
+        page += UNFIXED;
+    }
+    for Story { bug, unfixed, .. } in unfixed {
+        let place = unfixed.unwrap_or_default();
+        let _ = writeln!(page, "| `{bug}` | {} | {} | {place} |", bug.0.ticket(), bug.0.breaks());
+    }
     page += MUTANTS;
     for bug in Bug::ALL.iter().filter(|bug| is_mutant(**bug)) {
         let _ = writeln!(page, "| `{}` | {} | `{}` |", bug.slug(), bug.breaks(), bug.caught_by());

@@ -5,6 +5,7 @@ use trial_model::museum::Bug;
 
 use crate::{
     cli::{Common, Format, Output},
+    museum::unfixed,
     report::words::{Column, table_row},
 };
 
@@ -12,10 +13,15 @@ const COLUMNS: [Column; 4] = [Column::Left(44), Column::Left(22), Column::Left(4
 
 /// Prints a line for each bug: its name, its ticket, the check that catches it, and its effect.
 pub fn main(common: &Common, output: &mut Output) {
-    let row = |bug: &Bug| table_row(&COLUMNS, [bug.slug(), bug.ticket(), bug.caught_by(), bug.breaks()]);
+    let unfixed = unfixed();
+    let row = |bug: &Bug| {
+        let note = if unfixed.contains(bug) { " (Kafka 4.3.1 and every run have it)" } else { "" };
+        table_row(&COLUMNS, [bug.slug(), bug.ticket(), bug.caught_by(), &format!("{}{note}", bug.breaks())])
+    };
     let document = |bug: &Bug| {
         let (ticket, caught_by, breaks) = (bug.ticket(), bug.caught_by(), bug.breaks());
-        json!({ "bug": bug.slug(), "ticket": ticket, "caught_by": caught_by, "breaks": breaks })
+        let unfixed = unfixed.contains(bug);
+        json!({ "bug": bug.slug(), "ticket": ticket, "caught_by": caught_by, "breaks": breaks, "unfixed": unfixed })
     };
     match common.format {
         Format::Human => output.say(&Bug::ALL.iter().map(row).collect::<String>()),

@@ -16,6 +16,9 @@ use crate::{
 /// The maximum width of a line, without its indentation.
 const COLUMNS: usize = 92;
 
+/// The title above the place where Kafka has an unfixed bug.
+const STILL_THERE: &str = "Kafka 4.3.1 still has it, and so has every run";
+
 pub fn main(bug: BugName, common: &Common, output: &mut Output) {
     output.say(&match (story(bug), common.format) {
         (Some(story), Format::Human) => historical_text(&story),
@@ -37,12 +40,13 @@ fn historical_text(story: &Story) -> String {
     let slug = bug.slug();
     let mut out = format!("{slug}   {}   {}\n", bug.ticket(), story.area);
     let breaks = format!("{}.", capital(bug.breaks()));
-    for (title, text) in [
-        ("the mistake", &story.story),
-        ("when it happens", &story.trigger),
-        ("the effect", &breaks),
-        ("the fix", &story.mended),
-    ] {
+    let mut parts =
+        vec![("the mistake", &story.story), ("when it happens", &story.trigger), ("the effect", &breaks)];
+    match &story.unfixed {
+        Some(place) => parts.extend([(STILL_THERE, place), ("a possible fix", &story.mended)]),
+        None => parts.push(("the fix", &story.mended)),
+    }
+    for (title, text) in parts {
         let _ = writeln!(out, "\n  {title}");
         for line in wrapped(text, COLUMNS, usize::MAX) {
             let _ = writeln!(out, "    {line}");
@@ -50,12 +54,17 @@ fn historical_text(story: &Story) -> String {
     }
     let promise =
         CATALOGUE.iter().find(|check| check.name == bug.caught_by()).map_or("", |check| check.about);
-    let _ = writeln!(out, "\n  caught by {}", bug.caught_by());
+    let verb = if story.unfixed.is_some() { "breaks" } else { "caught by" };
+    let _ = writeln!(out, "\n  {verb} {}", bug.caught_by());
     for line in wrapped(promise, COLUMNS, usize::MAX) {
         let _ = writeln!(out, "    {line}");
     }
     let _ = writeln!(out, "\n  code        {}, fn {}", story.file, story.function);
-    out + &commands(bug, story.scenario.as_deref())
+    match (&story.unfixed, &story.scenario) {
+        (Some(_), Some(scenario)) => out + &format!("  reproduce   trial run {scenario}\n"),
+        (Some(_), None) => out,
+        (None, scenario) => out + &commands(bug, scenario.as_deref()),
+    }
 }
 
 /// The commands that reproduce the bug and search for it. Without a `scenario`, a witness reproduces the bug. The
@@ -91,7 +100,7 @@ fn as_json(story: &Story) -> serde_json::Value {
     let bug = story.bug.0;
     json!({
         "bug": bug.slug(), "ticket": bug.ticket(), "area": story.area, "story": story.story,
-        "trigger": story.trigger, "breaks": bug.breaks(), "mended": story.mended,
+        "trigger": story.trigger, "breaks": bug.breaks(), "mended": story.mended, "unfixed": story.unfixed,
         "caught_by": bug.caught_by(), "file": story.file, "function": story.function,
         "scenario": story.scenario, "witness": witness_of(bug),
     })
@@ -105,8 +114,10 @@ mod tests {
     #[test]
     fn the_text_is_complete_and_fits_the_width() {
         for bug in historical() {
-            let text = historical_text(&story(BugName(bug)).expect("every historical bug has a story"));
-            for part in [bug.slug(), bug.ticket(), bug.caught_by(), "when it happens", "code  ", "--plant"] {
+            let story = story(BugName(bug)).expect("every historical bug has a story");
+            let text = historical_text(&story);
+            let advice = if story.unfixed.is_some() { STILL_THERE } else { "--plant" };
+            for part in [bug.slug(), bug.ticket(), bug.caught_by(), "when it happens", "code  ", advice] {
                 assert!(text.contains(part), "the text must contain {part}:\n{text}");
             }
             let commands = |line: &&str| !line.contains("trial ") && !line.starts_with(bug.slug());
