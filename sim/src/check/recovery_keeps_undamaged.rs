@@ -82,7 +82,7 @@ impl Inspect for RecoveryKeepsUndamaged {
                         let damaged: Vec<FileName> =
                             damaged.map(|(_, file)| file.on(DiskId::FIRST)).collect();
                         for (id, log) in logs_to_keep(disk, &damaged) {
-                            // A move has left two copies, and the broker keeps one of them.
+                            // A move has left two complete copies, and the broker keeps one of them.
                             let log = if seen.contains(&id) { Vec::new() } else { log };
                             self.must_keep.insert((node, id), log);
                             seen.push(id);
@@ -162,12 +162,16 @@ fn logs_to_keep(
         })
         .collect();
     logs.dedup();
-    // A crash has interrupted the compaction of such a log. Recovery first replaces its segments.
-    let is_swapping = |id: &TopicPartition| {
-        files.iter().any(|(file, _)| file.dir == Dir::Log(*id) && file.suffix == Suffix::Swap)
+    let has = |id: TopicPartition, is_it: fn(&FileName) -> bool| {
+        files.iter().any(|(file, _)| file.dir == Dir::Log(id) && is_it(file))
     };
-    logs.retain(|id| !is_swapping(id));
+    // A move between directories has left this copy incomplete. It is not the log, and the broker removes it.
+    logs.retain(|id| !has(*id, |it| matches!(it.kind, FileKind::Placement(_)) && it.suffix != Suffix::None));
     let to_keep = logs.into_iter().map(|id| {
+        // A crash has interrupted the compaction of this log. Recovery first replaces its segments.
+        if has(id, |it| it.suffix == Suffix::Swap) {
+            return (id, Vec::new());
+        }
         let point = points.get(&id).copied().unwrap_or_default();
         let mut all: Vec<StoredBatch> = Vec::new();
         for (base, next) in segments(&files, id) {
@@ -294,6 +298,21 @@ mod tests {
     fn only_what_may_not_have_been_flushed_ends_at_the_damage() {
         for (clean, recovery_point, kept) in [(true, 0, 5), (false, 4, 5), (false, 0, 1), (false, 1, 1)] {
             assert_eq!(damaged(clean, recovery_point).1.len(), kept, "{clean} {recovery_point}");
+        }
+    }
+
+    #[test]
+    fn an_incomplete_copy_is_no_log_and_an_interrupted_compaction_is_one() {
+        let (placement, segment) = (FileKind::Placement(1), FileKind::Segment(Offset(0)));
+        for (kind, suffix, kept) in [
+            (placement, Suffix::None, Some(5)),
+            (placement, Suffix::Tmp, None),
+            (segment, Suffix::Swap, Some(0)),
+        ] {
+            let (mut disk, _) = damaged(true, 0);
+            let file = FileName { suffix, ..FileName::of_log(ID, kind) };
+            act(&mut disk, file, DiskOp::Replace(Bytes::new()));
+            assert_eq!(logs_to_keep(&disk, &[]).next().map(|(_, log)| log.len()), kept, "{file:?}");
         }
     }
 
