@@ -38,7 +38,9 @@ impl Check for NoHangingTransactions {
             let is_ongoing = known.is_some_and(|it| {
                 it.state == TransactionState::Ongoing && it.partitions.contains(&partition.id)
             });
-            if is_ongoing && scene.excuses_throttled_transaction(INFO.name) {
+            let waits = !scene.setup.demands(INFO.name)
+                && known.is_some_and(|it| scene.timeout_waits_for_wall_clock(it));
+            if is_ongoing && (waits || scene.excuses_throttled_transaction(INFO.name)) {
                 continue;
             }
             let state = match known {

@@ -1,13 +1,16 @@
 //! The wall clock of a coordinator is set back.
 
-use trial_model::event::GroupState;
+use trial_model::{event::GroupState, protocol::transactions::TransactionState};
 
 use super::Excuse;
-use crate::judge::{mirror::groups::Group, promise::Scene};
+use crate::judge::{
+    mirror::{CoordinatedTransaction, groups::Group},
+    promise::Scene,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "the wall clock of a KIP-848 group's coordinator is set back, or that of the next coordinator is behind",
-    then: "the next assignment waits for as long: there is at most one per `group.consumer.assignment.interval.ms`, by wall clocks",
+    happens: "the wall clock of the coordinator of a KIP-848 group or of a transaction is set back, or that of the next coordinator is behind",
+    then: "the next assignment waits for as long: there is at most one per `group.consumer.assignment.interval.ms`, by wall clocks. An open transaction times out that much later, and `read_committed` consumers wait for it",
     ticket: "",
 };
 
@@ -16,6 +19,20 @@ impl Scene<'_> {
     /// last assignment.
     pub(crate) fn waits_for_wall_clock(&self, group: &Group) -> bool {
         group.state == GroupState::Assigning && self.at.since(group.since) < self.setup.patience.clocks
+    }
+
+    /// Whether the run has ended before the coordinator's clock can have reached the timeout of this transaction, which has
+    /// no outcome yet. Until the run ends, the judge waits for the abort.
+    ///
+    /// Kafka 4.3.1: `TransactionStateManager.timedOutTransactions` compares the wall clock with the start in the log.
+    pub(crate) fn timeout_waits_for_wall_clock(&self, known: &CoordinatedTransaction) -> bool {
+        let own = self.setup.clients.iter().filter_map(|client| client.transactions.as_ref());
+        let timeout = own.filter(|it| it.id == known.id.to_string()).map(|it| it.timeout).max();
+        let (clocks, began) = (self.setup.patience.clocks, known.idle.map_or(known.at, |(_, began)| began));
+        self.cluster.throttled.is_over
+            && known.state == TransactionState::Ongoing
+            && !clocks.is_zero()
+            && self.at.since(began) < timeout.unwrap_or_default() + clocks
     }
 }
 
@@ -26,6 +43,24 @@ mod tests {
     use trial_model::event::GroupState;
 
     use crate::{judge::testing::*, trace::world_event::Phase};
+
+    #[test]
+    fn only_an_undecided_transaction_may_wait_for_the_wall_clock() {
+        use super::TransactionState::{Ongoing, PrepareAbort};
+        for (clocks, state, fired) in
+            [(0, Ongoing, 1), (2, Ongoing, 1), (300, Ongoing, 0), (300, PrepareAbort, 1)]
+        {
+            let mut bench = Bench::with("no_hanging_transactions", |setup| {
+                setup.patience.clocks = Duration::from_secs(clocks)
+            })
+            .begun();
+            bench.txn_state(1, 1, state, 7, 3).append_as(b(1), Leader, P, 0, 1, 5, stamp(7, 3, 0));
+            bench.hw(1, 1, 1, &[1, 2, 3]).phase(Phase::Settle).wait(120);
+            assert_eq!(bench.unsettled().len(), 1, "the judge waits while the run goes on");
+            bench.finish();
+            assert_eq!(bench.fired(), fired, "{state}, and the clocks were moved by {clocks} s");
+        }
+    }
 
     #[test]
     fn an_assignment_may_wait_for_the_wall_clock() {
