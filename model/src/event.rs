@@ -1329,6 +1329,11 @@ pub enum Event {
         /// The error, if it was refused.
         error: Option<ErrorCode>,
     } = 121,
+    /// `controller.forget`: A late UpdateMetadata makes a broker on ZooKeeper forget brokers that it knew as live.
+    LiveBrokersForgotten {
+        /// The brokers that the late list lacks.
+        brokers: NodeSet,
+    } = 136,
     /// `partition.reassign`: A committed metadata record begins, ends or cancels a move of replicas.
     ReplicasMoved {
         /// The partition.

@@ -224,6 +224,7 @@ impl Broker {
         let eligible = |remote: &RemoteReplica| is_eligible_for_isr(&self.metadata.image, remote);
         let isr = leader
             .remote(replica)
+            .filter(|remote| !remote.is_from_old_epoch)
             .and_then(|remote| leader.propose_expand(remote, high_watermark, eligible, museum));
         if let Some(isr) = isr {
             self.propose_isr(slot, isr, effects);

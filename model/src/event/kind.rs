@@ -216,6 +216,7 @@ kinds! {
     ZooKeeperAnswered = "zk.answer" by Server, "A client of ZooKeeper gets the result of an operation.";
     ZooKeeperWatchFired = "zk.watch" by Server, "A client of ZooKeeper learns that a znode which it watches has changed.";
     ControlRequestHandled = "controller.request" by Server, "A broker on ZooKeeper carries out or refuses a LeaderAndIsr, UpdateMetadata or StopReplica.";
+    LiveBrokersForgotten = "controller.forget" by Server, "A late UpdateMetadata makes a broker on ZooKeeper forget brokers that it knew as live.";
     AdminDone = "admin.done" by Client, "An operator's request was answered.";
     ReplicaThrottled(partition) = "replica.throttle" by Server, "A replica waits for the quota of replication. Its leader or the replica itself reports it.";
     LogPlaced(partition) = "log.place" by Server, "A broker with several log directories has loaded or created a log in one of them, or has moved it there.";

@@ -539,6 +539,7 @@ impl fmt::Display for EventText<'_> {
             | Event::ZooKeeperSessionChanged { .. }
             | Event::ZooKeeperAnswered { .. }
             | Event::ZooKeeperWatchFired { .. }
+            | Event::LiveBrokersForgotten { .. }
             | Event::ControlRequestHandled { .. } => super::zookeeper::write(self.event, n, f),
             Event::FeatureLevelChanged { feature, level, .. } => write!(f, "{}", NamedLevel(feature, *level)),
             Event::TransactionCallTimedOut { transactional_id, nth, call, repeats } => {

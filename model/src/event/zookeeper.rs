@@ -143,6 +143,7 @@ pub(super) fn write(event: &Event, names: &dyn EventNames, f: &mut Formatter<'_>
             f.write_str(if watch.is_some() { ", watched" } else { "" })
         }
         Event::ZooKeeperWatchFired { what, path } => write!(f, "{what:?} {}", printable(path)),
+        Event::LiveBrokersForgotten { brokers } => write!(f, "brokers {brokers}"),
         Event::ControlRequestHandled { api, controller, epoch, is_late, error, .. } => {
             write!(f, "{} of {controller}, controller epoch {epoch}", api.name())?;
             f.write_str(if *is_late { ", from a former connection" } else { "" })?;

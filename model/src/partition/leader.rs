@@ -22,6 +22,8 @@ pub struct RemoteReplica {
     pub log_start: Option<Offset>,
     /// The broker epoch that it fetches with (KIP-903).
     pub broker_epoch: Option<BrokerEpoch>,
+    /// Whether these three are from an earlier leader epoch: it has not fetched in this one.
+    pub is_from_old_epoch: bool,
     /// When it last had everything that the leader had.
     last_caught_up: Option<Instant>,
     /// When it last fetched, and where the leader's log ended then.
@@ -49,6 +51,7 @@ impl RemoteReplica {
             log_end: None,
             log_start: None,
             broker_epoch: None,
+            is_from_old_epoch: false,
             last_caught_up,
             last_fetch: None,
             end_at_last_fetch: Offset::ZERO,
@@ -59,7 +62,7 @@ impl RemoteReplica {
     /// Notes a fetch at time `at` that did not name this partition (KIP-227): the follower's position is
     /// unchanged. If it is the end of the leader's log, the follower was caught up at that time.
     pub fn note_unnamed_fetch(&mut self, leader_end: Offset, at: Instant) {
-        if self.log_end == Some(leader_end) {
+        if self.log_end == Some(leader_end) && !self.is_from_old_epoch {
             self.last_caught_up = self.last_caught_up.max(Some(at));
             self.last_fetch = self.last_fetch.max(Some(at));
             self.end_at_last_fetch = leader_end;
@@ -155,6 +158,17 @@ impl Leader {
         self.remotes.iter_mut().find(|remote| remote.id == id)
     }
 
+    /// Keeps the positions that the followers had when this broker led in the epoch of `former`.
+    ///
+    /// Kafka 4.3.1: `Replica.resetReplicaState`. It does so even if another broker has led in between, unknown to this one.
+    pub fn keep_positions(&mut self, former: &Leader) {
+        for remote in &mut self.remotes {
+            let Some(old) = former.remote(remote.id).filter(|old| old.log_end.is_some()) else { continue };
+            (remote.log_end, remote.log_start) = (old.log_end, old.log_start);
+            (remote.broker_epoch, remote.is_from_old_epoch) = (old.broker_epoch, true);
+        }
+    }
+
     /// Takes over the positions of followers from an earlier epoch. For a planted bug only.
     pub fn restore_positions(&mut self, remotes: Vec<RemoteReplica>) {
         for old in remotes {
@@ -196,8 +210,9 @@ impl Leader {
             // The follower has everything that existed at its previous fetch, so it was caught up at that time.
             remote.last_caught_up = remote.last_caught_up.max(remote.last_fetch);
         }
+        let is_first = core::mem::take(&mut remote.is_from_old_epoch);
         let moved = PositionChange {
-            log_end: remote.log_end != Some(position.log_end),
+            log_end: is_first || remote.log_end != Some(position.log_end),
             log_start: remote.log_start != position.log_start,
         };
         remote.log_end = Some(position.log_end);

@@ -164,8 +164,8 @@ impl Partition {
 
     /// Applies metadata that names `me` as the leader.
     ///
-    /// In a new leader epoch, the positions of the followers are unknown until they fetch. In the same epoch,
-    /// only the ISR and the replicas are updated. Older metadata changes nothing.
+    /// A new leader does not know the positions of the followers until they fetch. A broker that leads already keeps
+    /// them. In the same epoch, only the ISR and the replicas are updated. Older metadata changes nothing.
     pub fn lead(
         &mut self,
         me: NodeId,
@@ -210,11 +210,16 @@ impl Partition {
             state.isr.clone(),
             now.monotonic,
         );
-        // A follower may have truncated since an earlier epoch, so its position counts only once it fetches
-        // in this one.
+        if let Role::Leader(former) = &self.role
+            && former.epoch < state.leader_epoch
+        {
+            leader.keep_positions(former);
+        }
+        // A follower may have truncated while another broker led, so its position counts only once it fetches
+        // in this epoch.
         //
-        // BUG(hw-counts-positions-from-old-epoch, KIP-320): counts the positions that followers had in
-        // earlier leader epochs.
+        // BUG(hw-counts-positions-from-old-epoch, KIP-320): counts the positions that followers had before
+        // this broker was a follower.
         if museum.has(Bug::HwCountsPositionsFromOldEpoch) {
             leader.restore_positions(self.old_positions());
         }

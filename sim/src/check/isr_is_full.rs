@@ -34,7 +34,12 @@ pub(super) fn check() -> Box<dyn Check> {
 impl Check for IsrIsFull {
     fn hears(&self) -> Hears {
         Hears {
-            after: &[EventKind::FetchRefused, EventKind::ReadServed, EventKind::ControlRequestHandled],
+            after: &[
+                EventKind::FetchRefused,
+                EventKind::ReadServed,
+                EventKind::ControlRequestHandled,
+                EventKind::LiveBrokersForgotten,
+            ],
             ..Hears::default()
         }
     }
@@ -61,10 +66,11 @@ impl Check for IsrIsFull {
                     && !leaving
                     && !partition.waits_at_damage(*node)
                     && !refused.is_some_and(|error| partition.may_name_unknown_epoch(*node, *error))
+                    && !state.leader.is_some_and(|leader| self.old_lists.excuses(leader, *node))
                     && !state.isr.contains(*node)
             };
             let out: NodeSet = state.replicas.iter().copied().filter(stays).collect();
-            if out.is_empty() || state.leader.is_some_and(|leader| self.old_lists.excuses(leader)) {
+            if out.is_empty() {
                 return None;
             }
             let views = out.iter().filter_map(|node| {

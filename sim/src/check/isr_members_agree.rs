@@ -26,7 +26,7 @@ impl Check for IsrMembersAgree {
         let Some(partition) = scene.cluster.partition(*id).filter(|partition| !partition.deleted) else {
             return;
         };
-        if !partition.lawful(*epoch) {
+        if !partition.lawful(*epoch) || partition.has_old_positions && !scene.setup.demands(INFO.name) {
             return;
         }
         for member in isr.iter().filter(|member| *member != scene.node) {

@@ -127,6 +127,12 @@ fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: 
             .into();
     }
     match loss_of(scene, partition, sent) {
+        Some(CommittedLoss { by, miscounted_by: Some(former), .. }) => format!(
+            "the election of {}, which lacked them: {} had counted its position from an earlier epoch. \
+             Kafka 4.3.1 does so by its source; not confirmed on a running Kafka",
+            Name(names, by.node),
+            Name(names, *former)
+        ),
         Some(loss) => {
             let is_allowed = known.is_some_and(|known| known.rules.may_be_unclean());
             let (how, rule) = match (loss.unclean, is_allowed) {

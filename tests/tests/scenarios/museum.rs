@@ -33,7 +33,17 @@ pub fn tests() -> Vec<Trial> {
         let count = FIRST_TIER.iter().filter(shown).count();
         if count >= 12 { Ok(()) } else { Err(format!("only {count} have a scenario").into()) }
     }));
+    trials.push(Trial::test("museum/what_is_left_of_old_positions_is_reported", old_positions));
     trials
+}
+
+/// The fix of `hw-counts-positions-from-old-epoch` leaves one case open in Kafka. It needs no planted bug.
+fn old_positions() -> Result<(), Failed> {
+    let scenario = load(&root().join("scenarios/regressions/leader-misses-another-leader.scenario.json"));
+    let options = Options { engine: Engine::Direct, ..Options::default() };
+    let against = format!("{:?}", trial::simulate(&scenario, seed_of(&scenario), options).against);
+    let is_told = against.contains("broker-1 had counted its position from an earlier epoch");
+    if is_told { Ok(()) } else { Err(format!("the loss and its cause are missing in {against}").into()) }
 }
 
 fn check(path: &std::path::Path) -> Result<(), Failed> {

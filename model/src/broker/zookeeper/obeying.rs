@@ -72,7 +72,7 @@ impl Broker {
             }
             Request::UpdateMetadata(it) => {
                 own.active = Some(controller);
-                self.take_metadata(now, it, effects);
+                self.take_metadata(now, it, is_late, effects);
                 Response::UpdateMetadata(done)
             }
             Request::StopReplica(it) => {
@@ -127,13 +127,22 @@ impl Broker {
     }
 
     /// The broker serves clients from its first metadata on.
-    fn take_metadata(&mut self, now: Now, request: &UpdateMetadataRequest, effects: &mut Effects) {
+    fn take_metadata(
+        &mut self,
+        now: Now,
+        request: &UpdateMetadataRequest,
+        is_late: bool,
+        effects: &mut Effects,
+    ) {
         let mut changes = MetadataChanges::default();
         let image = &mut self.metadata.image;
         let is_named = |id: &NodeId| request.brokers.iter().any(|it| it.0 == *id);
         for gone in image.live_brokers().map(|it| it.0).filter(|id| !is_named(id)).collect::<Vec<_>>() {
             image.put_dead_broker(gone);
             changes.brokers.insert(gone);
+        }
+        if is_late && !changes.brokers.is_empty() {
+            effects.note(Event::LiveBrokersForgotten { brokers: changes.brokers.iter().copied().collect() });
         }
         for (broker, rack) in &request.brokers {
             if !image.is_live(*broker) {

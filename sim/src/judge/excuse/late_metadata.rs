@@ -1,5 +1,7 @@
 //! On ZooKeeper, an UpdateMetadata that the controller has given up arrives after later ones.
 
+use std::collections::BTreeMap;
+
 use trial_model::{
     event::Event,
     protocol::ApiKey,
@@ -22,28 +24,32 @@ pub(in crate::judge) fn takes_late_metadata(event: &Event) -> bool {
     )
 }
 
-/// The brokers whose last UpdateMetadata was a late one. Their list of live brokers may lack some.
+/// For each broker, the live brokers that a late UpdateMetadata has taken from its list.
 ///
 /// Kafka 3.9: `Partition.isReplicaIsrEligible` asks that list.
 #[derive(Default)]
-pub(crate) struct OldBrokerLists(NodeSet);
+pub(crate) struct OldBrokerLists(BTreeMap<NodeId, NodeSet>);
 
 impl OldBrokerLists {
     /// Processes an event of `broker`.
     pub(crate) fn hear(&mut self, broker: NodeId, event: &Event) {
-        if let Event::ControlRequestHandled { api: ApiKey::UpdateMetadata, is_late, error: None, .. } = event
-        {
-            if *is_late {
-                self.0.insert(broker);
-            } else {
-                self.0.remove(broker);
+        match event {
+            Event::LiveBrokersForgotten { brokers } => {
+                let forgotten = self.0.entry(broker).or_default();
+                *forgotten = forgotten.iter().chain(brokers.iter()).collect();
             }
+            Event::ControlRequestHandled {
+                api: ApiKey::UpdateMetadata, is_late: false, error: None, ..
+            } => {
+                self.0.remove(&broker);
+            }
+            _ => {}
         }
     }
 
-    /// Whether this leader may keep a follower out of the ISR.
-    pub(crate) fn excuses(&self, leader: NodeId) -> bool {
-        self.0.contains(leader)
+    /// Whether this leader keeps this follower out of the ISR.
+    pub(crate) fn excuses(&self, leader: NodeId, follower: NodeId) -> bool {
+        self.0.get(&leader).is_some_and(|forgotten| forgotten.contains(follower))
     }
 }
 
@@ -73,23 +79,21 @@ mod tests {
     }
 
     #[test]
-    fn an_isr_may_stay_small_only_while_the_last_metadata_of_its_leader_is_late() {
-        for (broker, last_is_late, unsettled) in [(1, true, 0), (1, false, 1), (2, true, 1)] {
+    fn only_a_follower_that_its_leader_has_forgotten_may_stay_out_of_the_isr() {
+        for (broker, forgotten, last_is_late, unsettled) in
+            [(1, 3, true, 0), (1, 2, true, 1), (1, 3, false, 1), (2, 3, true, 1)]
+        {
             let mut bench = Bench::of("isr_is_full").begun();
             bench.phase(Phase::Settle).shrink(1, 1, &[1, 2]);
-            for is_late in [true, last_is_late] {
-                let (controller, epoch, broker_epoch, error) = (b(2), LeaderEpoch(1), BrokerEpoch(99), None);
-                let api = ApiKey::UpdateMetadata;
-                bench.say(
-                    b(broker),
-                    Event::ControlRequestHandled { api, controller, epoch, broker_epoch, is_late, error },
-                );
-            }
-            assert_eq!(
-                bench.unsettled().len(),
-                unsettled,
-                "broker {broker}, the last is late: {last_is_late}"
+            bench.say(b(broker), Event::LiveBrokersForgotten { brokers: set(&[forgotten]) });
+            let (controller, epoch, broker_epoch, error) = (b(2), LeaderEpoch(1), BrokerEpoch(99), None);
+            let (api, is_late) = (ApiKey::UpdateMetadata, last_is_late);
+            bench.say(
+                b(broker),
+                Event::ControlRequestHandled { api, controller, epoch, broker_epoch, is_late, error },
             );
+            let case = format!("broker {broker} forgets {forgotten}, the last is late: {last_is_late}");
+            assert_eq!(bench.unsettled().len(), unsettled, "{case}");
         }
     }
 

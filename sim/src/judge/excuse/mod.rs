@@ -40,6 +40,7 @@ mod lowered_version;
 mod misread_epochs;
 mod missing_snapshots;
 mod old_changelog_ends;
+mod old_positions;
 mod old_timeouts;
 mod overtaken_batches;
 mod pending_offsets;
@@ -116,6 +117,7 @@ excuses! {
     trusted_restarts
     late_metadata
     raised_min_insync
+    old_positions
     late_eligible_leaders
     damaged_files
     misread_epochs

@@ -15,7 +15,10 @@ use crate::judge::{
 impl Scene<'_> {
     /// Whether replicas of a partition may lack committed records.
     pub(crate) fn excuses_losses_in(&self, partition: &Partition) -> bool {
-        partition.has_old_minimum || partition.trusts_restarted || self.has_lost_too_many_replicas(partition)
+        partition.has_old_minimum
+            || partition.has_old_positions
+            || partition.trusts_restarted
+            || self.has_lost_too_many_replicas(partition)
     }
 
     /// The same for one replica, which may also be shorter because a file of its log was damaged.

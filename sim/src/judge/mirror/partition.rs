@@ -71,6 +71,8 @@ pub struct CommittedLoss {
     pub lossy: LossyReplicas,
     /// How the new leader had lost the records, if its disk lost them.
     pub lacks: Option<DiskLoss>,
+    /// The former leader, if it had committed the records by positions of followers from an earlier epoch.
+    pub miscounted_by: Option<NodeId>,
     /// An earlier leader that has not heard of the election may go on committing records. These are lost as well. This
     /// is the end of these records, and the time of the last such commit.
     pub strayed: Option<(Offset, Instant)>,
@@ -152,6 +154,10 @@ pub struct Partition {
     /// Whether the leader has just committed records that members of the ELR lack, because it did not know yet that
     /// `min.insync.replicas` was raised. Brokers learn settings and the ISR on different ways, in Kafka, too.
     pub has_old_minimum: bool,
+    /// The last leadership whose broker did not know that another one had led, and the epoch in which it had led before.
+    pub missed_a_leader: Option<(Leadership, LeaderEpoch)>,
+    /// Whether that leader has committed the newest records by positions of followers from that earlier epoch.
+    pub has_old_positions: bool,
     /// Whether the controllers have elected a leader uncleanly, and no leader has begun since. What the elected leader
     /// lacks is already given up.
     pub conceded: bool,
@@ -209,6 +215,8 @@ impl Partition {
             late_leaders: Vec::new(),
             excused: false,
             has_old_minimum: false,
+            missed_a_leader: None,
+            has_old_positions: false,
             conceded: false,
             losses: Vec::new(),
             leaderships: Vec::new(),
@@ -389,6 +397,7 @@ impl Partition {
         commit(&mut self.committed_log, &mut self.replicas, moved.node, moved.to, |entry| grown.push(*entry));
         self.high_watermark = moved.to;
         self.has_old_minimum = self.is_committed_by_old_minimum(&moved);
+        self.has_old_positions = self.is_committed_by_old_positions(&moved);
         self.count_lost(&moved);
         self.moved = Some(moved);
     }
@@ -427,6 +436,9 @@ impl Partition {
     /// A broker begins to lead. If its epoch is the newest, committed records that it lacks are lost.
     pub(super) fn leader_started(&mut self, by: Leadership, high_watermark: Offset) {
         self.grown.clear();
+        if let Some(before) = self.epoch_before_missed_leader(by.node, by.epoch) {
+            self.missed_a_leader = Some((by, before));
+        }
         let replica = self.replica_mut(by.node);
         (replica.role, replica.epoch, replica.open) = (Some(ReplicaRole::Leader), by.epoch, true);
         let seen = self.leaderships.iter().any(|other| other.epoch > by.epoch);
@@ -444,7 +456,7 @@ impl Partition {
                 lacks = lacks.or(self.replica(by.node).and_then(|it| it.lost_by));
             }
             let is_cut = self.replica(by.node).is_some_and(Replica::may_lead_damaged);
-            let excused = self.excused || self.has_old_minimum || is_cut;
+            let excused = self.excused || self.has_old_minimum || self.has_old_positions || is_cut;
             self.has_old_minimum &= self.keeps_old_minimum(by.node);
             self.excused &= again;
             let given_up =
@@ -461,7 +473,20 @@ impl Partition {
                 self.regime = Some(by.epoch);
                 let deleted = self.committed_log.start;
                 let (to, strayed) = (before, None);
-                let loss = CommittedLoss { by, from, to, deleted, unclean, excused, lossy, lacks, strayed };
+                let miscounted_by =
+                    self.missed_a_leader.filter(|_| self.has_old_positions).map(|it| it.0.node);
+                let loss = CommittedLoss {
+                    by,
+                    from,
+                    to,
+                    deleted,
+                    unclean,
+                    excused,
+                    lossy,
+                    lacks,
+                    miscounted_by,
+                    strayed,
+                };
                 if self.regime_losses.len() == 64 {
                     self.regime_losses.remove(0);
                 }
@@ -515,6 +540,7 @@ impl Partition {
             excused,
             lossy,
             lacks,
+            miscounted_by: None,
             strayed: None,
         });
         if self.late_leaders.len() > 64 {
