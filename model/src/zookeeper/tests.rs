@@ -44,6 +44,7 @@ fn a_write_needs_its_znode_its_version_and_a_valid_path() {
         (ZnodeWrite::create("/a", ""), Some(NodeExists)),
         (ZnodeWrite::create("/b/c", ""), Some(NoNode)),
         (ZnodeWrite::create("/a/..", ""), Some(BadArguments)),
+        (ZnodeWrite::create("/a//b", ""), Some(NoNode)),
         (ZnodeWrite::set("/a", "x", Some(0)), None),
         (ZnodeWrite::set("/a", "y", Some(0)), Some(BadVersion)),
         (ZnodeWrite::create_ephemeral("/a/e", ""), None),
@@ -62,7 +63,7 @@ fn a_failed_multi_changes_nothing_and_fires_nothing() {
     let refusal = Refusal { error: KeeperError::BadVersion, nth: 1 };
     assert_eq!(apply(&mut tree, Action::Call(Operation::Multi(writes))), (Err(refusal), vec![]));
     assert_eq!((tree.fingerprint(), tree.stat("/a")), before);
-    assert!(tree.ephemerals().is_empty());
+    assert_eq!(tree.ephemerals().count(), 0);
 }
 
 #[test]
@@ -77,6 +78,34 @@ fn the_end_of_a_session_deletes_its_znodes_also_after_a_snapshot() {
     );
     assert_eq!(tree.stat("/a").map(|it| it.pzxid), Some(tree.applied()));
     assert_eq!(write(&mut tree, ZnodeWrite::create("/b", "")), Some(KeeperError::SessionExpired));
+}
+
+#[test]
+fn a_container_is_deleted_only_when_its_last_child_is_gone() {
+    let mut tree = tree();
+    let change = ZnodeChange::CreateContainer(None, Acl::open());
+    assert_eq!(write(&mut tree, ZnodeWrite { path: "/c".into(), version: None, change }), None);
+    assert_eq!((tree.emptied_containers().count(), tree.ephemerals().count()), (0, 0));
+    assert_eq!(write(&mut tree, ZnodeWrite::create_ephemeral("/c/lock", "")), None);
+    let delete = |tree: &mut Tree, path: &str| apply(tree, Action::DeleteContainer(path.into())).0.is_ok();
+    assert!(!delete(&mut tree, "/c") && !delete(&mut tree, "/a"));
+    assert!(apply(&mut tree, Action::Call(Operation::Close)).0.is_ok());
+    let mut tree = decode_snapshot(&encode_snapshot(&tree)).expect("the snapshot is whole");
+    assert_eq!(tree.emptied_containers().collect::<Vec<_>>(), ["/c"]);
+    assert!(delete(&mut tree, "/c") && tree.stat("/c").is_none());
+}
+
+#[test]
+fn children_are_found_between_the_descendants_of_others() {
+    let mut tree = tree();
+    for path in ["/a/b", "/a/b-", "/a/b-/x", "/a/b/x", "/a/b/x/y", "/a/b0", "/a0"] {
+        assert_eq!(write(&mut tree, ZnodeWrite::create(path, "")), None);
+    }
+    let children = |path| match tree.read(ZnodeRead::Children, path, SESSION) {
+        Ok(Returned::Children(names, _)) => names.join(" "),
+        other => panic!("{other:?}"),
+    };
+    assert_eq!(["/", "/a", "/a/b0"].map(children), ["a a0 zookeeper", "b b- b0", ""]);
 }
 
 fn vote(epoch: u32, last: u64, nth: u32) -> Vote {

@@ -2,6 +2,9 @@
 //!
 //! A transaction holds the operation as the client has sent it. Every server evaluates it on the same tree, so all come to
 //! the same result. An operation that fails has a zxid, too.
+//!
+//! A start evaluates the stored transactions again. So an operation that has ever succeeded here must always succeed: a
+//! stricter rule belongs where requests are read, and makes a [`ZnodeChange::Invalid`].
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -48,6 +51,7 @@ pub struct Session {
 pub struct Tree {
     znodes: BTreeMap<String, Znode>,
     sessions: BTreeMap<SessionId, Session>,
+    /// The znodes that have an owner: ephemeral ones, and containers.
     ephemerals: BTreeSet<(SessionId, String)>,
     applied: Zxid,
     /// The sum of the hashes of all znodes and sessions.
@@ -104,8 +108,14 @@ impl Tree {
     }
 
     /// All ephemeral znodes with their sessions.
-    pub fn ephemerals(&self) -> &BTreeSet<(SessionId, String)> {
-        &self.ephemerals
+    pub fn ephemerals(&self) -> impl Iterator<Item = &(SessionId, String)> {
+        self.ephemerals.range(..(SessionId::CONTAINER, String::new()))
+    }
+
+    /// The containers that have had a child, and have none now.
+    pub fn emptied_containers(&self) -> impl Iterator<Item = &String> {
+        let is_emptied = |stat: Stat| stat.children == 0 && stat.cversion > 0;
+        self.owned_by(SessionId::CONTAINER).filter(move |path| self.stat(path).is_some_and(is_emptied))
     }
 
     /// The state of a znode.
@@ -115,23 +125,35 @@ impl Tree {
 
     /// Answers a read of `session`.
     pub fn read(&self, what: ZnodeRead, path: &str, session: SessionId) -> Result<Returned, KeeperError> {
-        let znode = self.znodes.get(path).ok_or(KeeperError::NoNode);
+        let znode = self.znodes.get(if path.is_empty() { "/" } else { path }).ok_or(KeeperError::NoNode);
         Ok(match what {
             ZnodeRead::Exists => Returned::Stat(znode?.stat),
             ZnodeRead::Data => Returned::Data(znode?.data.clone(), znode?.stat),
             ZnodeRead::Acl => Returned::Acl(znode?.acl.clone(), znode?.stat),
             ZnodeRead::Children => {
                 let stat = znode?.stat;
-                Returned::Children(
-                    self.below(path).filter(|it| !it.contains('/')).map(Into::into).collect(),
-                    stat,
-                )
+                Returned::Children(self.children(path), stat)
             }
             ZnodeRead::Descendants => Returned::Count(znode.map(|_| self.below(path).count() as u32)?),
             ZnodeRead::Ephemerals => {
                 Returned::Paths(self.owned_by(session).filter(|it| it.starts_with(path)).cloned().collect())
             }
         })
+    }
+
+    /// The names of the children of `path`. The time does not depend on the number of znodes below them.
+    fn children(&self, path: &str) -> Vec<String> {
+        let prefix = format!("{}/", path.trim_end_matches('/'));
+        let (mut later, mut names) = (self.znodes.range(prefix.clone()..), Vec::new());
+        while let Some(rest) = later.next().and_then(|(it, _)| it.strip_prefix(prefix.as_str())) {
+            match rest.split_once('/') {
+                // `0` is the character after `/`.
+                Some((child, _)) => later = self.znodes.range(format!("{prefix}{child}0")..),
+                None if rest.is_empty() => {}
+                None => names.push(rest.into()),
+            }
+        }
+        names
     }
 
     /// The paths of all znodes below `path`, relative to it.
@@ -167,6 +189,7 @@ impl Tree {
                 Ok(Returned::Nothing)
             }
             Action::Refuse(error) => Err((*error).into()),
+            Action::DeleteContainer(path) => self.delete_container(path, &mut changing).map_err(Into::into),
             // BUG(ephemeral-created-after-close, ZOOKEEPER-1208): carries out a request that was ordered after the end of
             // its session. An ephemeral znode then stays for ever.
             Action::Call(_)
@@ -213,17 +236,30 @@ impl Tree {
         }
     }
 
+    fn delete_container(&mut self, path: &str, changing: &mut Changing) -> Result<Returned, KeeperError> {
+        let container = self.stat(path).filter(|it| it.ephemeral_owner == Some(SessionId::CONTAINER));
+        container.ok_or(KeeperError::NoNode)?;
+        self.write(&ZnodeWrite::delete(path), changing)
+    }
+
     /// Carries out one change. If it fails, it has changed nothing.
     fn write(&mut self, write: &ZnodeWrite, changing: &mut Changing) -> Result<Returned, KeeperError> {
         let ZnodeWrite { path, version, change } = write;
-        if let ZnodeChange::Create { data, acl, ephemeral, sequential } = change {
-            let ephemeral_owner = ephemeral.then_some(changing.session);
-            let znode = Znode {
-                data: data.clone(),
-                acl: acl.clone(),
-                stat: Stat { ephemeral_owner, ..Stat::default() },
-            };
-            return self.create(path, *sequential, znode, changing);
+        let new = |data: &ZnodeData, acl: &[Acl], ephemeral_owner| Znode {
+            data: data.clone(),
+            acl: acl.into(),
+            stat: Stat { ephemeral_owner, ..Stat::default() },
+        };
+        match change {
+            ZnodeChange::Create { data, acl, ephemeral, sequential } => {
+                let znode = new(data, acl, ephemeral.then_some(changing.session));
+                return self.create(path, *sequential, znode, changing);
+            }
+            ZnodeChange::CreateContainer(data, acl) => {
+                return self.create(path, false, new(data, acl, Some(SessionId::CONTAINER)), changing);
+            }
+            ZnodeChange::Invalid(error) => return Err(*error),
+            _ => {}
         }
         if !is_valid(path) || *change == ZnodeChange::Delete && BUILT_IN.contains(&path.as_str()) {
             return Err(KeeperError::BadArguments);
@@ -234,7 +270,10 @@ impl Tree {
             return Err(KeeperError::BadVersion);
         }
         match change {
-            ZnodeChange::Check | ZnodeChange::Create { .. } => return Ok(Returned::Nothing),
+            ZnodeChange::Check
+            | ZnodeChange::Create { .. }
+            | ZnodeChange::CreateContainer(..)
+            | ZnodeChange::Invalid(_) => return Ok(Returned::Nothing),
             ZnodeChange::Delete if znode.stat.children > 0 => return Err(KeeperError::NotEmpty),
             ZnodeChange::Delete => {
                 self.remove(path, changing);
@@ -262,19 +301,22 @@ impl Tree {
         changing: &mut Changing,
     ) -> Result<Returned, KeeperError> {
         let numbered = |number: i32| if sequential { format!("{path}{number:010}") } else { path.into() };
-        if !is_valid(&numbered(0)) {
+        if !path.contains('/') || path.contains('\0') {
             return Err(KeeperError::BadArguments);
         }
         if znode.acl.is_empty() {
             return Err(KeeperError::InvalidAcl);
         }
         let parent = self.stat(parent_of(path)).ok_or(KeeperError::NoNode)?;
+        if !is_valid(&numbered(0)) {
+            return Err(KeeperError::BadArguments);
+        }
         // The counter is the number of children that were ever created. `cversion` counts the deleted ones twice.
         let path = numbered(parent.cversion.wrapping_add(parent.children as i32) / 2);
         if self.znodes.contains_key(&path) {
             return Err(KeeperError::NodeExists);
         }
-        if parent.ephemeral_owner.is_some() {
+        if parent.ephemeral_owner.is_some_and(|owner| owner != SessionId::CONTAINER) {
             return Err(KeeperError::NoChildrenForEphemerals);
         }
         let (zxid, time, data_length) = (changing.zxid, changing.time, length_of(&znode.data));

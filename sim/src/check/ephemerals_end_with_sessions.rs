@@ -25,7 +25,7 @@ impl Inspect for EphemeralsEndWithSessions {
     fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
         let Node::ZooKeeper(server) = inside.state else { return };
         let tree = server.tree();
-        let orphan = tree.ephemerals().iter().find(|(owner, _)| !tree.sessions().contains_key(owner));
+        let orphan = tree.ephemerals().find(|(owner, _)| !tree.sessions().contains_key(owner));
         let Some((owner, path)) = orphan else { return };
         found.report(INFO.name, |n| {
             let what = format!(

@@ -3,6 +3,7 @@ import java.util.concurrent.*;
 import org.apache.zookeeper.*;
 import org.apache.zookeeper.Watcher.Event.*;
 import org.apache.zookeeper.data.Stat;
+import org.apache.zookeeper.server.auth.DigestAuthenticationProvider;
 
 /**
  * What ZooKeeper's own client tries. Prints `feature|ok` or `feature|why not`. After the line `kill PORT` it waits for a line
@@ -26,7 +27,13 @@ public class Keeper {
             expect(zk.getAllChildrenNumber("/j"), 1);
             expect(zk.setACL("/j", ZooDefs.Ids.OPEN_ACL_UNSAFE, 0).getAversion(), 1);
             expect(refusal(() -> zk.setData("/j", null, 0)), KeeperException.Code.BADVERSION);
-            expect(refusal(() -> create(zk, "/j/c", CreateMode.CONTAINER)), KeeperException.Code.UNIMPLEMENTED);
+            Op container = Op.create("/j/c", null, ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.CONTAINER);
+            expect(((OpResult.CreateResult) zk.multi(List.of(container)).get(0)).getStat().getEphemeralOwner(), 0L);
+            Callable<?> own = () -> zk.create("/j/own", null, ZooDefs.Ids.CREATOR_ALL_ACL, CreateMode.PERSISTENT);
+            expect(refusal(own), KeeperException.Code.INVALIDACL);
+            zk.addAuthInfo("digest", "ann:secret".getBytes());
+            expect(refusal(own), KeeperException.Code.OK);
+            expect(zk.getACL("/j/own", null).get(0).getId().getId(), DigestAuthenticationProvider.generateDigest("ann:secret"));
         });
         tries("multi", (zk, events) -> {
             Op create = Op.create("/j/m", null, ZooDefs.Ids.OPEN_ACL_UNSAFE, CreateMode.PERSISTENT);

@@ -43,6 +43,7 @@ class Ensemble:
     def start(self, nth: int) -> None:
         """Snapshots are frequent and the log is short, so that a server that comes back often needs a snapshot."""
         settings = ["tickTime=500", "maxSessionTimeout=30000", "snapCount=100", "commitLogCount=20"]
+        settings += ["znode.container.checkIntervalMs=200"]
         command = [self.program, "--brokers", "1", "--zookeepers", "3", "--listen", f"127.0.0.1:{self.port}"]
         command += ["--data", str(self.home / "ensemble"), "--node", f"zookeeper-{nth}"]
         command += [word for setting in settings for word in ("--set", setting)]

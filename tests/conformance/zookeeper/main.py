@@ -55,7 +55,8 @@ def main(program: str, jars: str, rounds: str) -> int:
         print("| client | feature | |\n|---|---|---|")
         good = [
             show("kazoo", kazoo(ensemble)),
-            show("Java client 3.8", with_java.keeper(ensemble, java)),
+            show("Java client 3.8", with_java.features(ensemble, java, "Keeper")),
+            show("Curator 5.7", with_java.features(ensemble, java, "Recipes")),
             show("Kafka 3.9", with_java.kafka(ensemble, java, int(rounds))),
             show("Trial's brokers", with_brokers.operated(program, java, ensemble.port + 15)),
         ]

@@ -1,4 +1,4 @@
-"""ZooKeeper's Java client, and brokers of Apache Kafka 3.9, on the ensemble."""
+"""ZooKeeper's Java client, Curator, and brokers of Apache Kafka 3.9, on the ensemble."""
 
 import json
 import subprocess
@@ -26,9 +26,9 @@ class Java:
         return self.started[-1]
 
 
-def keeper(ensemble: Ensemble, java: Java) -> Iterator[tuple[str, str]]:
-    """The features of the Java client, each with its outcome."""
-    program = java.start("keeper", str(HERE / "Keeper.java"), ensemble.connect)
+def features(ensemble: Ensemble, java: Java, name: str) -> Iterator[tuple[str, str]]:
+    """The features that a program beside this file tries, each with its outcome."""
+    program = java.start(name.lower(), str(HERE / f"{name}.java"), ensemble.connect)
     assert program.stdin and program.stdout
     for line in program.stdout:
         if line.startswith("kill "):

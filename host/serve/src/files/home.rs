@@ -21,10 +21,10 @@ use crate::system;
 /// over the partitions of `__consumer_offsets` as in Kafka. Since format 4 a cluster has an id besides its name. Since
 /// format 5 logs may contain transactions, and producer snapshots are Kafka's. Since format 6 the metadata log may contain
 /// the level of a feature, since format 7 racks and quotas, and since format 8 versions, log directories, voters
-/// and the settings of running brokers.
-const FORMAT: &str = "8";
+/// and the settings of running brokers. Since format 9 the log of ZooKeeper may contain containers and invalid requests.
+const FORMAT: &str = "9";
 /// Older formats that can still be opened. Opening a directory marks it with the current format.
-const WITH_ID: [&str; 4] = ["4", "5", "6", "7"];
+const WITH_ID: [&str; 5] = ["4", "5", "6", "7", "8"];
 /// The same for formats without an id. The cluster keeps its name as its id.
 const WITHOUT_ID: [&str; 3] = ["1", "2", "3"];
 const LOCK: &str = ".lock";

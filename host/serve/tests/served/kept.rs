@@ -3,10 +3,17 @@
 //! `kept/format-1.tar.gz` was written by commit f28eb1f, `kept/format-2.tar.gz` by commit b553d87, and
 //! `kept/format-6.tar.gz` by commit 6ea203b. They hold a controller, three brokers, the topic `orders` with two
 //! small partitions, and the committed offsets of the group `readers`.
+//!
+//! `kept/format-8.tar.gz` was written by commit 730cd48. It holds a broker and a server of ZooKeeper, with a znode whose
+//! path and access control list are refused in a new request.
 
 use std::{path::Path, process::Command, time::Duration};
 
 use crate::client::{Client, Tested, batch, brisk};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpStream,
+};
 use trial_model::{
     protocol::{
         ErrorCode, NamedPartition, Request, Response,
@@ -18,7 +25,7 @@ use trial_model::{
     },
     units::{DirectoryId, NodeId, Offset, TopicId},
 };
-use trial_serve::{Cluster, Watch};
+use trial_serve::{Cluster, Ensemble, Layout, Watch};
 
 /// The number of records in the first partition.
 const RECORDS: u64 = 202;
@@ -47,12 +54,17 @@ async fn committed(client: &mut Client, brokers: &str) -> Tested<Vec<(u32, Offse
     }
 }
 
-/// Opens an archive. Its cluster has this name and this id.
-async fn open(format: u32, name: &str, id: &str, orders: TopicId) -> Tested {
+fn unpacked(format: u32) -> Tested<tempfile::TempDir> {
     let data = tempfile::tempdir()?;
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/kept/format-{format}.tar.gz"));
     let unpacked = Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(data.path()).status()?;
     assert!(unpacked.success());
+    Ok(data)
+}
+
+/// Opens an archive. Its cluster has this name and this id.
+async fn open(format: u32, name: &str, id: &str, orders: TopicId) -> Tested {
+    let data = unpacked(format)?;
     let mut layout = brisk(3, 1);
     layout.cluster = name.into();
     // The number of partitions of __consumer_offsets is in the metadata log, so it needs no setting here.
@@ -85,6 +97,32 @@ async fn a_directory_of_format_2_can_be_opened() -> Tested {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_directory_of_format_6_can_be_opened() -> Tested {
     open(6, "trial", "2xpUcXSJRSyV4emqJY0cDw", TopicId(19)).await
+}
+
+/// Sends a frame to ZooKeeper, and returns the answer.
+async fn exchange(stream: &mut TcpStream, parts: &[&[u8]]) -> Tested<Vec<u8>> {
+    let frame = parts.concat();
+    stream.write_u32(u32::try_from(frame.len())?).await?;
+    stream.write_all(&frame).await?;
+    let mut answer = vec![0; stream.read_u32().await? as usize];
+    stream.read_exact(&mut answer).await?;
+    Ok(answer)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn zookeeper_of_format_8_keeps_what_it_has_accepted() -> Tested {
+    let data = unpacked(8)?;
+    let layout = Layout { zookeeper: Some(Ensemble::of(1)), ..Layout::of(1, 0) };
+    let cluster = Cluster::start(layout, data.path(), Watch::default())?;
+    cluster.ready().await?;
+    let mut stream = TcpStream::connect(cluster.zookeeper_connect()).await?;
+    exchange(&mut stream, &[&[0; 12], &9_000_u32.to_be_bytes(), &[0; 12]]).await?;
+    let (get_data, path) = ([0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0, 5], "/😀".as_bytes());
+    let answer = exchange(&mut stream, &[&get_data, path, &[0]]).await?;
+    // After the xid and the zxid come the error and the data.
+    assert_eq!(answer.get(12..24), Some(&b"\0\0\0\0\0\0\0\x04kept"[..]), "{answer:?}");
+    assert!(cluster.shut_down().await, "every node shuts down cleanly");
+    Ok(())
 }
 
 /// Repeats a request until `is_done` accepts the response.

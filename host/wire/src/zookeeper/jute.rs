@@ -2,7 +2,7 @@
 //! -1 stands for null.
 
 use bytes::Bytes;
-use trial_model::zookeeper::{Acl, Stat, ZnodeData};
+use trial_model::zookeeper::{Acl, SessionId, Stat, ZnodeData};
 
 use crate::frame::{FrameError, SIZE_BYTES};
 
@@ -104,8 +104,9 @@ impl Writer {
     }
 
     pub fn stat(&mut self, it: &Stat) -> &mut Self {
+        let owner = it.ephemeral_owner.filter(|owner| *owner != SessionId::CONTAINER);
         self.long(it.czxid.0).long(it.mzxid.0).long(it.ctime as u64).long(it.mtime as u64);
-        self.int(it.version).int(it.cversion).int(it.aversion).long(it.ephemeral_owner.unwrap_or_default().0);
+        self.int(it.version).int(it.cversion).int(it.aversion).long(owner.unwrap_or_default().0);
         self.int(it.data_length as i32).int(it.children as i32).long(it.pzxid.0)
     }
 }

@@ -5,6 +5,7 @@
 //! - [`between_nodes`]: what Trial's own nodes send each other there.
 
 pub mod between_nodes;
+mod identities;
 mod jute;
 mod requests;
 mod session;

@@ -10,6 +10,7 @@ use trial_model::{
 };
 
 use super::{
+    identities::Identities,
     jute::{Reader, Writer},
     requests::{self, Asked},
 };
@@ -37,6 +38,9 @@ pub struct ClientSession {
     /// The cluster's id. The passwords of its sessions follow from it.
     cluster: String,
     has_connected: bool,
+    /// Whether the handshake has the flag for read-only servers, which clients before ZooKeeper 3.4 lack.
+    knows_read_only: bool,
+    identities: Identities,
     /// The requests without an answer, with their `xid`, oldest first.
     unanswered: VecDeque<(i32, Asked)>,
 }
@@ -44,7 +48,13 @@ pub struct ClientSession {
 impl ClientSession {
     /// A new connection to a server of the cluster with this id.
     pub fn new(cluster: &str) -> ClientSession {
-        ClientSession { cluster: cluster.into(), has_connected: false, unanswered: VecDeque::new() }
+        ClientSession {
+            cluster: cluster.into(),
+            has_connected: false,
+            knows_read_only: false,
+            identities: Identities::default(),
+            unanswered: VecDeque::new(),
+        }
     }
 
     /// Reads a request. `frame` does not include the size in front. After an error the caller must close the connection.
@@ -54,17 +64,18 @@ impl ClientSession {
             return self.read_handshake(from);
         }
         let (xid, code) = (from.int()?, from.int()?);
-        let (request, asked) = requests::read(code, from)?;
+        let (request, asked) = requests::read(code, from, &mut self.identities)?;
         self.unanswered.push_back((xid, asked));
         Ok(Received::Request(CorrelationId(xid.max(0) as u32), request))
     }
 
-    fn read_handshake(&self, from: &mut Reader<'_>) -> Result<Received, FrameError> {
+    fn read_handshake(&mut self, from: &mut Reader<'_>) -> Result<Received, FrameError> {
         if from.int()? != 0 {
             return Err(FrameError::Malformed);
         }
         let (seen, timeout) = (Zxid(from.long()?), Duration::from_millis(from.int()?.max(0) as u64));
         let (session, password) = (Some(SessionId(from.long()?)).filter(|id| id.0 != 0), from.buffer()?);
+        self.knows_read_only = from.flag().is_ok();
         if session.is_some_and(|id| password.as_deref() != Some(&self.password(id))) {
             return Ok(Received::Refused(self.connected(None)));
         }
@@ -81,7 +92,12 @@ impl ClientSession {
         let password = granted.map(|(session, _)| self.password(session)).unwrap_or_default();
         let (session, timeout) = granted.unwrap_or_default();
         let timeout = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
-        Writer::new().int(0).int(timeout).long(session.0).buffer(Some(&password)).flag(false).finish()
+        let mut to = Writer::new();
+        to.int(0).int(timeout).long(session.0).buffer(Some(&password));
+        if self.knows_read_only {
+            to.flag(false);
+        }
+        to.finish()
     }
 
     /// Writes a message of the server as a frame, with the size in front. Fails if it answers no request.
@@ -109,7 +125,7 @@ impl ClientSession {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use trial_model::zookeeper::{Answer, KeeperError, Operation, Refusal, ZnodeWrite};
+    use trial_model::zookeeper::{Answer, KeeperError, Operation, Refusal, ZnodeChange, ZnodeWrite};
 
     use super::*;
     use crate::frame::SIZE_BYTES;
@@ -159,6 +175,31 @@ mod tests {
         }
         let written = session.write(&ZooKeeperResponse::Done(Answer { zxid: Zxid(9), result }));
         assert_eq!(written, Ok(expected.int(-1).flag(true).int(-1).finish()));
+    }
+
+    #[test]
+    fn a_creation_needs_a_known_mode_and_characters_that_zookeeper_takes() {
+        let refusal = |(path, mode)| {
+            let mut frame = Writer::new();
+            frame
+                .int(1)
+                .int(1)
+                .string(path)
+                .buffer(None)
+                .int(1)
+                .int(31)
+                .string("world")
+                .string("anyone")
+                .int(mode);
+            match connected().read(&frame.finish()[SIZE_BYTES..]) {
+                Ok(Received::Request(_, ZooKeeperRequest::Call(Operation::Write(write)))) => {
+                    write.change == ZnodeChange::Invalid(KeeperError::BadArguments)
+                }
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_eq!([("/ü", 0), ("/\u{f900}", 4)].map(refusal), [false; 2]);
+        assert_eq!([("/😀", 0), ("/\u{e000}", 0), ("/\u{fff0}", 0), ("/a", 99)].map(refusal), [true; 4]);
     }
 
     proptest! {

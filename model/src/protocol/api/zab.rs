@@ -3,7 +3,7 @@
 //! A follower opens the connection to its leader, and both send on it whenever they have something to say. So a "response"
 //! of the leader need not belong to a request. Votes get no response: the receiver sends its own vote.
 
-use alloc::vec::Vec;
+use alloc::{string::String, vec::Vec};
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -45,6 +45,8 @@ pub enum Action {
     Call(Operation),
     /// Changes nothing: the leader has refused the operation.
     Refuse(KeeperError),
+    /// Deletes this container, unless it has a child by then. The leader asks for it, without a session.
+    DeleteContainer(String),
 }
 
 /// A request of a client that needs the leader.

@@ -40,6 +40,11 @@ impl fmt::Display for Zxid {
 #[serde(transparent)]
 pub struct SessionId(pub u64);
 
+impl SessionId {
+    /// The owner of containers, as in ZooKeeper. No session has this id, and clients do not see it.
+    pub const CONTAINER: SessionId = SessionId(1 << 63);
+}
+
 impl fmt::Display for SessionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:#x}", self.0)
@@ -65,7 +70,7 @@ pub struct Stat {
     pub cversion: i32,
     /// How often its ACL has changed.
     pub aversion: i32,
-    /// The session that it ends with, if it is ephemeral.
+    /// The session that it ends with, if it is ephemeral. A container has [`SessionId::CONTAINER`].
     pub ephemeral_owner: Option<SessionId>,
     /// The size of its data in bytes.
     pub data_length: u32,
@@ -105,7 +110,7 @@ pub struct ZnodeWrite {
     pub change: ZnodeChange,
 }
 
-/// What a write does to its znode.
+/// What a write does to its znode. Transaction logs store the position of a variant, so new ones come last.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ZnodeChange {
     /// Creates it.
@@ -127,6 +132,10 @@ pub enum ZnodeChange {
     SetAcl(Vec<Acl>),
     /// Changes nothing. Fails a `multi` unless the znode has the version.
     Check,
+    /// Creates a container: a znode that the leader deletes some time after its last child.
+    CreateContainer(ZnodeData, Vec<Acl>),
+    /// Changes nothing, and fails with this error: the client has sent an invalid path, mode or access control list.
+    Invalid(KeeperError),
 }
 
 impl ZnodeWrite {
@@ -203,6 +212,8 @@ impl Operation {
                 ZnodeChange::SetData(_) => "setData",
                 ZnodeChange::SetAcl(_) => "setACL",
                 ZnodeChange::Check => "check",
+                ZnodeChange::CreateContainer(..) => "createContainer",
+                ZnodeChange::Invalid(_) => "error",
             };
             (name, &write.path)
         }
@@ -256,7 +267,7 @@ pub enum Returned {
     Multi(Vec<Returned>),
 }
 
-/// ZooKeeper's errors, with their codes.
+/// ZooKeeper's errors, with their codes. Transaction logs store the position of a variant, so new ones come last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[repr(i32)]
 pub enum KeeperError {
@@ -276,10 +287,14 @@ pub enum KeeperError {
     NotEmpty = -111,
     /// The session has ended.
     SessionExpired = -112,
-    /// The access control list is empty.
+    /// The access control list is empty, or has an invalid entry.
     InvalidAcl = -114,
     /// The session has moved to another server.
     SessionMoved = -118,
+    /// The server does not have this scheme of authentication.
+    AuthFailed = -115,
+    /// The connection has no such watch.
+    NoWatcher = -121,
 }
 
 /// Why an operation has failed.
@@ -334,6 +349,21 @@ pub enum WatchKind {
     Exists,
     /// A child is created or deleted, or the znode itself is deleted.
     Children,
+    /// Any of these. The watch stays when it fires.
+    Persistent,
+    /// The znode or one below it is created, changed or deleted. The watch stays when it fires.
+    Recursive,
+}
+
+/// Which watches on a znode a client means. A persistent watch is of both types.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum WatcherType {
+    /// Those on its children.
+    Children,
+    /// Those on its data or its creation.
+    Data,
+    /// All.
+    Any,
 }
 
 /// What has happened to a znode, with ZooKeeper's numbers.
@@ -375,7 +405,8 @@ pub enum ZooKeeperRequest {
     },
     /// Keeps the session alive.
     Ping,
-    /// Sets the watches of an earlier connection again. Those whose znodes have changed after the zxid fire at once.
+    /// Sets persistent watches, or the watches of an earlier connection again. Those that fire only once do so now if their
+    /// znodes have changed after the zxid.
     SetWatches(Zxid, Vec<(WatchKind, String)>),
     /// An operation.
     Call(Operation),
@@ -383,6 +414,10 @@ pub enum ZooKeeperRequest {
     Other(Option<KeeperError>),
     /// Asks how the server is. Needs no session.
     Status,
+    /// Fails unless the connection has a watch of this type on the znode. With `true` it removes those watches.
+    FindWatches(WatcherType, String, bool),
+    /// A request that is answered in its turn with this error. Then the server closes the connection.
+    Fatal(KeeperError),
 }
 
 /// A message of a server to a client.

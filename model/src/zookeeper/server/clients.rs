@@ -3,14 +3,10 @@
 //! A write goes to the leader at once, and is answered when this server applies it. A read waits for the earlier writes of
 //! its connection, and is answered before the next transaction is applied. Watches belong to a connection and end with it.
 
-use alloc::{
-    collections::{BTreeSet, VecDeque},
-    string::String,
-    vec::Vec,
-};
+use alloc::{collections::VecDeque, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{Role, ZooKeeperServer};
+use super::{Role, ZooKeeperServer, watches::Watches};
 use crate::{
     flat::FlatMap,
     machine::{Caller, ConnectionId, Effects, Outgoing},
@@ -43,7 +39,7 @@ struct Connection {
     /// Whether the client was told its session.
     is_open: bool,
     waiting: VecDeque<(Caller, Waiting)>,
-    watches: BTreeSet<(String, WatchKind)>,
+    watches: Watches,
 }
 
 /// The connections of clients.
@@ -225,13 +221,26 @@ impl ZooKeeperServer {
                 }
                 ZooKeeperRequest::Call(ref operation @ Operation::Read(what, ref path, _)) => {
                     let result = self.tree.read(what, path, connection.session.unwrap_or_default());
-                    let watch = operation.watch_after(result.as_ref().err().copied());
-                    connection.watches.extend(watch.map(|kind| (path.clone(), kind)));
+                    if let Some(kind) = operation.watch_after(result.as_ref().err().copied()) {
+                        connection.watches.set(kind, path);
+                    }
                     result
                 }
                 ZooKeeperRequest::SetWatches(since, watches) => {
                     self.set_watches(caller, since, watches, effects);
                     Ok(Returned::Nothing)
+                }
+                ZooKeeperRequest::FindWatches(of_type, path, removes) => {
+                    let is_found = connection.watches.find(of_type, &path, removes);
+                    if is_found { Ok(Returned::Nothing) } else { Err(KeeperError::NoWatcher) }
+                }
+                ZooKeeperRequest::Fatal(error) => {
+                    reply(
+                        caller,
+                        ZooKeeperResponse::Done(Answer { zxid, result: Err(error.into()) }),
+                        effects,
+                    );
+                    return self.clients.disconnect(|it| it.opener.connection == id, effects);
                 }
                 ZooKeeperRequest::Other(Some(error)) => Err(error),
                 _ => Ok(Returned::Nothing),
@@ -244,7 +253,8 @@ impl ZooKeeperServer {
         }
     }
 
-    /// Sets the watches that a client had on its last connection. Those that have missed a change fire now.
+    /// Sets watches, such as those of a client's last connection. Those that have missed a change fire now, unless they are
+    /// persistent.
     fn set_watches(
         &mut self,
         caller: Caller,
@@ -254,6 +264,7 @@ impl ZooKeeperServer {
     ) {
         for (kind, path) in watches {
             let missed = match (kind, self.tree.stat(&path)) {
+                (WatchKind::Persistent | WatchKind::Recursive, _) => None,
                 (WatchKind::Exists, stat) => stat.map(|_| ZnodeEvent::NodeCreated),
                 (_, None) => Some(ZnodeEvent::NodeDeleted),
                 (WatchKind::Data, Some(stat)) => (stat.mzxid > since).then_some(ZnodeEvent::NodeDataChanged),
@@ -269,19 +280,17 @@ impl ZooKeeperServer {
                     effects,
                 );
             } else if let Some(connection) = self.clients.connections.get_mut(&caller.connection) {
-                connection.watches.insert((path, kind));
+                connection.watches.set(kind, &path);
             }
         }
     }
 
-    /// Tells the clients that watch these znodes. Each watch fires once.
+    /// Tells the clients that watch these znodes.
     pub(super) fn fire_watches(&mut self, changes: &[(ZnodeEvent, String)], effects: &mut Effects) {
         for (what, path) in changes {
             let mut watchers = Vec::new();
-            for connection in self.clients.connections.values_mut().filter(|it| !it.watches.is_empty()) {
-                let ended =
-                    what.fires().iter().filter(|kind| connection.watches.remove(&(path.clone(), **kind)));
-                if ended.count() > 0 {
+            for connection in self.clients.connections.values_mut() {
+                if connection.watches.fire(*what, path) {
                     watchers.push(connection.opener);
                 }
             }
@@ -306,9 +315,9 @@ impl ZooKeeperServer {
             },
             zxid: self.tree.applied(),
             znodes: self.tree.znode_count() as u64,
-            ephemerals: self.tree.ephemerals().len() as u64,
+            ephemerals: self.tree.ephemerals().count() as u64,
             sessions: self.tree.sessions().len() as u64,
-            watches: connections().map(|it| it.watches.len() as u64).sum(),
+            watches: connections().map(|it| it.watches.count() as u64).sum(),
             connections: connections().len() as u64,
             outstanding: connections().map(|it| it.waiting.len() as u64).sum(),
         })

@@ -5,9 +5,9 @@
 //! 2. *Synchronisation.* The followers store the leader's history. Once a majority has it, all of it is committed.
 //! 3. *Broadcast.* The leader orders new transactions, and commits each when a majority has flushed it.
 //!
-//! Only the leader lets sessions expire.
+//! Only the leader lets sessions expire, and deletes containers.
 
-use alloc::{boxed::Box, vec::Vec};
+use alloc::{boxed::Box, string::String, vec::Vec};
 use core::time::Duration;
 
 use super::{Durable, Role, ZooKeeperServer};
@@ -73,6 +73,8 @@ pub(super) struct Leader {
     /// When the leader gives up, unless it broadcasts by then.
     gives_up_at: Instant,
     pings_at: Instant,
+    /// With its first ping after this time, the leader looks for containers to delete.
+    checks_containers_at: Instant,
     /// The sessions that have not begun to end, each with the server that it was last connected to.
     sessions: FlatMap<SessionId, (Session, Option<NodeId>)>,
     expiries: Deadlines<SessionId>,
@@ -129,6 +131,7 @@ impl ZooKeeperServer {
             flushed: None,
             gives_up_at: now.monotonic + self.config.init_timeout(),
             pings_at: now.monotonic + self.config.tick_time / 2,
+            checks_containers_at: now.monotonic + self.config.container_check_interval,
             sessions: FlatMap::new(),
             expiries: Deadlines::new(),
         })));
@@ -371,6 +374,21 @@ impl ZooKeeperServer {
         });
         self.tell_all(|stage| matches!(stage, Stage::Synced(_)), &ZabResponse::Ping, effects);
         self.advance(now, effects);
+        self.delete_emptied_containers(now, effects);
+    }
+
+    fn delete_emptied_containers(&mut self, now: Now, effects: &mut Effects) {
+        let Role::Leading(leader) = &mut self.role else { return };
+        if !leader.is_established() || leader.checks_containers_at > now.monotonic {
+            return;
+        }
+        leader.checks_containers_at = now.monotonic + self.config.container_check_interval;
+        let (own, emptied) =
+            (self.setup.id, self.tree.emptied_containers().cloned().collect::<Vec<String>>());
+        for action in emptied.into_iter().map(Action::DeleteContainer) {
+            let deletion = Submission { ticket: 0, client: own, session: SessionId(0), xid: 0, action };
+            self.propose(now, own, deletion, effects);
+        }
     }
 
     fn tell(&mut self, follower: NodeId, message: ZabResponse, effects: &mut Effects) {

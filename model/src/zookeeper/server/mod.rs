@@ -1,10 +1,12 @@
 //! A ZooKeeper server: it loads its disk, takes part in elections, and then leads or follows.
 //!
-//! `leader.rs` and `follower.rs` are the two sides of Zab. `clients.rs` serves the clients of either.
+//! `leader.rs` and `follower.rs` are the two sides of Zab. `clients.rs` serves the clients of either, and
+//! `watches.rs` has the watches of one client.
 
 mod leader;
 mod follower;
 mod clients;
+mod watches;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::ToString};
 
@@ -224,6 +226,7 @@ impl ZooKeeperServer {
                 Action::OpenSession(_) => ("createSession", ""),
                 Action::Call(operation) => operation.describe(),
                 Action::Refuse(_) => ("error", ""),
+                Action::DeleteContainer(path) => ("deleteContainer", path.as_str()),
             };
             let (session, xid, error) = (asked.session, asked.xid, result.as_ref().err().map(|it| it.error));
             let call =
