@@ -119,10 +119,7 @@ impl Broker {
         for (disk, files) in &mut self.checkpoints.files {
             let content = match &self.log_dirs {
                 None => encode_offsets(offsets),
-                Some(dirs) => {
-                    let here = offsets.iter().filter(|(partition, _)| dirs.has_copy(*disk, **partition));
-                    encode_offsets(&here.map(|(partition, offset)| (*partition, *offset)).collect())
-                }
+                Some(dirs) => encode_offsets(&dirs.on_disk(*disk, offsets)),
             };
             file(files).save(content, &mut effects.disk);
         }

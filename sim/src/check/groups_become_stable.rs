@@ -1,6 +1,6 @@
 //! Does every group become stable? (`L-group`)
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::GroupState,
@@ -28,28 +28,34 @@ impl Check for GroupsBecomeStable {
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
-        let mut seen: Vec<&GroupId> = Vec::new();
-        for client in &scene.setup.clients {
-            let Some(member) = &client.member else { continue };
-            if !seen.contains(&&member.group) {
-                seen.push(&member.group);
-                if let Some(unsettled) = look(scene, &member.group) {
-                    return Some(unsettled);
-                }
+        let members =
+            || scene.setup.clients.iter().filter_map(|client| Some((&client.member.as_ref()?.group, client)));
+        let mut groups: BTreeMap<&GroupId, Vec<&ClientInfo>> = BTreeMap::new();
+        members().for_each(|(id, client)| groups.entry(id).or_default().push(client));
+        let mut topics = PartitionsByTopic::new();
+        for (nth, partition) in scene.cluster.partitions.iter().enumerate().filter(|_| !groups.is_empty()) {
+            if let Some(name) = scene.cluster.topic_name(partition.id.topic) {
+                topics.entry(name).or_default().push(nth);
             }
         }
-        None
+        members().find_map(|(id, _)| look(scene, id, groups.remove(id)?, &topics))
     }
 }
 
-fn look(scene: Scene<'_>, id: &GroupId) -> Option<Violation> {
+/// The positions in `Cluster::partitions`, by the name of the topic. With it a group costs as much as its own partitions.
+type PartitionsByTopic<'a> = BTreeMap<&'a str, Vec<usize>>;
+
+fn look(
+    scene: Scene<'_>,
+    id: &GroupId,
+    mut running: Vec<&ClientInfo>,
+    topics: &PartitionsByTopic<'_>,
+) -> Option<Violation> {
     let groups = &scene.cluster.groups;
-    let runs = |client: &&ClientInfo| {
-        client.member.as_ref().is_some_and(|member| member.group == *id)
-            && scene.cluster.process(client.node).is_some_and(|process| process.is_running())
+    running.retain(|client| {
+        scene.cluster.process(client.node).is_some_and(|process| process.is_running())
             && !groups.left.contains(&client.node)
-    };
-    let running: Vec<&ClientInfo> = scene.setup.clients.iter().filter(runs).collect();
+    });
     if running.is_empty() || running.iter().any(|client| scene.excuses_waiting(INFO.name, client.node)) {
         return None;
     }
@@ -107,7 +113,7 @@ fn look(scene: Scene<'_>, id: &GroupId) -> Option<Violation> {
             format!("group {id} still has members that are not running"),
         )));
     }
-    orphan(scene, group, &running).map(told)
+    orphan(scene, group, &running, topics).map(told)
 }
 
 /// A group in ZooKeeper has no generations. Every member needs a session, and every partition an owner.
@@ -146,15 +152,20 @@ fn in_zookeeper(scene: Scene<'_>, id: &GroupId, running: &[&ClientInfo]) -> Opti
 }
 
 /// A partition that the running members should read, but that no member owns.
-fn orphan(scene: Scene<'_>, group: &Group, running: &[&ClientInfo]) -> Option<Violation> {
+fn orphan(
+    scene: Scene<'_>,
+    group: &Group,
+    running: &[&ClientInfo],
+    all: &PartitionsByTopic<'_>,
+) -> Option<Violation> {
     let topics: BTreeSet<&str> = running
         .iter()
         .filter_map(|client| client.member.as_ref())
         .flat_map(|it| &it.topics)
         .map(String::as_str)
         .collect();
-    let orphan = scene.cluster.partitions.iter().find(|partition| {
-        let name = scene.cluster.topic_name(partition.id.topic);
+    let read: BTreeSet<usize> = topics.iter().filter_map(|topic| all.get(topic)).flatten().copied().collect();
+    let orphan = read.into_iter().map(|nth| &scene.cluster.partitions[nth]).find(|partition| {
         // The group leader or the coordinator assigns the partitions. Both learn of a new partition only with their
         // next metadata refresh, which may take minutes.
         let groups = &scene.cluster.groups;
@@ -174,8 +185,9 @@ fn orphan(scene: Scene<'_>, group: &Group, running: &[&ClientInfo]) -> Option<Vi
         };
         let young = heard.is_none_or(|at| scene.at.since(at) <= scene.setup.patience.lag);
         let ambiguous = scene.cluster.is_ambiguous(partition.id.topic);
-        let read = !young && !ambiguous && name.is_some_and(|name| topics.contains(name));
-        read && groups.holders(&group.id, partition.id).next().is_none()
+        !young
+            && !ambiguous
+            && groups.holders(&group.id, partition.id).next().is_none()
             && !scene.excuses_half_rebalance(group, partition.id)
     })?;
     let what = format!("no member of group {} owns {}", group.id, scene.cluster.called(orphan.id));

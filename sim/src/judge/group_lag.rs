@@ -2,10 +2,13 @@
 //!
 //! A group may be slow, or have lost its members. No check fails then, but the user of the scenario wants to know of it.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
-use trial_model::units::GroupId;
+use trial_model::units::{GroupId, TopicPartition};
 
 use super::{
     history::{SendOutcome, SentRecord},
@@ -29,8 +32,17 @@ pub struct GroupLag {
 pub(crate) fn group_lags(scene: Scene<'_>) -> Vec<GroupLag> {
     let members = scene.setup.clients.iter().filter_map(|client| client.member.as_ref());
     let groups: BTreeSet<&GroupId> = members.map(|member| &member.group).collect();
-    groups.into_iter().filter_map(|group| lag_of(scene, group)).collect()
+    let mut acked = AckedRecords::new();
+    for sent in
+        scene.history.records.iter().filter(|sent| !groups.is_empty() && sent.outcome == SendOutcome::Acked)
+    {
+        acked.entry(scene.history.partitions[sent.place as usize].id).or_default().push(sent);
+    }
+    groups.into_iter().filter_map(|group| lag_of(scene, group, &acked)).collect()
 }
+
+/// The acknowledged records of each partition.
+type AckedRecords<'a> = BTreeMap<TopicPartition, Vec<&'a SentRecord>>;
 
 /// How soon after its acknowledgement a group should have committed a record. `None` if one of its members may rest, or
 /// never commits.
@@ -46,19 +58,17 @@ pub(crate) fn commit_time(scene: Scene<'_>, id: &GroupId) -> Option<Duration> {
     Some(pace.saturating_add(scene.setup.patience.progress))
 }
 
-fn lag_of(scene: Scene<'_>, id: &GroupId) -> Option<GroupLag> {
+fn lag_of(scene: Scene<'_>, id: &GroupId, acked: &AckedRecords<'_>) -> Option<GroupLag> {
     let in_time = commit_time(scene, id)?;
     let (mut committed, mut records, mut is_late) = (0, 0, false);
     for position in positions_of_group(scene, id) {
         let of = position.partition.id;
         let is_due = |sent: &&SentRecord| {
-            scene.history.partitions[sent.place as usize].id == of
-                && sent.outcome == SendOutcome::Acked
-                && sent.acked_at.is_some_and(|at| at >= position.began && !scene.is_deleted(of, at))
+            sent.acked_at.is_some_and(|at| at >= position.began && !scene.is_deleted(of, at))
                 && !scene.history.is_auditor(sent.node)
                 && scene.history.is_for_all(sent)
         };
-        for sent in scene.history.records.iter().filter(is_due) {
+        for sent in acked.get(&of).into_iter().flatten().copied().filter(is_due) {
             let is_committed = sent.acked_at < Some(position.next);
             records += 1;
             committed += u64::from(is_committed);

@@ -38,15 +38,14 @@ pub(crate) fn positions_of_group<'a>(
     scene: Scene<'a>,
     id: &'a GroupId,
 ) -> impl Iterator<Item = GroupPosition<'a>> {
-    let members = move || {
-        scene.setup.clients.iter().filter_map(|client| client.member.as_ref()).filter(|it| it.group == *id)
-    };
+    let members = scene.setup.clients.iter().filter_map(|client| client.member.as_ref());
+    let members: Vec<_> = members.filter(|it| it.group == *id).collect();
     let group = scene.cluster.groups.group(id);
-    let from_start = members().all(|member| member.from_start);
+    let from_start = members.iter().all(|member| member.from_start);
     scene.cluster.partitions.iter().filter(|known| !known.deleted).filter_map(move |partition| {
         let progress = group.and_then(|group| group.progress_in(partition.id));
         let topic = scene.cluster.topic_name(partition.id.topic)?;
-        let reads = members().any(|member| match member.topics.is_empty() {
+        let reads = members.iter().any(|member| match member.topics.is_empty() {
             true => progress.is_some(),
             false => member.topics.iter().any(|name| name == topic),
         });

@@ -27,7 +27,7 @@ use crate::{
     flat::FlatMap,
     machine::Effects,
     time::Now,
-    units::TopicPartition,
+    units::{Offset, TopicPartition},
 };
 
 /// The tag of the operations here that nothing waits for. Those of a move have the tags below it.
@@ -75,6 +75,29 @@ impl LogDirs {
     pub(super) fn has_copy(&self, disk: DiskId, partition: TopicPartition) -> bool {
         self.places.get(&partition) == Some(&disk)
             || self.copies.get(&partition).is_some_and(|it| it.to == disk)
+    }
+
+    /// The offsets of the logs that a disk [has or will have](LogDirs::has_copy). Every move saves those of all logs, so
+    /// this walks through the sorted maps side by side.
+    pub(super) fn on_disk(
+        &self,
+        disk: DiskId,
+        offsets: &FlatMap<TopicPartition, Offset>,
+    ) -> FlatMap<TopicPartition, Offset> {
+        let mut placed = self.places.iter().filter(|(_, at)| **at == disk).map(|it| *it.0).peekable();
+        let mut coming = self.copies.iter().filter(|(_, copy)| copy.to == disk).map(|it| *it.0).peekable();
+        let mut here = FlatMap::new();
+        for (partition, offset) in offsets {
+            while placed
+                .next_if(|it| it < partition)
+                .or_else(|| coming.next_if(|it| it < partition))
+                .is_some()
+            {}
+            if placed.peek() == Some(partition) || coming.peek() == Some(partition) {
+                here.insert(*partition, *offset);
+            }
+        }
+        here
     }
 
     /// Gives the operations of logs their disks. Call it before a log changes its place.
