@@ -24,14 +24,13 @@ scenarios:
   interruptible: true
   timeout: 30 minutes
   script:
-    - mkdir junit
     # Each scenario and each fixed failure once. Failures that are not fixed yet are in regressions/open.
     - |
       find . \( -path ./target -o -path ./corpus -o -path '*/regressions/open' \) -prune -o \
         \( -name '*.scenario.json' -o -name '*.repro.json' -o -name repro.json \) -print | sort | {
         failed=
         while IFS= read -r file; do
-          trial run "$file" --report "junit:junit/$(basename "$file").xml" || failed="$failed $file"
+          trial run "$file" --report "junit:junit/${file#./}.xml" || failed="$failed $file"
         done
         if [ -n "$failed" ]; then echo "failed:$failed"; exit 1; fi
       }
@@ -39,7 +38,7 @@ scenarios:
     when: always
     expire_in: 2 weeks
     reports:
-      junit: junit/*.xml
+      junit: junit/**/*.xml
 
 search:
   stage: run
