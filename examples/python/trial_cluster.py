@@ -14,11 +14,12 @@ class Cluster:
     """Three brokers and three controllers on free ports.
 
     `TRIAL` names the program, such as `cargo trial`. Without it, `trial` must be in the PATH.
+    The cluster ends with this process at the latest, and removes its data.
     """
 
     def __init__(self, *options: str) -> None:
         program = shlex.split(os.environ.get("TRIAL", "trial"))
-        command = [*program, "serve", "--listen", "127.0.0.1:0", "--format", "jsonl", *options]
+        command = [*program, "serve", "--listen", "127.0.0.1:0", "--format", "jsonl", "--end-with-stdin", *options]
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.bootstrap: str = self._next("ready")["bootstrap"]
 

@@ -63,14 +63,18 @@ impl Ensemble {
 }
 
 impl Layout {
-    /// Brokers and controllers with Kafka's default settings, on free ports of 127.0.0.1. One setting differs:
-    /// [`SERVED`] makes the first election faster.
+    /// Brokers and controllers with Kafka's default settings, on free ports of 127.0.0.1. [`SERVED`] makes the
+    /// first election faster, and one or two brokers have the [`internal_topic_defaults`].
     pub fn of(brokers: u32, controllers: u32) -> Layout {
+        let mut broker = BrokerConfig::default();
+        for (key, value) in internal_topic_defaults(brokers) {
+            broker.set(key, &value.to_string()).expect("these keys accept 1 and 2");
+        }
         Layout {
             cluster: "trial".into(),
             host: "127.0.0.1".into(),
             port: 0,
-            brokers: (1..=brokers).map(|nth| (NodeId::broker(nth), BrokerConfig::default())).collect(),
+            brokers: (1..=brokers).map(|nth| (NodeId::broker(nth), broker.clone())).collect(),
             controllers: (1..=controllers).map(|nth| (NodeId::controller(nth), served())).collect(),
             zookeeper: None,
             clients: BTreeMap::new(),
@@ -91,6 +95,28 @@ impl Layout {
             }
         }
         Ok(())
+    }
+
+    /// A sentence for each internal topic that needs more brokers than there are. It says what will not work.
+    pub fn missing_coordinators(&self) -> Vec<String> {
+        let least = |of: fn(&BrokerConfig) -> u16| self.brokers.values().map(of).min().unwrap_or_default();
+        let topics = [
+            (
+                "consumer groups and committed offsets",
+                OFFSETS_REPLICAS,
+                least(|it| it.offsets_topic_replication_factor),
+            ),
+            ("transactions", TRANSACTIONS_REPLICAS, least(|it| it.transaction_state_log_replication_factor)),
+        ];
+        let brokers = self.brokers.len();
+        let there = if brokers == 1 { "is 1 broker".into() } else { format!("are {brokers} brokers") };
+        let missing = topics.into_iter().filter(|(.., replicas)| usize::from(*replicas) > brokers);
+        let note = |(what, key, replicas)| {
+            format!(
+                "{what} will not work: `{key}` is {replicas}, but there {there}. Set it to {brokers}, or leave it out"
+            )
+        };
+        missing.map(note).collect()
     }
 
     /// All brokers, then all controllers or servers of ZooKeeper.
@@ -161,6 +187,23 @@ impl Layout {
 /// for the cluster.
 pub const SERVED: (&str, &str) = ("controller.quorum.first.election.timeout.ms", "50");
 
+const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
+const TRANSACTIONS_REPLICAS: &str = "transaction.state.log.replication.factor";
+
+/// The defaults of broker settings in a served cluster with one or two brokers, as keys and values. Kafka's defaults ask
+/// for three replicas of the internal topics, so groups and transactions would get no coordinator. Empty for more brokers.
+pub fn internal_topic_defaults(brokers: u32) -> Vec<(&'static str, u32)> {
+    match brokers {
+        // As with Kafka's defaults, transactions go on while one of several brokers is down.
+        1 | 2 => vec![
+            (OFFSETS_REPLICAS, brokers),
+            (TRANSACTIONS_REPLICAS, brokers),
+            ("transaction.state.log.min.isr", 1),
+        ],
+        _ => Vec::new(),
+    }
+}
+
 fn served() -> ControllerConfig {
     let mut config = ControllerConfig::default();
     config.set(SERVED.0, SERVED.1).expect("controller.quorum.first.election.timeout.ms accepts the default");
@@ -222,6 +265,16 @@ mod tests {
                 .expect("controller.quorum.first.election.timeout.ms accepts -1, Kafka's behaviour");
             assert_eq!(config.controller_quorum_first_election_timeout_ms, None);
         }
+    }
+
+    #[test]
+    fn internal_topics_fit_the_brokers_unless_set_otherwise() {
+        assert!((1..=4).all(|brokers| Layout::of(brokers, 1).missing_coordinators().is_empty()));
+        assert_eq!(Layout::of(3, 1).brokers[&NodeId::broker(1)], BrokerConfig::default());
+        let mut layout = Layout::of(2, 1);
+        layout.set(TRANSACTIONS_REPLICAS, "3").expect("the value alone is valid");
+        let notes = layout.missing_coordinators();
+        assert!(notes.len() == 1 && notes[0].starts_with("transactions will not work"), "{notes:?}");
     }
 
     #[test]

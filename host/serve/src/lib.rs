@@ -57,7 +57,7 @@ pub use faults::{
     slow_disks::SlowDisk,
 };
 pub use files::home::StartError;
-pub use layout::{Ensemble, Layout, SERVED};
+pub use layout::{Ensemble, Layout, SERVED, internal_topic_defaults};
 pub use limits::Limits;
 pub use metrics::address as metrics_address;
 pub use net::refused_clients::RefusedClient;

@@ -149,6 +149,7 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
         layout.set(&key, &value).map_err(|why| format!("--set: {why}"))?;
     }
     layout.check_settings()?;
+    layout.missing_coordinators().iter().for_each(|note| eprintln!("note: {note}"));
     let only = only.map(|name| {
         let found = layout.nodes().find(|node| node.to_string() == name);
         found.ok_or_else(|| {
@@ -240,6 +241,17 @@ mod tests {
                 layout.brokers.values().all(|config| config.broker_heartbeat_interval_ms.as_millis() == 100)
             );
         }
+    }
+
+    /// Scripts rely on them, so nothing is ever removed from this list.
+    #[test]
+    fn the_options_of_every_release_are_taken() {
+        let released = "--brokers=2 --controllers=1 --zookeepers=1 --listen=localhost:5000 --node=broker-1 --metrics=9404 \
+                        --set=num.partitions=2 --do=status";
+        for option in released.split(' ') {
+            assert_eq!(arguments(&format!("--data d {option}")).err(), None, "{option}");
+        }
+        assert!(arguments("--properties none").is_err_and(|why| why.starts_with("--properties none: ")));
     }
 
     #[test]

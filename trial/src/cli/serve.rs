@@ -1,13 +1,12 @@
 //! `trial serve` and `trial node`: run a scenario's cluster, or one node of it, on real sockets and files.
 
+mod data;
 mod printer;
 
 use std::{
     cell::OnceCell,
-    fs,
     path::{Path, PathBuf},
     sync::Arc,
-    time::SystemTime,
 };
 
 use clap::Args;
@@ -16,13 +15,13 @@ use trial_model::{printable::printable, protocol::quotas::AlterClientQuotasReque
 use trial_serve::{
     Ensemble, Layout, SERVED, Watch,
     command::{self, CommandContext, OrderSender},
-    console, metrics_address,
+    console, internal_topic_defaults, metrics_address,
 };
 use trial_sim::{
     scenario::operations::create_topic::new_topic, simulate, world::director::nemesis::written_out,
 };
 
-use self::printer::Printer;
+use self::{data::DataRoot, printer::Printer};
 use super::{Common, Exit, Output, input, kafka_settings, nemesis, seed::SeedArg};
 use crate::{
     live::{
@@ -35,7 +34,6 @@ use crate::{
         file::Fault,
         values::{Seed, Setting, Span},
     },
-    shown::ShowPath,
 };
 
 /// Run a scenario's cluster on real sockets and files, for real Kafka clients.
@@ -86,7 +84,7 @@ struct ServerArgs {
     /// Address of the first broker. The other nodes use the ports after it. Port 0 picks free ports (not for `node`).
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9092")]
     listen: String,
-    /// Directory for the nodes' data. Default: a new temporary directory.
+    /// Directory for the nodes' data. Default: a temporary directory, which is removed at the end.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Take the settings of a cluster that you have: a server.properties, a compose or .env file, or resources of
@@ -103,6 +101,17 @@ struct ServerArgs {
     /// Serve Prometheus metrics at /metrics on this address: PORT (on localhost only) or HOST:PORT.
     #[arg(long, value_name = "ADDRESS")]
     metrics: Option<String>,
+    /// Shut down at the end of standard input. If that is a pipe from a test, the cluster ends with the test's process,
+    /// also after kill -9.
+    #[arg(long)]
+    end_with_stdin: bool,
+}
+
+impl ServerArgs {
+    /// Passes the commands on standard input to the cluster.
+    fn listen_to(&self, hand: &OrderSender, nodes: Vec<NodeId>) {
+        if self.end_with_stdin { console::listen_and_quit(hand, nodes) } else { console::listen(hand, nodes) }
+    }
 }
 
 pub fn main(it: &Serve, common: &Common, output: &mut Output) -> Exit {
@@ -118,14 +127,14 @@ pub fn one(it: &OneNode, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let scenario = served(scenario_of(it, output)?);
+    let scenario = scenario_of(it, output)?;
     let possible = possible::of(&scenario, it.workload);
     let mut layout = layout(&scenario, &it.place, output)?;
     let (hand, orders) = OrderSender::new();
     order_quotas(&hand, &scenario);
     order(&hand, &layout, &it.place, output)?;
     let record = recording(it, &scenario, &possible.faults, output)?;
-    let data = data(it.place.data.as_ref(), output)?;
+    let data = DataRoot::of(it.place.data.as_deref()).map_err(|why| output.fail(Exit::Usage, &why))?;
     let (course, teller) =
         Course::begin(&scenario, possible.faults, it.workload, hand.clone(), record.clone());
     layout.clients = course.clients.iter().map(|(id, _, role)| (*id, role.clone())).collect();
@@ -169,15 +178,14 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
         say: &|text| printer.say(text),
         ending: &ending,
     };
-    console::listen(&hand, nodes);
-    let outcome = command::cluster(layout, &data, means, until, |bootstrap| {
-        let facts =
-            json!({ "bootstrap": bootstrap, "data": data.to_string_lossy(), "ignored": possible.not_done });
+    it.place.listen_to(&hand, nodes);
+    let outcome = command::cluster(layout, &data.path, means, until, |bootstrap| {
+        let facts = json!({ "bootstrap": bootstrap, "data": data.path.to_string_lossy(), "ignored": possible.not_done });
         printer.ready(&head(bootstrap), facts);
         course.ready();
     });
     course.end();
-    outcome.map_err(|error| failed(&error, &it.place, &data, output))?;
+    outcome.map_err(|error| failed(&error, output))?;
     match (&it.record, ended.into_inner()) {
         (Some(dir), Some(Ok(lines))) => {
             let dir = crate::report::commands::path(dir);
@@ -208,7 +216,7 @@ fn recording(
 
 fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let scenario = given(it.file.as_deref(), &it.place, output)?;
-    let layout = layout(&served(scenario), &it.place, output)?;
+    let layout = layout(&scenario, &it.place, output)?;
     let id = layout.nodes().find(|id| id.to_string() == it.node);
     let id: NodeId = id.ok_or_else(|| {
         let all: Vec<String> = layout.nodes().map(|id| id.to_string()).collect();
@@ -225,7 +233,7 @@ fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, E
     };
     let (hand, orders) = OrderSender::new();
     order(&hand, &layout, &it.place, output)?;
-    let data = data(it.place.data.as_ref(), output)?;
+    let data = DataRoot::of(it.place.data.as_deref()).map_err(|why| output.fail(Exit::Usage, &why))?;
     let watch = hand.report(watch);
     let nodes: Vec<NodeId> = layout.nodes().collect();
     let means = CommandContext {
@@ -234,22 +242,26 @@ fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, E
         say: &|text| printer.say(text),
         ending: &|| (),
     };
-    let outcome = command::node(&layout, id, &data, means, || {
+    let outcome = command::node(&layout, id, &data.path, means, || {
         if let Some(endpoint) = book.endpoints.get(&id) {
             let (host, port) = (&endpoint.host, endpoint.port);
-            let text = format!("{id} listens at {host}:{port}   data {}\n", data.shown());
-            let facts = json!({ "node": id.to_string(), "address": format!("{host}:{port}"), "data": data.to_string_lossy() });
+            let text = format!("{id} listens at {host}:{port}   data {}\n", data.described());
+            let facts = json!({ "node": id.to_string(), "address": format!("{host}:{port}"), "data": data.path.to_string_lossy() });
             printer.ready(&text, facts);
         }
-        console::listen(&hand, nodes);
+        it.place.listen_to(&hand, nodes);
     });
-    outcome.map_err(|error| failed(&error, &it.place, &data, output))?;
+    outcome.map_err(|error| failed(&error, output))?;
     Ok(Exit::Ok)
 }
 
 /// The text that is printed once the cluster is ready: its nodes, its address, and the parts of the scenario that are
 /// ignored.
-fn head<'a>(scenario: &'a Scenario, data: &'a Path, not_done: &'a [String]) -> impl Fn(&str) -> String + 'a {
+fn head<'a>(
+    scenario: &'a Scenario,
+    data: &'a DataRoot,
+    not_done: &'a [String],
+) -> impl Fn(&str) -> String + 'a {
     move |bootstrap| {
         let first = bootstrap.split(',').next().unwrap_or(bootstrap);
         let brokers = counted(scenario.topology.brokers as usize, "broker");
@@ -259,7 +271,7 @@ fn head<'a>(scenario: &'a Scenario, data: &'a Path, not_done: &'a [String]) -> i
             "real time and real sockets: this run cannot be replayed\n{}   {controllers}, \
              {brokers}   bootstrap.servers={bootstrap}\n  data  {}\n  try   kcat -b {first} -L   or type help\n",
             scenario.name,
-            data.shown()
+            data.described()
         );
         for line in not_done {
             text.push_str(&format!("  ignored   {line}\n"));
@@ -268,16 +280,12 @@ fn head<'a>(scenario: &'a Scenario, data: &'a Path, not_done: &'a [String]) -> i
     }
 }
 
-/// Says why the cluster has ended. If it has not started, removes the temporary directory in `data`.
-fn failed(error: &command::CommandError, place: &ServerArgs, data: &Path, output: &mut Output) -> Exit {
+/// Says why the cluster has ended.
+fn failed(error: &command::CommandError, output: &mut Output) -> Exit {
     let exit = match error {
         command::CommandError::Start(_) => Exit::Usage,
         _ => Exit::Failed,
     };
-    if exit == Exit::Usage && place.data.is_none() {
-        // The system removes what is left there.
-        let _ = fs::remove_dir_all(data);
-    }
     output.fail(exit, &error.to_string())
 }
 
@@ -295,11 +303,12 @@ fn scenario_of(it: &Serve, output: &mut Output) -> Result<Scenario, Exit> {
     Ok(written_out(&scenario, seed.0))
 }
 
-/// The scenario of the file, or three brokers and three controllers, with the changes of `--set` and the settings of
-/// `--properties`.
+/// The scenario of the file, or three brokers and three controllers, with the changes of `--set`, the settings of
+/// `--properties`, and the defaults of served clusters.
 fn given(file: Option<&Path>, place: &ServerArgs, output: &mut Output) -> Result<Scenario, Exit> {
-    let mut scenario = match file {
-        Some(file) => input::load(file, &place.set, output)?.scenario,
+    let loaded = file.map(|file| input::load_quietly(file, &place.set, output)).transpose()?;
+    let mut scenario = match &loaded {
+        Some(loaded) => loaded.scenario.clone(),
         None => scenario::load(DEFAULT, &place.set).map_err(|problems| {
             let titles: Vec<String> = problems.into_iter().map(|problem| problem.title).collect();
             output.fail(Exit::Usage, &titles.join("\n"))
@@ -313,6 +322,8 @@ fn given(file: Option<&Path>, place: &ServerArgs, output: &mut Output) -> Result
             output.fail(Exit::Usage, "a `second_cluster` can be simulated, but not served: leave it out")
         );
     }
+    let scenario = served(scenario);
+    loaded.iter().for_each(|loaded| output.note(&input::notes(&loaded.source, &scenario)));
     Ok(scenario)
 }
 
@@ -335,7 +346,7 @@ fn layout(scenario: &Scenario, place: &ServerArgs, output: &mut Output) -> Resul
         servers: topology.voters().map(|id| (id, topology.zookeeper_settings(id))).collect(),
         controller: simulate::controller_config(topology, NodeId::controller(1)),
     });
-    Ok(Layout {
+    let layout = Layout {
         cluster: scenario.name.clone(),
         host,
         port,
@@ -345,13 +356,19 @@ fn layout(scenario: &Scenario, place: &ServerArgs, output: &mut Output) -> Resul
         topics: topology.topics.iter().map(new_topic).collect(),
         metrics,
         ..Layout::of(0, 0)
-    })
+    };
+    layout.missing_coordinators().iter().for_each(|note| output.note(&format!("note: {note}\n")));
+    Ok(layout)
 }
 
-/// Shortens the wait before the first controller election, unless the scenario configures it.
+/// Shortens the wait before the first controller election, and fits the internal topics to one or two brokers. Keys that
+/// the scenario sets stay as they are.
 fn served(mut scenario: Scenario) -> Scenario {
     let (key, value) = SERVED;
     scenario.topology.controller_config.entry(key.into()).or_insert_with(|| Setting(value.into()));
+    for (key, value) in internal_topic_defaults(scenario.topology.brokers) {
+        scenario.topology.broker_config.entry(key.into()).or_insert_with(|| Setting(value.to_string()));
+    }
     scenario
 }
 
@@ -372,15 +389,4 @@ fn order(hand: &OrderSender, layout: &Layout, place: &ServerArgs, output: &mut O
         .map_err(|why| output.fail(Exit::Usage, &format!("--do: {why}")))?;
     orders.into_iter().for_each(|order| hand.order(order));
     Ok(())
-}
-
-fn data(asked: Option<&PathBuf>, output: &mut Output) -> Result<PathBuf, Exit> {
-    if let Some(asked) = asked {
-        return Ok(asked.clone());
-    }
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let name = format!("trial-{}-{}", std::process::id(), now.as_millis());
-    let path = std::env::temp_dir().join(name);
-    fs::create_dir(&path).map_err(|error| output.fail(Exit::Usage, &format!("{}: {error}", path.shown())))?;
-    Ok(path)
 }

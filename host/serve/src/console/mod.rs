@@ -83,6 +83,16 @@ pub enum Order {
 ///
 /// Does nothing if this process runs in the background of a terminal: the system would stop it for trying to read.
 pub fn listen(hand: &OrderSender, nodes: Vec<NodeId>) {
+    read_commands(hand, nodes, None);
+}
+
+/// Does the same as [`listen`], and takes the end of standard input for the command `quit`. The system closes a pipe when
+/// the process at its other end ends in any way.
+pub fn listen_and_quit(hand: &OrderSender, nodes: Vec<NodeId>) {
+    read_commands(hand, nodes, Some(Order::Quit));
+}
+
+fn read_commands(hand: &OrderSender, nodes: Vec<NodeId>, last: Option<Order>) {
     if !system::may_read_stdin() {
         return;
     }
@@ -90,12 +100,15 @@ pub fn listen(hand: &OrderSender, nodes: Vec<NodeId>) {
     let hand = hand.clone();
     // A thread that still waits for input does not keep the process from ending.
     std::thread::spawn(move || {
-        for (line, number) in stdin.lock().lines().map_while(Result::ok).zip(0u64..) {
-            match understand(&line, &nodes, number) {
+        for (line, number) in stdin.lock().split(b'\n').map_while(Result::ok).zip(0u64..) {
+            match understand(String::from_utf8_lossy(&line).trim_end_matches('\r'), &nodes, number) {
                 Ok(Some(order)) => hand.order(order),
                 Ok(None) => {}
                 Err(why) => hand.order(Order::Reject(why)),
             }
+        }
+        if let Some(order) = last {
+            hand.order(order);
         }
     });
 }

@@ -9,6 +9,7 @@ import java.util.Set;
 /**
  * A Kafka cluster for tests: {@code trial serve} as a child process, with three brokers and three controllers on free
  * ports. The environment variable {@code TRIAL} names the program. Without it, {@code trial} must be in the PATH.
+ * The cluster ends with this process at the latest, and removes its data.
  */
 final class TrialCluster implements AutoCloseable {
     private final ObjectMapper json = new ObjectMapper();
@@ -20,7 +21,7 @@ final class TrialCluster implements AutoCloseable {
     TrialCluster(String... options) throws IOException {
         String program = System.getenv().getOrDefault("TRIAL", "trial");
         List<String> command = new ArrayList<>(List.of(program.split(" ")));
-        command.addAll(List.of("serve", "--listen", "127.0.0.1:0", "--format", "jsonl"));
+        command.addAll(List.of("serve", "--listen", "127.0.0.1:0", "--format", "jsonl", "--end-with-stdin"));
         command.addAll(List.of(options));
         process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         output = process.inputReader();
