@@ -266,3 +266,30 @@ fn merge_joins_the_names_that_one_bug_has_in_different_shards() {
     let seeds = buckets.flatten().filter_map(|dir| fs::read_to_string(dir.path().join("seeds.txt")).ok());
     assert_eq!(seeds.map(|text| text.lines().count()).collect::<Vec<_>>(), [apart.len()]);
 }
+
+#[test]
+fn a_damaged_repro_is_an_error_here_and_a_note_elsewhere() {
+    let it = Repository::new("damaged");
+    let write = |folder: &str| {
+        fs::create_dir_all(it.0.join(folder)).expect("the folder can be created");
+        fs::write(it.0.join(folder).join("lost.repro.json"), "{}\n<<<<<<< HEAD\n")
+            .expect("it can be written");
+        fs::write(it.0.join(folder).join("a-note.md"), "no JSON").expect("it can be written");
+    };
+    write("before/regressions/open");
+    let output = it.trial(&["fuzz", "scenarios", "--seeds", "1", "--new-since", "before"]);
+    let said = text(&output.stderr);
+    assert!(output.status.success() && said.contains("lost.repro.json: line 2"), "{said}");
+    assert!(!said.contains("a-note.md"), "{said}");
+    write("regressions/open");
+    for args in [
+        &["failures"][..],
+        &["failures", "check"],
+        &["failures", "fixed", "lost"],
+        &["fuzz", "--no-regressions", "--seeds", "1"],
+    ] {
+        let output = it.trial(args);
+        let said = text(&output.stderr);
+        assert!(output.status.code() == Some(2) && said.contains("lost.repro.json:2"), "{args:?}: {said}");
+    }
+}

@@ -174,7 +174,8 @@ fn copy_bucket(
     let joined = bucket.other_names().filter(|name| whole.buckets.iter().all(|other| other.kind != *name));
     let places: Vec<String> = joined.map(campaign::below).chain([below.into()]).collect();
     let files = dirs.iter().flat_map(|dir| places.iter().map(move |it| dir.join(it).join("seeds.txt")));
-    let all: String = files.filter_map(|file| json::text_of(&file).ok()).collect();
+    let all =
+        files.filter(|file| file.exists()).map(|file| json::text_of(&file)).collect::<Result<String, _>>()?;
     let mut lines: Vec<&str> = all.lines().collect();
     lines.sort_by_key(|line| line.split(' ').next().and_then(|index| index.parse::<u64>().ok()));
     write_file(&target.join("seeds.txt"), &lines.iter().map(|line| format!("{line}\n")).collect::<String>())

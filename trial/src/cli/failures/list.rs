@@ -9,7 +9,7 @@ use std::{
 };
 
 use crate::{
-    cli::input,
+    cli::{Exit, Output, input},
     json,
     report::campaign::CampaignSummary,
     scenario::{Scenario, file::Origin},
@@ -74,13 +74,13 @@ impl KeptFailure {
         }
     }
 
-    /// The failure that a repro shows. `None` if the file does not come from a failure.
-    pub fn of_repro(file: &Path, text: &str) -> Option<KeptFailure> {
-        let origin: Origin = serde_json::from_value(json::value(text).ok()?.get("origin")?.clone()).ok()?;
-        if origin.bucket.is_none() && origin.cause.is_none() {
-            return None;
-        }
-        Some(KeptFailure {
+    /// The failure that a repro shows. `None` if the file does not come from a failure. Fails if the text is damaged.
+    pub fn of_repro(file: &Path, text: &str) -> Result<Option<KeptFailure>, String> {
+        let origin = json::value(text)?.get_mut("origin").map(serde_json::Value::take).unwrap_or_default();
+        let origin: Option<Origin> =
+            serde_json::from_value(origin).map_err(|why| format!("`origin`: {why}"))?;
+        let origin = origin.filter(|it| it.bucket.is_some() || it.cause.is_some());
+        Ok(origin.map(|origin| KeptFailure {
             name: name_of(file),
             state: if is_open(file) { State::Open } else { State::Fixed },
             file: Some(file.into()),
@@ -88,7 +88,7 @@ impl KeptFailure {
             noticed: origin.bucket.into_iter().collect(),
             since: origin.since,
             ticket: origin.ticket,
-        })
+        }))
     }
 }
 
@@ -126,25 +126,53 @@ pub enum Standing<'a> {
     Back(&'a KeptFailure),
 }
 
+/// A repro that cannot be read.
+#[derive(Debug)]
+pub struct DamagedRepro {
+    pub file: PathBuf,
+    /// A sentence that names the file.
+    pub why: String,
+}
+
 /// The failures that a repository keeps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FailureList(pub Vec<KeptFailure>);
 
 impl FailureList {
+    /// The failures that are kept in the current directory. If a repro is damaged, prints why and returns the exit code.
+    pub fn here(output: &mut Output) -> Result<FailureList, Exit> {
+        let mut damaged = Vec::new();
+        let list =
+            FailureList::below(Path::new(""), &mut damaged).map_err(|why| output.fail(Exit::Usage, &why))?;
+        let Some(DamagedRepro { file, why }) = damaged.first() else { return Ok(list) };
+        // Its error shows the line.
+        input::load_quietly(file, &[], output)?;
+        Err(output.fail(Exit::Usage, why))
+    }
+
+    /// Adds the failure of a file. A file with another name than a repro's counts if it is one, and may be anything else.
+    pub fn add(&mut self, file: &Path, text: Result<String, String>, damaged: &mut Vec<DamagedRepro>) {
+        let named = |why| format!("{}: {why}", file.shown());
+        match text.and_then(|text| KeptFailure::of_repro(file, &text).map_err(named)) {
+            Ok(failure) => self.0.extend(failure),
+            Err(why) if input::is_scenario(file) => damaged.push(DamagedRepro { file: file.into(), why }),
+            Err(_) => {}
+        }
+    }
+
     /// The failures that are kept below `dir`, the root of a repository.
-    pub fn below(dir: &Path) -> Result<FailureList, String> {
-        let mut all = Vec::new();
+    pub fn below(dir: &Path, damaged: &mut Vec<DamagedRepro>) -> Result<FailureList, String> {
+        let mut all = FailureList::default();
         for folder in FOLDERS.iter().map(|folder| dir.join(folder)).filter(|folder| folder.is_dir()) {
-            // Every repro counts, also one with another file name, as in a git revision.
             for file in input::walk(&folder)? {
-                all.extend(json::text_of(&file).ok().and_then(|text| KeptFailure::of_repro(&file, &text)));
+                all.add(&file, json::text_of(&file), damaged);
             }
         }
         let list = dir.join(LIST);
         if list.is_file() {
-            all.extend(FailureList::listed(&json::text_of(&list)?, &list.shown().to_string())?.0);
+            all.0.extend(FailureList::listed(&json::text_of(&list)?, &list.shown().to_string())?.0);
         }
-        Ok(FailureList(all))
+        Ok(all)
     }
 
     /// Parses a list with one open failure per line. `#` begins a comment.
@@ -230,11 +258,13 @@ mod tests {
         let text =
             "\u{feff}{ // a comment\n \"origin\": { \"bucket\": \"no_panics/0a1b\", \"cause\": \"x-y\" }, }";
         let text = trial_model::encoding::decode(text.into()).expect("it is text");
-        let kept = |file: &str| KeptFailure::of_repro(Path::new(file), &text).expect("it has an origin");
+        let kept = |file: &str| {
+            KeptFailure::of_repro(Path::new(file), &text).expect("it is JSON").expect("it has an origin")
+        };
         assert_eq!(kept("regressions/open/lost.repro.json").state, State::Open);
         assert_eq!(kept("regressions/lost.repro.json").state, State::Fixed);
         assert_eq!(kept("/a/b/scenarios/regressions/open/lost/repro.json").name, "lost");
-        assert_eq!(KeptFailure::of_repro(Path::new("regressions/x"), "notes"), None);
+        assert_eq!(KeptFailure::of_repro(Path::new("regressions/x"), "{}"), Ok(None));
     }
 
     #[test]

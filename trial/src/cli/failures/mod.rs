@@ -26,7 +26,7 @@ use super::{Common, Exit, Format, Output, findings::write_file, input, interrupt
 use crate::{
     json,
     report::{
-        campaign::{CampaignSummary, FILE, GoneFailure},
+        campaign::{CampaignSummary, FILE, GoneFailure, Unreadable},
         commands::{path, program, quoted},
         words::{counted, grouped},
     },
@@ -120,14 +120,17 @@ impl From<Exit> for Refused {
     }
 }
 
-fn kept() -> Result<FailureList, String> {
-    FailureList::below(Path::new(""))
-}
-
 /// Prints all failures. The latest campaign says which of them it has seen.
 fn listed(common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = kept()?;
-    let latest = rundir::latest_campaign(&common.out).and_then(|dir| CampaignSummary::read(&dir).ok());
+    let list = FailureList::here(output)?;
+    let latest = rundir::latest_campaign(&common.out).filter(|dir| dir.join(FILE).exists());
+    let latest = latest.and_then(|dir| match CampaignSummary::read(&dir) {
+        Ok(summary) => Some(summary),
+        Err(Unreadable::Damaged(why) | Unreadable::OtherFormat(why)) => {
+            output.note(&format!("note: the latest campaign is left out: {why}\n"));
+            None
+        }
+    });
     let rows: Vec<Row<'_>> = list.0.iter().map(|failure| Row::of(failure, &list, latest.as_ref())).collect();
     if common.format != Format::Human {
         let all: Vec<_> = rows.iter().map(Row::json).collect();
@@ -228,7 +231,7 @@ fn add(
         let why = format!("--name: {} has {} failures; name one of its buckets", place.shown(), found.len());
         return Err(why.into());
     }
-    let list = kept()?;
+    let list = FailureList::here(output)?;
     let (mut exit, mut told) = (Exit::Ok, StepResults::new(common));
     for (kind, file) in found {
         let name = name.map_or_else(|| kind.replace('/', "-"), str::to_string);
@@ -268,8 +271,7 @@ fn add(
 fn found_in(place: &Path, output: &mut Output) -> Result<Vec<(String, PathBuf)>, Refused> {
     if place.join(FILE).is_file() {
         let summary = CampaignSummary::read(place).map_err(|why| match why {
-            crate::report::campaign::Unreadable::Damaged(why)
-            | crate::report::campaign::Unreadable::OtherFormat(why) => why,
+            Unreadable::Damaged(why) | Unreadable::OtherFormat(why) => why,
         })?;
         let new = summary.counted().filter(|bucket| !bucket.repro.is_empty());
         let found: Vec<_> = new.map(|bucket| (bucket.kind.clone(), place.join(&bucket.repro))).collect();
@@ -293,7 +295,7 @@ fn found_in(place: &Path, output: &mut Output) -> Result<Vec<(String, PathBuf)>,
 
 /// Moves an open failure to the fixed ones, if its repro passes.
 fn fixed(name: &str, common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = kept()?;
+    let list = FailureList::here(output)?;
     let failure = named(&list, name, State::Open)?;
     let Some(file) = &failure.file else { return unlisted(name, common, output) };
     let scenario = input::load_quietly(file, &[], output)?.scenario;
@@ -342,7 +344,7 @@ fn unlisted(name: &str, common: &Common, output: &mut Output) -> Result<Exit, Re
 
 /// Moves a fixed failure back to the open ones.
 fn reopen(name: &str, ticket: Option<&str>, common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = kept()?;
+    let list = FailureList::here(output)?;
     let failure = named(&list, name, State::Fixed)?;
     let file = failure.file.as_ref().ok_or_else(|| format!("{name} has no repro"))?;
     let today = today();
@@ -360,7 +362,7 @@ fn reopen(name: &str, ticket: Option<&str>, common: &Common, output: &mut Output
 
 /// Says which open failures no longer occur.
 fn check(plant: &[BugName], common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = kept()?;
+    let list = FailureList::here(output)?;
     interrupt::listen();
     let mut told = StepResults::new(common);
     let mut looked = 0;

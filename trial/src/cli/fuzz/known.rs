@@ -8,15 +8,16 @@ use std::{
 use trial_model::{encoding::decode, printable::printable};
 
 use crate::{
-    cli::failures::list::{FOLDERS, FailureList, KeptFailure, LIST},
+    cli::failures::list::{DamagedRepro, FOLDERS, FailureList, LIST},
     json,
     report::campaign::{CampaignSummary, Unreadable},
     shown::ShowPath,
 };
 
 /// The failures that are known at `place`: a campaign's directory or summary, a list of failures, a checkout with its
-/// `regressions/`, or a revision of the git repository in the current directory.
-pub fn known(place: &str) -> Result<FailureList, Unreadable> {
+/// `regressions/`, or a revision of the git repository in the current directory. Repros there that cannot be read are
+/// added to `damaged`.
+pub fn known(place: &str, damaged: &mut Vec<DamagedRepro>) -> Result<FailureList, Unreadable> {
     let path = Path::new(place);
     if path.is_file() {
         return of_file(path);
@@ -26,10 +27,10 @@ pub fn known(place: &str) -> Result<FailureList, Unreadable> {
         return if summary.is_file() {
             of_file(&summary)
         } else {
-            FailureList::below(path).map_err(Unreadable::Damaged)
+            FailureList::below(path, damaged).map_err(Unreadable::Damaged)
         };
     }
-    of_revision(place).map_err(Unreadable::Damaged)
+    of_revision(place, damaged).map_err(Unreadable::Damaged)
 }
 
 fn of_file(path: &Path) -> Result<FailureList, Unreadable> {
@@ -40,26 +41,26 @@ fn of_file(path: &Path) -> Result<FailureList, Unreadable> {
     FailureList::listed(&text, &path.shown().to_string()).map_err(Unreadable::Damaged)
 }
 
-fn of_revision(revision: &str) -> Result<FailureList, String> {
+fn of_revision(revision: &str, damaged: &mut Vec<DamagedRepro>) -> Result<FailureList, String> {
     let commit = format!("{revision}^{{commit}}");
     let output = git(&["rev-parse", "--quiet", "--verify", "--end-of-options", &commit])?;
     if !output.status.success() {
         return Err(format!("there is no file, directory or git revision `{}`", printable(revision)));
     }
     let commit = String::from_utf8_lossy(&output.stdout).trim().to_string();
-    let output = git(&["ls-tree", "-r", "--name-only", &commit, "--", FOLDERS[0], FOLDERS[1]])?;
-    let mut all = Vec::new();
-    for name in String::from_utf8_lossy(&output.stdout).lines() {
+    let output = git(&["ls-tree", "-r", "-z", "--name-only", &commit, "--", FOLDERS[0], FOLDERS[1]])?;
+    let mut all = FailureList::default();
+    for name in String::from_utf8_lossy(&output.stdout).split_terminator('\0') {
         let shown = format!("{commit}:./{name}");
         let text = git(&["show", &shown])?;
         let text = decode(text.stdout).map_err(|why| format!("{revision}:{name}: {why}"));
         if name == LIST {
-            all.extend(FailureList::listed(&text?, &format!("{revision}:{name}"))?.0);
+            all.0.extend(FailureList::listed(&text?, &format!("{revision}:{name}"))?.0);
         } else {
-            all.extend(text.ok().and_then(|text| KeptFailure::of_repro(Path::new(name), &text)));
+            all.add(Path::new(name), text, damaged);
         }
     }
-    Ok(FailureList(all))
+    Ok(all)
 }
 
 /// The default for `--new-since`: the merge base of `HEAD` and the target branch. The target branch of a pull request
@@ -90,7 +91,8 @@ mod tests {
 
     #[test]
     fn a_missing_place_is_refused() {
-        let why = known("no/such/place").expect_err("a missing file of known failures is refused");
+        let why =
+            known("no/such/place", &mut Vec::new()).expect_err("a missing file of known failures is refused");
         assert_eq!(
             why,
             Unreadable::Damaged("there is no file, directory or git revision `no/such/place`".into())

@@ -97,8 +97,7 @@ impl Plan {
         let stop_after = it.stop_after.or((it.profile == Some(Profile::Pr)).then_some(3));
         let (new_since, known) = known_failures(it, output)?;
         // A canary must be found even if it is a known failure.
-        let kept = if it.canary { Ok(FailureList::default()) } else { FailureList::below(Path::new("")) };
-        let kept = kept.map_err(|why| output.fail(Exit::Usage, &why))?;
+        let kept = if it.canary { FailureList::default() } else { FailureList::here(output)? };
         let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run: it.run_timeout.0 };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let corpus = if scenarios.is_empty() { past_failures(it, output)? } else { Corpus::default() };
@@ -332,10 +331,15 @@ fn known_failures(it: &Fuzz, output: &mut Output) -> Result<(Option<String>, Opt
         }
         (None, _) => return Ok((None, None)),
     };
-    let kinds = known::known(&place).map_err(|why| match why {
+    let mut damaged = Vec::new();
+    let kinds = known::known(&place, &mut damaged).map_err(|why| match why {
         Unreadable::Damaged(why) => output.fail(Exit::Usage, &format!("--new-since: {why}")),
         Unreadable::OtherFormat(why) => output.fail(Exit::OtherFormat, &format!("--new-since: {why}")),
     })?;
+    // No error: the change that is being tested may be the one that mends the file.
+    for repro in damaged {
+        output.note(&format!("note: --new-since: a damaged repro does not count as known: {}\n", repro.why));
+    }
     Ok((Some(place), Some(kinds)))
 }
 

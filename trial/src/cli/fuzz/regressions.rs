@@ -88,7 +88,7 @@ pub fn all(nth: u64, of: u64, planted: Museum, output: &mut Output) -> Result<Ve
     let mut files = Vec::new();
     for folder in folders {
         // A folder without scenarios is no error: it may contain only the list of known kinds of failure.
-        files.extend(input::scenarios(&[folder]).unwrap_or_default());
+        files.extend(input::files_below(&folder).map_err(|why| output.fail(Exit::Usage, &why))?);
     }
     let mine = files.into_iter().enumerate().filter(|(index, _)| *index as u64 % of == nth - 1);
     let read = mine.map(|(_, file)| {
