@@ -1,4 +1,4 @@
-//! `--report` and `--format`: every command that lists them obeys them, and the others refuse them.
+//! `--report` and `--format`: every command that lists them obeys them, and the others ignore them with a warning.
 
 use std::{
     fs,
@@ -138,19 +138,22 @@ fn json_is_one_document_and_jsonl_one_a_line() {
 }
 
 #[test]
-fn a_command_without_a_use_for_an_option_refuses_it() {
-    let dir = folder("refused");
-    for (args, says) in [
-        (&["list", "bugs", "--report", "junit:a.xml"][..], "`trial list` writes no report"),
-        (&["--report", "md:a.md", "lesson", "1"], "`trial lesson` writes no report"),
-        (&["trace", "show", "--report", "md:a.md"], "`trial trace show` writes no report"),
-        (&["man", "--format", "json"], "`trial man` has no --format"),
+fn a_command_without_a_use_for_an_option_warns_and_does_its_work() {
+    let dir = folder("ignored");
+    for (args, option, says) in [
+        (&["list", "bugs"][..], "--report=junit:a.xml", "`trial list` writes no report"),
+        (&["list", "checks"], "--report=json:-", "`trial list` writes no report"),
+        (&["schema"], "--report=md:small.scenario.json/a.md", "`trial schema` writes no report"),
+        (&["man"], "--format=json", "`trial man` has one format"),
+        (&["completions", "bash"], "--format=json", "`trial completions` has one format"),
     ] {
-        let output = done(&dir, args);
-        assert_eq!(output.status.code(), Some(2), "{args:?}");
-        assert!(text(&output.stderr).contains(says), "{args:?}: {}", text(&output.stderr));
+        let (plain, output) = (done(&dir, args), done(&dir, &[args, &[option]].concat()));
+        assert_eq!(output.status.code(), Some(0), "{args:?}");
+        assert!(!plain.stdout.is_empty() && output.stdout == plain.stdout, "{args:?}");
+        let said = text(&output.stderr);
+        assert!(said.starts_with("warning: ") && said.contains(says), "{args:?}: {said}");
     }
-    assert!(!dir.join("a.xml").exists() && !dir.join("a.md").exists());
+    assert!(!dir.join("a.xml").exists());
 }
 
 /// GitHub knows files by their paths from the root of the repository.

@@ -2,7 +2,7 @@
 
 use clap::{ArgMatches, Command, CommandFactory};
 
-use super::Cli;
+use super::{Cli, Common, Format};
 
 /// Commands without a report: they judge no run and no file. The second part says what to do instead.
 const NO_REPORT: [(&str, &str); 19] = [
@@ -58,8 +58,9 @@ fn with_argument(command: Command, path: &str, arg: &clap::Arg) -> Command {
     }
 }
 
-/// Why the command cannot have one of its options. `None` if it has a use for all of them.
-pub fn useless_option(matches: &ArgMatches, reports: bool, format: bool) -> Option<String> {
+/// Takes the options out of `common` that the command has no use for, and returns a warning for each. They are no error:
+/// scripts give the same options to all commands.
+pub fn drop_useless_options(matches: &ArgMatches, common: &mut Common) -> Vec<String> {
     let (mut path, mut at) = (Vec::new(), matches);
     while let Some((name, inner)) = at.subcommand() {
         path.push(name);
@@ -68,15 +69,65 @@ pub fn useless_option(matches: &ArgMatches, reports: bool, format: bool) -> Opti
     let path = path.join(" ");
     let of =
         |table: &[(&str, &'static str)]| table.iter().find(|(command, _)| *command == path).map(|it| it.1);
-    let no_report = of(&NO_REPORT).or(of(&NO_FORMAT)).filter(|_| reports);
-    let no_format = of(&NO_FORMAT).filter(|_| format);
-    let report = no_report.map(|instead| format!("`trial {path}` writes no report with --report: {instead}"));
-    report.or_else(|| no_format.map(|instead| format!("`trial {path}` has no --format: {instead}")))
+    let mut warnings = Vec::new();
+    if let Some(instead) = of(&NO_REPORT).or(of(&NO_FORMAT)).filter(|_| !common.reports.is_empty()) {
+        common.reports.clear();
+        warnings.push(format!("--report is ignored, because `trial {path}` writes no report: {instead}"));
+    }
+    if let Some(instead) = of(&NO_FORMAT).filter(|_| common.format != Format::Human) {
+        common.format = Format::Human;
+        warnings.push(format!("--format is ignored, because `trial {path}` has one format: {instead}"));
+    }
+    warnings
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Every text that `word` stands for: `--a=b|c` is `--a=b` and `--a=c`.
+    fn each(word: &str) -> Vec<String> {
+        let (option, values) = word.split_at(word.find('=').map_or(0, |at| at + 1));
+        values.split('|').map(|value| format!("{option}{value}")).collect()
+    }
+
+    #[test]
+    fn the_commands_and_options_of_every_release_are_taken() {
+        let lines = include_str!("released.txt").lines().filter(|line| line.starts_with("trial"));
+        let lines: Vec<(&str, &str)> = lines.map(|line| line.split_once(':').expect(line)).collect();
+        let (own, lines): (Vec<_>, Vec<_>) = lines.into_iter().partition(|(command, _)| *command == "trial");
+        assert!(!own.is_empty() && lines.len() > 30);
+        let mut whole = command_line();
+        let mut refused = Vec::new();
+        for (command, options) in lines {
+            let mut calls = vec![String::new()];
+            for word in command.split(' ') {
+                let longer = |call: &String| {
+                    each(word).into_iter().map(|it| format!("{call} {it}")).collect::<Vec<_>>()
+                };
+                calls = calls.iter().flat_map(longer).collect();
+            }
+            let options =
+                own.iter().map(|it| it.1).chain([options]).flat_map(str::split_whitespace).flat_map(each);
+            let with_options: Vec<String> = options.map(|option| format!("{} {option}", calls[0])).collect();
+            for call in calls.into_iter().chain(with_options) {
+                // An option may need another one, and a command a second word.
+                let error = whole.try_get_matches_from_mut(call.split_whitespace()).err().map(|it| it.kind());
+                let is_incomplete = |kind| {
+                    use clap::error::ErrorKind::*;
+                    matches!(
+                        kind,
+                        MissingRequiredArgument
+                            | MissingSubcommand
+                            | DisplayHelpOnMissingArgumentOrSubcommand
+                    )
+                };
+                refused
+                    .extend(error.filter(|kind| !is_incomplete(*kind)).map(|kind| format!("{call}: {kind}")));
+            }
+        }
+        assert!(refused.is_empty(), "{}", refused.join("\n"));
+    }
 
     /// Commands with a report. `tests/tests/suite/formats.rs` tries them.
     const REPORT: [&str; 14] = [

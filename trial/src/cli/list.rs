@@ -32,6 +32,7 @@ pub struct List {
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum ListedKind {
     /// Properties, for `properties` and `expect`.
+    #[value(alias = "checks")]
     Properties,
     /// Requirements, for `require` and `--require`.
     Requirements,
@@ -142,8 +143,11 @@ fn name(row: &Row) -> &str {
 /// Aligns the columns.
 fn table(rows: &[&Row]) -> String {
     let columns = rows.iter().map(|row| row.len()).max().unwrap_or(0);
-    let width =
-        |nth: usize| rows.iter().filter_map(|row| row.get(nth)).map(|(_, text)| text.chars().count()).max();
+    // A longer text moves the rest of its own line, and does not widen all others.
+    const WIDEST: usize = 80;
+    let lengths =
+        |nth: usize| rows.iter().filter_map(move |row| row.get(nth)).map(|(_, text)| text.chars().count());
+    let width = |nth: usize| lengths(nth).filter(|length| *length <= WIDEST).max();
     let widths: Vec<usize> = (0..columns).map(|nth| width(nth).unwrap_or(0)).collect();
     let line = |row: &&Row| {
         let cells =

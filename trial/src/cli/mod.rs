@@ -76,7 +76,7 @@ use clap::{Args, FromArgMatches, Parser, Subcommand, ValueEnum, error::ErrorKind
 use trial_model::printable::printable;
 
 use crate::report::Build;
-use command_line::{command_line, useless_option};
+use command_line::{command_line, drop_useless_options};
 pub use exit::Exit;
 use output::Output;
 use reports::{ReportArg, ReportKind};
@@ -110,7 +110,6 @@ enum Command {
     Remedy(remedy::Remedy),
     /// Tell a run in plain sentences: the moments that matter, from the first fault on.
     Story(story::TellStory),
-    /// Learn Kafka by watching a cluster: twenty lessons, each with a run, a question and something to try.
     Lesson(lesson::TellLesson),
     Lessons(lessons::Lessons),
     Studio(studio::Studio),
@@ -203,7 +202,7 @@ enum Colour {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let (cli, useless) = match parsed(std::env::args_os()) {
+    let (cli, warnings) = match parsed(std::env::args_os()) {
         Ok(parsed) => parsed,
         // Clap prints only the version number. `Build::this` adds the hash of the program file, which takes too long to
         // compute at every start.
@@ -235,12 +234,10 @@ pub fn main() -> ExitCode {
     logging::start();
     let outcome = std::panic::catch_unwind(|| {
         let mut output = Output::new();
-        let exit = match &useless {
-            Some(why) => output.fail(Exit::Usage, why),
-            None => match reports::unwritable(&cli.common) {
-                Some(why) => output.fail(Exit::Usage, &why),
-                None => dispatch(&cli, &mut output),
-            },
+        warnings.iter().for_each(|warning| output.note(&format!("warning: {warning}\n")));
+        let exit = match reports::unwritable(&cli.common) {
+            Some(why) => output.fail(Exit::Usage, &why),
+            None => dispatch(&cli, &mut output),
         };
         output.close(exit)
     });
@@ -255,14 +252,13 @@ pub fn main() -> ExitCode {
         .into()
 }
 
-/// Reads the arguments. The second result says why the command cannot have one of its options.
-fn parsed(arguments: impl Iterator<Item = OsString>) -> Result<(Cli, Option<String>), clap::Error> {
+/// Reads the arguments. The second result has a warning for each option that the command has no use for.
+fn parsed(arguments: impl Iterator<Item = OsString>) -> Result<(Cli, Vec<String>), clap::Error> {
     let mut command = command_line();
     let matches = command.try_get_matches_from_mut(arguments)?;
-    let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
-    let Common { reports, format, .. } = &cli.common;
-    let useless = useless_option(&matches, !reports.is_empty(), *format != Format::Human);
-    Ok((cli, useless))
+    let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
+    let warnings = drop_useless_options(&matches, &mut cli.common);
+    Ok((cli, warnings))
 }
 
 fn dispatch(cli: &Cli, output: &mut Output) -> Exit {
