@@ -350,6 +350,8 @@ fn show_prints_replicas_side_by_side_and_takes_selectors() {
     assert!(["broker-1", "broker-2", "broker-3"].iter().all(|name| head.contains(name)), "{replicas}");
     let role = replicas.lines().find(|line| line.trim_start().starts_with("role")).expect("has roles");
     assert!(role.contains("leader, epoch 1") && role.contains("follower of"), "{replicas}");
+    let topic = shown(FILE, &["orders", "--at", "4.5s"]).expect("is shown");
+    assert!(topic.starts_with(&replicas), "{topic}");
     let leader = shown(FILE, &["leader:orders-0/orders-0", "--at", "4.5s"]).expect("is shown");
     assert!(leader.starts_with("leader:orders-0 (broker-1)/orders-0 at 4.500 s"), "{leader}");
     assert!(leader.contains("leader, epoch 1"), "{leader}");

@@ -27,7 +27,7 @@ use crate::{
 
 const COLUMNS: usize = 100;
 
-/// Learn Kafka by watching a cluster: 24 lessons, each with a run, a guess and something to try.
+/// Learn Kafka by watching a cluster: each lesson has a run, a guess and something to try.
 #[derive(Args)]
 pub struct TellLesson {
     /// The number of a lesson, its name, or a word of its title. Without it, all lessons are listed.

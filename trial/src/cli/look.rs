@@ -1,4 +1,4 @@
-//! `trial replay --show`: prints the state of nodes, a partition or a group, or what changed between two moments.
+//! `trial replay --show`: prints the state of nodes, a partition, a topic or a group, or what changed between two moments.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +28,7 @@ use crate::{
     },
 };
 
-/// What to print: `broker-1`, `broker-1/orders-0`, `controller-2/metadata`, `orders-0`, `leader:orders-0` or a group.
+/// What to print: `broker-1`, `broker-1/orders-0`, `controller-2/metadata`, `orders-0`, `leader:orders-0`, a topic or a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShowTarget(String);
 
@@ -37,7 +37,7 @@ impl std::str::FromStr for ShowTarget {
     fn from_str(text: &str) -> Result<ShowTarget, String> {
         if text.split('/').any(str::is_empty) {
             return Err(
-                "expected a node, a partition, NODE/PARTITION or a consumer group, such as broker-1, \
+                "expected a node, a partition, NODE/PARTITION, a topic or a consumer group, such as broker-1, \
                         orders-0 or broker-1/orders-0"
                     .into(),
             );
@@ -50,6 +50,9 @@ impl std::str::FromStr for ShowTarget {
 const COLUMNS: usize = 100;
 /// The maximum number of events that are printed between the two moments.
 const EVENTS: usize = 30;
+
+/// The maximum number of partitions that are printed of a topic.
+const PARTITIONS: usize = 50;
 
 /// The events of a commit that succeeds.
 const COMMITS: [EventKind; 3] = [EventKind::CommitSent, EventKind::OffsetAccepted, EventKind::CommitAcked];
@@ -102,12 +105,11 @@ pub fn look(
         partitions: stated().filter_map(Event::partition).collect(),
         groups: stated().filter_map(Event::group).cloned().collect(),
     };
-    let (subject, name) = place.find(&target.0)?;
-    let sheet = |moment| Sheet::at(&record, names, &setup, &subject, moment);
-    Ok(match from {
+    let sheet = |subject: &Subject, moment| Sheet::at(&record, names, &setup, subject, moment);
+    let show = |(subject, name): (Subject, String)| match from {
         None => {
             let preposition = if matches!(at, Moment::Event(_)) { "after" } else { "at" };
-            let sheet = sheet(at);
+            let sheet = sheet(&subject, at);
             let text =
                 if sheet.rows.is_empty() { "  no state is known yet\n".into() } else { sheet.text(COLUMNS) };
             let at = moment_text(&record, at);
@@ -115,7 +117,7 @@ pub fn look(
             (format!("{name} {preposition} {at}\n{text}"), document)
         }
         Some(from) => {
-            let changes = sheet(at).since(&sheet(from));
+            let changes = sheet(&subject, at).since(&sheet(&subject, from));
             let text =
                 if changes.rows.is_empty() { "  nothing changed\n".into() } else { changes.text(COLUMNS) };
             let events = events_text(&record, names, &subject, from, at);
@@ -125,7 +127,24 @@ pub fn look(
                 json!({ "of": name, "from": from, "at": at, "columns": columns, "changes": changes });
             (format!("{name} from {from} to {at}\n{text}{events}"), document)
         }
-    })
+    };
+    let partitions = place.partitions_of(&target.0);
+    match place.find(&target.0) {
+        Err(_) if !partitions.is_empty() => {}
+        found => return found.map(show),
+    }
+    let subject =
+        |id: &TopicPartition| (Subject::Nodes(place.replicas(*id), Some(*id)), names.partition_name(*id));
+    let (mut texts, documents): (Vec<_>, Vec<_>) =
+        partitions.iter().take(PARTITIONS).map(subject).map(show).unzip();
+    let left_out = partitions.len() - documents.len();
+    if let Some(next) = partitions.get(PARTITIONS) {
+        texts.push(format!(
+            "… and {left_out} more; name one of them: --show {}\n",
+            names.partition_name(*next)
+        ));
+    }
+    Ok((texts.join("\n"), json!({ "of": target.0, "partitions": documents, "left_out": left_out })))
 }
 
 /// The rows of a table: each fact, and its value in each column.
@@ -177,8 +196,9 @@ impl Places<'_> {
         }
         let groups = self.groups.iter().map(ToString::to_string);
         let (nodes, partitions) = (self.node_names(), self.partition_names());
-        let all: Vec<String> = nodes.iter().chain(&partitions).cloned().chain(groups).collect();
-        Err(format!("there is no node, partition or group `{text}`: {}", self.nearest(text, &all)))
+        let topics = partitions.iter().filter_map(|name| name.strip_suffix("-0")).map(String::from);
+        let all: Vec<String> = nodes.iter().chain(&partitions).cloned().chain(topics).chain(groups).collect();
+        Err(format!("there is no node, partition, topic or group `{text}`: {}", self.nearest(text, &all)))
     }
 
     /// The nodes that a name or a selector means at this moment. `None` if the text is neither.
@@ -247,6 +267,12 @@ impl Places<'_> {
         }
         let id = self.names.partition_named(name)?;
         self.partitions.contains(&id).then_some(id)
+    }
+
+    /// Empty if there is no such topic.
+    fn partitions_of(&self, topic: &str) -> Vec<TopicPartition> {
+        let topic = self.names.topic_named(topic);
+        self.partitions.iter().copied().filter(|id| Some(id.topic) == topic).collect()
     }
 
     fn named(&self, partition: &PartitionName) -> Result<TopicPartition, String> {

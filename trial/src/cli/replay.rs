@@ -48,8 +48,8 @@ pub struct Replay {
     #[arg(long, value_name = "T|#E")]
     until: Option<Moment>,
     /// Print a state instead: of a node (broker-1), a partition on all its replicas (orders-0) or on one
-    /// (broker-1/orders-0, controller-1/metadata), or a consumer group. Selectors such as leader:orders-0 name
-    /// nodes, too. The moment is --at, else --until, else the first violation.
+    /// (broker-1/orders-0, controller-1/metadata), all partitions of a topic, or a consumer group. Selectors such as
+    /// leader:orders-0 name nodes, too. The moment is --at, else --until, else the first violation.
     #[arg(long, value_name = "WHAT")]
     show: Option<look::ShowTarget>,
     /// With --show: print what changed since this moment.

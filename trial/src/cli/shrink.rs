@@ -50,7 +50,8 @@ pub struct Shrink {
     /// Keep this part unchanged: faults.0, topology.brokers, workload.p1, faults.n3.for.
     #[arg(long, value_name = "PATH", value_parser = input::path)]
     keep: Vec<Vec<String>>,
-    /// Brokers, replicas, topics, and settings of topics, brokers and clients. Default: see above.
+    /// Brokers, replicas, topics, and settings of topics, brokers and clients. Default: keep if your own system
+    /// fails, reduce if Kafka breaks a promise in a scenario that `fuzz` found or that has a planted bug.
     #[arg(long, value_name = "WHAT")]
     system: Option<System>,
     /// Accept only scenarios with the same kind of failure, not merely a violation of the same check.
