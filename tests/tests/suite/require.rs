@@ -94,7 +94,7 @@ fn a_passing_run_that_cost_records_is_explained() {
     let quick = ["--forks", "0", "--runs", "0"];
     let (code, said) = trial(&dir, &[&["explain", "blackout.scenario.json"], &quick[..]].concat());
     let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(code == 0 && said.starts_with("Kafka kept its promises, but "), "{code} {said}");
+    assert!(code == 0 && said.starts_with("No check failed, but "), "{code} {said}");
     assert!(said.contains("leader.elected") && said.contains("◀ here: its log ends at @"), "{said}");
     // The same is true of a limit that the report names.
     let late = r#"{ "version": 1, "name": "late",

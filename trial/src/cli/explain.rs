@@ -143,7 +143,7 @@ fn search_and_tell(
                 progress.end();
                 if let Some((required, missed)) = required_in_vain(&scenario, seed) {
                     if look == Look::Human {
-                        output.say(&format!("Kafka kept its promises, but {missed}.\n\n"));
+                        output.say(&format!("No check failed, but {missed}.\n\n"));
                     }
                     let seeded = SeededScenario { scenario: required, seed: seeded.seed };
                     return search_and_tell(it, common, subject, seeded, (began, look), output);
