@@ -1,6 +1,7 @@
 //! Runs a scenario: builds its cluster, lets an engine run it, and collects the result.
 
 mod calm;
+mod internal_topics;
 mod judging;
 mod links;
 mod two_clusters;
@@ -34,7 +35,7 @@ use crate::{
     run::{Engine, Goal, Options, Run},
     scenario::{
         Scenario,
-        file::{self, Actor, Client, Config, Coordination, Start, apply},
+        file::{self, Actor, Client, ClusterStart, Config, Coordination, Start, apply},
         min_insync,
         values::{CheckName, Selector, Spread},
     },
@@ -162,6 +163,15 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
     let director =
         Director::new(plan, workload, all_nodes.built_in, &nodes, ends, options.until, options.stop_at_first);
     let director = if all_nodes.has_mirror { director.with_mirror(scenario) } else { director };
+    let director = match scenario.phases.start {
+        ClusterStart::Running => {
+            let config = broker_config(&scenario.topology, NodeId::broker(1));
+            let roles: Vec<Role> =
+                all_nodes.clients.iter().map(|it| all_nodes.role(scenario, it.id)).collect();
+            director.waiting_for_cluster(internal_topics::needed_by(&roles, &config), &config)
+        }
+        ClusterStart::UnderLoad => director,
+    };
     let except = options.without.iter().map(|check| (*check).to_string()).collect();
     let judged = (!options.unjudged).then(|| judging::judge_setup(scenario, &all_nodes, except));
     let inspector = judged.as_ref().map(|setup| Inspector::new(setup, Box::new(names.clone())));

@@ -29,6 +29,9 @@ pub(super) const INFO: CheckInfo = liveness(
 
 /// How often to look.
 const EVERY: Duration = Duration::from_secs(1);
+/// A slow application may need this long for a result, once two of its transactions have failed without a fault. It does
+/// not work on its next records then, but on the same ones again.
+const PACE_OF_REPEATS: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 struct ClientsMakeProgress {
@@ -69,6 +72,10 @@ struct Application {
     setbacks: BTreeMap<String, u32>,
     /// The transaction that cannot be committed any more. Its end is no result.
     failed: Option<u64>,
+    /// How many transactions have failed since the last result, of those that began after the last disturbance.
+    failures: u32,
+    /// The clients whose present transaction began after the last disturbance.
+    undisturbed: Vec<NodeId>,
     /// When its last transaction ended, however that was. `None` while one is open.
     idle: Option<Instant>,
     reported: bool,
@@ -163,6 +170,8 @@ impl Application {
             answers: 0,
             setbacks: BTreeMap::new(),
             failed: None,
+            failures: 0,
+            undisturbed: Vec::new(),
             idle: None,
             reported: false,
         }
@@ -186,7 +195,7 @@ impl Application {
 
     /// It has no work, or may wait.
     fn rests(&mut self, now: Instant) {
-        (self.rested, self.waits) = (now, None);
+        (self.rested, self.waits, self.failures) = (now, None, 0);
         self.setbacks.clear();
     }
 
@@ -194,11 +203,30 @@ impl Application {
         *self.setbacks.entry(setback.into()).or_default() += 1;
     }
 
+    /// Whether it is slow, and has lost its work with a transaction although nothing hindered it.
+    fn repeats_slow_work(&self) -> bool {
+        self.plan.result == WorkResult::Commit && self.plan.pace > PACE_OF_REPEATS && self.failures > 0
+    }
+
+    /// How long it may need from one result to the next.
+    fn pace(&self) -> Duration {
+        if self.repeats_slow_work() && self.failures > 1 { PACE_OF_REPEATS } else { self.plan.pace }
+    }
+
     /// Processes an event of one of its clients.
-    fn apply(&mut self, now: Instant, event: &Event) {
+    fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
         let result = self.plan.result;
         match event {
-            Event::TransactionOpened { .. } => self.idle = None,
+            Event::TransactionOpened { .. } => {
+                self.idle = None;
+                if !self.undisturbed.contains(&node) {
+                    self.undisturbed.push(node);
+                }
+            }
+            Event::TransactionFailed { .. } if self.undisturbed.contains(&node) => {
+                self.undisturbed.retain(|other| *other != node);
+                self.failures += 1;
+            }
             Event::TransactionEnded { .. } => self.idle = Some(now),
             _ => {}
         }
@@ -279,7 +307,7 @@ impl Application {
     /// Whether its work could have had a result by now.
     fn patience(&self, scene: Scene<'_>) -> Patience {
         let since = self.rested.max(self.plan.from);
-        let patience = self.plan.pace.saturating_add(scene.setup.patience.progress);
+        let patience = self.pace().saturating_add(scene.setup.patience.progress);
         if scene.at < since + patience || self.plan.until < since + self.plan.pace {
             return Patience::Lasts;
         }
@@ -352,6 +380,8 @@ impl Application {
             }
             // The last look may be a second old.
             WorkResult::NewRecord if self.has_read_more(scene) => false,
+            // The next attempt shows whether it ever gets on.
+            WorkResult::Commit if self.repeats_slow_work() => self.work(scene).is_some(),
             WorkResult::Commit | WorkResult::NewRecord => matches!(self.patience(scene), Patience::Over(_)),
             WorkResult::Answer => false,
         }
@@ -429,7 +459,7 @@ impl Check for ClientsMakeProgress {
             }
             _ => {
                 if let Some(application) = applications.of(scene.node) {
-                    application.apply(scene.at, event);
+                    application.apply(scene.at, scene.node, event);
                 }
             }
         }
@@ -442,7 +472,13 @@ impl Check for ClientsMakeProgress {
             // The first process of each node belongs to an ordinary run.
             WorldEvent::NodeStarted { node }
                 if scene.cluster.process(*node).is_some_and(|process| process.lives <= 1) => {}
-            _ => self.disturbed = Some(scene.at),
+            _ => {
+                self.disturbed = Some(scene.at);
+                for application in self.applications.iter_mut().flat_map(|it| &mut it.all) {
+                    application.failures = 0;
+                    application.undisturbed.clear();
+                }
+            }
         }
     }
 
@@ -456,7 +492,7 @@ impl Check for ClientsMakeProgress {
             application.look(scene);
             let plan = &application.plan;
             let recovered = self.disturbed.map_or(Instant::ZERO, |at| at + plan.recovery);
-            let patience = plan.pace.saturating_add(scene.setup.patience.progress);
+            let patience = application.pace().saturating_add(scene.setup.patience.progress);
             let waits = application.waits.is_some_and(|waits| {
                 scene.cluster.faults.is_empty() && scene.at >= waits.since.max(recovered) + patience
             });

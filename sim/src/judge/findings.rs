@@ -565,4 +565,10 @@ findings! {
     lag {
         GroupLags "a group is behind" []
     }
+    controller_gap {
+        LongWithoutController "the cluster is without a controller for too long" []
+    }
+    no_failed_steps {
+        OperatorStepFails "a step of {node} fails" []
+    }
 }

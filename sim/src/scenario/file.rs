@@ -40,7 +40,7 @@ use super::{
     names::{BugName, CheckName, Selector, Setting, TriggerKind},
     values::{Bandwidth, Chance, Seed, Shift, Size, Span, Spread},
 };
-pub use crate::judge::require::{LagLimits, Requirement, WaitLimits};
+pub use crate::judge::require::{GapLimit, LagLimits, Requirement, WaitLimits};
 
 /// The version of the scenario format that this program reads and writes.
 pub const VERSION: u32 = 1;
@@ -150,7 +150,7 @@ pub struct Topology {
     /// Kafka configuration for single nodes, by name: `{ "broker-2": { … } }`. Overrides the configuration for all.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_config: BTreeMap<String, Config>,
-    /// Topics that are created at the beginning of the run.
+    /// Topics that are created before the clients begin.
     #[serde(default)]
     pub topics: Vec<Topic>,
     /// Latency, loss and bandwidth of the network.
@@ -324,6 +324,20 @@ pub struct Phases {
     /// the cluster has recovered, and later if Kafka's timeouts are longer. Default: `"10s"`.
     #[serde(default = "ten_seconds")]
     pub settle: Span,
+    /// How the run begins: with a cluster that is `"running"`, or `"under_load"`. Default: `"running"`.
+    #[serde(default)]
+    pub start: ClusterStart,
+}
+
+/// How a run begins. Either way, its times count from the start of the servers' processes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ClusterStart {
+    /// Topics are created when all brokers serve. Then the clients begin.
+    #[default]
+    Running,
+    /// Clients begin with the servers. A topic is placed on the first brokers that register.
+    UnderLoad,
 }
 
 /// A check that must hold, or an event that must occur.

@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The requirements that the failover as a whole must meet, and not the source cluster that it gives up.
-pub(super) const NOT_OF_SOURCE: [&str; 3] = ["no_loss", "no_gaps", "lag"];
+pub(super) const NOT_OF_SOURCE: [&str; 4] = ["no_loss", "no_gaps", "lag", "controller_gap"];
 
 /// What the node `mirror` runs in the first cluster.
 pub(super) fn mirror_role(scenario: &Scenario) -> Role {

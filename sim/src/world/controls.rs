@@ -31,6 +31,13 @@ impl World {
         let now = self.now;
         match control {
             Control::Start(node) => self.begin_process(self.index_of(node)),
+            Control::Release(node) => {
+                let index = self.index_of(node);
+                self.slots[index].release();
+                if self.slots[index].life == Life::Up {
+                    self.instant.ready.push(index);
+                }
+            }
             Control::Crash { node, power, lose_disk } => {
                 let how = if power { Stop::PowerLoss } else { Stop::Crash };
                 self.end_process(self.index_of(node), how, lose_disk);
@@ -122,7 +129,10 @@ impl World {
         }
         slot.start(now);
         let node = slot.id;
-        // Clients start together with a new cluster. Their first requests wait for it.
+        if self.director.holds(node) {
+            slot.hold();
+        }
+        // In a start under load, the first requests of clients wait for the new cluster.
         slot.is_port_closed = node.role() == NodeRole::Broker && slot.incarnation > 1;
         match slot.is_port_closed {
             true => self.network.process_started_with_closed_port(node),

@@ -394,6 +394,7 @@ impl World {
             scribe.wants(id, &effects.mail, &effects.disk);
         }
         if !effects.mail.is_empty() {
+            self.director.sent(now, id, &effects.mail);
             effects.mail.drain(..).for_each(|outgoing| self.network.send(now, id, outgoing));
         }
         if !effects.disk.is_empty() {

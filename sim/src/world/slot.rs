@@ -63,7 +63,7 @@ pub struct Slot {
     seed: u64,
     /// Inputs that wait, in the order in which the process takes them. A new input nearly always belongs at the end.
     inbox: VecDeque<WaitingInput>,
-    /// A slow process takes no input before this instant.
+    /// A process that is slow, or held, takes no input before this instant.
     busy_until: Instant,
     /// When the process last got `Input::Deadline`.
     deadline_taken: Option<Instant>,
@@ -160,6 +160,16 @@ impl Slot {
         self.life = Life::Up;
         self.incarnation += 1;
         self.enqueue((now, InputOrder::Start, self.id, 0), Input::Start);
+    }
+
+    /// Lets the process take no step until it is released. Its inputs wait.
+    pub fn hold(&mut self) {
+        self.busy_until = Instant::FOREVER;
+    }
+
+    /// Lets a process that is held take its steps.
+    pub fn release(&mut self) {
+        self.busy_until = Instant::ZERO;
     }
 
     /// Ends the process and drops everything that waited for it.

@@ -44,7 +44,7 @@ fn connections_that_break_again_and_again_cost_retries_but_no_record() {
     let calm = simulate(&scenario, 1, Options::default());
     let act = r#"{ "flaky_link": { "from": "all:clients", "to": "all:brokers", "chance": 0.05 } }"#;
     let act = serde_json::from_str(act).expect("is a fault");
-    scenario.add_fault(Duration::from_secs(2), act, Duration::from_secs(6));
+    scenario.add_fault(Duration::from_secs(3), act, Duration::from_secs(9));
     let run = simulate(&scenario, 1, Options::default());
     assert!(run.faults[0].what.starts_with("flaky link all clients"), "{}", run.faults[0].what);
     assert!(retries(&run) > retries(&calm) + 10, "{} and {}", retries(&run), retries(&calm));

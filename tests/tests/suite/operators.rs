@@ -143,7 +143,7 @@ fn a_throttle_slows_a_move_down() {
             Events::of("a-broker-is-retired", &[("workload.2.admin.steps.0.do.evacuate.throttle", throttle)]);
         events.times("admin.done move everything off broker-4")[0]
     };
-    assert!(ends("\"12kB/s\"") > 14_000 && ends("\"1MB/s\"") < 12_000);
+    assert!(ends("\"10kB/s\"") > 14_000 && ends("\"1MB/s\"") < 12_000);
 }
 
 #[test]

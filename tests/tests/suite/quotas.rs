@@ -86,8 +86,9 @@ fn a_throttled_group_still_gets_every_record() {
         "broker_config": { "quota.window.num": 3, "offsets.topic.replication.factor": 1 } });
     let run = run(more, json!([producer("p"), reader, other]), json!([]));
     assert_eq!(throttled(&run), ["slow: consumer_byte_rate=5000 of client-id slow"]);
+    let sent = run.clients.producers[0].acknowledged;
     assert!(
-        run.clients.groups.iter().all(|it| it.lag == 0 && it.processed >= 200),
+        sent > 190 && run.clients.groups.iter().all(|it| it.lag == 0 && it.processed == sent),
         "{:#?}",
         run.clients.groups
     );

@@ -18,7 +18,7 @@ fn two_racks(settings: &str, act: &str) -> Scenario {
         r#"{{ "version": 1, "name": "racks",
           "topology": {{ "controllers": 1, "brokers": 6, "racks": 2, "broker_config": {{ {settings} }},
             "topics": [{{ "name": "orders", "partitions": 12, "replication": 3 }}] }},
-          "workload": [{{ "producer": {{ "name": "shop", "topic": "orders", "rate": "60/s" }} }}],
+          "workload": [{{ "producer": {{ "name": "shop", "topic": "orders", "rate": "60/s", "keys": {{ "cycle": {{ "count": 60 }} }} }} }}],
           "faults": [{{ "id": "rack", "when": {{ "at": "6s" }}, "do": {act}, "for": "3s" }}],
           "phases": {{ "chaos": "12s", "settle": "30s" }} }}"#
     ))
@@ -52,7 +52,11 @@ fn brokers_that_know_their_racks_survive_the_loss_of_one() {
     let mut lost = [0, 0];
     for seed in 1..=3 {
         for (nth, settings) in [r#""broker.rack": """#, ""].into_iter().enumerate() {
-            let run = simulate(&two_racks(settings, fire), seed, Options::default());
+            let mut scenario = two_racks(settings, fire);
+            // A partition gets brokers with neighbouring numbers.
+            scenario.topology.racks =
+                serde_json::from_str(r#"["a", "a", "a", "b", "b", "b"]"#).expect("they are racks");
+            let run = simulate(&scenario, seed, Options::default());
             lost[nth] += run.lost.len();
         }
     }

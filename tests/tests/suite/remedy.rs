@@ -117,3 +117,45 @@ fn the_command_prints_a_command_that_works() {
     assert!(code == 2 && said.contains("nothing to remedy: "), "{code} {said}");
     assert!(said.contains("--nemesis default"), "the next step is missing: {said}");
 }
+
+fn load(text: &str) -> Scenario {
+    trial::scenario::load(text, &[]).expect("the scenario is valid")
+}
+
+/// One of two replicas is away, and `min.insync.replicas` is 2. The cluster has no third broker.
+#[test]
+fn a_setting_that_makes_records_less_safe_is_never_recommended() {
+    let scenario = load(
+        r#"{ "version": 1, "name": "one-left",
+        "topology": { "controllers": 1, "brokers": 2,
+          "topics": [{ "name": "orders", "replication": 2, "config": { "min.insync.replicas": 2 } }] },
+        "workload": [{ "producer": { "name": "shop", "topic": "orders", "rate": "2/s" } }],
+        "faults": [{ "id": "gone", "when": { "at": "4s" }, "do": { "shutdown": { "node": "broker-2" } } }],
+        "phases": { "chaos": "15s", "settle": "30s" }, "require": [{ "wait": { "longest": "5s" } }] }"#,
+    );
+    let found = found(&scenario, 0);
+    assert!(
+        found.tried.iter().any(|it| it.is_remedy() && it.name() == "min.insync.replicas=1"),
+        "{found:#?}"
+    );
+    assert_eq!(found.best().map(Tried::name), None);
+    let text = trial::remedy::text(&found, &scenario, "trial run");
+    assert!(text.contains("Only settings that make records less safe") && !text.contains("set it"), "{text}");
+}
+
+#[test]
+fn a_group_that_polls_late_gets_the_advice_that_costs_nothing() {
+    let scenario = load(
+        r#"{ "version": 1, "name": "late",
+        "topology": { "controllers": 1, "brokers": 3, "broker_config": { "offsets.topic.num.partitions": 1 },
+          "topics": [{ "name": "in" }] },
+        "workload": [
+          { "producer": { "name": "shop", "topic": "in", "rate": "50/s", "records": 200 } },
+          { "consumer": { "name": "app", "topic": "in", "group": "g", "per_record": "20ms", "commits": "after",
+                          "config": { "max.poll.interval.ms": 2000 } } } ],
+        "phases": { "chaos": "10s", "settle": "10s" }, "require": ["no_repeats"] }"#,
+    );
+    let found = found(&scenario, 0);
+    assert!(found.tried.iter().any(|it| it.is_remedy() && it.name() == "max.poll.interval.ms=1800000"));
+    assert_eq!(found.best().map(Tried::name).as_deref(), Some("max.poll.records=10"), "{found:#?}");
+}

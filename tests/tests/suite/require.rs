@@ -122,3 +122,59 @@ fn a_passing_run_that_cost_records_is_explained() {
         assert!(code == 0 && said.contains(mark), "{requirement}: {said}");
     }
 }
+
+/// Runs a scenario with these parts. Returns the exit code and the output.
+fn run_of(name: &str, parts: &str, options: &[&str]) -> (i32, String) {
+    let dir = folder(name);
+    let text = format!(r#"{{ "version": 1, "name": "{name}", {parts} }}"#);
+    fs::write(dir.join("it.scenario.json"), text).expect("the scenario can be written");
+    trial(&dir, &[&["run", "it.scenario.json", "--trace", "none"], options].concat())
+}
+
+/// Two of three controllers go before anybody has removed them as voters.
+#[test]
+fn a_missing_controller_and_failed_steps_stand_against_a_pass() {
+    let parts = r#""topology": { "controllers": 3, "brokers": 3, "topics": [{ "name": "orders", "replication": 3 }] },
+        "workload": [
+          { "producer": { "name": "shop", "topic": "orders", "rate": "2/s" } },
+          { "admin": { "name": "op", "steps": [
+            { "at": "5s", "do": { "elect_leaders": { "kind": "preferred", "partitions": ["orders-0"] } } },
+            { "at": "15s", "do": { "create_topic": { "name": "late" } } } ] } } ],
+        "faults": [
+          { "id": "3", "when": { "at": "8s" }, "do": { "crash": { "node": "controller-3" } } },
+          { "id": "2", "when": { "at": "8s" }, "do": { "crash": { "node": "controller-2" } } } ],
+        "phases": { "chaos": "80s", "settle": "40s" }"#;
+    for coordination in ["topology.coordination=kraft", "topology.coordination=zookeeper"] {
+        let run = |more: &[&str]| run_of("scale-down", parts, &[&["--set", coordination], more].concat());
+        let (code, said) = run(&[]);
+        assert!(code == 0 && said.contains("PASS  but the cluster has no controller for 7"), "{said}");
+        assert!(said.contains("a step of op fails") && said.contains("create topic late: "), "{said}");
+        let limit = r#"{"controller_gap": {"longest": "30s"}}"#;
+        assert!(said.contains(&format!("--require '{limit}'")), "{said}");
+        for (requirement, name) in [(limit, "controller_gap"), ("no_failed_steps", "no_failed_steps")] {
+            let (code, said) = run(&["--require", requirement]);
+            assert!(code == 1 && said.contains(&format!("FAIL  {name}")), "{said}");
+        }
+        // One controller of three may go.
+        let (code, said) = run(&["--set", "faults.1.do.crash.node=controller-3", "--require", limit]);
+        assert!(code == 0 && said.contains("PASS   "), "{said}");
+    }
+}
+
+#[test]
+fn an_application_whose_records_outlast_its_transactions_fails() {
+    let parts = r#""topology": { "controllers": 1, "brokers": 3,
+          "broker_config": { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 },
+          "topics": [{ "name": "in" }, { "name": "out" }] },
+        "workload": [
+          { "producer": { "name": "shop", "topic": "in", "rate": "6/m", "records": 2 } },
+          { "processor": { "name": "app", "from": ["in"], "to": "out", "guarantee": "exactly_once", "per_record": "12s",
+                           "producer_config": { "transaction.timeout.ms": 1000 } } } ],
+        "phases": { "chaos": "40s", "settle": "30s" }"#;
+    let (code, said) = run_of("outlasts", parts, &[]);
+    assert!(code == 1 && said.contains("FAIL  clients_make_progress"), "{said}");
+    assert!(said.contains("× PRODUCER_FENCED") && said.contains("  remedy    "), "{said}");
+    let longer = "workload.1.processor.producer_config[transaction.timeout.ms]=60000";
+    let (code, said) = run_of("outlasts", parts, &["--set", longer]);
+    assert_eq!(code, 0, "{said}");
+}

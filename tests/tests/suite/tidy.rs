@@ -163,6 +163,22 @@ fn the_page_of_limits_has_every_excuse() {
     assert_committed(&path, &format!("{before}{HEAD}{table}{rest}"));
 }
 
+#[test]
+fn the_page_of_scenarios_has_every_folder() {
+    const HEAD: &str = "| folder | shows |\n|---|---|\n";
+    let page =
+        std::fs::read_to_string(root().join("docs/scenarios.md")).expect("docs/scenarios.md can be read");
+    let (_, table) = page.split_once(HEAD).expect("docs/scenarios.md has the table");
+    let mut listed: Vec<&str> =
+        table.lines().map_while(|row| row.strip_prefix("| `scenarios/")?.split('/').next()).collect();
+    listed.sort_unstable();
+    let names: Vec<String> =
+        trial_tests::scenario_files("").iter().map(|path| trial_tests::name_of(path)).collect();
+    let mut folders: Vec<&str> = names.iter().filter_map(|name| name.split('/').next()).collect();
+    folders.dedup();
+    assert_eq!(listed, folders);
+}
+
 /// The model depends on no other crate of the project, and the host only on the model.
 #[test]
 fn dependencies_point_only_towards_the_model() {

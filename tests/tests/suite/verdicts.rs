@@ -34,7 +34,7 @@ fn a_crash_at_the_very_start_is_a_crash_like_any_other() {
     }
 }
 
-/// A pattern looks for new topics every `metadata.max.age.ms`, which is longer than this run.
+/// The consumer starts before its topic. A pattern looks for new topics every `metadata.max.age.ms`, which is longer than this run.
 #[test]
 fn a_consumer_that_reads_nothing_makes_the_run_inconclusive() {
     let scenario = |properties: &str| {
@@ -44,7 +44,7 @@ fn a_consumer_that_reads_nothing_makes_the_run_inconclusive() {
               "workload": [
                 {{ "producer": {{ "name": "p1", "topic": "orders", "rate": "50/s" }} }},
                 {{ "consumer": {{ "name": "c1", "group": "g", "pattern": "ord.*" }} }}],
-              "phases": {{ "chaos": "5s", "settle": "20s" }}, "properties": [{properties}] }}"#
+              "phases": {{ "start": "under_load", "chaos": "5s", "settle": "20s" }}, "properties": [{properties}] }}"#
         )
     };
     let (code, said) = run("idle", &scenario(""), &[]);

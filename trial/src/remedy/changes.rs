@@ -76,6 +76,8 @@ pub fn in_cluster(change: &Change, scenario: &Scenario) -> String {
             let name = topic.map_or("", |topic| topic.name.as_str());
             format!("topic {name}: {}", setting(rest, &value))
         }
+        ["topology", "controllers"] => format!("{value} controllers"),
+        ["topology", "zookeepers"] => format!("{value} servers of ZooKeeper"),
         ["topology", "broker_config", key] => format!("brokers: {key}={value}"),
         ["second_cluster", "mirror", "config", key] => format!("MirrorMaker: {key}={value}"),
         ["second_cluster", "failover", "keep_mirror"] => {
@@ -128,7 +130,7 @@ mod tests {
     use crate::remedy::REMEDIES;
 
     const SCENARIO: &str = r#"{ "version": 1, "name": "shop",
-        "topology": { "controllers": 1, "brokers": 3, "topics": [{ "name": "orders", "replication": 3 }] },
+        "topology": { "controllers": 1, "brokers": 3, "topics": [{ "name": "orders", "replication": 3 }, { "name": "idle" }] },
         "workload": [
           { "producer": { "name": "shop", "topic": "orders", "rate": "5/s", "acks": "1" } },
           { "consumer": { "name": "billing", "topic": "orders", "group": "billing", "count": 2,

@@ -1,5 +1,8 @@
 //! Changes settings of a scenario in every place where they count.
 
+use std::collections::BTreeSet;
+
+use trial_model::units::NodeId;
 use trial_sim::scenario::racks::BROKER_RACK;
 
 use crate::scenario::{
@@ -12,6 +15,8 @@ use crate::scenario::{
 #[derive(Debug)]
 pub struct Edit<'a> {
     scenario: &'a mut Scenario,
+    /// The topics that clients write to. The others have no records, so they break no requirement, and stay as they are.
+    written: BTreeSet<String>,
     /// Whether there was any place for the setting. If it changes nothing there, the scenario has it already.
     applies: bool,
 }
@@ -37,10 +42,20 @@ fn raise(config: &mut Config, key: &str, default: i64, least: i64) {
     }
 }
 
+/// Those of `topics` that have one of the `names`.
+fn named<'t>(topics: &'t mut [Topic], names: &BTreeSet<String>) -> impl Iterator<Item = &'t mut Topic> {
+    topics.iter_mut().filter(|topic| names.contains(&topic.name))
+}
+
 impl<'a> Edit<'a> {
     /// Begins to change a scenario.
     pub(super) fn of(scenario: &'a mut Scenario) -> Edit<'a> {
-        Edit { scenario, applies: false }
+        let written = scenario.workload.iter().flat_map(|actor| match actor {
+            Actor::Producer(it) => [Some(it.topic.clone()), None],
+            Actor::Processor(it) => [Some(it.to.clone()), it.changelog()],
+            _ => [None, None],
+        });
+        Edit { written: written.flatten().collect(), scenario, applies: false }
     }
 
     /// Whether there was any place for the settings so far.
@@ -55,9 +70,9 @@ impl<'a> Edit<'a> {
 
     // Topics
 
-    /// Sets a key for every topic.
+    /// Sets a key for every topic that clients write to.
     pub(super) fn topics(&mut self, key: &str, value: impl ToString) {
-        for topic in &mut self.scenario.topology.topics {
+        for topic in named(&mut self.scenario.topology.topics, &self.written) {
             self.applies = true;
             topic.config.insert(key.into(), Self::value(value.to_string()));
         }
@@ -67,7 +82,7 @@ impl<'a> Edit<'a> {
     pub(super) fn replace_everywhere(&mut self, key: &str, from: &str, to: &str) {
         self.applies = true;
         let topology = &mut self.scenario.topology;
-        let topics = topology.topics.iter_mut().map(|topic| &mut topic.config);
+        let topics = named(&mut topology.topics, &self.written).map(|topic| &mut topic.config);
         let servers = [&mut topology.broker_config, &mut topology.controller_config];
         for setting in topics.chain(servers).filter_map(|config| config.get_mut(key)) {
             if setting.0.trim() == from {
@@ -79,7 +94,9 @@ impl<'a> Edit<'a> {
     /// Gives topics at least so many replicas, if there are enough brokers. Topics with an assignment stay as they are.
     pub(super) fn replicate(&mut self, replicas: u32) {
         let enough = self.scenario.topology.brokers >= replicas;
-        for topic in self.scenario.topology.topics.iter_mut().filter(|it| enough && it.assignment.is_none()) {
+        for topic in named(&mut self.scenario.topology.topics, &self.written)
+            .filter(|it| enough && it.assignment.is_none())
+        {
             self.applies = true;
             topic.replication = topic.replication.max(replicas);
         }
@@ -101,7 +118,7 @@ impl<'a> Edit<'a> {
         let topology = &mut self.scenario.topology;
         let servers = [&topology.controller_config, &topology.broker_config];
         let default = servers.into_iter().find_map(|config| number(config, KEY)).unwrap_or(1);
-        for topic in topology.topics.iter_mut().filter(|topic| is_meant(topic)) {
+        for topic in named(&mut topology.topics, &self.written).filter(|topic| is_meant(topic)) {
             self.applies = true;
             let min = number(&topic.config, KEY).unwrap_or(default);
             let wanted = change(min);
@@ -115,7 +132,7 @@ impl<'a> Edit<'a> {
     pub(super) fn raise_retention(&mut self, key: &str, of_brokers: &str, limit: i64) {
         self.applies = true;
         let topology = &mut self.scenario.topology;
-        let topics = topology.topics.iter_mut().map(|topic| (&mut topic.config, key));
+        let topics = named(&mut topology.topics, &self.written).map(|topic| (&mut topic.config, key));
         for (config, key) in topics.chain([(&mut topology.broker_config, of_brokers)]) {
             let is_lower = |own: i64| own >= 0 && (limit < 0 || own < limit);
             if number(config, key).is_some_and(is_lower) {
@@ -124,9 +141,11 @@ impl<'a> Edit<'a> {
         }
     }
 
-    /// Gives each topic that consumers of a group read twice as many partitions.
+    /// Gives each topic that clients write to twice as many partitions.
     pub(super) fn double_partitions(&mut self) {
-        for topic in self.scenario.topology.topics.iter_mut().filter(|it| it.assignment.is_none()) {
+        for topic in
+            named(&mut self.scenario.topology.topics, &self.written).filter(|it| it.assignment.is_none())
+        {
             self.applies = true;
             topic.partitions *= 2;
         }
@@ -184,6 +203,42 @@ impl<'a> Edit<'a> {
         let topology = &mut self.scenario.topology;
         if lower(&mut topology.controller_config, "broker.session.timeout.ms", 9_000, 3_000) {
             lower(&mut topology.broker_config, "broker.heartbeat.interval.ms", 2_000, 500);
+        }
+    }
+
+    /// Adds controllers that vote from the start, or servers of ZooKeeper.
+    pub(super) fn add_voters(&mut self, more: u32) {
+        const FIRST_VOTERS: &str = "controller.quorum.initial.controllers";
+        let topology = &mut self.scenario.topology;
+        let count = topology.voter_count();
+        match number(&topology.controller_config, FIRST_VOTERS) {
+            None | Some(0) => {}
+            Some(first) if first == i64::from(count) => {
+                topology.controller_config.insert(FIRST_VOTERS.into(), Self::value(count + more));
+            }
+            // The next controllers are there to be added by an operator.
+            Some(_) => return,
+        }
+        self.applies = true;
+        topology.set_voter_count(count + more);
+    }
+
+    /// Lets the controllers of KRaft notice a dead leader after a second.
+    pub(super) fn elect_sooner(&mut self) {
+        let topology = &mut self.scenario.topology;
+        if !topology.has_zookeeper() {
+            self.applies = true;
+            lower(&mut topology.controller_config, "controller.quorum.fetch.timeout.ms", 2_000, 1_000);
+        }
+    }
+
+    /// Lets ZooKeeper notice a dead broker after six seconds.
+    pub(super) fn expire_sooner(&mut self) {
+        let topology = &self.scenario.topology;
+        if topology.has_zookeeper() {
+            let now =
+                i64::try_from(topology.zookeeper_session(NodeId::broker(1)).as_millis()).unwrap_or(i64::MAX);
+            self.lower_in_brokers("zookeeper.session.timeout.ms", now, 6_000);
         }
     }
 

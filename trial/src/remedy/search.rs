@@ -2,7 +2,7 @@
 //!
 //! The runs without any change come first. A setting is then tried in the runs that break the requirement. One that
 //! fails in the first of them is given up; the others are tried in every run. Only if no single setting holds
-//! everywhere, pairs are tried in the same way. A setting that makes no difference alone is in no pair. The result does not
+//! everywhere and leaves records as safe as they are, pairs are tried in the same way. A setting that makes no difference alone is in no pair. The result does not
 //! depend on the number of cores.
 
 use trial_sim::{Scenario, nth_seed};
@@ -71,10 +71,16 @@ impl Tried {
         self.runs > 0 && self.holds == self.runs && self.cost.weight != Weight::Idle
     }
 
+    /// Whether records are less safe with the settings.
+    pub fn weakens_durability(&self) -> bool {
+        self.remedies.iter().any(|it| it.weakens_durability)
+    }
+
     /// The best one has the smallest rank.
-    fn rank(&self) -> (bool, usize, Weight) {
+    fn rank(&self) -> (bool, bool, usize, Weight, usize) {
         let broken = (self.runs - self.holds) * 1_000 / self.runs.max(1);
-        (self.cost.weight == Weight::Idle, broken, self.cost.weight)
+        let prices = self.remedies.iter().filter(|it| !it.price.is_empty()).count();
+        (self.cost.weight == Weight::Idle, self.weakens_durability(), broken, self.cost.weight, prices)
     }
 }
 
@@ -104,9 +110,9 @@ pub struct Found {
 }
 
 impl Found {
-    /// The setting to recommend.
+    /// The setting to recommend. It neither stops the clients nor makes records less safe.
     pub fn best(&self) -> Option<&Tried> {
-        self.tried.first().filter(|it| it.cost.weight != Weight::Idle)
+        self.tried.first().filter(|it| it.cost.weight != Weight::Idle && !it.weakens_durability())
     }
 }
 
@@ -162,7 +168,7 @@ pub fn search(question: &Question, limits: &Limits) -> Answer {
         is_cut_short: false,
     };
     let idle = search.singles(&mut found);
-    if !found.tried.iter().any(Tried::is_remedy) {
+    if !found.tried.iter().any(|it| it.is_remedy() && !it.weakens_durability()) {
         search.pairs(&mut found, &idle);
     }
     found.tried.sort_by_key(Tried::rank);
@@ -258,7 +264,10 @@ impl Search<'_> {
 
     /// Tries all pairs without the settings in `idle`.
     fn pairs(&self, found: &mut Found, idle: &[&str]) {
-        let all: Vec<&'static Remedy> = self.remedies().filter(|it| !idle.contains(&it.name)).collect();
+        // A setting that is enough by itself needs no partner.
+        let is_enough = |name| found.tried.iter().any(|it| it.is_remedy() && it.remedies[0].name == name);
+        let all = self.remedies().filter(|it| !idle.contains(&it.name) && !is_enough(it.name));
+        let all: Vec<&'static Remedy> = all.collect();
         let alone: Vec<Changed> = all.iter().filter_map(|it| applied(self.scenario, &[it]).ok()).collect();
         let mut pairs = Vec::new();
         for (nth, first) in all.iter().enumerate() {
@@ -273,7 +282,9 @@ impl Search<'_> {
             self.go_on("pairs", &mut pairs, &self.first[..self.first.len().min(first)]);
             pairs.retain(|pair| self.runs(pair) > 0 && self.holds(pair) == self.runs(pair));
         }
-        pairs.sort_by_key(|pair| self.cost(pair).weight);
+        pairs.sort_by_key(|pair| {
+            (pair.remedies.iter().any(|it| it.weakens_durability), self.cost(pair).weight)
+        });
         pairs.truncate(PAIRS);
         self.everywhere("pairs", &mut pairs);
         found.tried.extend(pairs.into_iter().map(|pair| self.tried(pair)));

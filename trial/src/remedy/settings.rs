@@ -14,6 +14,8 @@ pub struct Remedy {
     pub keeps: &'static [&'static str],
     /// What it costs although a run does not show it; may be empty.
     pub price: &'static str,
+    /// Whether records are less safe with it. Such a setting is shown, but never recommended.
+    pub weakens_durability: bool,
     /// Changes a scenario. If nothing changes, the setting does not apply there.
     pub edit: fn(&mut Edit<'_>),
 }
@@ -23,6 +25,8 @@ const REPEATS: &str = "no_repeats";
 const GAPS: &str = "no_gaps";
 const WAIT: &str = "wait";
 const LAG: &str = "lag";
+const CONTROLLER: &str = "controller_gap";
+const STEPS: &str = "no_failed_steps";
 
 const fn remedy(
     name: &'static str,
@@ -30,7 +34,12 @@ const fn remedy(
     price: &'static str,
     edit: fn(&mut Edit<'_>),
 ) -> Remedy {
-    Remedy { name, keeps, price, edit }
+    Remedy { name, keeps, price, weakens_durability: false, edit }
+}
+
+/// A setting that shortens waits, and makes records less safe.
+const fn risk(name: &'static str, price: &'static str, edit: fn(&mut Edit<'_>)) -> Remedy {
+    Remedy { weakens_durability: true, ..remedy(name, &[WAIT], price, edit) }
 }
 
 /// All settings to try. Of two that hold equally well and cost the same, the first one is recommended. In a pair, the
@@ -127,6 +136,18 @@ pub const REMEDIES: &[Remedy] = &[
     remedy("transaction.timeout.ms=10000", &[LAG], "longer transactions are aborted", |it| {
         it.transactional_producers("transaction.timeout.ms", 10_000);
     }),
+    remedy(
+        "transaction.timeout.ms=900000",
+        &[LAG],
+        "a transaction that hangs blocks its readers for longer",
+        |it| {
+            it.processors(|processor| {
+                if processor.guarantee == Guarantee::ExactlyOnce {
+                    processor.producer_config.insert("transaction.timeout.ms".into(), Edit::value(900_000));
+                }
+            });
+        },
+    ),
     remedy("replica.lag.time.max.ms=10000", &[WAIT, LAG], "slow followers leave the ISR sooner", |it| {
         it.lower_in_brokers("replica.lag.time.max.ms", 30_000, 10_000)
     }),
@@ -148,10 +169,26 @@ pub const REMEDIES: &[Remedy] = &[
     remedy("delivery.timeout.ms=600000", &[WAIT], "", |it| {
         it.raise_in_producers("delivery.timeout.ms", 120_000, 600_000);
     }),
-    remedy("min.insync.replicas=1", &[WAIT], "a record may be on a single broker", |it| {
-        it.lower_min_insync()
-    }),
-    remedy("acks=1", &[WAIT], "a record may be lost with its leader", |it| {
+    remedy(
+        "two more controllers, or servers of ZooKeeper",
+        &[CONTROLLER, STEPS],
+        "two more machines",
+        |it| it.add_voters(2),
+    ),
+    remedy(
+        "controller.quorum.fetch.timeout.ms=1000",
+        &[CONTROLLER],
+        "a controller that pauses for as long is replaced",
+        |it| it.elect_sooner(),
+    ),
+    remedy(
+        "zookeeper.session.timeout.ms=6000",
+        &[CONTROLLER],
+        "a broker that pauses for as long loses its partitions",
+        |it| it.expire_sooner(),
+    ),
+    risk("min.insync.replicas=1", "a record may be on a single broker", |it| it.lower_min_insync()),
+    risk("acks=1", "a record may be lost with its leader", |it| {
         // Transactions need acks=all.
         it.some_producers(
             |producer| producer.transactions.is_none(),
@@ -162,7 +199,7 @@ pub const REMEDIES: &[Remedy] = &[
             },
         );
     }),
-    remedy("unclean.leader.election.enable=true", &[WAIT], "acknowledged records may be lost", |it| {
+    risk("unclean.leader.election.enable=true", "acknowledged records may be lost", |it| {
         it.topics("unclean.leader.election.enable", "true");
     }),
 ];
@@ -189,6 +226,7 @@ mod tests {
               "workload": [
                 {{ "producer": {{ "name": "shop", "topic": "orders", "rate": "5/s", {producer} }} }},
                 {{ "producer": {{ "name": "bank", "topic": "safe", "rate": "5/s", "transactions": {{ "records": 5 }} }} }},
+                {{ "producer": {{ "name": "log", "topic": "unclean", "rate": "5/s" }} }},
                 {{ "processor": {{ "name": "app", "from": ["orders"], "to": "safe" }} }},
                 {{ "consumer": {{ "name": "billing", "topic": "orders", "group": "billing", {consumer} }} }} ],
               "second_cluster": {{ "topology": {{ "controllers": 1, "brokers": 3 }}, "failover": {{ "at": "3s" }} }},
@@ -201,6 +239,9 @@ mod tests {
         let texts = [
             careless(r#""acks": "1""#, r#""from": "latest""#),
             careless(r#""acks": "all""#, r#""commits": "before""#),
+            careless(r#""acks": "all""#, r#""commits": "after""#)
+                .replace(r#""controllers": 3"#, r#""coordination": "zookeeper""#)
+                .replace(r#""to": "safe""#, r#""to": "safe", "guarantee": "exactly_once""#),
         ];
         let scenarios = texts.map(|text| scenario::load(&text, &[]).expect("the scenario is valid"));
         for remedy in REMEDIES {
@@ -214,7 +255,9 @@ mod tests {
         assert_eq!(names.len(), REMEDIES.len(), "two settings have the same name");
         for requirement in REQUIREMENTS {
             let keeps = |it: &&super::Remedy| it.keeps.contains(&requirement.name);
-            assert!(REMEDIES.iter().filter(keeps).count() > 3, "few settings keep {}", requirement.name);
+            // Clients' settings have no say in these two.
+            let least = if [super::CONTROLLER, super::STEPS].contains(&requirement.name) { 1 } else { 4 };
+            assert!(REMEDIES.iter().filter(keeps).count() >= least, "few settings keep {}", requirement.name);
         }
     }
 }

@@ -111,6 +111,12 @@ fn others_of(found: &Found) -> String {
         };
         let name = found.requirement.info().name;
         out += &paragraph("  ", &format!("No setting keeps {name} in every run{pairs}."));
+    } else if found.tried.iter().filter(|it| it.is_remedy()).all(Tried::weakens_durability) {
+        let name = found.requirement.info().name;
+        let text = format!(
+            "Only settings that make records less safe keep {name} in every run. They are not recommended: first ask whether the limit is needed."
+        );
+        out += &paragraph("  ", &text);
     }
     for (label, names) in [("without effect", &found.useless), ("set already", &found.set_already)] {
         if !names.is_empty() {
@@ -133,6 +139,7 @@ pub fn document(found: &Found, scenario: &Scenario) -> Value {
             "costs": it.cost.told,
             "prices": it.remedies.iter().map(|it| it.price).filter(|it| !it.is_empty()).collect::<Vec<_>>(),
             "remedy": it.is_remedy(),
+            "weakens_durability": it.weakens_durability(),
         })
     };
     json!({

@@ -124,8 +124,14 @@ impl NextSteps {
     /// The steps after a violation of `check`: for a requirement also the search for a setting that keeps it.
     #[must_use]
     pub fn after_violation_of(&self, check: &str) -> NextSteps {
+        if is_requirement(check) { self.with_remedy() } else { self.clone() }
+    }
+
+    /// The same steps, and the search for a setting that would have helped.
+    #[must_use]
+    pub fn with_remedy(&self) -> NextSteps {
         let mut next = self.clone();
-        if let Some(remedy) = self.remedy.clone().filter(|_| is_requirement(check)) {
+        if let Some(remedy) = self.remedy.clone() {
             let last = next.steps.iter().position(|(label, _)| *label == "again");
             next.steps.insert(last.unwrap_or(next.steps.len()), ("remedy", remedy));
         }

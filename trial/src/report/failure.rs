@@ -23,6 +23,9 @@ const FAULTS: usize = 5;
 /// The width of the column of labels.
 const LABEL: usize = 10;
 
+/// The checks that a sound cluster fails if its clients have the wrong settings, such as a group that polls too late.
+const OF_SETTINGS: [&str; 3] = ["clients_make_progress", "consumers_reach_the_end", "groups_become_stable"];
+
 /// The report; empty if no property was violated. `place` is the run directory. `again` is the command that repeats
 /// the run without that directory.
 pub fn report(summary: &Summary, scenario: &Scenario, place: Option<&Path>, again: &str) -> String {
@@ -36,7 +39,10 @@ pub fn report_with(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> 
     let title = lines.len();
     lines.push(String::new());
     let decision = decision(summary);
-    let next = &next.after_violation_of(&first.check);
+    let is_of_settings = OF_SETTINGS.contains(&first.check.as_str()) && scenario.plant.is_empty();
+    // `remedy` needs a requirement that the run breaks.
+    let has_remedy = is_of_settings && !summary.against.is_empty();
+    let next = &if has_remedy { next.with_remedy() } else { next.after_violation_of(&first.check) };
     let mut commands = next.lines();
     let others: Vec<&str> = summary.broken().into_iter().filter(|check| *check != first.check).collect();
     let others = if others.is_empty() { Vec::new() } else { paragraph("also", &others.join(", "), 2) };

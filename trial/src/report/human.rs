@@ -274,6 +274,7 @@ pub(crate) fn demand<'a>(name: &'a str, clients: &ClientTotals) -> &'a str {
         "wait" => r#"'{"wait": {"median": "1s"}}'"#,
         "lag" if clients.groups.iter().any(|it| it.lag > 0) => r#"'{"lag": {"at_most": 0}}'"#,
         "lag" => r#"'{"lag": {"median": "1s"}}'"#,
+        "controller_gap" => r#"'{"controller_gap": {"longest": "30s"}}'"#,
         name => name,
     }
 }

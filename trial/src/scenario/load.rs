@@ -113,6 +113,7 @@ fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
         return Err(problems);
     }
     whole_numbers(&mut value, false);
+    start_of_old_repro(&mut value);
     count_assigned_partitions(&mut value);
     value.get_mut("second_cluster").into_iter().for_each(count_assigned_partitions);
     let scenario = types::scenario(&value, location, source)?;
@@ -124,6 +125,14 @@ fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
     match meaning::check(&scenario, location) {
         problems if problems.is_empty() => Ok(scenario),
         problems => Err(problems),
+    }
+}
+
+/// A repro says how its run begins. One that does not was written when every run began under load.
+fn start_of_old_repro(value: &mut Value) {
+    let is_repro = ["/origin/seed", "/origin/build"].iter().any(|key| value.pointer(key).is_some());
+    if is_repro && let Some(Value::Object(phases)) = value.get_mut("phases") {
+        phases.entry("start").or_insert("under_load".into());
     }
 }
 

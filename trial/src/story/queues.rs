@@ -51,7 +51,10 @@ impl Queues {
     /// A moment for each time that a queue stood still meanwhile. That is known only when the queue has moved again.
     pub(super) fn moments(&self) -> Vec<Moment> {
         let mut moments: Vec<Moment> = Vec::new();
-        for MissedBroker { at, broker, requests, server: (server, name) } in &self.missed {
+        let mut missed: Vec<&MissedBroker> = self.missed.iter().collect();
+        // In the order of their numbers.
+        missed.sort_by_key(|it| (it.broker.len(), &it.broker));
+        for MissedBroker { at, broker, requests, server: (server, name) } in missed {
             let Some(stall) = self.requests.stall(*server, *at) else { continue };
             let before = format!("The request queue of {name} stands still, and holds up the {requests} of ");
             let after = format!(": {}.", stall.cause());

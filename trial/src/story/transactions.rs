@@ -274,7 +274,7 @@ mod tests {
             told(include_str!("../../../scenarios/transactions/commit-in-two-partitions.scenario.json"));
         let sentences = [
             "Fault: crash broker-1",
-            "broker-3 finds the decision of the coordinator before it in the log, and writes the missing markers: \
+            "broker-2 finds the decision of the coordinator before it in the log, and writes the missing markers: \
              the transaction of p1 is committed everywhere.",
         ];
         assert_told(&text, &sentences);

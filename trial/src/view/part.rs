@@ -102,7 +102,9 @@ mod tests {
 
     #[test]
     fn the_page_of_a_part_is_the_same_if_only_that_part_is_recorded() {
-        let scenario = crate::scenario::load(SMALL, &[]).expect("the scenario is valid");
+        let mut scenario = crate::scenario::load(SMALL, &[]).expect("the scenario is valid");
+        // More happens before the window then.
+        scenario.phases.start = crate::scenario::file::ClusterStart::UnderLoad;
         let setup = setup_of(&scenario);
         let window = Window { from: Instant(4_200_000_000), to: Instant(4_300_000_000) };
         let recorded = |recorder: CauseRecorder| {

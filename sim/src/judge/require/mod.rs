@@ -8,7 +8,9 @@
 //! `sim/src/judge/findings.rs`. Its witness in `scenarios/gate/` shows that it can fail.
 
 mod across;
+mod controller_gap;
 mod lag;
+mod no_failed_steps;
 mod no_gaps;
 mod no_loss;
 mod no_repeats;
@@ -20,8 +22,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-pub(crate) use self::across::across_clusters;
-pub use self::{lag::LagLimits, wait::WaitLimits};
+pub(crate) use self::{across::across_clusters, no_failed_steps::FailedCall};
+pub use self::{controller_gap::GapLimit, lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
     found::Violation,
     promise::{CheckInfo, Kind, Scene},
@@ -91,6 +93,10 @@ requirements! {
     wait Wait(WaitLimits);
     /// Groups keep up with the producers, such as `{ "group": "billing", "at_most": 0 }`.
     lag Lag(LagLimits);
+    /// The cluster is not without a controller for long, such as `{ "longest": "30s" }`.
+    controller_gap ControllerGap(GapLimit);
+    /// Every step of an operator succeeds.
+    no_failed_steps NoFailedSteps;
 }
 
 /// If half of the records wait for longer than this, a report says so.

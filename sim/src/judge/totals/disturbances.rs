@@ -3,8 +3,8 @@
 //! A disturbance begins with a fault. It ends when the fault has ended and the cluster has recovered from it: all
 //! brokers and controllers run, and every partition has its leader and all replicas in sync.
 //!
-//! Clients begin to work while the cluster still starts. That is no disturbance, and nobody waits for it in production, so
-//! waiting counts only once the cluster is up.
+//! In a start under load, clients work while the cluster still starts. That is no disturbance, so waiting counts only once
+//! the cluster is up.
 
 use trial_model::time::Instant;
 

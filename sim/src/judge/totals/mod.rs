@@ -4,11 +4,13 @@
 //! - `groups`: records that were processed, processed again, and never processed.
 //! - `copies`: what a mirror has brought to a second cluster.
 //! - `disturbances`: when faults disturbed the cluster.
+//! - `controllers`: when the cluster had no controller.
 //! - `waits`: how long records waited.
 //! - `queues`: how long requests waited for the servers' threads.
 //! - `queued`: which part of a record's wait that was.
 //! - `throttles`: which quota held back which client, and for how long.
 
+mod controllers;
 mod copies;
 mod disturbances;
 mod groups;
@@ -17,6 +19,8 @@ pub mod queued;
 mod queues;
 mod throttles;
 mod waits;
+
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use trial_model::{
@@ -27,6 +31,7 @@ use trial_model::{
 
 pub use self::copies::{MirrorTotal, MissingCopies, MovedGroup};
 use self::{
+    controllers::ControllerGaps,
     copies::Copies,
     disturbances::Disturbances,
     groups::{Origins, Processing, Reading},
@@ -42,7 +47,7 @@ pub(crate) use self::{
 pub use self::{
     groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, throttles::ThrottleTotal, waits::Waits,
 };
-use super::{history::History, setup::JudgeSetup};
+use super::{history::History, require::FailedCall, setup::JudgeSetup};
 use crate::{judge::promise::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
 
 /// What the clients of a run got.
@@ -84,6 +89,8 @@ pub(crate) struct Accounts {
     throttles: Throttles,
     requests: RequestHistory,
     copies: Copies,
+    controller_gaps: ControllerGaps,
+    failed_calls: Vec<FailedCall>,
 }
 
 /// All that is known of one cluster at the end of a run.
@@ -104,6 +111,8 @@ impl Accounts {
             requests: RequestHistory::default(),
             throttles: Throttles::default(),
             copies: Copies::default(),
+            controller_gaps: ControllerGaps::default(),
+            failed_calls: Vec::new(),
         }
     }
 
@@ -118,6 +127,9 @@ impl Accounts {
         if node.role() != NodeRole::Client {
             self.queues.event(at, node, event);
             self.requests.event(at, node, event);
+            self.controller_gaps.event(at, node, event);
+        } else if let Event::AdminDone { what, error: Some(error) } = event {
+            self.failed_calls.push(FailedCall { at, node, what: what.clone(), error: *error });
         }
         if node == MIRROR || matches!(event, Event::OffsetAccepted { .. }) {
             self.copies.event(event);
@@ -130,6 +142,7 @@ impl Accounts {
     /// Takes an event of the simulated world.
     pub(super) fn world(&mut self, at: Instant, event: &WorldEvent) {
         self.disturbances.world(at, event);
+        self.controller_gaps.world(at, event);
         if let WorldEvent::NodeStopped { node, .. } = event
             && node.role() == NodeRole::Client
         {
@@ -140,6 +153,17 @@ impl Accounts {
     /// Looks at the cluster now and then.
     pub(super) fn tick(&mut self, scene: Scene<'_>) {
         self.disturbances.tick(scene);
+        self.controller_gaps.tick(scene);
+    }
+
+    /// The longest time so far in which the cluster had no controller.
+    pub(crate) fn longest_without_controller(&self, scene: Scene<'_>) -> Option<Range<Instant>> {
+        self.controller_gaps.longest(scene.at)
+    }
+
+    /// The requests of admin clients that have ended with an error, in order.
+    pub(crate) fn failed_calls(&self) -> &[FailedCall] {
+        &self.failed_calls
     }
 
     /// The totals so far, with examples for each group. `lost` are the indexes of the lost records in the history, in

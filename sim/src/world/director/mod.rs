@@ -1,6 +1,7 @@
 //! Decides what happens in a run: its phases, its faults and the commands for clients.
 //!
-//! - `workload`, `producer`: the commands for clients.
+//! - `workload`, `producer`, `setup`: the commands for clients.
+//! - `startup`: when a new cluster runs, so that the clients begin.
 //! - `plan`: the faults, and when they begin and end.
 //! - `presence`: the clients that a failover moves, and the mirror.
 //! - `triggers`: counts the events that faults wait for.
@@ -19,18 +20,29 @@ pub mod nemesis;
 pub mod plan;
 pub mod presence;
 pub mod select;
+mod setup;
+mod startup;
 mod triggers;
 pub mod view;
 pub mod workload;
 
 use std::time::Duration;
 
-use trial_model::{command::NodeCommand, config::Release, event::Event, time::Instant, units::NodeId};
+use trial_model::{
+    command::NodeCommand,
+    config::{BrokerConfig, Release},
+    event::Event,
+    machine::Outgoing,
+    protocol::topics::NewTopic,
+    time::Instant,
+    units::{NodeId, NodeRole},
+};
 
 use self::{
     plan::Plan,
     presence::Presence,
     repairs::Repairs,
+    startup::{Stage, Startup},
     view::ClusterView,
     workload::{BuiltInClients, ClientTask, Workload},
 };
@@ -53,6 +65,8 @@ use crate::{
 pub enum Control {
     /// Starts a node's process, if there is none.
     Start(NodeId),
+    /// Lets a process that [was held](Director::holds) take its steps.
+    Release(NodeId),
     /// Kills a process.
     Crash {
         /// The node.
@@ -152,6 +166,8 @@ pub struct Director {
     /// In overtime, the cluster waited for brokers whose old sessions had not expired.
     waited: bool,
     stop_at_first: bool,
+    /// The start of the cluster, while clients wait for it.
+    startup: Option<Box<Startup>>,
     presence: Presence,
     repairs: Repairs,
     /// While the audit waits for a mirror: how much of the settle phase it is to have.
@@ -188,6 +204,7 @@ impl Director {
             complete: false,
             waited: false,
             stop_at_first,
+            startup: None,
             presence: Presence::default(),
             repairs: Repairs::default(),
             audit_waits: None,
@@ -202,6 +219,18 @@ impl Director {
         self.view.visitor = (!scenario.is_target()).then_some(workload::MIRROR);
         self.audit_waits = Some(scenario.phases.settle.0 / 2).filter(|half| !half.is_zero());
         self
+    }
+
+    /// The same run with clients that wait until the cluster runs. The `internal` topics are created with the scenario's.
+    #[must_use]
+    pub fn waiting_for_cluster(mut self, internal: Vec<NewTopic>, config: &BrokerConfig) -> Director {
+        self.startup = Some(Box::new(Startup::new(self.workload.hold(internal), config)));
+        self
+    }
+
+    /// Whether a client's process takes no step yet, because the cluster still starts.
+    pub(super) fn holds(&self, node: NodeId) -> bool {
+        self.startup.as_ref().is_some_and(|startup| startup.holds(node))
     }
 
     /// The mirror may run from now on.
@@ -241,7 +270,8 @@ impl Director {
             return Instant::ZERO;
         }
         let (plan, presence) = (self.plan.next_due(), self.presence.next_due());
-        [self.until, self.next_look, plan, presence, self.workload.next_due()]
+        let startup = self.startup.as_ref().map(|startup| startup.next_due());
+        [self.until, self.next_look, startup, plan, presence, self.workload.next_due()]
             .iter()
             .fold(self.phase().1, |due, other| due.min(other.unwrap_or(Instant::FOREVER)))
     }
@@ -267,6 +297,7 @@ impl Director {
         self.presence.due(now, &mut out);
         let stays_away = |node| self.workload.has_finished(node, now);
         self.plan.due(now, &self.view, names, stays_away, &mut out);
+        self.advance_startup(now, names, &mut out);
         if self.phase == Phase::Chaos && now >= self.ends.chaos {
             self.begin_settling(now, &mut out);
         } else if self.phase != Phase::Chaos && now >= self.phase().1 {
@@ -282,6 +313,22 @@ impl Director {
             out.push(Control::LookWhetherSettled);
         }
         out
+    }
+
+    /// Lets the topics be created, or the clients begin, if it is time. The chaos phase ends with clients that work.
+    fn advance_startup(&mut self, now: Instant, names: &RunNames, out: &mut Vec<Control>) {
+        let Some(startup) = &mut self.startup else { return };
+        if out.iter().any(|it| matches!(it, Control::Say(WorldEvent::FaultBegan { .. }))) {
+            startup.disturbed(now);
+        }
+        let held: Vec<NodeId> = self.view.all().iter().copied().filter(|it| startup.holds(*it)).collect();
+        let Some(stage) = startup.advance(now, now >= self.ends.chaos, &self.view, names) else { return };
+        out.extend(held.into_iter().filter(|it| !startup.holds(*it)).map(Control::Release));
+        self.workload.create_topics(now);
+        if stage == Stage::Running {
+            self.workload.release(now);
+            self.startup = None;
+        }
     }
 
     fn begin_settling(&mut self, now: Instant, out: &mut Vec<Control>) {
@@ -370,7 +417,7 @@ impl Director {
     /// Whether all topics of the scenario exist, as far as the client that creates them has seen. Until then, no other
     /// client can create topics by asking for them: they would get default settings.
     pub fn has_set_up_topics(&self) -> bool {
-        self.workload.has_set_up_topics()
+        self.startup.is_none() && self.workload.has_set_up_topics()
     }
 
     /// The next command for a client that is due at `now`.
@@ -384,11 +431,24 @@ impl Director {
         for event in events {
             self.view.observe(node, event);
             self.repairs.observe(node, event);
+            if let Some(startup) = &mut self.startup {
+                startup.observe(now, node, event);
+            }
             if self.phase != Phase::Chaos {
                 self.workload.observe(node, event);
             }
         }
         self.plan.observe(now, node, events, &self.view, names);
+    }
+
+    /// A node sends these messages.
+    #[inline]
+    pub(super) fn sent(&mut self, now: Instant, node: NodeId, mail: &[Outgoing]) {
+        if let Some(startup) = &mut self.startup
+            && node.role() == NodeRole::Broker
+        {
+            startup.sent(now, mail);
+        }
     }
 
     /// A process has started.
@@ -402,6 +462,7 @@ impl Director {
     /// A process has ended.
     pub fn stopped(&mut self, now: Instant, node: NodeId, how: Stop, names: &RunNames) {
         self.view.stopped(node);
+        self.startup.iter_mut().for_each(|startup| startup.stopped(node));
         self.plan.stopped(node, now);
         if !matches!(how, Stop::Halted(_)) {
             self.plan.observe_world(now, WorldKind::Crash, node, &self.view, names);
@@ -410,6 +471,7 @@ impl Director {
 
     /// A process was paused, or continues.
     pub fn paused(&mut self, now: Instant, node: NodeId, paused: bool, names: &RunNames) {
+        self.startup.iter_mut().for_each(|startup| startup.paused(node, paused));
         let kind = if paused { WorldKind::Pause } else { WorldKind::Resume };
         self.plan.observe_world(now, kind, node, &self.view, names);
     }

@@ -28,6 +28,10 @@ pub struct Producer {
     records: u64,
     until: Instant,
     next: Instant,
+    /// How long after its beginning it sends the first record.
+    phase: Duration,
+    /// How many records it sends at once, whatever the time is.
+    backlog: u64,
     sent: u64,
     /// What the scenario says of the end: after so many records, or at this time.
     finishes: (Option<u64>, Option<Instant>),
@@ -96,6 +100,8 @@ impl Producer {
             records: it.records.unwrap_or(u64::MAX),
             until: it.until.map_or(chaos_ends, |until| (Instant::ZERO + until.0).min(chaos_ends)),
             next: Instant::ZERO + it.from.0 + phase,
+            phase,
+            backlog: 0,
             sent: 0,
             finishes: (it.records, it.until.map(|until| Instant::ZERO + until.0)),
             transactions: it.transactions.as_ref().map(TransactionPlan::new),
@@ -106,6 +112,18 @@ impl Producer {
     /// When the application sends its first record.
     pub fn first(&self) -> Instant {
         self.next
+    }
+
+    /// The application begins only now, because the cluster was not there before. It does not catch up, unless all its
+    /// time has passed. Returns when it sends its first record.
+    pub fn begin_late(&mut self, now: Instant) -> Instant {
+        let first = std::mem::replace(&mut self.next, now + self.phase);
+        if self.next < self.until || first >= self.until {
+            return self.next;
+        }
+        let missed = self.until.since(first).as_nanos().div_ceil(self.interval.as_nanos().max(1));
+        self.backlog = u64::try_from(missed).unwrap_or(u64::MAX).min(self.records);
+        now
     }
 
     /// Whether the scenario has ended the application: its `until` has passed, or all its `records` are sent. It then
@@ -129,23 +147,24 @@ impl Producer {
     /// committed.
     pub fn probe(&mut self, now: Instant) {
         self.transactions.iter_mut().for_each(|transactions| transactions.abort = Chance::NEVER);
-        self.records = self.sent + 1;
+        self.records = self.sent + self.backlog + 1;
         self.until = Instant::FOREVER;
         self.next = now;
     }
 
     /// The client's next command, if there is one now, and when to ask again.
     pub fn act(&mut self, name: &str, now: Instant) -> (Option<NodeCommand>, Option<Instant>) {
-        let is_over = self.sent >= self.records || now >= self.until;
+        let is_over = self.backlog == 0 && (self.sent >= self.records || now >= self.until);
+        let is_due = self.backlog > 0 || now >= self.next;
         if let Some(transactions) = &mut self.transactions {
-            if let Some(command) = transactions.boundary(now, is_over, now >= self.next, &mut self.rng) {
+            if let Some(command) = transactions.boundary(now, is_over, is_due, &mut self.rng) {
                 return (Some(command), Some(now));
             }
-            if !is_over && now < self.next {
+            if !is_over && !is_due {
                 return (None, Some(transactions.ends().min(self.next).min(self.until)));
             }
         }
-        if is_over || now < self.next {
+        if is_over || !is_due {
             return (None, None);
         }
         let mut record = record(name, self.sent, self.topic.clone(), self.partition, self.size);
@@ -157,9 +176,10 @@ impl Producer {
             record.headers.insert(0, ("name".into(), named_by(name, self.sent, 0).into()));
         }
         self.sent += 1;
+        self.backlog = self.backlog.saturating_sub(1);
         self.next = now + self.interval;
         // The record may be the last one of its transaction.
-        let again = if self.transactions.is_some() { now } else { self.next };
+        let again = if self.transactions.is_some() || self.backlog > 0 { now } else { self.next };
         (Some(NodeCommand::Send(record)), Some(again))
     }
 }

@@ -22,6 +22,7 @@ use trial_model::{
 
 use super::{
     producer::{Producer, record},
+    setup::{MOST_SINGLE_REQUESTS, Setup},
     view::ClusterView,
 };
 use crate::{
@@ -52,6 +53,8 @@ pub struct Workload {
     has_set_up_topics: bool,
     /// The clients whose processes start after the others, with their times, the latest first.
     late: Vec<(Instant, NodeId)>,
+    /// While clients wait for the cluster: those of `actors` that have become due.
+    held: Option<Vec<usize>>,
     /// The producers that have had a result since the settle phase began.
     worked: Vec<NodeId>,
 }
@@ -108,22 +111,6 @@ struct Admin {
     rng: Rng,
 }
 
-/// Creates the topics of the scenario, and tries again until all exist.
-struct Setup {
-    /// The changelog topics of processors. Those that the scenario declares are created before all others.
-    changelogs: Vec<TopicName>,
-    topics: Vec<NewTopic>,
-    next: Instant,
-}
-
-/// Time after which topics that do not exist yet are requested again.
-const REQUEST_AGAIN: Duration = Duration::from_secs(2);
-
-/// A scenario with more topics than this creates them with few requests, as tools that copy a cluster do.
-const MOST_SINGLE_REQUESTS: usize = 20;
-/// About how many records of the metadata log such a request causes. Kafka allows 10,000.
-const RECORDS_PER_REQUEST: usize = 1_000;
-
 /// Time after which the prober writes to every partition once more. A partition whose last write failed may accept the
 /// next one.
 const PROBE_AGAIN: Duration = Duration::from_secs(10);
@@ -171,6 +158,7 @@ impl Workload {
             chaos_ends,
             has_set_up_topics: scenario.topology.topics.is_empty(),
             late: Vec::new(),
+            held: None,
             worked: Vec::new(),
         };
         for client in clients {
@@ -204,8 +192,7 @@ impl Workload {
             file::Actor::Processor(it) => Some(TopicName::from(it.changelog()?.as_str())),
             _ => None,
         });
-        let changelogs: Vec<TopicName> = changelogs.collect();
-        let setup = Setup { topics, changelogs, next: first.unwrap_or(Instant::FOREVER) };
+        let setup = Setup::new(topics, changelogs.collect());
         workload.add(built_in.setup, "setup", Behaviour::Setup(setup), first);
         workload.add(built_in.auditor, "auditor", Behaviour::Auditor { assigned: false }, None);
         workload.add(
@@ -227,6 +214,43 @@ impl Workload {
         self.actors.push(Actor { node, name: name.into(), commands: 0, behaviour });
         if let Some(first) = first {
             self.agenda.push(Reverse((first, at)));
+        }
+    }
+
+    /// The client that creates the topics, and its index in `actors`.
+    fn setup(&mut self) -> (usize, &mut Setup) {
+        let found = self.actors.iter_mut().enumerate().find_map(|(at, actor)| match &mut actor.behaviour {
+            Behaviour::Setup(setup) => Some((at, setup)),
+            _ => None,
+        });
+        found.expect("every run has this client")
+    }
+
+    /// Lets no client act until [`Workload::release`], and no topic be created until [`Workload::create_topics`]. Returns
+    /// the topics that are requested then: those of the scenario, and the `internal` ones.
+    pub(super) fn hold(&mut self, internal: Vec<NewTopic>) -> &[NewTopic] {
+        let setup = self.setup().0;
+        self.agenda.retain(|Reverse((_, at))| *at != setup);
+        self.held = Some(Vec::new());
+        self.setup().1.request_at_once(internal)
+    }
+
+    /// Lets the topics be created, unless that has begun.
+    pub(super) fn create_topics(&mut self, now: Instant) {
+        let setup = self.setup().0;
+        if self.actors[setup].commands == 0 {
+            self.agenda.push(Reverse((now, setup)));
+        }
+    }
+
+    /// The clients begin. Steps that have become due are taken now.
+    pub(super) fn release(&mut self, now: Instant) {
+        for at in self.held.take().unwrap_or_default() {
+            let due = match &mut self.actors[at].behaviour {
+                Behaviour::Producer(producer) => producer.begin_late(now),
+                _ => now,
+            };
+            self.agenda.push(Reverse((due, at)));
         }
     }
 
@@ -255,9 +279,14 @@ impl Workload {
             self.agenda.pop();
             let chaos_ends = self.chaos_ends;
             let actor = &mut self.actors[at];
+            if let Some(held) = self.held.as_mut().filter(|_| !matches!(actor.behaviour, Behaviour::Setup(_)))
+            {
+                held.push(at);
+                continue;
+            }
             let (command, next) = actor.behaviour.act(&actor.name, now, chaos_ends, view, names);
             if let Behaviour::Setup(setup) = &actor.behaviour {
-                self.has_set_up_topics = setup.topics.is_empty();
+                self.has_set_up_topics = setup.is_done();
             }
             if let Some(next) = next {
                 self.agenda.push(Reverse((next.max(due), at)));
@@ -270,7 +299,7 @@ impl Workload {
         None
     }
 
-    /// Whether the setup client has seen all topics of the scenario. It looks two seconds after its first requests.
+    /// Whether the setup client has seen all topics of the scenario. It looks a while after its requests.
     pub fn has_set_up_topics(&self) -> bool {
         self.has_set_up_topics
     }
@@ -278,9 +307,7 @@ impl Workload {
     /// Whether all topics of the scenario have been created.
     pub fn has_its_topics(&self, names: &RunNames) -> bool {
         self.actors.iter().all(|actor| match &actor.behaviour {
-            Behaviour::Setup(setup) => {
-                setup.topics.iter().all(|topic| names.topic_named(topic.name.as_str()).is_some())
-            }
+            Behaviour::Setup(setup) => setup.has_its_topics(names),
             _ => true,
         })
     }
@@ -291,6 +318,10 @@ impl Workload {
         let soon = now + Duration::from_micros(1);
         match &mut self.actors[at].behaviour {
             Behaviour::Consumer(consumer) => {
+                // The process before it has not had its commands.
+                if self.held.is_some() {
+                    consumer.queue.clear();
+                }
                 consumer.begin(soon);
                 if let Some(due) = consumer.due() {
                     self.agenda.push(Reverse((due, at)));
@@ -596,41 +627,5 @@ impl Admin {
             None
         };
         (action.map(|action| NodeCommand::Call(action.request())), self.due(chaos_ends))
-    }
-}
-
-impl Setup {
-    fn act(&mut self, now: Instant, names: &RunNames) -> (Option<NodeCommand>, Option<Instant>) {
-        self.topics.retain(|topic| names.topic_named(topic.name.as_str()).is_none());
-        // A processor that finds its input and no changelog would create the changelog with other settings.
-        if let Some(at) = self.topics.iter().position(|topic| self.changelogs.contains(&topic.name)) {
-            self.next = now + REQUEST_AGAIN / self.topics.len().min(MOST_SINGLE_REQUESTS) as u32;
-            return (Some(NodeCommand::create_topics(vec![self.topics[at].clone()])), Some(self.next));
-        }
-        if self.topics.len() > MOST_SINGLE_REQUESTS {
-            return self.request_many(now);
-        }
-        let Some(topic) = self.topics.first().cloned() else { return (None, None) };
-        self.topics.rotate_left(1);
-        // Requests one topic after the other, spread over `REQUEST_AGAIN`. The next round repeats the requests for
-        // topics that do not exist yet.
-        self.next = now + REQUEST_AGAIN / self.topics.len() as u32;
-        (Some(NodeCommand::create_topics(vec![topic])), Some(self.next))
-    }
-
-    /// Requests as many topics as one request may create. A round through all topics takes `REQUEST_AGAIN`, too.
-    fn request_many(&mut self, now: Instant) -> (Option<NodeCommand>, Option<Instant>) {
-        let mut records = 0;
-        let fits = |topic: &&NewTopic| {
-            let partitions =
-                if topic.assignment.is_empty() { topic.partitions as usize } else { topic.assignment.len() };
-            records += 1 + topic.config.len() + partitions;
-            records <= RECORDS_PER_REQUEST
-        };
-        let count = self.topics.iter().take_while(fits).count().max(1);
-        let topics = self.topics[..count].to_vec();
-        self.topics.rotate_left(count);
-        self.next = now + REQUEST_AGAIN * count as u32 / self.topics.len() as u32;
-        (Some(NodeCommand::create_topics(topics)), Some(self.next))
     }
 }

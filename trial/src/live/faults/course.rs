@@ -401,6 +401,7 @@ impl CourseThread {
             | Control::DamageFile(..) => return None,
             // The caller has handled these.
             Control::Say(_)
+            | Control::Release(_)
             | Control::LookWhetherSettled
             | Control::ReviveServersAndClients
             | Control::End => return None,

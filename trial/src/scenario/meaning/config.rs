@@ -53,22 +53,37 @@ configured! {
 /// Reports every unknown key and every invalid value of `config`. Returns `onto` with the valid values set.
 pub fn check<C: Configured>(it: &mut Checker<'_>, config: &Config, at: JsonLocation<'_>, mut onto: C) -> C {
     for (key, setting) in config {
+        if setting.0.len() > LONGEST_NAME {
+            let title = format!("the value of `{key}` is too long");
+            it.report_at(at.key(key), title, format!("at most {LONGEST_NAME} bytes"));
+            continue;
+        }
         match onto.set(key, &setting.0) {
             Ok(()) => {}
             Err(ConfigError::UnknownKey) => it.report(unknown_key::<C>(it, key, at.key(key))),
             Err(ConfigError::BadValue { expected }) => {
-                let title = format!("`{key}` cannot be `{}`", setting.0);
+                let title = format!("`{key}` cannot be `{}`", shortened(&setting.0));
                 let is_too_large = setting.0.parse::<u128>().is_ok_and(|number| number > i64::MAX as u128);
                 let most = if is_too_large { format!(", at most {}", i64::MAX) } else { String::new() };
                 it.report_at(at.key(key), title, format!("expected {expected}{most}"));
             }
         }
-        if setting.0.len() > LONGEST_NAME {
-            let title = format!("the value of `{key}` is too long");
-            it.report_at(at.key(key), title, format!("at most {LONGEST_NAME} bytes"));
-        }
     }
     onto
+}
+
+/// A value as a message repeats it: the beginning of a long one.
+fn shortened(value: &str) -> String {
+    match value.char_indices().nth(60) {
+        Some((end, _)) => format!("{}…", &value[..end]),
+        None => value.into(),
+    }
+}
+
+/// Whether a value of the servers' configurations is too long to be read. [`servers`] reports it.
+pub fn has_too_long_value(topology: &Topology) -> bool {
+    let configs = topology.node_config.values().chain([&topology.broker_config, &topology.controller_config]);
+    configs.flat_map(Config::values).any(|setting| setting.0.len() > LONGEST_NAME)
 }
 
 /// The problem of a key that this configuration does not have here. It says whether Kafka has it.
@@ -169,6 +184,7 @@ pub fn servers(it: &mut Checker<'_>, topology: &Topology, at: JsonLocation<'_>) 
         if number("broker-").is_some_and(|nth| (1..=topology.brokers).contains(&nth)) {
             let own = check(it, config, here, broker.clone());
             broker_times(it, here, &own);
+            super::topology::internal_topics(it, &own, here);
         } else if number("controller-").is_some_and(|nth| (1..=topology.voter_count()).contains(&nth)) {
             check(it, config, here, ControllerConfig::default());
         } else if number("zookeeper-").is_some_and(|nth| (1..=topology.voter_count()).contains(&nth)) {

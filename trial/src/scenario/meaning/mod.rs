@@ -33,6 +33,10 @@ pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
     let mut it = Checker::new(scenario, root);
     it.head();
     topology::check(&mut it);
+    // The other parts read the servers' configurations, some of them once for each broker.
+    if config::has_too_long_value(&scenario.topology) {
+        return it.problems;
+    }
     servers::check(&mut it);
     workload::check(&mut it);
     faults::check(&mut it);

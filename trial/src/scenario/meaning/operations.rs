@@ -100,6 +100,9 @@ fn check_replicas(it: &mut Checker<'_>, replicas: &[u32], at: JsonLocation<'_>) 
     } else if replicas.is_empty() {
         it.report_at(at, "a partition needs at least one replica", "name a broker by its number");
     }
+    if topology::has_too_many_replicas(it, replicas, at) {
+        return;
+    }
     for (nth, broker) in replicas.iter().enumerate() {
         needs_broker(it, *broker, at.nth(nth));
         if replicas[..nth].contains(broker) {
@@ -120,6 +123,7 @@ fn check_change(it: &mut Checker<'_>, change: ClusterChange<'_>, at: JsonLocatio
             topology::check_created(it, topic, at);
         }
         ClusterChange::MorePartitions(name, total) => {
+            topology::check_partitions(it, total.into(), at.key("total"));
             let Some((nth, topic)) = it.topic(name) else { return };
             let has = topic.partition_count();
             if total <= has {

@@ -6,8 +6,19 @@ use crate::scenario::{
     text::JsonLocation,
 };
 
+/// The largest number of requirements: one of each kind for every client.
+const REQUIREMENTS: usize = 20_000;
+
 pub fn check(it: &mut Checker<'_>) {
     let required = &it.scenario.require;
+    if required.len() > REQUIREMENTS {
+        let title = format!("a scenario has at most {REQUIREMENTS} requirements");
+        return it.report(Problem::new(
+            title,
+            it.root.key("require").name(),
+            format!("not {}", required.len()),
+        ));
+    }
     for (nth, requirement) in required.iter().enumerate() {
         let at = it.root.key("require").nth(nth);
         check_one(it, requirement, at);
@@ -32,7 +43,18 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
             let title = format!("`{}` always holds: nothing reads in this scenario", requirement.info().name);
             it.report_at(at, title, "needs a consumer");
         }
-        Requirement::NoLoss | Requirement::NoRepeats | Requirement::NoGaps => {}
+        Requirement::NoFailedSteps if !actors(it.scenario).any(|actor| matches!(actor, Actor::Admin(_))) => {
+            it.report_at(
+                at,
+                "`no_failed_steps` always holds: this scenario has no operator",
+                "needs an `admin`",
+            );
+        }
+        Requirement::NoLoss
+        | Requirement::NoRepeats
+        | Requirement::NoGaps
+        | Requirement::ControllerGap(_)
+        | Requirement::NoFailedSteps => {}
     }
 }
 

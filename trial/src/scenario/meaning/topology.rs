@@ -5,12 +5,13 @@ use std::collections::HashMap;
 use trial_model::{
     config::{BrokerConfig, TopicConfig},
     group::OFFSETS_TOPIC,
+    transaction::TRANSACTIONS_TOPIC,
 };
 
 use super::{Checker, Problem, config};
 use crate::report::words::counted;
 use crate::scenario::{
-    file::{Config, RackLinks, Racks, Topic},
+    file::{Actor, Config, Guarantee, RackLinks, Racks, Topic},
     text::JsonLocation,
     values::{Ratio, Selector},
 };
@@ -56,14 +57,69 @@ pub fn check(it: &mut Checker<'_>) {
         }
     }
     let total: u64 = topology.topics.iter().map(|topic| u64::from(topic.partition_count())).sum();
+    check_partitions(it, total, at.key("topics"));
+    internal_topics(it, &broker, at.key("broker_config"));
+    surroundings(it, at);
+}
+
+/// Reports more partitions than a cluster can have.
+pub fn check_partitions(it: &mut Checker<'_>, total: u64, at: JsonLocation<'_>) {
     if total > PARTITIONS {
         it.report_at(
-            at.key("topics"),
+            at,
             format!("a cluster has at most {PARTITIONS} partitions"),
             format!("these have {total}"),
         );
     }
-    surroundings(it, at);
+}
+
+/// Reports an internal topic that a client needs, and that is too large to be created. `at` is the configuration `broker`.
+pub(super) fn internal_topics(it: &mut Checker<'_>, broker: &BrokerConfig, at: JsonLocation<'_>) {
+    let workload = &it.scenario.workload;
+    let has_group = |actor: &Actor| match actor {
+        Actor::Consumer(consumer) => consumer.group.is_some(),
+        other => matches!(other, Actor::Processor(_)),
+    };
+    let has_transactions = |actor: &Actor| match actor {
+        Actor::Producer(producer) => producer.transactions.is_some(),
+        Actor::Processor(processor) => processor.guarantee == Guarantee::ExactlyOnce,
+        _ => false,
+    };
+    // The last number is that of the settings with which brokers create the topic.
+    let topics = [
+        (
+            OFFSETS_TOPIC,
+            "offsets.topic.num.partitions",
+            workload.iter().any(has_group),
+            broker.offsets_topic_num_partitions,
+            3,
+        ),
+        (
+            TRANSACTIONS_TOPIC,
+            "transaction.state.log.num.partitions",
+            workload.iter().any(has_transactions),
+            broker.transaction_state_log_num_partitions,
+            5,
+        ),
+    ];
+    for (topic, key, is_needed, count, settings) in topics {
+        if is_needed && at.key(key).exists() {
+            check_records(it, topic, (count, settings), at.key(key));
+        }
+    }
+}
+
+/// Reports a list with more replicas than any cluster has brokers. Its entries are not looked at then.
+pub fn has_too_many_replicas(it: &mut Checker<'_>, replicas: &[u32], at: JsonLocation<'_>) -> bool {
+    let is_too_long = replicas.len() > SERVERS as usize;
+    if is_too_long {
+        it.report_at(
+            at,
+            format!("a partition has at most {SERVERS} replicas"),
+            format!("not {}", replicas.len()),
+        );
+    }
+    is_too_long
 }
 
 /// Reports a number of racks, or a list of racks, that does not fit the brokers.
@@ -94,13 +150,18 @@ fn racks(it: &mut Checker<'_>, at: JsonLocation<'_>) {
 
 /// Reports a topic that is too large to be created with one request.
 fn check_size(it: &mut Checker<'_>, topic: &Topic, at: JsonLocation<'_>) {
-    let (count, most) = (topic.partition_count(), RECORDS_OF_TOPIC.saturating_sub(1 + topic.config.len()));
+    let key = if topic.assignment.is_some() { "assignment" } else { "partitions" };
+    check_records(it, &topic.name, (topic.partition_count(), topic.config.len()), at.key(key));
+}
+
+/// The same for a topic with so many partitions and settings. `at` is the number of partitions.
+fn check_records(it: &mut Checker<'_>, topic: &str, (count, settings): (u32, usize), at: JsonLocation<'_>) {
+    let most = RECORDS_OF_TOPIC.saturating_sub(1 + settings);
     if count as usize <= most {
         return;
     }
-    let key = if topic.assignment.is_some() { "assignment" } else { "partitions" };
-    let title = format!("`{}` cannot be created with {count} partitions", topic.name);
-    let problem = Problem::new(title, at.key(key).bytes(), format!("at most {most}"));
+    let title = format!("`{topic}` cannot be created with {count} partitions");
+    let problem = Problem::new(title, at.bytes(), format!("at most {most}"));
     let help = format!(
         "Kafka writes at most {RECORDS_OF_TOPIC} records for it: one for each partition and setting, and one more"
     );
@@ -222,6 +283,9 @@ fn replicas(it: &mut Checker<'_>, topic: &Topic, at: JsonLocation<'_>) {
                 format!("{}-{i} has no replicas", topic.name),
                 "at least one broker",
             );
+        }
+        if has_too_many_replicas(it, replicas, at_list.nth(i)) {
+            continue;
         }
         for (j, broker) in replicas.iter().enumerate() {
             if !(1..=brokers).contains(broker) {

@@ -1,5 +1,7 @@
 //! Checks the clients: their names, settings and steps.
 
+use std::collections::HashSet;
+
 use trial_model::{
     config::{ConsumerConfig, ProducerConfig},
     producer::MOST_IN_FLIGHT,
@@ -14,9 +16,20 @@ use crate::scenario::{
 
 /// The largest number of processes of one actor.
 pub const PROCESSES: u32 = 1_000;
+/// The largest number of all clients' processes. The next ids are those of the clients that every run has.
+const ALL_PROCESSES: u64 = 9_000;
 
 pub fn check(it: &mut Checker<'_>) {
     let scenario = it.scenario;
+    // A failover brings the clients of both clusters together.
+    let moving =
+        scenario.second_cluster.iter().filter(|it| it.failover.is_some()).flat_map(|it| &it.workload);
+    let all: u64 =
+        scenario.workload.iter().chain(moving).map(|it| u64::from(it.count().min(PROCESSES))).sum();
+    if all > ALL_PROCESSES {
+        let title = format!("a cluster has at most {ALL_PROCESSES} processes of clients");
+        it.report(Problem::new(title, it.root.key("workload").name(), format!("these are {all}")));
+    }
     for (i, actor) in scenario.workload.iter().enumerate() {
         let at = it.root.key("workload").nth(i).variant();
         name(it, actor, at, i);
@@ -281,8 +294,9 @@ fn some_partitions(
 
 /// Reports partitions that do not exist, or that are listed twice. `title` is the start of the sentence.
 pub fn all_partitions(it: &mut Checker<'_>, partitions: &[PartitionName], at: JsonLocation<'_>, title: &str) {
+    let mut seen = HashSet::new();
     for (i, partition) in partitions.iter().enumerate() {
-        if partitions[..i].contains(partition) {
+        if !seen.insert(partition.to_string()) {
             it.report_at(at.nth(i), format!("`{partition}` is listed twice"), "second time");
         }
         it.needs_partition(partition, at.nth(i), title);

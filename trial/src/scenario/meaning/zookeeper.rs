@@ -8,6 +8,8 @@ use crate::scenario::{
     text::JsonLocation,
 };
 
+/// The largest number of ZooKeeper's servers. The next id is that of a client.
+const ZOOKEEPERS: u32 = 999;
 const PROTOCOL: &str = "group.protocol";
 
 /// The key that gives the number of controllers, or of ZooKeeper's servers.
@@ -21,8 +23,10 @@ pub fn voters(it: &mut Checker<'_>, at: JsonLocation<'_>) {
     let topology = &it.scenario.topology;
     let controllers = at.key("controllers").exists().then_some(topology.controllers);
     for (key, count) in [("controllers", controllers), ("zookeepers", topology.zookeepers)] {
-        if let Some(count) = count.filter(|count| !(1..=SERVERS).contains(count)) {
-            it.report_at(at.key(key), format!("a cluster has 1 to {SERVERS} {key}"), format!("not {count}"));
+        let is_ensemble = topology.has_zookeeper() && key == key_of_voters(topology);
+        let most = if is_ensemble { ZOOKEEPERS } else { SERVERS };
+        if let Some(count) = count.filter(|count| !(1..=most).contains(count)) {
+            it.report_at(at.key(key), format!("a cluster has 1 to {most} {key}"), format!("not {count}"));
         }
     }
     if !topology.has_zookeeper() && controllers.or(topology.zookeepers).is_none() {

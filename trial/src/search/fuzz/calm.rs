@@ -40,7 +40,7 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
         "topology": topology(&shape, &mut dice("topology")),
         "workload": actors,
         "faults": faults,
-        "phases": { "chaos": format!("{}s", shape.chaos), "settle": "120s" },
+        "phases": { "start": "under_load", "chaos": format!("{}s", shape.chaos), "settle": "120s" },
     });
     with_parts(scenario, &shape, seed, options, true).0
 }

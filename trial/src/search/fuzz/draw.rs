@@ -21,7 +21,7 @@ use super::{
 };
 use crate::scenario::{
     self, Scenario,
-    file::{Fault, Property},
+    file::{ClusterStart, Fault, Property},
 };
 
 /// The names of the drawn topics.
@@ -101,7 +101,7 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
         "seed": format!("{seed:#x}"),
         "topology": topology(&shape, options, &mut Dice::new(seed, "topology")),
         "workload": workload(&shape, options, &mut Dice::new(seed, "workload")),
-        "phases": { "chaos": format!("{}s", shape.chaos), "settle": "60s" },
+        "phases": { "start": start(seed, options), "chaos": format!("{}s", shape.chaos), "settle": "60s" },
     });
     let groups = match options.corner {
         None => members::dice(seed, options.groups),
@@ -134,6 +134,12 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
     hurried::shorten_clocks(&mut scenario, &mut Dice::new(seed, "hurried"));
     // A minimal cluster has the other parts only on request.
     with_parts(scenario, &shape, seed, options, options.corner.is_some())
+}
+
+/// Most drawn clusters start under load, because bugs live there. A minimal cluster has no time to wait.
+fn start(seed: u64, options: DrawOptions) -> ClusterStart {
+    let waits = options.corner.is_none() && Dice::new(seed, "cluster start").one_in(8);
+    if waits { ClusterStart::Running } else { ClusterStart::UnderLoad }
 }
 
 /// Adds the parts that `options` ask for, and those that the seed draws unless `only_asked` is set.

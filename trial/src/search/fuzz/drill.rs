@@ -166,7 +166,7 @@ impl Drill {
             "seed": format!("{seed:#x}"),
             "topology": self.topology,
             "workload": self.workload,
-            "phases": { "chaos": format!("{}s", self.chaos), "settle": "60s" },
+            "phases": { "start": "under_load", "chaos": format!("{}s", self.chaos), "settle": "60s" },
         });
         let faults = self
             .faults

@@ -39,6 +39,10 @@ fn prune(scenario: &Scenario, root: &mut Value, path: &mut Vec<PathStep>) {
     };
     for step in below {
         if let PathStep::Key(key) = &step {
+            // A repro without this key counts as an old one.
+            if scenario.origin.is_some() && key == "start" {
+                continue;
+            }
             let Some(Value::Object(map)) = at(root, path) else { return };
             let Some(taken) = map.remove(key) else { continue };
             if serde_json::from_value::<Scenario>(root.clone()).is_ok_and(|read| read == *scenario) {

@@ -1,0 +1,50 @@
+//! Is the cluster without a controller for long?
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use trial_model::event::EventNames;
+
+use super::{CheckInfo, Outcome, Requirement, info};
+use crate::{
+    judge::{
+        findings::Finding,
+        found::{Label, Violation},
+    },
+    scenario::values::Span,
+    words::brief,
+};
+
+pub(super) const INFO: CheckInfo = info(
+    "controller_gap",
+    "The cluster is never without a controller for longer than the scenario allows. Without one, no leader is elected and no topic changes.",
+);
+
+/// A longer gap stands against a pass. With Kafka's timeouts, a controller on ZooKeeper is replaced within 20 seconds.
+const LONG: Duration = Duration::from_secs(30);
+
+/// How long the cluster may be without a controller.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct GapLimit {
+    /// The longest time without a controller, such as `"30s"`. The first election does not count.
+    pub longest: Span,
+}
+
+pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
+    longer_than(LONG, run, "")
+}
+
+pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
+    let Requirement::ControllerGap(GapLimit { longest }) = it else { return None };
+    longer_than(longest.0, run, &format!(", at most {longest} is allowed"))
+}
+
+fn longer_than(limit: Duration, run: Outcome<'_>, allowed: &str) -> Option<Violation> {
+    let gap =
+        run.accounts.longest_without_controller(run.scene).filter(|it| it.end.since(it.start) > limit)?;
+    let headline = format!("the cluster has no controller for {}{allowed}", brief(gap.end.0 - gap.start.0));
+    let text = format!("{}, until {}", brief(gap.start.0), brief(gap.end.0));
+    Some(Violation::new(Finding::LongWithoutController, headline).line(Label::Since, text))
+}

@@ -1,0 +1,60 @@
+//! Does every step of an operator succeed?
+
+use trial_model::{event::EventNames, protocol::ErrorCode, time::Instant, units::NodeId};
+
+use super::{CheckInfo, Outcome, Requirement, info};
+use crate::{
+    judge::{
+        findings::Finding,
+        found::{Label, Violation},
+        setup::ClientKind,
+    },
+    words::{brief, grouped},
+    world::director::workload::{BuiltInClients, MIRROR},
+};
+
+pub(super) const INFO: CheckInfo = info(
+    "no_failed_steps",
+    "Every step of an operator succeeds: the cluster refuses none, and none is given up without an answer.",
+);
+
+/// So many failed steps are listed.
+const LISTED: usize = 3;
+
+/// A request of a client's admin that has ended with an error.
+#[derive(Clone, Debug)]
+pub(crate) struct FailedCall {
+    pub(crate) at: Instant,
+    pub(crate) node: NodeId,
+    /// The request in words.
+    pub(crate) what: String,
+    pub(crate) error: ErrorCode,
+}
+
+pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+    usual(run, names)
+}
+
+pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
+    let operator = |node: NodeId| {
+        let is_own = !BuiltInClients::include(node) && node != MIRROR;
+        run.scene.setup.client(node).filter(|client| is_own && client.kind == ClientKind::Admin)
+    };
+    // The wanted leader leads already.
+    let calls = run.accounts.failed_calls().iter().filter(|it| it.error != ErrorCode::ElectionNotNeeded);
+    let failed: Vec<_> = calls.filter_map(|it| Some((it, &operator(it.node)?.name))).collect();
+    let (first, name) = failed.first()?;
+    let headline = match failed.len() {
+        1 => format!("a step of {name} fails"),
+        many if failed.iter().all(|(_, other)| other == name) => {
+            format!("{} steps of {name} fail", grouped(many as u64))
+        }
+        many => format!("{} steps of operators fail", grouped(many as u64)),
+    };
+    let mut violation = Violation::new(Finding::OperatorStepFails, headline).by(first.node);
+    for (FailedCall { at, what, error, .. }, name) in failed.iter().take(LISTED) {
+        violation =
+            violation.line(Label::Wrong, format!("{name} at {}: {what}: {}", brief(at.0), error.name()));
+    }
+    Some(violation)
+}

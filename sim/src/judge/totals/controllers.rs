@@ -1,0 +1,68 @@
+//! When did the cluster have no controller that could decide anything?
+
+use std::ops::Range;
+
+use trial_model::{
+    event::Event,
+    time::Instant,
+    units::{NodeId, NodeRole},
+};
+
+use crate::{judge::promise::Scene, trace::world_event::WorldEvent};
+
+/// The times without a controller.
+#[derive(Debug, Default)]
+pub(super) struct ControllerGaps {
+    /// Whether there has been a controller, or a fault. The first election is no gap.
+    has_begun: bool,
+    /// When something last happened that can begin or end a gap.
+    changed: Instant,
+    /// When the present gap began.
+    since: Option<Instant>,
+    /// The longest gap that has ended.
+    longest: Option<Range<Instant>>,
+}
+
+impl ControllerGaps {
+    /// Takes an event of a server.
+    pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+        if node.role() == NodeRole::Controller
+            || matches!(event, Event::ControllerActivated { .. } | Event::ControllerResigned { .. })
+        {
+            self.changed = at;
+        }
+    }
+
+    /// Takes an event of the simulated world.
+    pub(super) fn world(&mut self, at: Instant, event: &WorldEvent) {
+        self.changed = at;
+        self.has_begun |= matches!(event, WorldEvent::FaultBegan { .. });
+    }
+
+    /// Looks whether there is a controller.
+    pub(super) fn tick(&mut self, scene: Scene<'_>) {
+        if has_controller(scene) {
+            (self.has_begun, self.longest, self.since) = (true, self.longest(self.changed), None);
+        } else if self.has_begun {
+            self.since.get_or_insert(self.changed);
+        }
+    }
+
+    /// The longest gap up to `now`.
+    pub(super) fn longest(&self, now: Instant) -> Option<Range<Instant>> {
+        let all = self.longest.clone().into_iter().chain(self.since.map(|since| since..now));
+        all.max_by_key(|gap| gap.end.since(gap.start))
+    }
+}
+
+/// Whether a controller is active, runs, and has the majority or the session that it needs to decide.
+fn has_controller(scene: Scene<'_>) -> bool {
+    let cluster = scene.cluster;
+    let runs = |node| cluster.process(node).is_some_and(|process| process.is_running());
+    if !scene.setup.has_zookeeper() {
+        return cluster.quorum.leader().is_some_and(|it| it.active == Some(it.epoch) && runs(it.node));
+    }
+    let (ensemble, majority) = (&cluster.ensemble, cluster.quorum.majority());
+    ensemble.controller.is_some_and(|(node, _)| runs(node) && ensemble.has_session(node))
+        && ensemble.leader(majority).is_some_and(runs)
+}
