@@ -266,6 +266,12 @@ config! {
         group_max_size: u32, "group.max.size", INT as u32, 1, INT, "how many members a classic group may have";
         group_consumer_heartbeat_interval_ms: Duration, "group.consumer.heartbeat.interval.ms", ms(5_000), 1, INT, "how often a member of a KIP-848 group must send a heartbeat";
         group_consumer_session_timeout_ms: Duration, "group.consumer.session.timeout.ms", ms(45_000), 1, INT, "how long a member of a KIP-848 group without heartbeats counts as alive";
+        group_consumer_min_heartbeat_interval_ms: Duration, "group.consumer.min.heartbeat.interval.ms", ms(5_000), 1, INT, "the least `group.consumer.heartbeat.interval.ms`; it counts only if it differs from its default";
+        group_consumer_max_heartbeat_interval_ms: Duration, "group.consumer.max.heartbeat.interval.ms", ms(15_000), 1, INT, "the greatest `group.consumer.heartbeat.interval.ms`; it counts only if it differs from its default";
+        group_consumer_min_session_timeout_ms: Duration, "group.consumer.min.session.timeout.ms", ms(45_000), 1, INT, "the least `group.consumer.session.timeout.ms`; it counts only if it differs from its default";
+        group_consumer_max_session_timeout_ms: Duration, "group.consumer.max.session.timeout.ms", ms(60_000), 1, INT, "the greatest `group.consumer.session.timeout.ms`; it counts only if it differs from its default";
+        group_consumer_min_assignment_interval_ms: Duration, "group.consumer.min.assignment.interval.ms", ms(0), 0, INT, "the least `group.consumer.assignment.interval.ms`; it counts only if it differs from its default";
+        group_consumer_max_assignment_interval_ms: Duration, "group.consumer.max.assignment.interval.ms", ms(15_000), 0, INT, "the greatest `group.consumer.assignment.interval.ms`; it counts only if it differs from its default";
         group_consumer_max_size: u32, "group.consumer.max.size", INT as u32, 1, INT, "how many members a KIP-848 group may have";
         group_consumer_regex_refresh_interval_ms: Duration, "group.consumer.regex.refresh.interval.ms", ms(600_000), 10_000, INT, "after how long the topics that match the regular expressions of a KIP-848 group are looked up again";
         group_consumer_migration_policy: MigrationPolicy, "group.consumer.migration.policy", MigrationPolicy::Bidirectional, 0, 0, "which groups can change to the other protocol while their members keep running";

@@ -1,5 +1,6 @@
 //! How settings depend on each other: a broker's defaults for topics and groups, and times that Kafka compares.
 
+use alloc::vec::Vec;
 use core::{fmt, time::Duration};
 
 use super::{BrokerConfig, FlushInterval, TopicConfig, ms};
@@ -53,8 +54,9 @@ impl fmt::Display for TimeOrder {
 }
 
 impl BrokerConfig {
-    /// All times that Kafka compares when a broker starts.
-    pub fn time_orders(&self) -> [TimeOrder; 4] {
+    /// All times that Kafka compares when a broker starts. A limit for groups of KIP-848 counts only if it differs from
+    /// its default: tests need short times, and need not lower the limits for them.
+    pub fn time_orders(&self) -> Vec<TimeOrder> {
         let order = |smaller, larger, may_be_equal, why| TimeOrder { smaller, larger, may_be_equal, why };
         let wait = ("replica.fetch.wait.max.ms", self.replica_fetch_wait_max_ms);
         let lags = ("replica.lag.time.max.ms", self.replica_lag_time_max_ms);
@@ -63,12 +65,51 @@ impl BrokerConfig {
         let session = ("group.consumer.session.timeout.ms", self.group_consumer_session_timeout_ms);
         let young = ("log.cleaner.min.compaction.lag.ms", self.log_cleaner_min_compaction_lag_ms);
         let old = ("log.cleaner.max.compaction.lag.ms", self.log_cleaner_max_compaction_lag_ms);
-        [
+        let assignment =
+            ("group.consumer.assignment.interval.ms", self.group_consumer_assignment_interval_ms);
+        let least = [
+            (
+                ("group.consumer.min.heartbeat.interval.ms", self.group_consumer_min_heartbeat_interval_ms),
+                5_000,
+                beat,
+            ),
+            (
+                ("group.consumer.min.session.timeout.ms", self.group_consumer_min_session_timeout_ms),
+                45_000,
+                session,
+            ),
+            (
+                ("group.consumer.min.assignment.interval.ms", self.group_consumer_min_assignment_interval_ms),
+                0,
+                assignment,
+            ),
+        ];
+        let most = [
+            (
+                ("group.consumer.max.heartbeat.interval.ms", self.group_consumer_max_heartbeat_interval_ms),
+                15_000,
+                beat,
+            ),
+            (
+                ("group.consumer.max.session.timeout.ms", self.group_consumer_max_session_timeout_ms),
+                60_000,
+                session,
+            ),
+            (
+                ("group.consumer.max.assignment.interval.ms", self.group_consumer_max_assignment_interval_ms),
+                15_000,
+                assignment,
+            ),
+        ];
+        let least = least.into_iter().filter(|it| it.0.1 != ms(it.1)).map(|it| order(it.0, it.2, true, ""));
+        let most = most.into_iter().filter(|it| it.0.1 != ms(it.1)).map(|it| order(it.2, it.0, true, ""));
+        let always = [
             order(beat, session, false, ""),
             order(wait, response, true, "idle fetches would time out"),
             order(young, old, true, ""),
             order(wait, lags, true, "idle followers would leave the ISR again and again"),
-        ]
+        ];
+        always.into_iter().chain(least).chain(most).collect()
     }
 
     /// `log.flush.scheduler.interval.ms`; `None` if the log flusher runs only once.

@@ -230,3 +230,27 @@ fn topic_keys_have_their_defaults_in_broker_keys() {
         assert_eq!(changed.map(|it| it.name).collect::<Vec<_>>(), [key.name], "{before:?}");
     }
 }
+
+#[test]
+fn ratios_are_read_as_java_prints_them() {
+    for (text, value) in
+        [("1.0E-4", Some("0.0001")), ("5e-1", Some("0.5")), ("1.0E0", Some("1.0")), ("1E1", None)]
+    {
+        let mut config = TopicConfig::default();
+        let set = config.set("min.cleanable.dirty.ratio", text).ok();
+        assert_eq!(set.and_then(|()| config.get("min.cleanable.dirty.ratio")).as_deref(), value, "{text}");
+    }
+}
+
+#[test]
+fn the_limits_of_modern_groups_count_once_they_are_changed() {
+    let mut config = BrokerConfig::default();
+    let mut holds_with = |key: &str, value: &str| {
+        config.set(key, value).expect("the value is permitted");
+        config.time_orders().iter().all(|order| order.holds())
+    };
+    assert!(holds_with("group.consumer.heartbeat.interval.ms", "500"));
+    assert!(!holds_with("group.consumer.min.heartbeat.interval.ms", "501"));
+    assert!(holds_with("group.consumer.min.heartbeat.interval.ms", "500"));
+    assert!(!holds_with("group.consumer.max.session.timeout.ms", "44999"));
+}

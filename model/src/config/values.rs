@@ -193,18 +193,21 @@ impl ConfigValue for FlushInterval {
     }
 }
 
-/// A fraction from 0 to 1, as a decimal number: `0.5`.
+/// A fraction from 0 to 1, as a decimal number: `0.5`. Java writes small ones as `1.0E-4`.
 impl ConfigValue for Ratio {
     const KIND: ConfigType = ConfigType::Double;
     fn parse(text: &str) -> Option<Self> {
+        let (text, exponent) = text.split_once(['E', 'e']).unwrap_or((text, "0"));
         let (whole, part) = text.split_once('.').unwrap_or((text, ""));
         let digits = |text: &str| text.bytes().all(|digit| digit.is_ascii_digit());
-        if whole.is_empty() && part.is_empty() || part.len() > 9 || !digits(whole) || !digits(part) {
+        let shift = u32::try_from(exponent.parse::<i16>().ok()?.checked_neg()?).ok()?;
+        let places = part.len() + shift as usize;
+        if whole.is_empty() && part.is_empty() || places > 9 || !digits(whole) || !digits(part) {
             return None;
         }
-        let of = 10u64.pow(part.len() as u32);
         let number = |text: &str| if text.is_empty() { Some(0) } else { text.parse::<u64>().ok() };
-        let ratio = Ratio(number(whole)?.checked_mul(of)?.checked_add(number(part)?)?, of);
+        let above = number(whole)?.checked_mul(10u64.pow(part.len() as u32))?.checked_add(number(part)?)?;
+        let ratio = Ratio(above, 10u64.pow(places as u32));
         (ratio.0 <= ratio.1).then_some(ratio)
     }
     fn show(&self) -> String {
