@@ -1,4 +1,4 @@
-//! Asks any Kafka cluster for its brokers, topics and settings, and changes nothing.
+//! Asks any Kafka cluster for its brokers, topics, quotas and settings, and changes nothing.
 //!
 //! The model's own types leave out what the model does not have, such as racks and most settings. These functions return
 //! it. They speak the newest version that both sides support, so the cluster can be older than this build.
@@ -8,17 +8,21 @@ use kacrab_protocol::{
     KafkaString,
     generated::{
         api_versions_response::ApiVersionsResponseData,
+        describe_client_quotas_request::DescribeClientQuotasRequestData,
+        describe_client_quotas_response::DescribeClientQuotasResponseData,
         describe_cluster_request::DescribeClusterRequestData,
         describe_cluster_response::DescribeClusterResponseData,
         describe_configs_request::{DescribeConfigsRequestData, DescribeConfigsResource},
         describe_configs_response::DescribeConfigsResponseData,
+        describe_quorum_request::{DescribeQuorumRequestData, PartitionData, TopicData},
+        describe_quorum_response::DescribeQuorumResponseData,
         metadata_request::MetadataRequestData,
         metadata_response::MetadataResponseData,
     },
 };
 use trial_model::protocol::{
     ErrorCode,
-    api::{ApiVersions, DescribeConfigs, Metadata},
+    api::{ApiVersions, DescribeClientQuotas, DescribeConfigs, DescribeQuorum, Metadata},
 };
 
 use crate::{
@@ -28,6 +32,7 @@ use crate::{
     convert::string,
     entry,
     frame::{FrameError, Message, read_response_header, write_request_frame},
+    quotas::{CLIENT_ID, USER},
     versions::Listener,
     vocabulary::KafkaError,
 };
@@ -58,6 +63,8 @@ pub struct BrokerAbilities {
     versions: Vec<(i16, i16, i16)>,
     /// The levels of the cluster's features, such as `transaction.version`.
     pub features: Vec<(String, i16)>,
+    /// The highest `metadata.version` that the broker knows.
+    pub highest_metadata_version: Option<i16>,
 }
 
 /// A broker.
@@ -82,6 +89,17 @@ pub struct InventoryTopic {
     pub is_internal: bool,
     /// The brokers of each partition, the preferred leader first.
     pub replicas: Vec<Vec<i32>>,
+}
+
+/// A quota. `<default>` stands for each user or client id. One for an address has neither.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InventoryQuota {
+    /// The user.
+    pub user: Option<String>,
+    /// The client id.
+    pub client_id: Option<String>,
+    /// The limits by their keys, with at most six decimals.
+    pub limits: Vec<(String, String)>,
 }
 
 /// The owner of settings.
@@ -135,7 +153,9 @@ pub fn read_abilities(question: &Question, mut frame: Bytes) -> Result<Option<Br
     let data = ApiVersionsResponseData::read(&mut frame, question.call.version)?;
     let versions = data.api_keys.iter().map(|api| (api.api_key, api.min_version, api.max_version));
     let features = data.finalized_features.iter();
+    let metadata = data.supported_features.iter().find(|it| it.name.as_str() == "metadata.version");
     Ok(Some(BrokerAbilities {
+        highest_metadata_version: metadata.map(|it| it.max_version),
         versions: versions.collect(),
         features: features.map(|it| (it.name.as_str().to_owned(), it.max_version_level)).collect(),
     }))
@@ -246,4 +266,49 @@ pub fn read_settings(
         Ok((owner, Ok(settings)))
     });
     owners.collect()
+}
+
+/// Asks for all quotas.
+pub fn ask_quotas(abilities: &BrokerAbilities) -> Result<Question, FrameError> {
+    let key = DescribeClientQuotas::KEY;
+    question(Call::new(key, abilities.version(key)?, 0), &DescribeClientQuotasRequestData::default())
+}
+
+/// The quotas, or why the cluster does not show them.
+pub fn read_quotas(
+    question: &Question,
+    mut frame: Bytes,
+) -> Result<Result<Vec<InventoryQuota>, KafkaError>, FrameError> {
+    read_response_header(&question.call, &mut frame)?;
+    let data = DescribeClientQuotasResponseData::read(&mut frame, question.call.version)?;
+    if data.error_code != 0 {
+        return Ok(Err(KafkaError::of_code(data.error_code)));
+    }
+    let quotas = data.entries.iter().flatten().map(|entry| {
+        let name = |kind: &str| {
+            let part = entry.entity.iter().find(|part| part.entity_type.as_str() == kind)?;
+            Some(part.entity_name.as_ref().map_or("<default>", KafkaString::as_str).to_owned())
+        };
+        let number =
+            |value: f64| format!("{value:.6}").trim_end_matches('0').trim_end_matches('.').to_owned();
+        let limits = entry.values.iter().map(|it| (it.key.as_str().to_owned(), number(it.value))).collect();
+        InventoryQuota { user: name(USER), client_id: name(CLIENT_ID), limits }
+    });
+    Ok(Ok(quotas.collect()))
+}
+
+/// Asks for the voters of the metadata quorum.
+pub fn ask_voters(abilities: &BrokerAbilities) -> Result<Question, FrameError> {
+    let partitions = vec![PartitionData::default()];
+    let topic = TopicData { topic_name: string("__cluster_metadata"), partitions, ..Default::default() };
+    let request = DescribeQuorumRequestData { topics: vec![topic], ..Default::default() };
+    question(Call::new(DescribeQuorum::KEY, abilities.version(DescribeQuorum::KEY)?, 0), &request)
+}
+
+/// The number of voters. `None` if the cluster does not show them.
+pub fn read_voters(question: &Question, mut frame: Bytes) -> Result<Option<u32>, FrameError> {
+    read_response_header(&question.call, &mut frame)?;
+    let data = DescribeQuorumResponseData::read(&mut frame, question.call.version)?;
+    let partition = data.topics.first().and_then(|topic| topic.partitions.first());
+    Ok(partition.and_then(|it| u32::try_from(it.current_voters.len()).ok()).filter(|voters| *voters > 0))
 }

@@ -19,6 +19,7 @@ mod losses;
 mod manual;
 mod min_insync;
 mod new;
+mod new_from;
 mod odd_names;
 mod operators;
 mod outage_page;

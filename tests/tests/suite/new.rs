@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-fn trial(dir: &Path, args: &[&str]) -> (Option<i32>, String, String) {
+pub fn trial(dir: &Path, args: &[&str]) -> (Option<i32>, String, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_trial-under-test"))
         .args(args)
         .current_dir(dir)
@@ -13,7 +13,7 @@ fn trial(dir: &Path, args: &[&str]) -> (Option<i32>, String, String) {
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
 
-fn scratch(name: &str) -> std::path::PathBuf {
+pub fn scratch(name: &str) -> std::path::PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("new").join(name);
     let _ = fs::remove_dir_all(&dir);
     fs::create_dir_all(&dir).expect("the test's directory can be created");

@@ -1,7 +1,8 @@
 //! `trial new`: creates a scenario file from a template, from another scenario, or from a cluster that exists.
 
+pub(super) mod clients;
 mod existing;
-mod plan;
+pub(super) mod plan;
 
 use std::{
     fs::{OpenOptions, create_dir_all},
@@ -12,6 +13,7 @@ use std::{
 use clap::{Args, ValueEnum};
 use jsonc_parser::{ParseOptions, cst::CstRootNode, json};
 
+use trial_model::printable::printable;
 use trial_serve::existing::{self as clusters, Addresses, ExistingCluster};
 
 use super::{Common, Exit, Format, Output, input, named};
@@ -24,9 +26,10 @@ const SCHEMA: &str = "scenarios/schema/scenario-v1.json";
 
 /// Create a scenario file from a template, or for a cluster that you have, with comments and ready to run.
 ///
-/// `--from` takes the files that describe your cluster: a server.properties, a compose file or an .env file with
-/// KAFKA_... variables, or resources of Strimzi (`kubectl get kafka,kafkanodepool,kafkatopic -o yaml`). With HOST:PORT it
-/// asks a running cluster for its brokers, racks, topics, replicas and settings; it reads no records and changes
+/// `--from` takes the files that describe your cluster: a server.properties, a compose file or an .env file, resources of
+/// Strimzi (`kubectl get kafka,kafkanodepool,kafkatopic,kafkauser -o yaml`), Helm values, the output of `kafka-topics
+/// --describe`, and the settings of clients (producer.properties, Spring's application.yml). With HOST:PORT it asks a
+/// running cluster for its brokers, racks, topics, replicas, quotas and settings; it reads no records and changes
 /// nothing. The listener must be one without TLS and SASL. `--from` also copies a scenario: a file, or a name from
 /// `trial list scenarios`.
 #[derive(Args)]
@@ -37,9 +40,12 @@ pub struct New {
     /// The template to use.
     #[arg(long, value_enum, default_value_t = Template::LeaderCrash)]
     template: Template,
-    /// The cluster to describe, or the scenario to copy.
+    /// The cluster to describe, or the scenario to copy. Can be repeated for several files.
     #[arg(long, value_name = "FILE|HOST:PORT", conflicts_with = "template")]
-    from: Option<PathBuf>,
+    from: Vec<PathBuf>,
+    /// Further files for `--from`, as in `--from deploy/*.yaml`.
+    #[arg(value_name = "FILE", requires = "from")]
+    more: Vec<PathBuf>,
 }
 
 /// A scenario to start from.
@@ -93,12 +99,12 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
         Err(why) => return output.fail(Exit::Usage, &why),
     };
     let schema = schema_from(&file);
-    let draft = match &it.from {
-        Some(from) => match draft_from(from, &name, schema.as_deref()) {
+    let draft = match &[&it.from[..], &it.more].concat()[..] {
+        [] => Draft::plain(filled_in(it.template, &name, schema.as_deref())),
+        from => match draft_from(from, &name, schema.as_deref()) {
             Ok(draft) => draft,
             Err(why) => return output.fail(Exit::Usage, &why),
         },
-        None => Draft::plain(filled_in(it.template, &name, schema.as_deref())),
     };
     if let Err(problems) = crate::scenario::load(&draft.text, &[]) {
         // What was copied is valid, so only the name can be wrong. What is described can contradict itself.
@@ -106,7 +112,7 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
             label if label.is_empty() => problem.title.clone(),
             label => format!("{}: {label}", problem.title),
         });
-        return output.fail(Exit::Usage, &why.unwrap_or_default());
+        return output.fail(Exit::Usage, &printable(&why.unwrap_or_default()));
     }
     if let Err(why) = write_new(&file, &draft.text) {
         return output.fail(Exit::Usage, &why);
@@ -120,8 +126,8 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
     if !common.quiet {
         let shown = crate::report::commands::path(&file);
         let next = match it.template {
-            Template::Random if it.from.is_none() => format!("trial fuzz {shown} --seeds 100"),
-            Template::RackOutage if it.from.is_none() => {
+            Template::Random if it.from.is_empty() => format!("trial fuzz {shown} --seeds 100"),
+            Template::RackOutage if it.from.is_empty() => {
                 format!("trial fuzz {shown} --nemesis default --stop-after 1")
             }
             _ => format!("trial run {shown}"),
@@ -138,36 +144,60 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
     Exit::Ok
 }
 
-/// The scenario for what `--from` names: a file that describes a cluster, a running cluster, or another scenario.
-fn draft_from(from: &Path, name: &str, schema: Option<&str>) -> Result<Draft, String> {
-    let source = from.shown().to_string();
-    let in_source = |why: String| format!("{source}: {why}");
-    let (cluster, short) = if from.is_file() && !is_scenario(from) {
-        let name = Path::new(from.file_name().unwrap_or_default()).shown().to_string();
-        (ExistingCluster::read(from).map_err(in_source)?, name)
-    } else {
-        match from.to_str().filter(|_| !from.exists()).map(str::parse::<Addresses>) {
-            Some(Ok(addresses)) => (clusters::ask(&addresses)?, addresses.to_string()),
-            _ => return Ok(Draft::plain(copy_of(from, name, schema)?)),
-        }
+/// The scenario for what `--from` names: files that describe a cluster, a running cluster, or another scenario.
+fn draft_from(from: &[PathBuf], name: &str, schema: Option<&str>) -> Result<Draft, String> {
+    let addresses = |path: &PathBuf| path.to_str().filter(|_| !path.exists())?.parse::<Addresses>().ok();
+    let (running, files): (Vec<&PathBuf>, Vec<_>) = from.iter().partition(|path| addresses(path).is_some());
+    let files: Vec<PathBuf> = files.into_iter().cloned().collect();
+    let in_source = |why: String| match &files[..] {
+        [only] => format!("{}: {why}", only.shown()),
+        _ => why,
     };
-    if cluster.is_empty() {
-        return Err(in_source("this file has no settings".into()));
+    if let ([only], []) = (&files[..], &running[..])
+        && !clusters::is_compose_project(only)
+        && (!only.is_file() || is_scenario(only))
+    {
+        return Ok(Draft::plain(copy_of(only, name, schema)?));
     }
-    let mut settings = cluster.settings().map_err(|error| in_source(error.to_string()))?;
-    settings.left_out.forget(&existing::USED);
-    let described = existing::scenario(&cluster, &settings, &short, name, schema);
+    let mut cluster = ExistingCluster::read_all(&files).map_err(in_source)?;
+    if let Some(first) = running.first().copied().and_then(addresses) {
+        // The brokers know all but the settings of their clients.
+        if running.len() > 1 || !cluster.nodes.is_empty() || !cluster.topics.is_empty() {
+            return Err(format!(
+                "{first} describes the whole cluster: besides it, expected only the settings of clients"
+            ));
+        }
+        let mut asked = clusters::ask(&first)?;
+        asked.notes.extend(cluster.notes);
+        cluster = ExistingCluster { producer: cluster.producer, consumer: cluster.consumer, ..asked };
+    }
+    if cluster.is_empty() {
+        let notes = cluster.notes.iter().map(|note| format!("\nnote: {note}"));
+        return Err(in_source(format!("this file has no settings{}", notes.collect::<String>())));
+    }
+    let settings = cluster.settings().map_err(|error| in_source(error.to_string()))?;
+    let short = |path: &PathBuf| match addresses(path) {
+        Some(addresses) => addresses.to_string(),
+        None => path.file_name().map_or(path.as_path(), Path::new).shown().to_string(),
+    };
+    let mut source: Vec<String> = from.iter().take(3).map(short).collect();
+    source.extend((from.len() > 3).then(|| "and others".to_owned()));
+    let described = existing::scenario(&cluster, &settings, &source.join(", "), name, schema);
     let notes = described.notes.into_iter().chain(settings.left_out.notes()).collect();
     Ok(Draft { text: described.text, summary: Some(described.summary), notes })
 }
 
 /// Whether a file is a scenario, and not the description of a cluster. Both can be JSON: `kubectl get -o json`.
 fn is_scenario(file: &Path) -> bool {
-    let Ok(text) = clusters::text_of(file) else { return true };
-    match crate::json::value(&text) {
-        Ok(value) => value.get("apiVersion").is_none() && value.get("services").is_none(),
+    let Ok(text) = clusters::text_of(file) else { return input::is_scenario(file) };
+    let may_be_json = text.trim_start().starts_with(['{', '/']);
+    match may_be_json.then(|| crate::json::value(&text).ok()).flatten() {
+        Some(value) => {
+            input::is_scenario(file)
+                || ["topology", "phases", "workload"].iter().any(|key| value.get(key).is_some())
+        }
         // A scenario with a mistake must not be taken for anything else.
-        Err(_) => input::is_scenario(file) || file.extension().is_some_and(|ending| ending == "json"),
+        None => input::is_scenario(file) || file.extension().is_some_and(|ending| ending == "json"),
     }
 }
 

@@ -1,19 +1,11 @@
-//! Reads files with one setting a line: Java's properties, and files of environment variables.
+//! Reads Java's properties.
 
-use super::{Place, PropertiesError, WrittenSetting};
-
-/// An environment variable.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Variable {
-    pub(super) place: Place,
-    pub(super) name: String,
-    pub(super) value: String,
-}
+use super::{Place, PropertiesError, WrittenSetting, files::MOST_SETTINGS, last_of_each};
 
 /// Reads the lines `key=value` as `java.util.Properties` does. The separator may also be a colon or a space. Lines that
 /// begin with `#` or `!` are comments, and an odd number of backslashes at the end of a line joins it with the next. Of a
 /// repeated key the last line counts.
-pub(super) fn properties(text: &str) -> Result<Vec<WrittenSetting>, PropertiesError> {
+pub(super) fn properties(text: &str, file: Option<&str>) -> Result<Vec<WrittenSetting>, PropertiesError> {
     let mut found: Vec<WrittenSetting> = Vec::new();
     let mut lines = text.lines().zip(1..);
     while let Some((first, line)) = lines.next() {
@@ -27,13 +19,16 @@ pub(super) fn properties(text: &str) -> Result<Vec<WrittenSetting>, PropertiesEr
             joined.push_str(trimmed(next));
         }
         let (key, value) = split(&joined);
+        let place = Place::new(file, line);
         if key.is_empty() {
-            return Err(PropertiesError::new(line, "expected KEY=VALUE"));
+            return Err(place.error("expected KEY=VALUE"));
         }
-        found.retain(|earlier| earlier.key != key);
-        found.push(WrittenSetting { place: Place::line(line), name: key.clone(), key, value });
+        if found.len() == MOST_SETTINGS {
+            return Err(place.error(format!("a file has at most {MOST_SETTINGS} settings")));
+        }
+        found.push(WrittenSetting { place, name: key.clone(), key, value });
     }
-    Ok(found)
+    Ok(last_of_each(found))
 }
 
 fn trimmed(line: &str) -> &str {
@@ -80,39 +75,6 @@ fn unescaped(text: &str) -> String {
     out
 }
 
-/// Reads the lines `NAME=value` of an `.env` file. Quotes around a value are removed. Behind a value without quotes, a
-/// space and `#` begin a comment.
-pub(super) fn variables(text: &str) -> Result<Vec<Variable>, PropertiesError> {
-    let mut found: Vec<Variable> = Vec::new();
-    for (line, number) in text.lines().zip(1..) {
-        let line = line.trim();
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let assigned = line.strip_prefix("export ").unwrap_or(line);
-        let (name, value) = assigned.split_once(['=', ':']).ok_or_else(|| {
-            PropertiesError::new(number, "expected NAME=VALUE, such as KAFKA_NUM_PARTITIONS=3")
-        })?;
-        found.push(Variable {
-            place: Place::line(number),
-            name: name.trim().to_owned(),
-            value: unquoted(value.trim()).to_owned(),
-        });
-    }
-    Ok(found)
-}
-
-fn unquoted(value: &str) -> &str {
-    for quote in ['"', '\''] {
-        let inner = value.strip_prefix(quote).and_then(|rest| rest.split_once(quote));
-        if let Some((inner, _)) = inner {
-            return inner;
-        }
-    }
-    let comment = value.find(" #").or_else(|| value.find("\t#"));
-    value[..comment.unwrap_or(value.len())].trim_end()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -121,7 +83,7 @@ mod tests {
     fn lines_are_read_as_java_reads_them() {
         let text = "  num.partitions : 3\r\n! c\nlog.retention.ms 5\nlog.cleanup.policy=compact,\\\n  delete\n\
                     a\\=b=c\\\\\nx\\u002ey=\\u0041\\tb  \n#d\nnum.partitions=4\nempty";
-        let read = properties(text).expect("every line is fine");
+        let read = properties(text, None).expect("every line is fine");
         let read: Vec<_> =
             read.iter().map(|it| (it.place.line, it.key.as_str(), it.value.as_str())).collect();
         let expected = [
@@ -133,18 +95,6 @@ mod tests {
             (10, "empty", ""),
         ];
         assert_eq!(read, expected);
-        assert_eq!(properties("\n=5").expect_err("the line has no key").line, 2);
-    }
-
-    #[test]
-    fn variables_may_have_quotes_and_comments() {
-        let text = "# c\nexport A=1\nB = \"2 # 3\" # c\nC='4'\nD=5 # c\nE=\nF: 6\nG=a#b";
-        let read = variables(text).expect("every line is fine");
-        let read: Vec<_> = read.iter().map(|it| (it.name.as_str(), it.value.as_str())).collect();
-        assert_eq!(
-            read,
-            [("A", "1"), ("B", "2 # 3"), ("C", "4"), ("D", "5"), ("E", ""), ("F", "6"), ("G", "a#b")]
-        );
-        assert_eq!(variables("A=1\nB").expect_err("the line has no value").line, 2);
+        assert_eq!(properties("\n=5", None).expect_err("the line has no key").line, 2);
     }
 }

@@ -1,23 +1,44 @@
 //! Clusters that people already run: what their files or their brokers say about them.
 //!
-//! A file can be a `server.properties`, a compose file or an `.env` file with `KAFKA_...` variables, or resources of
-//! Strimzi. Its content decides, not its name.
+//! `sources.rs` takes the user's files, `kind.rs` tells what each is, and one file reads each kind. What a reader does
+//! not understand becomes a note or an error, never a default.
 
+mod files;
+mod kind;
+mod sources;
+
+// Syntax.
 mod lines;
-mod variables;
+mod interpolation;
+mod dotenv;
 mod yaml;
+mod shell;
+
+// One kind of source each.
+mod variables;
+mod commands;
 mod compose;
-mod topic_commands;
 mod strimzi;
+mod helm;
+mod clients;
+mod spring;
+mod described;
 mod running;
+
+// What Trial makes of it.
+mod complete;
+mod version;
 mod sorted;
 
-use std::{fmt, fs, path::Path};
+use std::{collections::BTreeMap, fmt};
 
-use trial_model::encoding::decode_or_latin1;
+use trial_model::printable::printable;
 
+pub use files::text_of;
 pub use running::{Addresses, ask};
 pub use sorted::{ClusterSettings, LeftOut, LeftOutSetting, Settings};
+pub use sources::is_compose_project;
+pub use version::KafkaVersion;
 
 /// A cluster as its files or its brokers describe it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,10 +47,82 @@ pub struct ExistingCluster {
     pub nodes: Vec<ExistingNode>,
     /// Whether `nodes` has all brokers of the cluster.
     pub has_all_brokers: bool,
+    /// Its ZooKeeper, if that holds the metadata.
+    pub zookeeper: Option<ExistingZooKeeper>,
+    /// The number of controllers, if the source tells it and `nodes` may lack some.
+    pub voters: Option<u32>,
+    /// Whether controllers can be added and removed (KIP-853).
+    pub voters_can_change: bool,
+    /// Its `metadata.version`, as the source writes it.
+    pub metadata_version: Option<String>,
+    /// Whether the brokers have racks that the source does not name.
+    pub has_unnamed_racks: bool,
     /// Its topics, without Kafka's internal ones.
     pub topics: Vec<ExistingTopic>,
+    /// Its quotas.
+    pub quotas: Vec<ExistingQuota>,
+    /// The settings of its producers, if a source is about them.
+    pub producer: Option<Vec<WrittenSetting>>,
+    /// The settings of its consumers, if a source is about them.
+    pub consumer: Option<Vec<WrittenSetting>>,
     /// Remarks for the user, one sentence each.
     pub notes: Vec<String>,
+}
+
+impl ExistingCluster {
+    /// Whether nothing is known: the file has only comments.
+    pub fn is_empty(&self) -> bool {
+        let has_settings = self.nodes.iter().any(|node| !node.settings.is_empty() || node.version.is_some());
+        let has_others = self.zookeeper.is_some() || self.producer.is_some() || self.consumer.is_some();
+        !self.has_all_brokers
+            && !has_settings
+            && !has_others
+            && self.topics.is_empty()
+            && self.quotas.is_empty()
+    }
+
+    /// Adds a remark, on one line. Past [`files::MOST_NOTES`] a last one says that there are more.
+    fn note(&mut self, text: impl AsRef<str>) {
+        let text = match self.notes.len() {
+            files::MOST_NOTES => "further notes are left out".into(),
+            count if count > files::MOST_NOTES => return,
+            _ => printable(text.as_ref()).into_owned(),
+        };
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
+
+    /// Sets a limit of the quota of a user, a client id, or both.
+    fn set_quota(&mut self, user: Option<&str>, client_id: Option<&str>, key: &str, limit: &str) {
+        let is_same = |it: &ExistingQuota| it.user.as_deref() == user && it.client_id.as_deref() == client_id;
+        let nth = self.quotas.iter().rposition(is_same).unwrap_or_else(|| {
+            let (user, client_id) = (user.map(str::to_owned), client_id.map(str::to_owned));
+            self.quotas.push(ExistingQuota { user, client_id, limits: BTreeMap::new() });
+            self.quotas.len() - 1
+        });
+        self.quotas[nth].limits.insert(key.to_owned(), limit.trim().to_owned());
+    }
+}
+
+/// An ensemble of ZooKeeper.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ExistingZooKeeper {
+    /// The number of its servers, if it is known.
+    pub servers: Option<u32>,
+    /// Their settings, with the keys of `zoo.cfg`.
+    pub settings: Vec<WrittenSetting>,
+}
+
+/// The limits of a user, a client id, or both. `<default>` stands for each.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExistingQuota {
+    /// The user.
+    pub user: Option<String>,
+    /// The client id.
+    pub client_id: Option<String>,
+    /// The limits by Kafka's keys, such as `producer_byte_rate`.
+    pub limits: Settings,
 }
 
 /// A node, or several that are alike.
@@ -43,6 +136,8 @@ pub struct ExistingNode {
     pub is_controller: bool,
     /// How many nodes are like this.
     pub count: u32,
+    /// The version of Kafka that it runs, if that is known.
+    pub version: Option<KafkaVersion>,
     /// Its settings, without Kafka's defaults.
     pub settings: Vec<WrittenSetting>,
 }
@@ -51,6 +146,13 @@ impl ExistingNode {
     /// The value of a setting.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.settings.iter().rev().find(|setting| setting.key == key).map(|setting| setting.value.as_str())
+    }
+
+    /// Its `node.id` or `broker.id`.
+    fn id(&self) -> Option<i32> {
+        ["node.id", "broker.id"]
+            .into_iter()
+            .find_map(|key| self.get(key)?.trim().parse().ok().filter(|id| *id >= 0))
     }
 }
 
@@ -65,9 +167,11 @@ pub struct ExistingTopic {
     pub partitions: Option<u32>,
     /// Its number of replicas; `None` for the cluster's default.
     pub replication: Option<u32>,
-    /// The brokers of each partition, the preferred leader first, as positions in [`ExistingCluster::nodes`]. Empty if
-    /// the file does not say it.
+    /// The brokers of each partition, the preferred leader first, as positions among the brokers, from 0. Empty if
+    /// the source does not say it.
     pub assignment: Vec<Vec<usize>>,
+    /// The same with the ids that the brokers have in the user's cluster.
+    pub replica_ids: Vec<Vec<i32>>,
     /// Its own settings.
     pub settings: Vec<WrittenSetting>,
 }
@@ -85,31 +189,67 @@ pub struct WrittenSetting {
     pub value: String,
 }
 
+impl WrittenSetting {
+    /// A setting that is written with Kafka's name.
+    fn new(place: &Place, key: &str, value: &str) -> WrittenSetting {
+        WrittenSetting { place: place.clone(), name: key.into(), key: key.into(), value: value.into() }
+    }
+}
+
+/// Keeps the last setting of each key.
+fn last_of_each(mut settings: Vec<WrittenSetting>) -> Vec<WrittenSetting> {
+    let mut seen = std::collections::BTreeSet::new();
+    settings.reverse();
+    settings.retain(|setting| seen.insert(setting.key.clone()));
+    settings.reverse();
+    settings
+}
+
+/// The user's text for a message: on one line, and not too long.
+fn shown(text: &str) -> String {
+    match text.char_indices().nth(100) {
+        Some((end, _)) => format!("{}...", printable(&text[..end])),
+        None => printable(text).into_owned(),
+    }
+}
+
+/// Names with commas between them. A long list ends with the number of the others.
+fn listed<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+    let mut names = names.into_iter();
+    let first: Vec<String> = names.by_ref().take(60).map(|name| shown(name.as_ref())).collect();
+    match names.count() {
+        0 => first.join(", "),
+        more => format!("{}, and {more} more", first.join(", ")),
+    }
+}
+
 /// A line. Nothing is printed for line 0: a running cluster has no lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// The file, if it is not the one that the user named.
+    /// The file, if it is not the only one that the user named.
     pub file: Option<String>,
     /// The line's number, from 1.
     pub line: usize,
 }
 
 impl Place {
-    fn line(line: usize) -> Place {
-        Place { file: None, line }
+    fn new(file: Option<&str>, line: usize) -> Place {
+        Place { file: file.map(str::to_owned), line }
     }
 
     /// An error about this line. The line of another file is a part of the reason.
-    fn error(&self, reason: String) -> PropertiesError {
-        let file = self.file.as_ref().map_or(String::new(), |_| format!("{self}: "));
-        PropertiesError { line: self.line, reason: file + &reason }
+    fn error(&self, reason: impl AsRef<str>) -> PropertiesError {
+        match self.file {
+            Some(_) => PropertiesError::new(0, format!("{self}: {}", reason.as_ref())),
+            None => PropertiesError::new(self.line, reason),
+        }
     }
 }
 
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.file {
-            Some(file) => write!(f, "{file} line {}", self.line),
+            Some(file) => write!(f, "{} line {}", printable(file), self.line),
             None => write!(f, "line {}", self.line),
         }
     }
@@ -118,117 +258,33 @@ impl fmt::Display for Place {
 /// A line that cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PropertiesError {
-    /// The line's number, from 1.
+    /// The line's number, from 1. It is 0 if the reason names the place, or is about no line.
     pub line: usize,
     /// What is wrong.
     pub reason: String,
 }
 
 impl PropertiesError {
-    fn new(line: usize, reason: impl Into<String>) -> PropertiesError {
-        PropertiesError { line, reason: reason.into() }
+    fn new(line: usize, reason: impl AsRef<str>) -> PropertiesError {
+        PropertiesError { line, reason: printable(reason.as_ref()).into_owned() }
     }
 }
 
 impl fmt::Display for PropertiesError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: {}", self.line, self.reason)
+        match self.line {
+            0 => f.write_str(&self.reason),
+            line => write!(f, "line {line}: {}", self.reason),
+        }
     }
 }
 
 impl std::error::Error for PropertiesError {}
 
-/// The text of a file that may describe a cluster. Java writes Latin-1, editors write UTF-8, and some of them UTF-16.
-pub fn text_of(file: &Path) -> std::io::Result<String> {
-    let invalid = |why| std::io::Error::new(std::io::ErrorKind::InvalidData, why);
-    decode_or_latin1(fs::read(file)?).map_err(invalid)
-}
-
-/// What a file can be.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum FileKind {
-    /// Lines `log.retention.ms=1000`.
-    Properties,
-    /// Lines `KAFKA_LOG_RETENTION_MS=1000`.
-    Variables,
-    /// A compose file, or resources of Kubernetes.
-    Yaml,
-}
-
-fn kind_of(text: &str) -> FileKind {
-    let lines =
-        || text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '!']));
-    let begins_yaml = |line: &str| {
-        let line = line.trim_start_matches("- ").trim_start().replace(['"', '\''], "");
-        ["services:", "apiVersion:", "kind:"].iter().any(|key| line.starts_with(key))
-    };
-    let is_variable = |line: &str| {
-        let name = line.trim_start_matches("export ").split(['=', ':']).next().unwrap_or_default().trim_end();
-        !name.is_empty() && name.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_')
-    };
-    match lines().next() {
-        Some(first) if first.starts_with(['{', '[']) => FileKind::Yaml,
-        _ if lines().any(begins_yaml) => FileKind::Yaml,
-        Some(first) if is_variable(first) => FileKind::Variables,
-        _ => FileKind::Properties,
-    }
-}
-
-impl ExistingCluster {
-    /// Reads a file. The error does not name it.
-    pub fn read(file: &Path) -> Result<ExistingCluster, String> {
-        let text = text_of(file).map_err(|error| error.to_string())?;
-        let folder = file.parent().unwrap_or(Path::new(""));
-        ExistingCluster::of_text(&text, Some(folder)).map_err(|error| error.to_string())
-    }
-
-    /// Reads a file only for its settings. The error does not name it.
-    pub fn settings_of(file: &Path) -> Result<ClusterSettings, String> {
-        ExistingCluster::read(file)?.settings().map_err(|error| error.to_string())
-    }
-
-    /// Reads the text of a file. Compose files can refer to other files in their `folder`.
-    pub fn of_text(text: &str, folder: Option<&Path>) -> Result<ExistingCluster, PropertiesError> {
-        // Java, YAML and old editors also end a line with a carriage return alone.
-        let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        if let Some(line) = text.lines().position(|line| line.starts_with("```")) {
-            return Err(PropertiesError::new(
-                line + 1,
-                "``` is Markdown: remove this line, and the other one like it",
-            ));
-        }
-        match kind_of(&text) {
-            FileKind::Properties => ExistingCluster::of_node(lines::properties(&text)?),
-            FileKind::Variables => {
-                let variables = lines::variables(&text)?;
-                ExistingCluster::of_node(variables::settings(&variables))
-            }
-            FileKind::Yaml => {
-                let documents = yaml::documents(&text)?;
-                match documents.iter().find(|document| document.get("services").is_some()) {
-                    Some(compose) => compose::describe(compose, folder),
-                    None => strimzi::describe(&documents),
-                }
-            }
-        }
-    }
-
-    fn of_node(settings: Vec<WrittenSetting>) -> Result<ExistingCluster, PropertiesError> {
-        let node = ExistingNode { count: 1, settings, ..ExistingNode::default() }.with_roles()?;
-        Ok(ExistingCluster { nodes: vec![node], ..ExistingCluster::default() })
-    }
-
-    /// Whether nothing is known: the file has only comments.
-    pub fn is_empty(&self) -> bool {
-        let has_settings = self.nodes.iter().any(|node| !node.settings.is_empty());
-        !self.has_all_brokers && !has_settings && self.topics.is_empty()
-    }
-}
-
 impl ExistingNode {
     /// Takes the roles from `process.roles`. Without it, as in clusters with ZooKeeper, the node is a broker.
     fn with_roles(mut self) -> Result<ExistingNode, PropertiesError> {
-        let Some(roles) = self.settings.iter().find(|setting| setting.key == "process.roles") else {
+        let Some(roles) = self.settings.iter().rfind(|setting| setting.key == "process.roles") else {
             self.is_broker = true;
             return Ok(self);
         };
@@ -237,7 +293,7 @@ impl ExistingNode {
                 "broker" => self.is_broker = true,
                 "controller" => self.is_controller = true,
                 _ => {
-                    let (name, value) = (roles.name.escape_debug(), roles.value.escape_debug());
+                    let (name, value) = (shown(&roles.name), shown(&roles.value));
                     let reason = format!("{name}={value}: expected broker, controller, or both with a comma");
                     return Err(roles.place.error(reason));
                 }
@@ -245,25 +301,5 @@ impl ExistingNode {
         }
         self.is_broker |= !self.is_controller;
         Ok(self)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_content_decides_what_a_file_is() {
-        for (text, kind) in [
-            ("# c\n\n log.retention.ms: 5\nKAFKA_X=1", FileKind::Properties),
-            ("", FileKind::Properties),
-            ("# c\nexport KAFKA_NUM_PARTITIONS=3\n", FileKind::Variables),
-            ("CLUSTER_ID=x\nKAFKA_NUM_PARTITIONS=3\n", FileKind::Variables),
-            ("name: shop\nservices:\n", FileKind::Yaml),
-            ("---\n\"apiVersion\": v1\n", FileKind::Yaml),
-            ("{ \"items\": [] }", FileKind::Yaml),
-        ] {
-            assert_eq!(kind_of(text), kind, "{text}");
-        }
     }
 }

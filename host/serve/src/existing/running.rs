@@ -1,9 +1,12 @@
-//! Asks a running cluster for its brokers, racks, topics and settings. Nothing in the cluster changes.
+//! Asks a running cluster for its brokers, racks, topics, quotas and settings. Nothing in the cluster changes.
 
 use std::{collections::BTreeMap, fmt, io, str::FromStr, time::Duration};
 
 use tokio::{net::TcpStream, time::timeout};
-use trial_model::config::BrokerConfig;
+use trial_model::{
+    config::{MetadataVersion, Release},
+    protocol::quotas::QuotaKind,
+};
 use trial_wire::{
     FrameError,
     inventory::{
@@ -11,7 +14,9 @@ use trial_wire::{
     },
 };
 
-use super::{ExistingCluster, ExistingNode, ExistingTopic, Place, WrittenSetting};
+use super::{
+    ExistingCluster, ExistingNode, ExistingTopic, ExistingZooKeeper, KafkaVersion, Place, WrittenSetting,
+};
 use crate::net::frames::{self, FrameReader, StreamError};
 
 /// How long a connection or a response may take.
@@ -28,7 +33,10 @@ const FEATURES: [(&str, &str); 2] = [
 
 /// Addresses of brokers, such as `kafka-1:9092,kafka-2:9092`. The first that answers is enough.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Addresses(Vec<(String, u16)>);
+pub struct Addresses(Vec<(Option<&'static str>, String, u16)>);
+
+/// What may stand in front of an address, besides `PLAINTEXT://`. Trial cannot speak to such a listener.
+const SECURED: [&str; 3] = ["SASL_PLAINTEXT://", "SASL_SSL://", "SSL://"];
 
 impl FromStr for Addresses {
     type Err = ();
@@ -36,12 +44,18 @@ impl FromStr for Addresses {
     fn from_str(text: &str) -> Result<Addresses, ()> {
         let address = |text: &str| {
             let text = text.trim();
-            let (host, port) = text.strip_prefix("PLAINTEXT://").unwrap_or(text).rsplit_once(':')?;
+            let protocol = SECURED.into_iter().find(|protocol| text.starts_with(protocol));
+            let (host, port) =
+                text.strip_prefix(protocol.unwrap_or("PLAINTEXT://")).unwrap_or(text).rsplit_once(':')?;
             let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
             let is_host = !host.is_empty()
                 && !host.contains(['/', '\\', ' '])
                 && (bare.is_some() || !host.contains(':'));
-            is_host.then_some((bare.unwrap_or(host).to_owned(), port.parse().ok().filter(|port| *port > 0)?))
+            is_host.then_some((
+                protocol,
+                bare.unwrap_or(host).to_owned(),
+                port.parse().ok().filter(|port| *port > 0)?,
+            ))
         };
         text.split(',').map(address).collect::<Option<_>>().map(Addresses).ok_or(())
     }
@@ -49,12 +63,16 @@ impl FromStr for Addresses {
 
 impl fmt::Display for Addresses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let all: Vec<String> = self.0.iter().map(|(host, port)| shown(host, *port)).collect();
-        f.write_str(&all.join(","))
+        let all = self
+            .0
+            .iter()
+            .map(|(protocol, host, port)| protocol.unwrap_or_default().to_owned() + &shown(host, *port));
+        f.write_str(&all.collect::<Vec<String>>().join(","))
     }
 }
 
 fn shown(host: &str, port: u16) -> String {
+    let host = super::shown(host);
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
@@ -63,9 +81,16 @@ pub fn ask(addresses: &Addresses) -> Result<ExistingCluster, String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(|error| error.to_string())?.block_on(async {
         let mut failed = Vec::new();
-        for (host, port) in &addresses.0 {
-            match Connection::open(host, *port).await {
-                Ok(mut connection) => return describe(&mut connection).await,
+        for (protocol, host, port) in &addresses.0 {
+            let described = match protocol {
+                Some(protocol) => Err(format!(
+                    "{protocol}{} is not asked: expected a listener without TLS and SASL",
+                    shown(host, *port)
+                )),
+                None => async { describe(&mut Connection::open(host, *port).await?).await }.await,
+            };
+            match described {
+                Ok(cluster) => return Ok(cluster),
                 Err(why) => failed.push(why),
             }
         }
@@ -165,6 +190,7 @@ async fn describe(connection: &mut Connection) -> Result<ExistingCluster, String
     let mut cluster = ExistingCluster { has_all_brokers: true, ..ExistingCluster::default() };
     let settings = broker_settings(connection, &brokers, &mut cluster.notes).await?;
     let features = features_of(&connection.abilities);
+    let version = version_of(&connection.abilities);
     for broker in &brokers {
         let mut all = settings.get(&broker.id).cloned().unwrap_or_default();
         let in_ms: Vec<String> =
@@ -174,18 +200,33 @@ async fn describe(connection: &mut Connection) -> Result<ExistingCluster, String
             let stem = key.strip_suffix(".hours").or_else(|| key.strip_suffix(".minutes"));
             stem.is_some_and(|stem| in_ms.iter().any(|known| known == stem))
         };
-        all.retain(|(key, _)| key != RACK && !is_double(key));
+        all.retain(|(key, _)| ![RACK, "node.id"].contains(&key.as_str()) && !is_double(key));
+        all.push(("node.id".into(), broker.id.to_string()));
         all.extend(broker.rack.iter().map(|rack| (RACK.to_owned(), rack.clone())));
         all.extend(features.clone());
         all.sort();
         let settings = all.into_iter().map(written).collect();
-        let node =
-            ExistingNode { name: broker.id.to_string(), count: 1, settings, ..ExistingNode::default() };
+        let node = ExistingNode {
+            name: broker.id.to_string(),
+            count: 1,
+            version,
+            settings,
+            ..ExistingNode::default()
+        };
         let node = node.with_roles().map_err(|error| format!("broker {}: {}", broker.id, error.reason))?;
         cluster.nodes.push(ExistingNode { is_broker: true, ..node });
     }
-    internal_topics(&topics, &mut cluster);
-    let own: Vec<InventoryTopic> = topics.into_iter().filter(|topic| !topic.is_internal).collect();
+    coordination(connection, &mut cluster).await;
+    quotas(connection, &mut cluster).await;
+    if cluster
+        .nodes
+        .iter()
+        .any(|node| node.get("authorizer.class.name").is_some_and(|class| !class.is_empty()))
+    {
+        cluster.note("the cluster has ACLs: topics that the user ANONYMOUS may not describe are missing");
+    }
+    let (internal, own): (Vec<InventoryTopic>, Vec<_>) =
+        topics.into_iter().partition(|topic| topic.is_internal);
     let owners: Vec<InventoryOwner> = own.iter().map(|it| InventoryOwner::Topic(it.name.clone())).collect();
     let mut of_topics: BTreeMap<String, Vec<(String, String)>> = BTreeMap::new();
     let mut hidden = Vec::new();
@@ -200,12 +241,62 @@ async fn describe(connection: &mut Connection) -> Result<ExistingCluster, String
         let (some, all) = (hidden.len(), own.len());
         cluster.notes.push(format!("the settings of {some} of {all} topics are not shown ({error})"));
     }
-    for topic in own {
-        let settings = of_topics.remove(&topic.name).unwrap_or_default();
-        cluster.topics.push(existing_topic(&topic, &brokers, settings));
+    for topic in own.into_iter().chain(internal) {
+        let settings = of_topics.remove(&topic.name).unwrap_or_default().into_iter().map(written).collect();
+        let mut existing = ExistingTopic { name: topic.name, settings, ..ExistingTopic::default() };
+        existing.assign(topic.replicas);
+        cluster.topics.push(existing);
     }
     cluster.topics.sort_by(|one, other| one.name.cmp(&other.name));
+    cluster.complete().map_err(|error| format!("{}: {error}", connection.address))?;
     Ok(cluster)
+}
+
+/// The version of the broker that is asked, by the highest `metadata.version` that it knows.
+fn version_of(abilities: &BrokerAbilities) -> Option<KafkaVersion> {
+    let highest = MetadataVersion(u16::try_from(abilities.highest_metadata_version?).ok()?);
+    KafkaVersion::parse(
+        &Release::knowing(highest).map_or_else(|| highest.to_string(), |release| release.name().into()),
+    )
+}
+
+/// ZooKeeper, or KRaft with its voters and its `metadata.version`.
+async fn coordination(connection: &mut Connection, cluster: &mut ExistingCluster) {
+    let level =
+        |feature: &str| connection.abilities.features.iter().find(|it| it.0 == feature).map(|it| it.1);
+    let metadata = level("metadata.version").and_then(|level| u16::try_from(level).ok());
+    cluster.metadata_version = metadata.map(|level| MetadataVersion(level).to_string());
+    cluster.voters_can_change = level("kraft.version").is_some_and(|level| level > 0);
+    let asked = connection.ask(inventory::ask_voters(&connection.abilities), inventory::read_voters).await;
+    cluster.voters = asked.ok().flatten();
+    // ACLs can hide the voters and the settings, but not the features. Trial's own brokers always have features.
+    let has =
+        |key: &str| cluster.nodes.iter().any(|node| node.get(key).is_some_and(|value| !value.is_empty()));
+    if cluster.voters.is_none() && !has("process.roles") && (metadata.is_none() || has("listeners")) {
+        cluster.zookeeper = Some(ExistingZooKeeper::default());
+        cluster.nodes.iter_mut().for_each(|node| node.version = None);
+    }
+}
+
+async fn quotas(connection: &mut Connection, cluster: &mut ExistingCluster) {
+    let Ok(question) = inventory::ask_quotas(&connection.abilities) else {
+        return cluster.note("the quotas are not read: Kafka shows them to clients since version 2.6");
+    };
+    let answer = connection.ask(Ok(question), inventory::read_quotas).await;
+    match answer.and_then(|quotas| quotas.map_err(|error| error.to_string())) {
+        Err(why) => cluster.note(format!("the quotas are not shown ({why})")),
+        Ok(quotas) => {
+            for quota in quotas {
+                let (user, client_id) = (quota.user.as_deref(), quota.client_id.as_deref());
+                for (key, limit) in &quota.limits {
+                    match QuotaKind::of_key(key) {
+                        Some(_) => cluster.set_quota(user, client_id, key, limit),
+                        None => cluster.note(format!("quotas of `{key}` are not simulated")),
+                    }
+                }
+            }
+        }
+    }
 }
 
 const RACK: &str = "broker.rack";
@@ -213,23 +304,6 @@ const RACK: &str = "broker.rack";
 /// A running cluster has no lines.
 fn written((key, value): (String, String)) -> WrittenSetting {
     WrittenSetting { place: Place::default(), name: key.clone(), key, value }
-}
-
-fn existing_topic(
-    topic: &InventoryTopic,
-    brokers: &[InventoryBroker],
-    settings: Vec<(String, String)>,
-) -> ExistingTopic {
-    let position = |id: &i32| brokers.iter().position(|broker| broker.id == *id);
-    let replicas = |replicas: &Vec<i32>| replicas.iter().filter_map(position).collect();
-    ExistingTopic {
-        place: Place::default(),
-        name: topic.name.clone(),
-        partitions: u32::try_from(topic.replicas.len()).ok(),
-        replication: topic.replicas.iter().map(Vec::len).min().and_then(|least| u32::try_from(least).ok()),
-        assignment: topic.replicas.iter().map(replicas).collect(),
-        settings: settings.into_iter().map(written).collect(),
-    }
 }
 
 /// The settings of every broker. Only the broker itself knows them, so each is asked. A broker that does not answer counts
@@ -291,40 +365,6 @@ fn features_of(abilities: &BrokerAbilities) -> Vec<(String, String)> {
     version.into_iter().chain(enable).map(|(key, value)| (key.to_owned(), value)).collect()
 }
 
-/// Trial creates Kafka's internal topics when they are needed, as the brokers' settings say. A topic that exists can
-/// differ from them: the settings count only when it is created.
-fn internal_topics(topics: &[InventoryTopic], cluster: &mut ExistingCluster) {
-    let keys = [
-        ("__consumer_offsets", "offsets.topic.replication.factor", "offsets.topic.num.partitions"),
-        (
-            "__transaction_state",
-            "transaction.state.log.replication.factor",
-            "transaction.state.log.num.partitions",
-        ),
-    ];
-    for (name, replication, partitions) in keys {
-        let Some(topic) = topics.iter().find(|topic| topic.name == name) else { continue };
-        let replicas = topic.replicas.iter().map(Vec::len).min().unwrap_or(1);
-        for (key, actual, what) in
-            [(replication, replicas, "replicas"), (partitions, topic.replicas.len(), "partitions")]
-        {
-            let first = cluster.nodes.first().and_then(|node| node.get(key)).map(str::to_owned);
-            let set = first.or_else(|| BrokerConfig::default().get(key)).unwrap_or_default();
-            if set == actual.to_string() {
-                continue;
-            }
-            let what = if actual == 1 { what.trim_end_matches('s') } else { what };
-            cluster.notes.push(format!(
-                "{name} has {actual} {what}, although `{key}` is {set}. The scenario has what the topic has"
-            ));
-            for node in &mut cluster.nodes {
-                node.settings.retain(|setting| setting.key != key);
-                node.settings.push(written((key.to_owned(), actual.to_string())));
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -332,37 +372,13 @@ mod tests {
     #[test]
     fn addresses_have_a_host_and_a_port() {
         let shown = |text: &str| text.parse::<Addresses>().map(|addresses| addresses.to_string());
-        for text in ["localhost:9092", "kafka-1.a:1,10.0.0.2:65535", "[::1]:9092"] {
+        for text in ["localhost:9092", "kafka-1.a:1,10.0.0.2:65535", "[::1]:9092", "SASL_SSL://a:1,b:2"] {
             assert_eq!(shown(text).as_deref(), Ok(text));
         }
         assert_eq!(shown("PLAINTEXT://a:1, b:2").as_deref(), Ok("a:1,b:2"));
         for text in ["", "localhost", "a:0", "a:65536", ":9092", "a/b:1", "::1:9092", "a:1,b", "C:\\x"] {
             assert_eq!(shown(text), Err(()), "{text}");
         }
-    }
-
-    #[test]
-    fn internal_topics_count_as_they_are() {
-        let of_offsets = |replicas: Vec<i32>| InventoryTopic {
-            name: "__consumer_offsets".into(),
-            is_internal: true,
-            replicas: vec![replicas; 50],
-        };
-        let mut cluster =
-            ExistingCluster { nodes: vec![ExistingNode::default(); 2], ..ExistingCluster::default() };
-        internal_topics(&[of_offsets(vec![1, 2, 3])], &mut cluster);
-        assert_eq!(
-            (cluster.notes.len(), &cluster.nodes[0].settings),
-            (0, &Vec::new()),
-            "Kafka's defaults hold"
-        );
-        internal_topics(&[of_offsets(vec![1])], &mut cluster);
-        assert_eq!(cluster.nodes[1].get("offsets.topic.replication.factor"), Some("1"));
-        assert!(
-            cluster.notes[0].starts_with("__consumer_offsets has 1 replica, although"),
-            "{:?}",
-            cluster.notes
-        );
     }
 
     #[test]

@@ -2,10 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_model::config::{BrokerConfig, ConfigError, ControllerConfig, KeyOwner, KeySupport, TopicConfig};
+use trial_model::config::{
+    BrokerConfig, ConfigError, ConsumerConfig, ControllerConfig, KeyOwner, KeySupport, MetadataVersion,
+    ProducerConfig, Release, TopicConfig, ZooKeeperConfig,
+};
 
-use super::{ExistingCluster, ExistingNode, Place, PropertiesError, WrittenSetting};
+use super::{
+    ExistingCluster, ExistingNode, KafkaVersion, Place, PropertiesError, WrittenSetting, listed, shown,
+};
 use crate::console;
+
+/// The keys that tell how a cluster is built. [`ExistingCluster`] has what they say.
+const READ: [&str; 6] = [
+    "broker.id",
+    "controller.quorum.bootstrap.servers",
+    "controller.quorum.voters",
+    "node.id",
+    "process.roles",
+    "zookeeper.connect",
+];
+/// For so many unknown keys the nearest right one is looked up.
+const SUGGESTED: usize = 60;
 
 /// Keys with their values. By key, `log.retention.ms` comes after `log.retention.hours`, and wins as in Kafka.
 pub type Settings = BTreeMap<String, String>;
@@ -24,6 +41,14 @@ pub struct ClusterSettings {
     pub each_controller: Vec<Settings>,
     /// The settings of each topic.
     pub topics: Vec<Settings>,
+    /// The settings of ZooKeeper's servers.
+    pub zookeeper: Settings,
+    /// The settings of producers, if a source is about them.
+    pub producer: Option<Settings>,
+    /// The settings of consumers, if a source is about them.
+    pub consumer: Option<Settings>,
+    /// Where Trial takes the nearest thing that it has, one sentence each.
+    pub notes: Vec<String>,
     /// Everything else.
     pub left_out: LeftOut,
 }
@@ -37,6 +62,8 @@ pub struct LeftOut {
     pub former: Vec<LeftOutSetting>,
     /// Settings that no version of Kafka had.
     pub unknown: Vec<LeftOutSetting>,
+    /// Sentences about what else is left out.
+    pub remarks: Vec<String>,
 }
 
 /// A setting that is left out.
@@ -53,17 +80,17 @@ pub struct LeftOutSetting {
 }
 
 impl LeftOut {
-    /// Up to three sentences for the user, with the lines of all settings.
+    /// Sentences for the user, with the lines of the settings.
     pub fn notes(&self) -> Vec<String> {
         let listed = |settings: &[LeftOutSetting]| {
-            let shown = settings.iter().map(|setting| {
+            let all = settings.iter().map(|setting| {
                 let place = (setting.place.line > 0).then(|| setting.place.to_string());
                 let nearest = setting.nearest.map(|nearest| format!("did you mean `{nearest}`?"));
                 let details: Vec<String> = place.into_iter().chain(nearest).collect();
-                let name = setting.name.escape_debug();
-                if details.is_empty() { name.to_string() } else { format!("{name} ({})", details.join(": ")) }
+                let name = shown(&setting.name);
+                if details.is_empty() { name } else { format!("{name} ({})", details.join(": ")) }
             });
-            shown.collect::<Vec<String>>().join(", ")
+            all.collect::<Vec<String>>().join(", ")
         };
         let kinds = [
             ("not simulated, and left out", &self.not_simulated),
@@ -71,7 +98,12 @@ impl LeftOut {
             ("unknown to Kafka, and left out", &self.unknown),
         ];
         let some = kinds.into_iter().filter(|(_, settings)| !settings.is_empty());
-        some.map(|(why, settings)| format!("{why}: {}", listed(settings))).collect()
+        let lists =
+            some.map(|(why, settings)| match settings.split_at_checked(200).filter(|it| !it.1.is_empty()) {
+                Some((first, others)) => format!("{why}: {}, and {} more", listed(first), others.len()),
+                None => format!("{why}: {}", listed(settings)),
+            });
+        self.remarks.iter().cloned().chain(lists).collect()
     }
 
     /// Removes keys from the list: the caller has a use for them.
@@ -86,7 +118,7 @@ struct Sorter {
     left_out: LeftOut,
     seen: BTreeSet<String>,
     wrong: Vec<(Place, String)>,
-    simulated: usize,
+    has_zookeeper: bool,
 }
 
 impl Sorter {
@@ -94,7 +126,10 @@ impl Sorter {
     fn sort(&mut self, owner: KeyOwner, settings: &[WrittenSetting]) -> Settings {
         let mut simulated = Settings::new();
         let has_disks = settings.iter().any(|it| it.key == "log.dirs" && it.value.contains(','));
-        for setting in settings {
+        let has_disks = has_disks && !self.has_zookeeper;
+        for setting in
+            settings.iter().filter(|it| owner != KeyOwner::Server || !READ.contains(&it.key.as_str()))
+        {
             let key = setting.key.as_str();
             // A variable of a container image keeps its name as key.
             let is_of_image = key.starts_with("KAFKA_");
@@ -106,7 +141,6 @@ impl Sorter {
             let is_tiered =
                 key == "remote.storage.enable" && setting.value.trim().eq_ignore_ascii_case("true");
             if support == KeySupport::Simulated && !is_tiered {
-                self.simulated += 1;
                 match checked(owner, key, &setting.value) {
                     Ok(value) => drop(simulated.insert(setting.key.clone(), value)),
                     // What a running cluster has is not wrong. Trial just cannot have it.
@@ -122,6 +156,23 @@ impl Sorter {
         simulated
     }
 
+    /// The settings of `zoo.cfg` that Trial simulates.
+    fn sort_zookeepers(&mut self, settings: &[WrittenSetting]) -> Settings {
+        let mut simulated = Settings::new();
+        for setting in settings {
+            match ZooKeeperConfig::default().set(&setting.key, &setting.value) {
+                Ok(()) => drop(simulated.insert(setting.key.clone(), setting.value.trim().to_owned())),
+                Err(ConfigError::BadValue { expected }) => {
+                    self.wrong.push((setting.place.clone(), wrong(setting, &expected)))
+                }
+                Err(ConfigError::UnknownKey) => {
+                    self.leave_out(KeySupport::NotSimulated, KeyOwner::Server, setting)
+                }
+            }
+        }
+        simulated
+    }
+
     fn leave_out(&mut self, support: KeySupport, owner: KeyOwner, setting: &WrittenSetting) {
         if !self.seen.insert(setting.key.clone()) {
             return;
@@ -131,13 +182,13 @@ impl Sorter {
             KeySupport::Former => &mut self.left_out.former,
             KeySupport::Unknown => &mut self.left_out.unknown,
         };
-        let is_unknown = support == KeySupport::Unknown;
+        let is_unknown = support == KeySupport::Unknown && kind.len() < SUGGESTED;
         let known = || owner.simulated_keys().chain(owner.kafka_keys());
         kind.push(LeftOutSetting {
             place: setting.place.clone(),
             name: setting.name.clone(),
             key: setting.key.clone(),
-            nearest: is_unknown.then(|| console::nearest(&setting.key, known())).flatten(),
+            nearest: is_unknown.then(|| console::nearest(&shown(&setting.key), known())).flatten(),
         });
     }
 }
@@ -154,17 +205,26 @@ fn checked(owner: KeyOwner, key: &str, value: &str) -> Result<String, String> {
             }
         })* };
     }
-    if owner == KeyOwner::Topic {
-        try_each!(TopicConfig);
-    } else {
-        try_each!(BrokerConfig, ControllerConfig);
+    match owner {
+        KeyOwner::Server => {
+            try_each!(BrokerConfig, ControllerConfig);
+        }
+        KeyOwner::Topic => {
+            try_each!(TopicConfig);
+        }
+        KeyOwner::Producer => {
+            try_each!(ProducerConfig);
+        }
+        KeyOwner::Consumer => {
+            try_each!(ConsumerConfig);
+        }
     }
     Ok(value.to_owned())
 }
 
 /// "log.retention.hours=soon: expected hours".
 fn wrong(setting: &WrittenSetting, expected: &str) -> String {
-    let (name, value) = (setting.name.escape_debug(), setting.value.escape_debug());
+    let (name, value) = (shown(&setting.name), shown(&setting.value));
     let quoted = ['"', '\''].iter().any(|quote| setting.value.starts_with(*quote));
     let quotes = if quoted { " (Kafka takes the quotes as a part of the value)" } else { "" };
     format!("{name}={value}: expected {expected}{quotes}")
@@ -186,25 +246,35 @@ impl ExistingCluster {
     /// Sorts all settings.
     ///
     /// As in Kafka, settings that nobody knows are no error. Fails if a value is wrong, with all such lines in the
-    /// message, or if there are settings and none is Kafka's.
+    /// message.
     pub fn settings(&self) -> Result<ClusterSettings, PropertiesError> {
-        let mut sorter = Sorter::default();
+        let mut sorter = Sorter { has_zookeeper: self.zookeeper.is_some(), ..Sorter::default() };
+        let mut notes = Vec::new();
         let mut brokers = Vec::new();
         let mut controllers = Vec::new();
         for node in &self.nodes {
-            let settings = sorter.sort(KeyOwner::Server, &node.settings);
+            let mut settings = sorter.sort(KeyOwner::Server, &node.settings);
+            if let Some(version) = node.version.filter(|_| self.zookeeper.is_none()) {
+                settings.insert("kafka.version".into(), version.nearest().name().into());
+            }
             let several = || std::iter::repeat_n(settings.clone(), node.count as usize);
             brokers.extend(several().filter(|_| node.is_broker));
             controllers.extend(several().filter(|_| node.is_controller));
         }
         let topics = self.topics.iter().map(|topic| sorter.sort(KeyOwner::Topic, &topic.settings)).collect();
+        let zookeeper =
+            self.zookeeper.as_ref().map(|it| sorter.sort_zookeepers(&it.settings)).unwrap_or_default();
+        let producer = self.producer.as_ref().map(|settings| sorter.sort(KeyOwner::Producer, settings));
+        let consumer = self.consumer.as_ref().map(|settings| sorter.sort(KeyOwner::Consumer, settings));
         sorter.wrong.sort();
         sorter.wrong.dedup();
         if let Some(((first, reason), others)) = sorter.wrong.split_first() {
-            let others = others.iter().map(|(place, reason)| format!("\n{place}: {reason}"));
-            return Err(first.error([reason.clone()].into_iter().chain(others).collect()));
+            let mut error = first.error(reason);
+            error
+                .reason
+                .extend(others.iter().take(SUGGESTED).map(|(place, reason)| format!("\n{place}: {reason}")));
+            return Err(error);
         }
-        self.has_settings_of_kafka(&sorter)?;
         let of_kind = |these: Vec<Settings>, others: &[Settings], has_key: fn(&str) -> bool| {
             // A file of brokers alone also holds for the controllers, and the other way round.
             let (mut common, mut own) =
@@ -214,9 +284,16 @@ impl ExistingCluster {
         };
         let is_brokers = |key: &str| BrokerConfig::KEYS.iter().any(|known| known.name == key);
         let is_controllers = |key: &str| ControllerConfig::KEYS.iter().any(|known| known.name == key);
-        let (of_controllers, each_controller) = of_kind(controllers.clone(), &brokers, is_controllers);
+        let (mut of_controllers, each_controller) = of_kind(controllers.clone(), &brokers, is_controllers);
         let (of_brokers, each_broker) = of_kind(brokers, &controllers, is_brokers);
+        of_controllers
+            .extend(self.first_metadata_version(&mut notes).map(|it| ("metadata.version".into(), it)));
+        notes.extend(self.differences());
         Ok(ClusterSettings {
+            zookeeper,
+            producer,
+            consumer,
+            notes,
             brokers: of_brokers,
             each_broker,
             controllers: of_controllers,
@@ -226,19 +303,43 @@ impl ExistingCluster {
         })
     }
 
-    /// Refuses a file that has lines, but no setting that Kafka ever had: it is probably another file.
-    fn has_settings_of_kafka(&self, sorter: &Sorter) -> Result<(), PropertiesError> {
-        let LeftOut { not_simulated, former, unknown } = &sorter.left_out;
-        let is_known = sorter.simulated > 0 || !not_simulated.is_empty() || !former.is_empty();
-        let is_file = |it: &&LeftOutSetting| it.place.line > 0 && self.topics.is_empty();
-        let Some(first) = unknown.first().filter(|_| !is_known).filter(is_file) else { return Ok(()) };
-        let nearest = first.nearest.map_or(String::new(), |nearest| format!(" (did you mean `{nearest}`?)"));
-        let reason = format!(
-            "{}{nearest}: no line of this file is a setting of Kafka, such as num.partitions=3 or \
-             KAFKA_NUM_PARTITIONS=3",
-            first.name.escape_debug()
-        );
-        Err(PropertiesError::new(first.place.line, reason))
+    /// The `metadata.version`, or the nearest one that Trial has.
+    fn first_metadata_version(&self, notes: &mut Vec<String>) -> Option<String> {
+        let written = self.metadata_version.as_deref().filter(|_| self.zookeeper.is_none())?;
+        let level =
+            MetadataVersion::named(written).filter(|level| *level >= Release::V3_9.metadata_version());
+        let nearest = KafkaVersion::parse(written).map(|version| version.nearest().metadata_version());
+        if level.is_none() {
+            let instead = nearest.map_or("It is left out".into(), |nearest| format!("Here it is {nearest}"));
+            notes.push(format!("Trial has no metadata.version {}. {instead}", shown(written)));
+        }
+        level.or(nearest).map(|level| level.to_string())
+    }
+
+    /// Sentences about the versions and disks that Trial cannot give this cluster.
+    fn differences(&self) -> Vec<String> {
+        let has_zookeeper = self.zookeeper.is_some();
+        let simulated =
+            |version: &KafkaVersion| if has_zookeeper { Release::V3_9 } else { version.nearest() };
+        let versions: BTreeSet<KafkaVersion> = self.nodes.iter().filter_map(|node| node.version).collect();
+        let missing = versions.iter().filter(|version| version.to_string() != simulated(version).name());
+        let on = if has_zookeeper { " on ZooKeeper" } else { "" };
+        let mut notes: Vec<String> = missing
+            .map(|it| format!("Trial has no Kafka {it}{on}. Here it is {}, the nearest", simulated(it)))
+            .collect();
+        let unknown = listed(self.nodes.iter().filter(|node| node.version.is_none()).map(|node| &node.name));
+        if !has_zookeeper && !versions.is_empty() && !unknown.is_empty() {
+            notes.push(format!("the version of Kafka is not known for {unknown}"));
+        }
+        if has_zookeeper && versions.is_empty() && !self.nodes.is_empty() {
+            notes.push("the version of Kafka is not known. On ZooKeeper, Trial has 3.9".into());
+        }
+        if has_zookeeper
+            && self.nodes.iter().any(|node| node.get("log.dirs").is_some_and(|dirs| dirs.contains(',')))
+        {
+            notes.push("several disks are simulated only with KRaft. Here each broker has one".into());
+        }
+        notes
     }
 }
 
@@ -267,7 +368,7 @@ mod tests {
     #[test]
     fn everything_that_is_left_out_is_listed_once_with_its_line() {
         let sorted = settings(
-            "num.partition=5\nssl.client.auth=required\nnum.partitions=4\nbackground.threads=8\nzookeeper.connect=z:2181\n\
+            "num.partition=5\nssl.client.auth=required\nnum.partitions=4\nbackground.threads=8\nreserved.broker.max.id=9\n\
              listener.name.internal.ssl.keystore.location=k.jks\ndelete.topic.enable=false",
         );
         let mut sorted = sorted.expect("every line is fine");
@@ -277,7 +378,7 @@ mod tests {
             [
                 "not simulated, and left out: ssl.client.auth (line 2), \
                  listener.name.internal.ssl.keystore.location (line 6)",
-                "not in Kafka 4.3 any more, and left out: zookeeper.connect (line 5)",
+                "not in Kafka 4.3 any more, and left out: reserved.broker.max.id (line 5)",
                 "unknown to Kafka, and left out: num.partition (line 1: did you mean \
                  `num.partitions`?)",
             ]
@@ -310,10 +411,7 @@ mod tests {
             (sorted.controllers, sorted.each_controller),
             (map(&[("min.insync.replicas", "2")]), vec![map(&[])])
         );
-        assert_eq!(
-            sorted.left_out.notes(),
-            ["not simulated, and left out: KAFKA_PROCESS_ROLES (line 4), KAFKA_HEAP_OPTS (line 5)"]
-        );
+        assert_eq!(sorted.left_out.notes(), ["not simulated, and left out: KAFKA_HEAP_OPTS (line 5)"]);
     }
 
     #[test]

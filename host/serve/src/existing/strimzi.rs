@@ -1,11 +1,24 @@
-//! Reads Strimzi's resources: `Kafka`, `KafkaNodePool` and `KafkaTopic`, also as `kubectl get -o yaml` prints them.
+//! Reads Strimzi's resources: `Kafka`, `KafkaNodePool`, `KafkaTopic` and `KafkaUser`, also as `kubectl get -o yaml` prints
+//! them.
 
 use std::{collections::BTreeMap, rc::Rc};
 
 use super::{
-    ExistingCluster, ExistingNode, ExistingTopic, Place, PropertiesError, WrittenSetting, yaml::Value,
+    ExistingCluster, ExistingNode, ExistingTopic, ExistingZooKeeper, KafkaVersion, PropertiesError,
+    WrittenSetting,
+    files::{MOST_NODES, MOST_PARTITIONS, MOST_QUOTAS, MOST_SETTINGS},
+    kind, listed, shown,
+    yaml::Value,
 };
 
+const KINDS: [&str; 4] = ["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"];
+/// The limits of a quota, by Strimzi's names and by Kafka's.
+const LIMITS: [(&str, &str); 4] = [
+    ("producerByteRate", "producer_byte_rate"),
+    ("consumerByteRate", "consumer_byte_rate"),
+    ("requestPercentage", "request_percentage"),
+    ("controllerMutationRate", "controller_mutation_rate"),
+];
 /// The label that names the cluster of a node pool or topic.
 const CLUSTER: &str = "strimzi.io/cluster";
 
@@ -28,121 +41,231 @@ impl<'a> Resource<'a> {
         self.whole.get("spec")?.at(path)
     }
 
-    /// A count in the resource's `spec`, from 1 to `most`.
-    fn count(&self, path: &[&str], most: u32) -> Result<Option<u32>, PropertiesError> {
-        let Some(value) = self.spec(path) else { return Ok(None) };
-        let Some(text) = value.text() else { return Ok(None) };
-        match text.trim().parse() {
-            // Strimzi itself writes -1 for the cluster's default.
-            Ok(-1_i64) => Ok(None),
-            Ok(number) if (1..=i64::from(most)).contains(&number) => Ok(u32::try_from(number).ok()),
-            _ => {
-                let (key, name) = (path.last().copied().unwrap_or_default(), self.name.escape_debug());
-                let reason = format!("`{key}` of {} {name} cannot be `{}`", self.kind, text.escape_debug());
-                Err(PropertiesError::new(value.line, format!("{reason}: expected 1 to {most}")))
-            }
-        }
+    /// Other operators have resources with the same kinds.
+    fn is_strimzis(&self) -> bool {
+        KINDS.contains(&self.kind)
+            && self.whole.text_at(&["apiVersion"]).is_none_or(|it| it.contains("strimzi.io"))
+    }
+
+    /// A count in the resource's `spec`.
+    fn count(&self, path: &[&str], least: u32, most: u32) -> Result<Option<u32>, PropertiesError> {
+        let what =
+            format!("`{}` of {} {}", path.last().copied().unwrap_or_default(), self.kind, shown(self.name));
+        self.spec(path).map_or(Ok(None), |value| value.count(&what, least, most))
     }
 
     fn settings(&self, path: &[&str]) -> Vec<WrittenSetting> {
-        let entries = self.spec(path).map(Value::entries).unwrap_or_default();
-        let setting = |entry: &super::yaml::Entry| {
-            Some(WrittenSetting {
-                place: Place::line(entry.line),
-                name: entry.key.clone(),
-                key: entry.key.clone(),
-                value: entry.value.text()?.to_owned(),
-            })
-        };
-        entries.iter().filter_map(setting).collect()
+        self.spec(path).map(Value::settings).unwrap_or_default()
     }
 }
 
-/// All resources of the documents, with those in lists.
+/// All resources of the documents, with those in lists and in OpenShift's templates.
 fn resources(documents: &[Rc<Value>]) -> Vec<Resource<'_>> {
-    let with_items = documents.iter().flat_map(|document| match document.get("items").map(Value::items) {
-        Some(items) if !items.is_empty() => items,
-        _ => std::slice::from_ref(document),
-    });
+    let with_items =
+        documents.iter().flat_map(|document| match document.get("items").or(document.get("objects")) {
+            Some(items) if !items.items().is_empty() => items.items(),
+            _ => std::slice::from_ref(document),
+        });
     let all = with_items.map(|whole| {
-        let kind = whole.get("kind").and_then(Value::text).unwrap_or_default();
-        let name = whole.at(&["metadata", "name"]).and_then(Value::text).unwrap_or_default();
+        let kind = whole.text_at(&["kind"]).unwrap_or("without a kind");
+        let name = whole.text_at(&["metadata", "name"]).unwrap_or_default();
         Resource { kind, name, whole }
     });
     all.collect()
 }
 
-/// Describes the cluster of the resources. Those of other kinds are counted in a note.
-pub(super) fn describe(documents: &[Rc<Value>]) -> Result<ExistingCluster, PropertiesError> {
-    let all = resources(documents);
-    let of_kind = |kind: &'static str| all.iter().filter(move |resource| resource.kind == kind);
-    let kafka = of_kind("Kafka").next();
-    if let (Some(first), Some(second)) = (kafka, of_kind("Kafka").nth(1)) {
-        let (first, name) = (first.name.escape_debug(), second.name.escape_debug());
-        let reason =
-            format!("`{name}` is a second cluster, besides `{first}`: expected a single one in the file");
-        return Err(PropertiesError::new(second.whole.line, reason));
+/// Adds the cluster of the resources. Those of other kinds, and of other clusters, are counted in a note.
+pub(super) fn describe(
+    documents: &[Rc<Value>],
+    cluster: &mut ExistingCluster,
+) -> Result<(), PropertiesError> {
+    let (own, others): (Vec<_>, Vec<_>) = resources(documents).into_iter().partition(Resource::is_strimzis);
+    if own.is_empty() {
+        return Err(without_strimzi(&others));
     }
-    let name = kafka.map(|kafka| kafka.name);
-    let settings = kafka.map(|kafka| kafka.settings(&["kafka", "config"])).unwrap_or_default();
-    let mut cluster = ExistingCluster { has_all_brokers: true, ..ExistingCluster::default() };
-    for pool in of_kind("KafkaNodePool").filter(|pool| pool.is_of(name)) {
-        let roles = pool.spec(&["roles"]).map(Value::items).unwrap_or_default();
+    let mut kafkas = own.iter().filter(|resource| resource.kind == "Kafka");
+    let kafka = kafkas.next();
+    let first = own.iter().find_map(|it| it.whole.text_at(&["metadata", "labels", CLUSTER]));
+    let name = kafka.map(|kafka| kafka.name).or(first);
+    let second = kafkas
+        .next()
+        .or_else(|| own.iter().find(|it| kafka.is_none() && it.kind == "KafkaNodePool" && !it.is_of(name)));
+    if let Some(second) = second {
+        let (first, name) = (shown(name.unwrap_or_default()), shown(second.name));
+        return Err(second
+            .whole
+            .place()
+            .error(format!("`{name}` is a second cluster, besides `{first}`: expected a single one")));
+    }
+    let (own, foreign): (Vec<&Resource<'_>>, Vec<_>) =
+        own.iter().partition(|it| it.kind == "Kafka" || it.is_of(name));
+    let of_kind = |kind: &'static str| own.iter().copied().filter(move |resource| resource.kind == kind);
+    add_nodes(kafka, &of_kind("KafkaNodePool").collect::<Vec<_>>(), cluster)?;
+    for topic in of_kind("KafkaTopic") {
+        cluster.topics.push(ExistingTopic {
+            place: topic.whole.place(),
+            name: topic.whole.text_at(&["spec", "topicName"]).unwrap_or(topic.name).to_owned(),
+            partitions: topic.count(&["partitions"], 1, MOST_PARTITIONS)?,
+            replication: topic.count(&["replicas"], 1, MOST_NODES)?,
+            settings: topic.settings(&["config"]),
+            ..ExistingTopic::default()
+        });
+    }
+    for user in of_kind("KafkaUser").take(MOST_QUOTAS + 1) {
+        add_quota(user.name, user.spec(&["quotas"]), cluster);
+        cluster.note("of a KafkaUser only the quotas are read: Trial has no authentication and no ACLs");
+    }
+    for (why, resources) in [("of other kinds", others.iter().collect()), ("of other clusters", foreign)] {
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        resources.iter().for_each(|resource| *counts.entry(resource.kind).or_default() += 1);
+        if !counts.is_empty() {
+            let kinds = listed(counts.iter().map(|(kind, count)| format!("{count} {kind}")));
+            cluster.note(format!("resources {why} are left out: {kinds}"));
+        }
+    }
+    Ok(())
+}
+
+fn without_strimzi(resources: &[Resource<'_>]) -> PropertiesError {
+    let place = resources.first().map(|it| it.whole.place()).unwrap_or_default();
+    let of_operator = resources
+        .iter()
+        .filter(|it| it.kind.starts_with("Kafka"))
+        .find_map(|it| it.whole.text_at(&["apiVersion"]));
+    let mut kinds: Vec<&str> = resources.iter().map(|it| it.kind).collect();
+    kinds.sort_unstable();
+    kinds.dedup();
+    let operator = of_operator.map_or(String::new(), |api| format!(" of {}", shown(api)));
+    let what = format!(
+        "resources of Kubernetes ({}{operator}), without a Kafka, KafkaNodePool or KafkaTopic of Strimzi",
+        listed(kinds)
+    );
+    kind::refusal(&place, &what)
+}
+
+fn add_quota(user: &str, limits: Option<&Value>, cluster: &mut ExistingCluster) {
+    for (name, key) in LIMITS {
+        if let Some(limit) = limits.and_then(|limits| limits.text_at(&[name])) {
+            cluster.set_quota(Some(user), None, key, limit);
+        }
+    }
+}
+
+/// Without node pools, the cluster's resource has the number of brokers.
+fn add_nodes(
+    kafka: Option<&Resource<'_>>,
+    pools: &[&Resource<'_>],
+    cluster: &mut ExistingCluster,
+) -> Result<(), PropertiesError> {
+    let spec = |key: &str| kafka.and_then(|kafka| kafka.spec(&["kafka", key])).filter(|it| !it.is_null());
+    let text = |key: &str, status: &str| {
+        spec(key).and_then(Value::text).or_else(|| kafka?.whole.text_at(&["status", status]))
+    };
+    let annotation =
+        |name: &str| kafka.and_then(|kafka| kafka.whole.text_at(&["metadata", "annotations", name]));
+    let version = text("version", "kafkaVersion").and_then(KafkaVersion::parse);
+    let common = spec("config").map(Value::settings).unwrap_or_default();
+    if let Some(extra) = common.get(MOST_SETTINGS) {
+        return Err(extra.place.error(format!("a node has at most {MOST_SETTINGS} settings")));
+    }
+    let node =
+        |name: &str, is_broker: bool, count, storage: Option<&Value>, cluster: &mut ExistingCluster| {
+            let mut settings = common.clone();
+            settings.extend(storage.map(|it| disks(it, name, is_broker, cluster)).unwrap_or_default());
+            ExistingNode { name: name.to_owned(), is_broker, is_controller: false, count, version, settings }
+        };
+    let pools = if annotation("strimzi.io/node-pools") == Some("disabled") { &[] } else { pools };
+    for pool in pools.iter().take(2 * MOST_NODES as usize + 1) {
+        let roles = pool.spec(&["roles"]).map(Value::one_or_more).unwrap_or_default();
         let has = |role: &str| roles.iter().any(|item| item.text() == Some(role));
         if let Some(item) =
             roles.iter().find(|item| !["broker", "controller"].contains(&item.text().unwrap_or_default()))
         {
-            let role = item.text().unwrap_or_default().escape_debug();
-            let reason = format!("`{role}` is no role of a node: expected broker or controller");
-            return Err(PropertiesError::new(item.line, reason));
+            let role = shown(item.text().unwrap_or_default());
+            return Err(item
+                .place()
+                .error(format!("`{role}` is no role of a node: expected broker or controller")));
         }
-        cluster.nodes.push(ExistingNode {
-            name: pool.name.to_owned(),
-            is_broker: has("broker"),
-            is_controller: has("controller"),
-            count: pool.count(&["replicas"], 1_000)?.unwrap_or(1),
-            settings: settings.clone(),
-        });
+        let count = pool.count(&["replicas"], 0, MOST_NODES)?.unwrap_or(1);
+        if count > 0 {
+            let node = node(pool.name, has("broker"), count, pool.spec(&["storage"]), cluster);
+            cluster.nodes.push(ExistingNode { is_controller: has("controller"), ..node });
+            cluster.has_all_brokers |= has("broker");
+        }
     }
-    for topic in of_kind("KafkaTopic").filter(|topic| topic.is_of(name)) {
-        let named = topic.spec(&["topicName"]).and_then(Value::text);
-        cluster.topics.push(ExistingTopic {
-            place: Place::line(topic.whole.line),
-            name: named.unwrap_or(topic.name).to_owned(),
-            partitions: topic.count(&["partitions"], 100_000)?,
-            replication: topic.count(&["replicas"], 1_000)?,
-            assignment: Vec::new(),
-            settings: topic.settings(&["config"]),
-        });
-    }
+    let Some(kafka) = kafka else {
+        if !pools.is_empty() {
+            cluster.note("the resource Kafka is missing, and with it the settings of the nodes");
+        }
+        return Ok(());
+    };
+    let is_kraft = annotation("strimzi.io/kraft") == Some("enabled");
     if !cluster.nodes.iter().any(|node| node.is_broker) {
-        // Without node pools, the cluster's resource has the number of brokers. A file of topics alone has none.
-        let count = kafka.map(|kafka| kafka.count(&["kafka", "replicas"], 1_000)).transpose()?.flatten();
-        cluster.has_all_brokers = count.is_some();
-        cluster.nodes.push(ExistingNode {
-            name: name.unwrap_or("kafka").to_owned(),
-            is_broker: true,
-            is_controller: false,
-            count: count.unwrap_or(1),
-            settings,
-        });
-    }
-    let mut others: BTreeMap<&str, usize> = BTreeMap::new();
-    for resource in &all {
-        if !["Kafka", "KafkaNodePool", "KafkaTopic"].contains(&resource.kind) {
-            *others.entry(resource.kind).or_default() += 1;
+        let has_pools = annotation("strimzi.io/node-pools") == Some("enabled");
+        let count = kafka.count(&["kafka", "replicas"], 1, MOST_NODES)?.filter(|_| !has_pools);
+        cluster.has_all_brokers |= count.is_some();
+        if count.is_none() {
+            cluster.note(
+                "the KafkaNodePool of the brokers is missing, and with it their number and their disks",
+            );
         }
+        let node =
+            node(kafka.name, true, count.unwrap_or(1), spec("storage").filter(|_| !has_pools), cluster);
+        cluster.nodes.push(node);
     }
-    if others.values().sum::<usize>() == all.len() {
-        let line = all.first().map_or(1, |resource| resource.whole.line);
-        let reason = "expected a compose file (`services`), or Strimzi's `kind: Kafka`, `KafkaNodePool` or `KafkaTopic`";
-        return Err(PropertiesError::new(line, reason));
+    if kafka.spec(&["zookeeper"]).is_some() && !is_kraft {
+        let servers = kafka.count(&["zookeeper", "replicas"], 1, MOST_NODES)?;
+        cluster.zookeeper =
+            Some(ExistingZooKeeper { servers, settings: kafka.settings(&["zookeeper", "config"]) });
     }
-    if !others.is_empty() {
-        let kinds: Vec<String> = others.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-        cluster.notes.push(format!("resources of other kinds are left out: {}", kinds.join(", ")));
+    cluster.metadata_version = text("metadataVersion", "kafkaMetadataVersion").map(str::to_owned);
+    cluster.has_unnamed_racks = spec("rack").is_some();
+    match spec("quotas") {
+        Some(quotas) if quotas.text_at(&["type"]) == Some("kafka") => {
+            add_quota("<default>", Some(quotas), cluster)
+        }
+        Some(quotas) => {
+            cluster.note(format!("{}: the quotas of Strimzi's own plugin are not simulated", quotas.place()))
+        }
+        None => {}
     }
-    Ok(cluster)
+    let parts = [
+        ("authorization", spec("authorization")),
+        ("tieredStorage", spec("tieredStorage")),
+        ("cruiseControl", kafka.spec(&["cruiseControl"])),
+    ];
+    for (name, part) in parts {
+        part.into_iter()
+            .for_each(|part| cluster.note(format!("{}: `{name}` is not simulated", part.place())));
+    }
+    Ok(())
+}
+
+/// The settings for the volumes of a `storage`.
+fn disks(
+    storage: &Value,
+    nodes: &str,
+    is_broker: bool,
+    cluster: &mut ExistingCluster,
+) -> Vec<WrittenSetting> {
+    let volumes = storage.get("volumes").map_or_else(|| vec![storage], Value::one_or_more);
+    if volumes.iter().any(|volume| volume.text_at(&["type"]) == Some("ephemeral")) {
+        cluster.note(format!(
+            "`{}` has ephemeral storage: a new pod has an empty disk, as with the fault `lose_disk`",
+            shown(nodes)
+        ));
+    }
+    if volumes.len() < 2 || !is_broker {
+        return Vec::new();
+    }
+    let dir = |volume: &&Value| format!("/var/lib/kafka/data-{}", volume.text_at(&["id"]).unwrap_or("0"));
+    let place = storage.place();
+    let all = WrittenSetting::new(&place, "log.dirs", &volumes.iter().map(dir).collect::<Vec<_>>().join(","));
+    let of_metadata = volumes.iter().find(|volume| volume.get("kraftMetadata").is_some());
+    [all]
+        .into_iter()
+        .chain(of_metadata.map(|it| WrittenSetting::new(&place, "metadata.log.dir", &dir(it))))
+        .collect()
 }
 
 #[cfg(test)]
@@ -171,8 +294,8 @@ items:
   spec: { topicName: Orders_7, partitions: 12, replicas: 3, config: { retention.ms: 1000 } }
 - kind: KafkaTopic
   metadata: { name: elsewhere, labels: { strimzi.io/cluster: other } }
-- kind: KafkaUser
-  metadata: { name: alice }
+- kind: KafkaBridge
+  metadata: { name: http }
 ";
 
     #[test]
@@ -192,7 +315,13 @@ items:
             ("Orders_7", Some(12), Some(3))
         );
         assert_eq!((topic.settings[0].key.as_str(), topic.settings[0].place.line), ("retention.ms", 15));
-        assert_eq!(cluster.notes, ["resources of other kinds are left out: 1 KafkaUser"]);
+        assert_eq!(
+            cluster.notes,
+            [
+                "resources of other kinds are left out: 1 KafkaBridge",
+                "resources of other clusters are left out: 1 KafkaTopic"
+            ]
+        );
     }
 
     #[test]
@@ -210,7 +339,7 @@ items:
         let two = "kind: Kafka\nmetadata: {name: a}\n---\nkind: Kafka\nmetadata: {name: b}\n";
         for (text, line, reason) in [
             (two, 4, "`b` is a second cluster, besides `a`"),
-            ("kind: KafkaNodePool\nspec:\n  replicas: many", 3, "cannot be `many`: expected 1 to 1000"),
+            ("kind: KafkaNodePool\nspec:\n  replicas: many", 3, "cannot be `many`: expected 0 to 1000"),
             ("kind: KafkaNodePool\nspec:\n  roles: [Broker]", 3, "expected broker or controller"),
             ("# c\nkind: Deployment\n", 2, "expected a compose file"),
         ] {

@@ -1,26 +1,55 @@
 //! YAML as a tree whose values know their lines.
 //!
 //! Texts stay as they are written: Kafka decides itself what `08` or `yes` means. Anchors and merge keys (`<<`) are
-//! resolved. An anchor's value is shared, not copied, so a small file cannot become a huge tree.
+//! resolved. What aliases stand for counts towards the limits, so a small file cannot become a huge tree.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     rc::Rc,
 };
 
-use saphyr_parser::{Event, Parser, ScalarStyle, ScanError};
+use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Tag};
 
-use super::PropertiesError;
-
-/// How deep lists and maps may lie in each other.
-const DEPTH: usize = 100;
+use super::{
+    Place, PropertiesError, WrittenSetting,
+    files::{DEEPEST, MOST_ALIASED},
+    shown,
+};
 
 /// A value.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Value {
     /// Its line, from 1.
     pub(super) line: usize,
+    /// What it does to the value of an earlier compose file.
+    pub(super) merging: Merging,
+    file: Option<Rc<str>>,
     content: Content,
+    /// The number of values in it, with itself. A long text counts as several.
+    size: usize,
+    /// How deep lists and maps lie in it.
+    depth: usize,
+}
+
+/// The tags of Compose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Merging {
+    /// No tag.
+    Merge,
+    /// `!override`: only this value counts.
+    Override,
+    /// `!reset`: neither value counts.
+    Reset,
+}
+
+impl Merging {
+    fn of(tag: Option<&Tag>) -> Merging {
+        match tag.map(|tag| tag.suffix.as_str()) {
+            Some("override") => Merging::Override,
+            Some("reset") => Merging::Reset,
+            _ => Merging::Merge,
+        }
+    }
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -40,7 +69,74 @@ pub(super) struct Entry {
     pub(super) value: Rc<Value>,
 }
 
+impl Entry {
+    /// Where its key is written.
+    pub(super) fn place(&self) -> Place {
+        Place::new(self.value.file.as_deref(), self.line)
+    }
+}
+
 impl Value {
+    /// Where it is written.
+    pub(super) fn place(&self) -> Place {
+        Place::new(self.file.as_deref(), self.line)
+    }
+
+    /// Whether nothing is written, or `null`.
+    pub(super) fn is_null(&self) -> bool {
+        self.content == Content::Null
+    }
+
+    /// The text behind several keys, unless it is empty.
+    pub(super) fn text_at(&self, path: &[&str]) -> Option<&str> {
+        self.at(path)?.text().map(str::trim).filter(|text| !text.is_empty())
+    }
+
+    /// The values of a list, or this one value.
+    pub(super) fn one_or_more(&self) -> Vec<&Value> {
+        match &self.content {
+            Content::Null => Vec::new(),
+            Content::List(items) => items.iter().map(|item| &**item).collect(),
+            _ => vec![self],
+        }
+    }
+
+    /// The entries of a map as settings. The values of a list get commas between them, and the keys of an inner map
+    /// follow a dot.
+    pub(super) fn settings(&self) -> Vec<WrittenSetting> {
+        let mut all = Vec::new();
+        for entry in self.entries() {
+            match &entry.value.content {
+                Content::Null => {}
+                Content::Map(_) => all.extend(entry.value.settings().iter().map(|inner| {
+                    WrittenSetting::new(
+                        &inner.place,
+                        &format!("{}.{}", shown(&entry.key), inner.key),
+                        &inner.value,
+                    )
+                })),
+                _ => {
+                    let texts: Vec<&str> =
+                        entry.value.one_or_more().into_iter().filter_map(Value::text).collect();
+                    all.push(WrittenSetting::new(&entry.place(), &entry.key, &texts.join(",")));
+                }
+            }
+        }
+        all
+    }
+
+    /// A number from `least` to `most`. `None` for no value and for -1, which stands for a default.
+    pub(super) fn count(&self, what: &str, least: u32, most: u32) -> Result<Option<u32>, PropertiesError> {
+        let text = self.text().unwrap_or("a list or a map").trim();
+        match text.parse() {
+            Ok(number) if (least..=most).contains(&number) => Ok(Some(number)),
+            _ if self.is_null() || ["", "-1"].contains(&text) => Ok(None),
+            _ => Err(self
+                .place()
+                .error(format!("{what} cannot be `{}`: expected {least} to {most}", shown(text)))),
+        }
+    }
+
     /// A value in a map, by its key.
     pub(super) fn get(&self, key: &str) -> Option<&Value> {
         self.entries().iter().find(|entry| entry.key == key).map(|entry| &*entry.value)
@@ -80,6 +176,7 @@ impl Value {
 struct Open {
     line: usize,
     anchor: usize,
+    merging: Merging,
     content: OpenContent,
 }
 
@@ -112,7 +209,7 @@ impl OpenMap {
         if is_merge {
             self.merged.push(value);
         } else if !self.keys.insert(key.clone()) {
-            return Err(PropertiesError::new(line, format!("`{}` is there twice", key.escape_debug())));
+            return Err(PropertiesError::new(line, format!("`{}` is there twice", shown(&key))));
         } else {
             self.entries.push(Entry { line, key, value });
         }
@@ -141,9 +238,47 @@ struct Builder {
     open: Vec<Open>,
     anchors: BTreeMap<usize, Rc<Value>>,
     documents: Vec<Rc<Value>>,
+    file: Option<Rc<str>>,
+    /// How many values the aliases stand for.
+    aliased: usize,
+}
+
+fn too_deep(line: usize) -> PropertiesError {
+    PropertiesError::new(line, format!("more than {DEEPEST} values lie in each other"))
 }
 
 impl Builder {
+    fn value(&self, line: usize, merging: Merging, content: Content) -> Rc<Value> {
+        let of_text = |text: &str| text.len() / 100;
+        let (size, depth) = match &content {
+            Content::Null => (0, 0),
+            Content::Text(text) => (of_text(text), 0),
+            Content::List(items) => {
+                items.iter().fold((0, 1), |all, it| (all.0 + it.size, all.1.max(it.depth + 1)))
+            }
+            Content::Map(entries) => entries.iter().fold((0, 1), |all, it| {
+                (all.0 + of_text(&it.key) + it.value.size, all.1.max(it.value.depth + 1))
+            }),
+        };
+        Rc::new(Value { line, merging, file: self.file.clone(), content, size: size + 1, depth })
+    }
+
+    fn alias(&mut self, line: usize, anchor: usize) -> Result<(), PropertiesError> {
+        let unknown = || PropertiesError::new(line, "this alias stands inside its own anchor");
+        let value = self.anchors.get(&anchor).cloned().ok_or_else(unknown)?;
+        self.aliased += value.size;
+        if self.aliased > MOST_ALIASED {
+            return Err(PropertiesError::new(
+                line,
+                format!("aliases stand for more than {MOST_ALIASED} values"),
+            ));
+        }
+        if self.open.len() + value.depth > DEEPEST {
+            return Err(too_deep(line));
+        }
+        self.add(value, 0, false)
+    }
+
     fn add(&mut self, value: Rc<Value>, anchor: usize, is_plain: bool) -> Result<(), PropertiesError> {
         if anchor > 0 {
             self.anchors.insert(anchor, Rc::clone(&value));
@@ -156,21 +291,21 @@ impl Builder {
         Ok(())
     }
 
-    fn begin(&mut self, line: usize, anchor: usize, content: OpenContent) -> Result<(), PropertiesError> {
-        if self.open.len() == DEPTH {
-            return Err(PropertiesError::new(line, format!("more than {DEPTH} values lie in each other")));
+    fn begin(&mut self, open: Open) -> Result<(), PropertiesError> {
+        if self.open.len() == DEEPEST {
+            return Err(too_deep(open.line));
         }
-        self.open.push(Open { line, anchor, content });
+        self.open.push(open);
         Ok(())
     }
 
     fn end(&mut self) -> Result<(), PropertiesError> {
-        let Some(Open { line, anchor, content }) = self.open.pop() else { return Ok(()) };
+        let Some(Open { line, anchor, merging, content }) = self.open.pop() else { return Ok(()) };
         let content = match content {
             OpenContent::List(items) => Content::List(items),
             OpenContent::Map(map) => Content::Map(map.finish()),
         };
-        self.add(Rc::new(Value { line, content }), anchor, false)
+        self.add(self.value(line, merging, content), anchor, false)
     }
 }
 
@@ -182,44 +317,57 @@ fn not_yaml(error: &ScanError, text: &str) -> PropertiesError {
     let hint = match (tab, space) {
         (Some(tab), _) => format!(" (line {tab} is indented with a tab)"),
         (None, Some(space)) => format!(" (line {space} has a no-break space, U+00A0)"),
+        (None, None) if text.contains("{{") => {
+            ". If this file is a template, render it first (helm template)".into()
+        }
         (None, None) => String::new(),
     };
     PropertiesError::new(error.marker().line().max(1), format!("this is not YAML: {}{hint}", error.info()))
 }
 
-/// Reads all documents of a file.
-pub(super) fn documents(text: &str) -> Result<Vec<Rc<Value>>, PropertiesError> {
-    let mut builder = Builder::default();
+/// Reads all documents of a file, but the empty ones. `file` is its name in places.
+pub(super) fn documents(text: &str, file: Option<&str>) -> Result<Vec<Rc<Value>>, PropertiesError> {
+    let mut builder = Builder { file: file.map(Rc::from), ..Builder::default() };
+    build(text, &mut builder).map_err(|error| Place::new(file, error.line).error(error.reason))?;
+    builder.documents.retain(|document| !document.is_null());
+    Ok(builder.documents)
+}
+
+fn build(text: &str, builder: &mut Builder) -> Result<(), PropertiesError> {
     let mut parser = Parser::new_from_str(text);
     while let Some(event) = parser.next_event() {
         let (event, span) = event.map_err(|error| not_yaml(&error, text))?;
         let line = span.start.line().max(1);
+        let open =
+            |anchor, tag: Option<&Tag>, content| Open { line, anchor, merging: Merging::of(tag), content };
         match event {
-            Event::Scalar(text, style, anchor, _) => {
+            Event::Scalar(text, style, anchor, tag) => {
                 let is_plain = style == ScalarStyle::Plain;
                 let is_null = is_plain && ["", "~", "null", "Null", "NULL"].contains(&&*text);
                 let content = if is_null { Content::Null } else { Content::Text(text.into_owned()) };
-                builder.add(Rc::new(Value { line, content }), anchor, is_plain)?;
+                builder.add(builder.value(line, Merging::of(tag.as_deref()), content), anchor, is_plain)?;
             }
-            Event::Alias(anchor) => {
-                let unknown = || PropertiesError::new(line, "this alias stands inside its own anchor");
-                let value = builder.anchors.get(&anchor).cloned().ok_or_else(unknown)?;
-                builder.add(value, 0, false)?;
+            Event::Alias(anchor) => builder.alias(line, anchor)?,
+            Event::SequenceStart(anchor, tag) => {
+                builder.begin(open(anchor, tag.as_deref(), OpenContent::List(Vec::new())))?;
             }
-            Event::SequenceStart(anchor, _) => builder.begin(line, anchor, OpenContent::List(Vec::new()))?,
-            Event::MappingStart(anchor, _) => {
-                builder.begin(line, anchor, OpenContent::Map(OpenMap::default()))?;
+            Event::MappingStart(anchor, tag) => {
+                builder.begin(open(anchor, tag.as_deref(), OpenContent::Map(OpenMap::default())))?;
             }
             Event::SequenceEnd | Event::MappingEnd => builder.end()?,
             _ => {}
         }
     }
-    Ok(builder.documents)
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn documents(text: &str) -> Result<Vec<Rc<Value>>, PropertiesError> {
+        super::documents(text, None)
+    }
 
     #[test]
     fn anchors_and_merge_keys_are_resolved() {
@@ -263,16 +411,21 @@ mod tests {
         }
     }
 
-    /// Nine anchors, each with nine times the one before: copied, the last would have some 400 million values.
     #[test]
-    fn a_small_file_stays_small() {
-        let mut text = "a0: &a0 { k: v }\n".to_owned();
-        for nth in 1..10 {
-            let before = vec![format!("*a{}", nth - 1); 9].join(", ");
-            text.push_str(&format!("a{nth}: &a{nth} [{before}]\n"));
+    fn aliases_count_towards_the_limits() {
+        let chain = |count: usize, link: fn(usize) -> String| {
+            let links = (1..count).map(|nth| format!("a{nth}: &a{nth} {}\n", link(nth - 1)));
+            documents(&format!("a0: &a0 {{ k: v }}\n{}", links.collect::<String>()))
+        };
+        let cases: [(fn(usize) -> String, &str); 3] = [
+            (|nth| format!("[{}]", vec![format!("*a{nth}"); 9].join(", ")), "aliases stand for more than"),
+            (|nth| format!("[*a{nth}]"), "lie in each other"),
+            (|nth| format!("{{ <<: *a{nth}, k{nth}: v }}"), "aliases stand for more than"),
+        ];
+        for (link, reason) in cases {
+            assert!(chain(4, link).is_ok());
+            let error = chain(1_000, link).expect_err("this is too much");
+            assert!(error.reason.contains(reason), "{error}");
         }
-        text.push_str("merged:\n  <<: *a9\n");
-        let all = documents(&text).expect("the text is YAML");
-        assert_eq!(all[0].entries().len(), 11);
     }
 }

@@ -9,7 +9,7 @@ use std::{
 
 use trial_model::{protocol::topics::NewTopic, units::NodeId};
 use trial_serve::{
-    Cluster, Layout, Watch,
+    Cluster, Ensemble, Layout, Watch,
     existing::{Addresses, ExistingCluster, ask},
 };
 
@@ -56,7 +56,27 @@ fn a_running_cluster_is_described_and_stays_as_it_is() -> Tested {
     assert_eq!(settings.brokers.get("min.insync.replicas").map(String::as_str), Some("2"));
     assert_eq!(settings.topics[0].get("retention.ms").map(String::as_str), Some("1000"));
     assert_eq!((settings.topics[0].len(), first.notes.len()), (1, 0), "{first:?}");
-    assert_eq!(ask(&addresses(&cluster.bootstrap()))?, first, "asking changes nothing");
+    assert_eq!((first.voters, &first.zookeeper), (Some(1), &None));
+    assert_eq!(settings.brokers.get("kafka.version").map(String::as_str), Some("4.3"));
+    let behind_others = format!("SASL_SSL://127.0.0.1:1,{},{}", answering(&[])?, cluster.bootstrap());
+    assert_eq!(ask(&addresses(&behind_others))?, first, "asking changes nothing");
+    assert!(runtime.block_on(cluster.shut_down()));
+    Ok(())
+}
+
+#[test]
+fn a_running_cluster_on_zookeeper_is_not_taken_for_kraft() -> Tested {
+    let data = tempfile::tempdir()?;
+    let layout = Layout { zookeeper: Some(Ensemble::of(1)), ..Layout::of(1, 0) };
+    let runtime = tokio::runtime::Runtime::new()?;
+    let cluster = runtime.block_on(async {
+        let cluster = Cluster::start(layout, data.path(), Watch::default())?;
+        cluster.ready().await?;
+        Ok::<_, trial_serve::StartError>(cluster)
+    })?;
+    let described = ask(&addresses(&cluster.bootstrap()))?;
+    assert!(described.zookeeper.is_some(), "{described:?}");
+    assert_eq!(described.settings()?.brokers.get("kafka.version"), None);
     assert!(runtime.block_on(cluster.shut_down()));
     Ok(())
 }

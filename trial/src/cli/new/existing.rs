@@ -1,24 +1,17 @@
 //! Writes a scenario for a cluster that the user already runs: from its files, or from its brokers.
 
-use std::{collections::BTreeSet, fmt::Write, iter};
+use std::{collections::BTreeSet, fmt::Write};
 
 use serde_json::{Value, json};
 use trial_model::printable::printable;
 use trial_serve::existing::{ClusterSettings, ExistingCluster, ExistingNode, Settings};
 
-use super::plan::{Plan, PlannedTopic, number};
-use crate::{report::words::counted, scenario::values::Setting};
+use super::{
+    clients::{self, setting},
+    plan::{FIRST_VOTERS, Plan, PlannedTopic, RACK, number},
+};
+use crate::report::words::counted;
 
-/// The settings that the scenario expresses by its nodes, or in comments.
-pub const USED: [&str; 6] = [
-    "broker.id",
-    "broker.rack",
-    "controller.quorum.bootstrap.servers",
-    "controller.quorum.voters",
-    "node.id",
-    "process.roles",
-];
-const RACK: &str = "broker.rack";
 /// The greatest width of a line that is filled with several values.
 const WIDTH: usize = 118;
 /// How many topics get a producer.
@@ -46,29 +39,56 @@ pub fn scenario(
     // The scenario has `racks` for them.
     settings.each_broker.iter_mut().for_each(|own| drop(own.remove(RACK)));
     settings.brokers.remove(RACK);
+    let mut notes = [&cluster.notes[..], &settings.notes].concat();
+    if cluster.voters_can_change {
+        let voters = Plan::new(cluster, &settings, &mut Vec::new()).controllers;
+        settings.controllers.insert(FIRST_VOTERS.into(), voters.to_string());
+    }
     let settings = &settings;
-    let mut notes = cluster.notes.clone();
     let plan = Plan::new(cluster, settings, &mut notes);
+    if let Some(fields) = &settings.producer
+        && fields.contains_key("transactional.id")
+    {
+        notes.push("the producers send transactions of 10 records, each under an id of its own".into());
+    }
     let partitions: usize = plan.topics.iter().map(|topic| topic.partitions as usize).sum();
     let topics = match plan.has_topics {
         true => format!("{} with {}", counted(plan.topics.len(), "topic"), counted(partitions, "partition")),
         false => "no topics".into(),
     };
     let each = settings.each_broker.iter().chain(&settings.each_controller);
-    let all = each.chain([&settings.brokers, &settings.controllers]);
-    let keys: BTreeSet<&String> = all.flat_map(Settings::keys).collect();
-    let summary = format!(
-        "{}, {}, {topics}, {}",
-        counted(plan.brokers as usize, "broker"),
-        counted(plan.controllers as usize, "controller"),
-        counted(keys.len(), "setting")
+    let all = each.chain([&settings.brokers, &settings.controllers, &settings.zookeeper]);
+    let all = all.chain(&settings.producer).chain(&settings.consumer);
+    let is_setting =
+        |key: &&String| !["kafka.version", "metadata.version", FIRST_VOTERS].contains(&key.as_str());
+    let keys: BTreeSet<&String> = all.flat_map(Settings::keys).filter(is_setting).collect();
+    let voters = match cluster.zookeeper {
+        Some(_) => format!("{} of ZooKeeper", counted(plan.controllers as usize, "server")),
+        None => counted(plan.controllers as usize, "controller"),
+    };
+    let mut parts =
+        vec![counted(plan.brokers as usize, "broker"), voters, topics, counted(keys.len(), "setting")];
+    let of_brokers = |key: &'static str| {
+        settings.each_broker.iter().chain([&settings.brokers]).filter_map(move |it| it.get(key))
+    };
+    let versions: BTreeSet<&str> = of_brokers("kafka.version").map(String::as_str).collect();
+    parts.extend((!versions.is_empty()).then(|| format!("Kafka {}", Vec::from_iter(versions).join(" and "))));
+    let racks: BTreeSet<&String> = plan.racks.iter().filter(|rack| !rack.is_empty()).collect();
+    parts.extend((!racks.is_empty()).then(|| counted(racks.len(), "rack")));
+    parts.extend(
+        of_brokers("log.dirs")
+            .map(|dirs| dirs.split(',').count())
+            .max()
+            .map(|most| format!("{most} disks a broker")),
     );
-    DescribedScenario { text: plan.text(source, name, schema), summary, notes }
+    parts.extend(cluster.voters_can_change.then(|| "voters that can change".to_owned()));
+    parts.extend((!cluster.quotas.is_empty()).then(|| counted(cluster.quotas.len(), "quota")));
+    DescribedScenario { text: plan.text(source, name, schema, &notes), summary: parts.join(", "), notes }
 }
 
 impl<'a> Plan<'a> {
     /// The whole file.
-    fn text(&self, source: &str, name: &str, schema: Option<&str>) -> String {
+    fn text(&self, source: &str, name: &str, schema: Option<&str>, notes: &[String]) -> String {
         let source = printable(source);
         let first = &self.topics[self.first_written()].name;
         let about = format!(
@@ -82,6 +102,10 @@ impl<'a> Plan<'a> {
         line(&mut out, 1, "\"version\": 1,");
         line(&mut out, 1, &format!("\"name\": {},", json!(name)));
         line(&mut out, 1, &format!("\"about\": {},\n", json!(about)));
+        if !notes.is_empty() {
+            line(&mut out, 1, "// Where this may differ from your cluster:");
+            notes.iter().for_each(|note| comment(&mut out, note));
+        }
         self.topology(&mut out);
         self.workload(&mut out);
         let crash = json!(format!("leader:{first}-0")).to_string();
@@ -92,9 +116,11 @@ impl<'a> Plan<'a> {
     fn topology(&self, out: &mut String) {
         line(out, 1, "\"topology\": {");
         self.nodes(out);
-        for (key, common) in
-            [("broker_config", &self.settings.brokers), ("controller_config", &self.settings.controllers)]
-        {
+        for (key, common) in [
+            ("broker_config", &self.settings.brokers),
+            ("controller_config", &self.settings.controllers),
+            ("zookeeper_config", &self.settings.zookeeper),
+        ] {
             if !common.is_empty() {
                 object(out, 2, key, common);
             }
@@ -111,6 +137,21 @@ impl<'a> Plan<'a> {
             each.iter().for_each(|(name, own)| object(out, 3, name, own));
             line(out, 2, "},");
         }
+        if !self.cluster.quotas.is_empty() {
+            line(
+                out,
+                2,
+                "// They apply to a client with this `user`, or with this `client.id` in its `config`.",
+            );
+            line(out, 2, "\"quotas\": [");
+            for quota in &self.cluster.quotas {
+                let names = [("user", &quota.user), ("client_id", &quota.client_id)];
+                let names = names.into_iter().filter_map(|(key, name)| Some((key, json!(name.as_ref()?))));
+                let limits = quota.limits.iter().map(|(key, limit)| (key.as_str(), setting(limit)));
+                line(out, 3, &format!("{{ {} }},", fields(names.chain(limits))));
+            }
+            line(out, 2, "],");
+        }
         if !self.has_topics {
             line(out, 2, "// No topics are known. Put yours here.");
         }
@@ -123,8 +164,13 @@ impl<'a> Plan<'a> {
     /// The numbers of nodes, and which of the user's nodes each stands for.
     fn nodes(&self, out: &mut String) {
         let nodes = &self.cluster.nodes;
-        if !nodes.iter().any(|node| node.is_controller || node.voters().is_some()) {
-            line(out, 2, "// It is not known how many controllers there are. Put your number here.");
+        let has_zookeeper = self.cluster.zookeeper.is_some();
+        let voters = if has_zookeeper { "zookeepers" } else { "controllers" };
+        if has_zookeeper {
+            line(out, 2, "\"coordination\": \"zookeeper\",");
+        }
+        if !self.knows_controllers {
+            line(out, 2, &format!("// It is not known how many {voters} there are. Put your number here."));
         } else if nodes.iter().any(|node| node.is_broker && node.is_controller) {
             line(
                 out,
@@ -132,7 +178,7 @@ impl<'a> Plan<'a> {
                 "// Here controllers are nodes of their own, also if yours are brokers at the same time.",
             );
         }
-        line(out, 2, &format!("\"controllers\": {},", self.controllers));
+        line(out, 2, &format!("\"{voters}\": {},", self.controllers));
         if self.cluster.has_all_brokers {
             filled(
                 out,
@@ -154,9 +200,8 @@ impl<'a> Plan<'a> {
             line(out, 2, "// It is not known how many brokers there are. Put your number here.");
         }
         line(out, 2, &format!("\"brokers\": {},", self.brokers));
-        let racks = self.racks();
-        if racks.iter().any(|rack| !rack.is_empty()) {
-            line(out, 2, &format!("\"racks\": {},", json!(racks)));
+        if !self.racks.is_empty() {
+            filled(out, 2, "\"racks\": [", "", self.racks.iter().map(|rack| json!(rack).to_string()), "],");
         }
     }
 
@@ -178,21 +223,13 @@ impl<'a> Plan<'a> {
 
     /// A fault in a comment: a whole rack loses its power. Only if the racks are known.
     fn rack_fails(&self) -> String {
-        let Some(rack) = self.racks().into_iter().find(|rack| !rack.is_empty()) else { return String::new() };
+        let Some(rack) = self.racks.iter().find(|rack| !rack.is_empty()) else { return String::new() };
         let node = json!(format!("rack:{rack}"));
         format!(
             "    // All of rack {} loses its power:\n    \
              // {{ \"id\": \"dark\", \"when\": {{ \"at\": \"10s\" }}, \"do\": {{ \"crash\": {{ \"node\": {node}, \"lose_unsynced\": true }} }}, \"for\": \"15s\" }},\n",
             printable(rack)
         )
-    }
-
-    /// The rack of each broker; empty for none. No racks at all if the brokers are not known.
-    fn racks(&self) -> Vec<&'a str> {
-        let brokers = self.named_brokers().map(|(_, node)| node);
-        let racks = brokers.flat_map(|node| iter::repeat_n(node.get(RACK), node.count as usize));
-        let racks: Vec<&str> = racks.map(Option::unwrap_or_default).collect();
-        if racks.len() == self.brokers as usize { racks } else { Vec::new() }
     }
 
     /// The position of the first topic that gets a producer.
@@ -219,17 +256,22 @@ impl<'a> Plan<'a> {
                 &format!("// {some} of the {all} topics are written and read. Add those that you ask about."),
             );
         }
+        let more = |all: Vec<(&str, Value)>| {
+            if all.is_empty() { String::new() } else { format!(", {}", fields(all)) }
+        };
+        let of_producers =
+            more(self.settings.producer.as_ref().map(clients::new_producer).unwrap_or_default());
         for (topic, nth) in topics.iter().zip(1..) {
             let keys =
                 if self.is_compacted(topic) { r#", "keys": { "uniform": { "count": 100 } }"# } else { "" };
             let producer =
                 format!(r#""name": "p{nth}", "topic": {}, "rate": "20/s"{keys}"#, json!(topic.name));
-            line(out, 2, &format!("{{ \"producer\": {{ {producer} }} }},"));
+            line(out, 2, &format!("{{ \"producer\": {{ {producer}{of_producers} }} }},"));
         }
         let needed = number(&self.settings.brokers, "offsets.topic.replication.factor");
         if needed <= self.brokers {
-            let group =
-                r#"{ "consumer": { "name": "c", "count": 2, "group": "app", "commits": "after", "topics": ["#;
+            let member = fields(clients::new_member(self.settings.consumer.as_ref()));
+            let group = &format!(r#"{{ "consumer": {{ "name": "c", "count": 2, {member}, "topics": ["#);
             let names = topics.iter().map(|topic| json!(topic.name).to_string());
             filled(out, 2, group, "", names, "] } }");
         } else {
@@ -237,7 +279,9 @@ impl<'a> Plan<'a> {
             line(out, 2, &format!("// {why} (offsets.topic.replication.factor is {needed})."));
             for (topic, nth) in topics.iter().zip(1..) {
                 let consumer = format!(r#""name": "c{nth}", "topic": {}"#, json!(topic.name));
-                line(out, 2, &format!("{{ \"consumer\": {{ {consumer} }} }},"));
+                let own =
+                    more(self.settings.consumer.as_ref().map(clients::new_lone_consumer).unwrap_or_default());
+                line(out, 2, &format!("{{ \"consumer\": {{ {consumer}{own} }} }},"));
             }
         }
         line(out, 1, "],\n");
@@ -292,9 +336,25 @@ impl PlannedTopic {
     }
 }
 
-/// The value as a scenario has it: numbers without quotes.
-fn setting(value: &str) -> Value {
-    serde_json::to_value(Setting(value.trim().to_owned())).unwrap_or_default()
+/// The fields of an object, without its braces.
+fn fields<'k>(all: impl IntoIterator<Item = (&'k str, Value)>) -> String {
+    all.into_iter()
+        .map(|(key, value)| format!("{}: {}", json!(key), spaced(&value)))
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+/// A note as an entry of a list in a comment.
+fn comment(out: &mut String, note: &str) {
+    let mut current = "// -".to_owned();
+    for word in printable(note).split(' ') {
+        if current.len() + word.len() + 3 > WIDTH && current.len() > 4 {
+            line(out, 1, &current);
+            current = "//  ".into();
+        }
+        current.extend([" ", word]);
+    }
+    line(out, 1, &current);
 }
 
 /// JSON on one line, with the spaces that people write: `{ "a": [1, 2] }`.
@@ -382,11 +442,11 @@ mod tests {
                 3,
             ),
             ("offsets.topic.replication.factor=1\nlog.cleanup.policy=compact", 1, 1),
-            ("broker.id=1\nzookeeper.connect=z:1\ndefault.replication.factor=5", 5, 3),
+            ("broker.id=1\nzookeeper.connect=z:1,y:1\ndefault.replication.factor=5", 5, 2),
         ] {
             let (described, loaded) = described(text);
             assert_eq!(
-                (loaded.topology.brokers, loaded.topology.controllers),
+                (loaded.topology.brokers, loaded.topology.voter_count()),
                 (brokers, controllers),
                 "{text}"
             );
@@ -403,11 +463,16 @@ mod tests {
         let (described, loaded) = described(text);
         let topic = &loaded.topology.topics[0];
         assert_eq!((topic.partitions, topic.replication), (6, 2));
-        assert_eq!(
-            described.notes,
-            ["orders would have 3 replicas, but there are only 2 brokers. Here it has 2"]
+        let note = "orders would have 3 replicas, but there are only 2 brokers. Here it has 2";
+        assert!(
+            described.notes.iter().any(|it| it == note) && described.text.contains(note),
+            "{}",
+            described.text
         );
-        assert_eq!(described.summary, "2 brokers, 3 controllers, 1 topic with 6 partitions, 1 setting");
+        assert_eq!(
+            described.summary,
+            "2 brokers, 3 controllers, 1 topic with 6 partitions, 1 setting, 1 rack"
+        );
         assert!(
             described.text.contains("// broker-1 is k in rack a, broker-2 is l.\n"),
             "{}",

@@ -7,6 +7,10 @@ use crate::report::words::counted;
 
 /// The largest number of brokers that is derived from numbers of replicas.
 const DERIVED: u32 = 100;
+/// The key for a broker's rack.
+pub const RACK: &str = "broker.rack";
+/// The key with which the voters can change.
+pub const FIRST_VOTERS: &str = "controller.quorum.initial.controllers";
 
 /// The cluster with everything that the scenario needs to know about it.
 pub struct Plan<'a> {
@@ -16,8 +20,12 @@ pub struct Plan<'a> {
     pub settings: &'a ClusterSettings,
     /// The number of brokers.
     pub brokers: u32,
-    /// The number of controllers.
+    /// The number of controllers, or of ZooKeeper's servers.
     pub controllers: u32,
+    /// Whether the source tells this number.
+    pub knows_controllers: bool,
+    /// The rack of each broker; `""` for none. Empty if no broker has one.
+    pub racks: Vec<String>,
     /// The topics, or one in their place if none is known.
     pub topics: Vec<PlannedTopic>,
     /// Whether the topics are the user's own.
@@ -53,26 +61,80 @@ impl<'a> Plan<'a> {
             known if cluster.has_all_brokers && known > 0 => known,
             _ => {
                 let combined = cluster.nodes.iter().any(|node| node.is_broker && node.is_controller);
-                most_replicas(cluster, settings).max(if combined { voters } else { 1 }).min(DERIVED)
+                let placed = cluster.topics.iter().flat_map(|topic| topic.assignment.iter().flatten()).max();
+                let derived =
+                    most_replicas(cluster, settings).max(if combined { voters } else { 1 }).min(DERIVED);
+                let brokers = placed.map_or(derived, |last| *last as u32 + 1);
+                if placed.is_none() {
+                    notes.push(format!("the number of brokers is not known. Here it is {brokers}"));
+                }
+                brokers
             }
         };
-        let controllers = match counted(|node| node.is_controller).max(voters) {
-            0 if brokers == 1 => 1,
-            0 => 3,
-            known => known,
+        // The file of a single node does not count the controllers, unless it lists them.
+        let running = if cluster.has_all_brokers { counted(|node| node.is_controller) } else { 0 };
+        let known = match &cluster.zookeeper {
+            Some(zookeeper) => zookeeper.servers,
+            None => cluster.voters.or(Some(running.max(voters)).filter(|count| *count > 0)),
         };
-        let mut topics: Vec<PlannedTopic> = Vec::new();
-        for (topic, own) in cluster.topics.iter().zip(&settings.topics) {
-            topics.retain(|known| known.name != topic.name);
-            topics.push(planned(topic, own, settings, brokers, notes));
+        let controllers = known.unwrap_or(if brokers == 1 { 1 } else { 3 });
+        if known.is_none() {
+            let what = if cluster.zookeeper.is_some() { "ZooKeeper's servers" } else { "controllers" };
+            notes.push(format!("the number of {what} is not known. Here it is {controllers}"));
         }
+        notes.extend(unknown_version(cluster).map(|what| format!("{what}. Here it is Kafka 4.3 with KRaft")));
+        let racks = racks(cluster, brokers, notes);
+        let all = cluster.topics.iter().zip(&settings.topics);
+        let mut topics: Vec<PlannedTopic> =
+            all.map(|(topic, own)| planned(topic, own, settings, brokers, notes)).collect();
         let has_topics = !topics.is_empty();
         if !has_topics {
             let topic = ExistingTopic { name: "orders".into(), ..ExistingTopic::default() };
             topics.push(planned(&topic, &Settings::new(), settings, brokers, notes));
         }
-        Plan { cluster, settings, brokers, controllers, topics, has_topics }
+        Plan {
+            cluster,
+            settings,
+            brokers,
+            controllers,
+            knows_controllers: known.is_some(),
+            racks,
+            topics,
+            has_topics,
+        }
     }
+}
+
+/// A sentence if the source tells neither the version nor that there is a ZooKeeper.
+pub fn unknown_version(cluster: &ExistingCluster) -> Option<&'static str> {
+    let is_known = cluster.zookeeper.is_some() || cluster.nodes.iter().any(|node| node.version.is_some());
+    (!is_known).then_some(
+        "the version of Kafka is not known, and older ones lose records where 4.3 does not (`kafka.version`)",
+    )
+}
+
+/// The rack of each broker. Where the source has racks but does not name them all, three are assumed.
+pub fn racks(cluster: &ExistingCluster, brokers: u32, notes: &mut Vec<String>) -> Vec<String> {
+    let nodes = cluster.nodes.iter().filter(|node| node.is_broker);
+    let named = nodes
+        .flat_map(|node| vec![node.get(RACK).unwrap_or_default().trim().to_owned(); node.count as usize]);
+    let named: Vec<String> = named.collect();
+    let first = named.iter().find(|rack| !rack.is_empty());
+    if first.is_none() && !cluster.has_unnamed_racks {
+        return Vec::new();
+    }
+    if first.is_some() && cluster.has_all_brokers {
+        return named;
+    }
+    let mut assumed: Vec<&str> =
+        ["a", "b", "c"].into_iter().filter(|it| first.is_none_or(|first| first != it)).collect();
+    assumed.splice(..0, first.map(String::as_str));
+    assumed.truncate(brokers.min(3) as usize);
+    notes.push(format!(
+        "the brokers have racks, but it is not known which. Here they take turns in {}",
+        printable(&assumed.join(", "))
+    ));
+    assumed.into_iter().cycle().take(brokers as usize).map(str::to_owned).collect()
 }
 
 /// The number of brokers that the topics need, with Kafka's internal ones.

@@ -1,0 +1,328 @@
+//! What the container of a service runs, and which settings Kafka gets in it.
+
+use super::{
+    images::{Image, ImageFamily},
+    service::{MountedFile, Service},
+};
+use crate::existing::{
+    ExistingCluster, ExistingNode, Place, PropertiesError, WrittenSetting,
+    commands::{ToolOptions, unknown_part},
+    files::Budget,
+    last_of_each, lines, listed,
+    shell::{Shell, ShellCommand, UNKNOWN, program_name},
+    shown,
+    variables::{self, Naming},
+};
+
+/// What the `server.properties` that comes with Kafka has, and Kafka's defaults have not.
+const SHIPPED: [(&str, &str); 3] = [
+    ("offsets.topic.replication.factor", "1"),
+    ("transaction.state.log.min.isr", "1"),
+    ("transaction.state.log.replication.factor", "1"),
+];
+/// The scripts of images that make settings of the variables, and start Kafka.
+const STARTERS: [&str; 6] = [
+    "/docker/run",
+    "/docker/launch",
+    "/docker/configure",
+    "/kafka/run.sh",
+    "/kafka/setup.sh",
+    "start-kafka.sh",
+];
+
+pub(super) struct Container<'a> {
+    pub(super) service: &'a Service,
+    pub(super) image: Image,
+    pub(super) commands: Vec<ShellCommand>,
+    budget: &'a Budget,
+}
+
+impl<'a> Container<'a> {
+    pub(super) fn of(service: &'a Service, budget: &'a Budget) -> Result<Container<'a>, PropertiesError> {
+        let scripts = |path: &str, place: &Place| {
+            // Programs are mounted, too. Only a script is followed, and no tool of Kafka.
+            let is_tool = program_name(path).starts_with("kafka-") && path.contains("bin/");
+            let may_be_script =
+                path.ends_with(".sh") || path.contains('/') && !program_name(path).contains('.');
+            if is_tool || !may_be_script {
+                return Ok(None);
+            }
+            Ok(match service.file_at(path, budget, place)? {
+                MountedFile::Found(file) if path.ends_with(".sh") || is_shell_script(&file.text) => {
+                    Some(file)
+                }
+                _ => None,
+            })
+        };
+        let mut shell = Shell::new(&service.environment, &scripts, budget);
+        if let Some((_, place)) = service.command.as_ref().or(service.entrypoint.as_ref()) {
+            shell.execute(&service.words(), place)?;
+        }
+        Ok(Container { service, image: Image::of(&service.image), commands: shell.commands, budget })
+    }
+
+    fn options_of(&self, tool: &str) -> Option<(ToolOptions<'_>, &Place)> {
+        self.commands.iter().find_map(|command| Some((ToolOptions::of(command, tool)?, &command.place)))
+    }
+
+    /// Whether the image's own script starts Kafka.
+    fn runs_starter(&self) -> bool {
+        let is_starter = |word: &String| STARTERS.iter().any(|it| word.ends_with(it));
+        let is_bitnamis = |word: &String| self.image.family == ImageFamily::Bitnami && word == "/run.sh";
+        let runs = |it: &ShellCommand| match program_name(&it.words[0]) {
+            name if name.ends_with("entrypoint") => {
+                it.words.iter().any(|it| is_starter(it) || is_bitnamis(it))
+            }
+            _ => is_starter(&it.words[0]) || is_bitnamis(&it.words[0]) || it.words[0] == "start",
+        };
+        self.service.words().is_empty() || self.commands.iter().any(runs)
+    }
+
+    /// The scripts that it runs, and that are not among the user's files.
+    pub(super) fn unread_scripts(&self) -> impl Iterator<Item = &ShellCommand> {
+        self.commands.iter().filter(|command| {
+            let path = command.words[0].as_str();
+            let is_tool =
+                ["kafka-", "zookeeper-", "connect-"].iter().any(|it| program_name(path).starts_with(it))
+                    && (path.contains("bin/") || !path.contains('/'));
+            let is_of_image =
+                STARTERS.iter().any(|it| path.ends_with(it)) || path.starts_with("/etc/confluent/");
+            let is_script = path.ends_with(".sh") || path.starts_with(['/', '.']) && !path.contains("bin/");
+            is_script && !is_tool && !is_of_image
+        })
+    }
+
+    pub(super) fn is_zookeeper(&self) -> bool {
+        self.image.family == ImageFamily::ZooKeeper && self.options_of("kafka-server-start").is_none()
+            || self.options_of("zookeeper-server-start").is_some()
+    }
+
+    fn variables(&self) -> variables::ContainerSettings {
+        let environment = &self.service.environment;
+        variables::settings(environment, self.image.naming().unwrap_or_else(|| Naming::guessed(environment)))
+    }
+
+    pub(super) fn has_variables_of_a_node(&self) -> bool {
+        self.image.family != ImageFamily::Companion && variables::are_of_a_node(&self.variables().settings)
+    }
+
+    /// Whether it runs a broker or a controller.
+    pub(super) fn is_node(&self) -> bool {
+        if self.options_of("kafka-server-start").is_some() {
+            true
+        } else if self.is_zookeeper() || self.image.family == ImageFamily::Lookalike {
+            false
+        } else if self.runs_starter() {
+            self.image.is_of_kafka() || self.has_variables_of_a_node()
+        } else {
+            // A tool on Confluent's image has `KAFKA_BROKER_ID: ignored`, but no listeners.
+            let listens = self.variables().settings.iter().any(|it| it.key.ends_with("listeners"));
+            listens && self.has_variables_of_a_node() && self.unread_scripts().next().is_some()
+        }
+    }
+
+    /// The node that it runs. `cluster` gets the notes.
+    pub(super) fn node(&self, cluster: &mut ExistingCluster) -> Result<ExistingNode, PropertiesError> {
+        let service = self.service;
+        if let Some(error) = &service.unread {
+            return Err(error.clone());
+        }
+        let start = self.options_of("kafka-server-start");
+        let mut settings = match &start {
+            Some((options, place)) if !self.runs_starter() && self.image.family != ImageFamily::Unknown => {
+                self.of_direct_start(options.get("").unwrap_or_default(), place, cluster)?
+            }
+            _ => self.of_image(cluster)?,
+        };
+        if let Some((options, place)) = start {
+            for (key, value) in options.all("--override").map(|it| it.split_once('=').unwrap_or((it, ""))) {
+                match value.contains(UNKNOWN) || key.contains(UNKNOWN) {
+                    true => cluster.note(format!(
+                        "{place}: `--override {}` is not read: {} is known only when it runs",
+                        shown(&key.replace(UNKNOWN, "")),
+                        unknown_part("", &format!("{key}={value}"))
+                    )),
+                    false => settings.push(WrittenSetting::new(place, key, value)),
+                }
+            }
+        }
+        if let Some((options, place)) = self.options_of("kafka-storage") {
+            let release = options.get("--release-version").filter(|it| !it.contains(UNKNOWN));
+            cluster.metadata_version = release.map(str::to_owned).or(cluster.metadata_version.take());
+            if options.get("--feature").is_some() {
+                cluster.note(format!("{place}: `kafka-storage --feature` is not read"));
+            }
+        }
+        let is_file_of_settings = |word: &String| word.ends_with(".properties") && !word.contains("log4j");
+        let edits = |it: &&ShellCommand| {
+            let writes = ["sed", "cp", "mv", "tee"].contains(&program_name(&it.words[0]));
+            it.redirected.iter().chain(it.words.iter().filter(|_| writes)).any(is_file_of_settings)
+        };
+        for command in self.commands.iter().filter(edits) {
+            let program = shown(program_name(&command.words[0]));
+            cluster
+                .note(format!("{}: what `{program}` does to a file of settings is not read", command.place));
+        }
+        let (name, count) = (service.name.clone(), service.replicas.unwrap_or(1));
+        let (version, settings) = (self.image.version, last_of_each(settings));
+        ExistingNode { name, count, version, settings, ..ExistingNode::default() }.with_roles()
+    }
+
+    /// The settings in a mounted file. `None` if the path is not mounted.
+    fn mounted(
+        &self,
+        path: &str,
+        cluster: &mut ExistingCluster,
+    ) -> Result<Option<Vec<WrittenSetting>>, PropertiesError> {
+        match self.service.file_at(path, self.budget, &self.service.place)? {
+            MountedFile::NotMounted => Ok(None),
+            MountedFile::Found(file) => lines::properties(&file.text, Some(&file.name)).map(Some),
+            MountedFile::Missing(name) => {
+                cluster.note(format!(
+                    "{} is mounted, but cannot be read: its settings are missing",
+                    shown(&name)
+                ));
+                Ok(None)
+            }
+        }
+    }
+
+    fn shipped(&self, more: &[(&str, &str)]) -> Vec<WrittenSetting> {
+        SHIPPED
+            .iter()
+            .chain(more)
+            .map(|(key, value)| WrittenSetting::new(&self.service.place, key, value))
+            .collect()
+    }
+
+    /// `kafka-server-start FILE` reads this file, and no variables.
+    fn of_direct_start(
+        &self,
+        file: &str,
+        place: &Place,
+        cluster: &mut ExistingCluster,
+    ) -> Result<Vec<WrittenSetting>, PropertiesError> {
+        let variables = self.variables().settings;
+        if self.unread_scripts().next().is_some() {
+            // That script may well make the file of the variables.
+            return Ok([self.mounted(file, cluster)?.unwrap_or_default(), variables].concat());
+        }
+        let overridden: Vec<&str> =
+            self.commands.iter().flat_map(|it| &it.words).filter_map(|it| it.split('=').next()).collect();
+        let unused = variables
+            .iter()
+            .filter(|it| variables::is_kafkas(&it.key) && !overridden.contains(&it.key.as_str()));
+        let unused = listed(unused.map(|it| &it.name));
+        if !unused.is_empty() {
+            cluster.note(format!(
+                "without effect, because a command starts Kafka without the script of its image: {unused}"
+            ));
+        }
+        if let Some(settings) = self.mounted(file, cluster)? {
+            return Ok(settings);
+        }
+        let is_kraft = file.contains("kraft/") || self.image.version.is_some_and(|it| it.major >= 4);
+        Ok(match program_name(file) {
+            _ if !file.contains("config/") && !file.starts_with("/etc/kafka/") => {
+                cluster.note(format!(
+                    "{place}: {} is not among your files: its settings are missing",
+                    shown(file)
+                ));
+                Vec::new()
+            }
+            "controller.properties" => self.shipped(&[("process.roles", "controller")]),
+            "broker.properties" => self.shipped(&[("process.roles", "broker")]),
+            _ if is_kraft => self.shipped(&[("process.roles", "broker,controller")]),
+            _ => self.shipped(&[]),
+        })
+    }
+
+    /// The settings that the script of the image makes.
+    fn of_image(&self, cluster: &mut ExistingCluster) -> Result<Vec<WrittenSetting>, PropertiesError> {
+        let service = self.service;
+        let variables::ContainerSettings { mut settings, misnamed } = self.variables();
+        if !misnamed.is_empty() {
+            let right = if misnamed[0].starts_with("KAFKA_CFG_") { "without" } else { "with" };
+            cluster.note(format!(
+                "without effect, because the image takes names {right} CFG_: {}",
+                listed(misnamed)
+            ));
+        }
+        let single =
+            [("process.roles", "broker,controller"), ("controller.quorum.voters", "1@localhost:9093")];
+        let mut mounts = service.mounts.iter().map(|it| it.target.as_str());
+        let own_file = mounts.rfind(|target| target.ends_with("/server.properties"));
+        let (path, base) = match self.image.family {
+            ImageFamily::Apache => {
+                let has_settings = settings.iter().any(|it| !it.key.starts_with("KAFKA_"));
+                match self.mounted("/mnt/shared/config/server.properties", cluster)? {
+                    Some(mounted) => (Some("/mnt/shared/config/server.properties"), mounted),
+                    None if has_settings => (None, Vec::new()),
+                    None => {
+                        let path = "/etc/kafka/docker/server.properties";
+                        (Some(path), self.mounted(path, cluster)?.unwrap_or_else(|| self.shipped(&single)))
+                    }
+                }
+            }
+            ImageFamily::Confluent => (None, Vec::new()),
+            ImageFamily::ConfluentLocal => {
+                (None, self.shipped(&[single[0], single[1], ("group.initial.rebalance.delay.ms", "0")]))
+            }
+            ImageFamily::Bitnami | ImageFamily::Shipped => {
+                if let Some(mounted) = self.mounted("/bitnami/kafka/config/server.properties", cluster)? {
+                    if !settings.is_empty() {
+                        cluster.note("the variables have no effect where /bitnami/kafka/config has a server.properties");
+                    }
+                    return Ok(mounted);
+                }
+                let mounted = own_file.map(|path| self.mounted(path, cluster)).transpose()?.flatten();
+                (own_file, mounted.unwrap_or_else(|| self.shipped(&[])))
+            }
+            _ => {
+                if !service.image.is_empty() {
+                    let image = shown(&service.image);
+                    cluster.note(format!(
+                        "the image {image} is not known: settings that it makes itself are missing"
+                    ));
+                }
+                let mounted = own_file.map(|path| self.mounted(path, cluster)).transpose()?.flatten();
+                (own_file, mounted.unwrap_or_default())
+            }
+        };
+        if let Some(unused) = own_file.filter(|own| Some(*own) != path) {
+            cluster.note(format!(
+                "{} is mounted, but not read: the image takes its settings elsewhere",
+                shown(unused)
+            ));
+        }
+        if service.is_built {
+            cluster
+                .note(format!("`{}` is built: what its Dockerfile sets is not read", shown(&service.name)));
+        }
+        // Debezium's image has these names without `KAFKA_`.
+        let bare = [
+            ("ZOOKEEPER_CONNECT", "zookeeper.connect"),
+            ("BROKER_ID", "broker.id"),
+            ("NODE_ID", "node.id"),
+            ("NODE_ROLE", "process.roles"),
+        ];
+        for (name, key) in bare.into_iter().filter(|_| self.image.family == ImageFamily::Shipped) {
+            let value = |text: &str| text.replace("combined", "broker,controller");
+            settings.extend(
+                service.variable(&[name]).map(|it| WrittenSetting::new(&it.place, key, &value(&it.value))),
+            );
+        }
+        let is_shipped =
+            |it: &&WrittenSetting| it.place == service.place && SHIPPED.iter().any(|known| known.0 == it.key);
+        let kept = base.iter().filter(is_shipped).filter(|it| !settings.iter().any(|own| own.key == it.key));
+        let kept = listed(kept.map(|it| format!("{}={}", it.key, it.value)));
+        if !kept.is_empty() {
+            cluster.note(format!("the image itself sets {kept}"));
+        }
+        Ok([base, settings].concat())
+    }
+}
+
+fn is_shell_script(text: &str) -> bool {
+    text.lines().next().is_some_and(|first| first.starts_with("#!") && first.contains("sh"))
+}

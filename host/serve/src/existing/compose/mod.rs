@@ -1,0 +1,254 @@
+//! Which cluster a compose project starts: its brokers, controllers and ZooKeeper, and what its commands create.
+
+mod project;
+mod service;
+mod images;
+mod container;
+
+use std::collections::BTreeSet;
+
+use container::Container;
+pub(super) use images::Image;
+use images::ImageFamily;
+pub(super) use project::ComposeFiles;
+
+use super::{
+    ExistingCluster, ExistingNode, ExistingZooKeeper, PropertiesError, WrittenSetting,
+    commands::{self, ToolOptions},
+    files::MOST_NODES,
+    listed,
+    shell::ShellCommand,
+    shown,
+};
+
+/// The keys of `zoo.cfg`, with their variables behind `ZOOKEEPER_` or `ZOO_`.
+const OF_ZOOKEEPER: [(&str, &str); 6] = [
+    ("tickTime", "TICK_TIME"),
+    ("initLimit", "INIT_LIMIT"),
+    ("syncLimit", "SYNC_LIMIT"),
+    ("minSessionTimeout", "MIN_SESSION_TIMEOUT"),
+    ("maxSessionTimeout", "MAX_SESSION_TIMEOUT"),
+    ("snapCount", "SNAP_COUNT"),
+];
+
+/// Adds the nodes of the project to `cluster`, and returns the commands that its containers run.
+pub(super) fn describe(
+    files: &ComposeFiles<'_>,
+    cluster: &mut ExistingCluster,
+) -> Result<Vec<ShellCommand>, PropertiesError> {
+    let project = project::project(files)?;
+    let started = project.started.iter().filter(|service| service.replicas != Some(0));
+    let containers = started.map(|it| Container::of(it, files.budget)).collect::<Result<Vec<_>, _>>()?;
+    let zookeepers: Vec<&Container<'_>> = containers.iter().filter(|it| it.is_zookeeper()).collect();
+    let mut nodes: Vec<(&Container<'_>, ExistingNode)> = Vec::new();
+    let mut count = 0;
+    for container in &containers {
+        let is_node = container.is_node();
+        if is_node {
+            count += container.service.replicas.unwrap_or(1);
+            if count > 2 * MOST_NODES {
+                return Err(container
+                    .service
+                    .place
+                    .error(format!("a cluster has at most {MOST_NODES} brokers")));
+            }
+            nodes.push((container, container.node(cluster)?));
+        }
+        add_listed_topics(container, cluster);
+        note_unread(container, is_node, cluster);
+    }
+    let mut dormant = Vec::new();
+    for service in &project.dormant {
+        let container = Container::of(service, files.budget)?;
+        if container.is_node() || container.is_zookeeper() || uses_tools(&container) {
+            dormant.push(format!("{} (profile {})", service.name, service.profiles.join(" or ")));
+        }
+    }
+    let dormant = (!dormant.is_empty()).then(|| {
+        format!(
+            "not started by default, and left out: {}. COMPOSE_PROFILES=NAME starts a profile",
+            listed(dormant)
+        )
+    });
+    if nodes.is_empty() {
+        return Err(without_broker(&containers, dormant));
+    }
+    dormant.into_iter().for_each(|note| cluster.note(note));
+    let is_ensemble =
+        zookeepers.iter().any(|it| it.service.variable(&["ZOO_SERVERS", "ZOOKEEPER_SERVERS"]).is_some());
+    one_cluster(&nodes, zookeepers.len() > 1 && !is_ensemble)?;
+    cluster.has_all_brokers = true;
+    cluster.nodes.extend(nodes.into_iter().map(|(_, node)| node));
+    if let Some(first) = zookeepers.first() {
+        if cluster.nodes.iter().all(|node| node.get("process.roles").is_some()) {
+            cluster.note(format!("`{}` is left out: the brokers use KRaft", shown(&first.service.name)));
+        } else {
+            let servers = zookeepers.iter().map(|it| it.service.replicas.unwrap_or(1)).sum();
+            let setting = |(key, name): (&str, &str)| {
+                let variable =
+                    first.service.variable(&[&format!("ZOOKEEPER_{name}"), &format!("ZOO_{name}")])?;
+                Some(WrittenSetting {
+                    name: variable.name.clone(),
+                    ..WrittenSetting::new(&variable.place, key, &variable.value)
+                })
+            };
+            let settings = OF_ZOOKEEPER.into_iter().filter_map(setting).collect();
+            let servers = (is_ensemble || zookeepers.len() == 1).then_some(servers);
+            cluster.zookeeper = Some(ExistingZooKeeper { servers, settings });
+        }
+    }
+    Ok(containers.into_iter().flat_map(|container| container.commands).collect())
+}
+
+fn uses_tools(container: &Container<'_>) -> bool {
+    let uses = |tool| container.commands.iter().any(|command| ToolOptions::of(command, tool).is_some());
+    uses("kafka-topics") || uses("kafka-configs")
+}
+
+/// The images of wurstmeister and Debezium create the topics that a variable lists. People set it for others, too.
+fn add_listed_topics(container: &Container<'_>, cluster: &mut ExistingCluster) {
+    let (service, family) = (container.service, container.image.family);
+    let names: &[&str] = if family == ImageFamily::Shipped {
+        &["KAFKA_CREATE_TOPICS", "CREATE_TOPICS"]
+    } else {
+        &["KAFKA_CREATE_TOPICS"]
+    };
+    let Some(list) = service.variable(names) else { return };
+    if container.image.naming().is_some() && family != ImageFamily::Shipped {
+        cluster.note(format!(
+            "the topics of {} are taken, although the image {} does not create them",
+            list.name,
+            shown(&service.image)
+        ));
+    }
+    let separator = service.variable(&["KAFKA_CREATE_TOPICS_SEPARATOR"]).map_or(",", |it| &it.value);
+    commands::add_listed(&list.value, separator, &list.place, cluster);
+}
+
+/// Notes what a container may do to the cluster beyond what is read.
+fn note_unread(container: &Container<'_>, is_node: bool, cluster: &mut ExistingCluster) {
+    let service = container.service;
+    let (name, place) = (shown(&service.name), &service.place);
+    let is_named = |words: &[&str]| words.iter().any(|word| service.name.contains(word));
+    let prepares = is_named(&["topic"]) && !is_named(&["ui"])
+        || is_named(&["kafka"]) && is_named(&["init", "setup", "create"]);
+    let creates = |it: &ShellCommand| {
+        ToolOptions::of(it, "kafka-topics").is_some_and(|it| it.get("--create").is_some())
+    };
+    let creates = container.commands.iter().any(creates);
+    if !(is_node
+        || prepares
+        || container.image.is_of_kafka()
+        || service.mentions_topics
+        || uses_tools(container))
+    {
+        return;
+    }
+    let mut is_explained = creates || service.variable(&["KAFKA_CREATE_TOPICS"]).is_some();
+    for script in container.unread_scripts() {
+        cluster.note(format!(
+            "{}: the script {} is not among your files, and not read",
+            script.place,
+            shown(&script.words[0])
+        ));
+        is_explained = true;
+    }
+    if service.mentions_topics && !creates {
+        cluster.note(format!("{place}: the command of `{name}` has `--create`, but no `kafka-topics` that would run it: its topics are left out"));
+    } else if prepares && !is_node && !is_explained {
+        cluster.note(format!(
+            "{place}: `{name}` may create topics, but not with `kafka-topics`: they are not read"
+        ));
+    }
+    if !is_node
+        && service
+            .variable(&["KAFKA_LISTENERS", "KAFKA_ADVERTISED_LISTENERS", "KAFKA_CFG_LISTENERS"])
+            .is_some()
+    {
+        cluster.note(format!("{place}: `{name}` is not counted as a broker: its command starts none"));
+    }
+    if let Some(error) = service.unread.as_ref().filter(|_| !is_node) {
+        cluster.note(error.to_string());
+    }
+    if !service.outside.unset.is_empty() {
+        cluster
+            .note(format!("variables without a value, taken as empty: {}", listed(&service.outside.unset)));
+    }
+    if !service.outside.of_shell.is_empty() {
+        cluster.note(format!("variables taken from your shell: {}", listed(&service.outside.of_shell)));
+    }
+}
+
+fn without_broker(containers: &[Container<'_>], dormant: Option<String>) -> PropertiesError {
+    if let Some(other) = containers.iter().find(|it| it.image.family == ImageFamily::Lookalike) {
+        let image = shown(&other.service.image);
+        return other
+            .service
+            .place
+            .error(format!("{image} is not Apache Kafka, and Trial does not simulate it"));
+    }
+    if let Some(error) = containers.iter().find_map(|it| it.service.unread.clone()) {
+        return error;
+    }
+    let place = containers.first().map(|it| it.service.place.clone()).unwrap_or_default();
+    let names = listed(containers.iter().map(|it| &it.service.name));
+    let hint = dormant.map_or(String::new(), |dormant| format!("; {dormant}"));
+    place.error(format!(
+        "no service starts a broker: expected a known image of Kafka, or variables such as KAFKA_LISTENERS (services: {names}){hint}"
+    ))
+}
+
+/// Refuses nodes of several clusters. `has_several_zookeepers` means servers that are no ensemble.
+fn one_cluster(
+    nodes: &[(&Container<'_>, ExistingNode)],
+    has_several_zookeepers: bool,
+) -> Result<(), PropertiesError> {
+    fn id<'a>(container: &Container<'a>) -> Option<&'a str> {
+        let names = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
+        container.service.variable(&names).map(|it| it.value.trim_matches(['"', '\'']))
+    }
+    fn addresses(list: Option<&str>) -> BTreeSet<&str> {
+        let all = list.unwrap_or_default().split('/').next().unwrap_or_default().split(',');
+        all.filter_map(|it| it.rsplit('@').next()).map(str::trim).filter(|it| !it.is_empty()).collect()
+    }
+    fn quorum(node: &ExistingNode) -> BTreeSet<&str> {
+        addresses(
+            node.get("controller.quorum.voters").or_else(|| node.get("controller.quorum.bootstrap.servers")),
+        )
+    }
+    let differ = |one: BTreeSet<&str>, other: BTreeSet<&str>| {
+        !one.is_empty() && !other.is_empty() && one.is_disjoint(&other)
+    };
+    let (first_container, first) = &nodes[0];
+    for (container, node) in &nodes[1..] {
+        let [ours, theirs] = [first, node].map(|it| it.get("zookeeper.connect"));
+        let [our_root, their_root] =
+            [ours, theirs].map(|it| it.map(|it| it.split_once('/').map_or("", |it| it.1)));
+        let is_sole_voter = |it: &ExistingNode| {
+            it.is_controller && it.voters() == Some(1) && it.get("controller.quorum.voters").is_some()
+        };
+        let is_kraft = |it: &ExistingNode| it.get("process.roles").is_some();
+        let why = match (id(first_container), id(container)) {
+            (Some(one), Some(other)) if one != other => "its cluster id differs",
+            _ if differ(quorum(first), quorum(node)) => "it has other controllers",
+            _ if is_sole_voter(first) && is_sole_voter(node) => "each is its own only controller",
+            _ if is_kraft(first) != is_kraft(node) && ours.is_some() != theirs.is_some() => {
+                "only one has ZooKeeper"
+            }
+            _ if our_root.zip(their_root).is_some_and(|(one, other)| one != other) => {
+                "it has another path in ZooKeeper"
+            }
+            _ if has_several_zookeepers && differ(addresses(ours), addresses(theirs)) => {
+                "it has another ZooKeeper"
+            }
+            _ => continue,
+        };
+        return Err(container.service.place.error(format!(
+            "`{}` belongs to a second cluster, besides that of `{}`: {why}. Expected a single one; \
+             `docker compose config SERVICE... > one.yml` writes a file with the services that you name",
+            shown(&node.name),
+            shown(&first.name)
+        )));
+    }
+    Ok(())
+}

@@ -1,0 +1,441 @@
+//! Reads the values of the common Helm charts of Kafka: Bitnami's, Confluent's `cp-kafka`, and the former `incubator/kafka`.
+//!
+//! Values do not say which chart they are for. The charts' names hardly overlap, so one reader takes them all.
+
+use std::{cell::RefCell, collections::BTreeSet, rc::Rc};
+
+use super::{
+    ExistingCluster, ExistingNode, ExistingTopic, ExistingZooKeeper, KafkaVersion, Place, PropertiesError,
+    WrittenSetting,
+    commands::settings_with_commas,
+    compose::Image,
+    dotenv::Variable,
+    files::{Budget, MOST_NODES, MOST_PARTITIONS},
+    last_of_each, lines, listed,
+    shell::{Shell, ShellCommand},
+    variables::{self, Naming},
+    yaml::Value,
+};
+
+/// The values of Bitnami's chart before version 24 that are settings, each with the chart's default if Kafka's differs.
+const OF_OLD_CHART: [(&str, &str, Option<&str>); 21] = [
+    ("autoCreateTopicsEnable", "auto.create.topics.enable", None),
+    ("defaultReplicationFactor", "default.replication.factor", None),
+    ("deleteTopicEnable", "delete.topic.enable", Some("false")),
+    ("logFlushIntervalMessages", "log.flush.interval.messages", Some("10000")),
+    ("logFlushIntervalMs", "log.flush.interval.ms", Some("1000")),
+    ("logRetentionBytes", "log.retention.bytes", Some("1073741824")),
+    ("logRetentionCheckIntervalMs", "log.retention.check.interval.ms", None),
+    ("logRetentionHours", "log.retention.hours", None),
+    ("logSegmentBytes", "log.segment.bytes", None),
+    ("logsDirs", "log.dirs", None),
+    ("maxMessageBytes", "message.max.bytes", Some("1000012")),
+    ("numIoThreads", "num.io.threads", None),
+    ("numNetworkThreads", "num.network.threads", None),
+    ("numPartitions", "num.partitions", None),
+    ("numRecoveryThreadsPerDataDir", "num.recovery.threads.per.data.dir", None),
+    ("offsetsTopicReplicationFactor", "offsets.topic.replication.factor", Some("1")),
+    ("socketReceiveBufferBytes", "socket.receive.buffer.bytes", None),
+    ("socketRequestMaxBytes", "socket.request.max.bytes", None),
+    ("socketSendBufferBytes", "socket.send.buffer.bytes", None),
+    ("transactionStateLogMinIsr", "transaction.state.log.min.isr", Some("1")),
+    ("transactionStateLogReplicationFactor", "transaction.state.log.replication.factor", Some("1")),
+];
+/// Values that only these charts have.
+const TELLING: [&str; 11] = [
+    "broker.replicaCount",
+    "configurationOverrides",
+    "controller.controllerOnly",
+    "controller.extraConfig",
+    "controller.overrideConfiguration",
+    "externalZookeeper",
+    "kraft.enabled",
+    "listeners.client",
+    "overrideConfiguration",
+    "provisioning.topics",
+    "auth.clientProtocol",
+];
+/// Values that other charts have, too. Two of them tell Bitnami's chart of Kafka.
+const TYPICAL: [&str; 8] = [
+    "externalAccess",
+    "listeners",
+    "logPersistence",
+    "metrics.jmx",
+    "metrics.kafka",
+    "provisioning",
+    "sasl",
+    "zookeeper",
+];
+
+fn at<'a>(values: &'a Value, path: &str) -> Option<&'a Value> {
+    values.at(&path.split('.').collect::<Vec<_>>()).filter(|value| !value.is_null())
+}
+
+/// The values of the chart of Kafka: the whole document, or those of a subchart. `None` if it has none.
+pub(super) fn chart_values(document: &Value) -> Option<&Value> {
+    let is_of_chart = |values: &Value, is_named: bool| {
+        let has = |path: &str| at(values, path).is_some();
+        let image = ["image.repository", "image"].iter().find_map(|path| at(values, path)?.text());
+        let has_image = image.is_some_and(|image| Image::of(image).naming().is_some());
+        let has_count =
+            ["replicaCount", "replicas", "brokers", "controller.replicaCount"].into_iter().any(has);
+        // Values for Strimzi's resources have `version` or `storage`, and other applications have ZooKeeper, too.
+        let is_foreign = has("version") || has("storage") || image.is_some() && !has_image;
+        let is_pool = |it: &Value| {
+            it.entries()
+                .iter()
+                .all(|it| !["ingressClass", "ingressClassResource", "service", "image"].contains(&&*it.key))
+        };
+        let has_pool = has("controller.replicaCount") && at(values, "controller").is_some_and(is_pool);
+        let has_setting = OF_OLD_CHART.iter().any(|it| has(it.0));
+        let tells = TELLING.into_iter().any(has) || has_setting && (has_count || is_named);
+        let sets = |path: &str| {
+            at(values, path)
+                .and_then(Value::text)
+                .is_some_and(|it| it.contains("replica") || it.contains("log."))
+        };
+        tells
+            && !has("kafka.bootstrapServers")
+            && (!is_foreign || has("kraft.enabled") || has("provisioning.topics"))
+            || !is_foreign
+                && (has_pool
+                    || TYPICAL.into_iter().filter(|path| has(path)).count() > 1
+                    || sets("extraConfig")
+                    || has_count && (has_image || is_named || has("zookeeper")))
+    };
+    let subchart = ["cp-kafka", "kafka"]
+        .into_iter()
+        .filter_map(|name| document.get(name))
+        .find(|it| is_of_chart(it, true));
+    subchart.or_else(|| is_of_chart(document, false).then_some(document))
+}
+
+/// The values of several files. A later file wins.
+struct Values<'a> {
+    files: Vec<&'a Value>,
+    /// The paths that were asked for.
+    asked: RefCell<BTreeSet<String>>,
+}
+
+impl<'a> Values<'a> {
+    fn all(&self, path: &str) -> Vec<&'a Value> {
+        self.asked.borrow_mut().insert(path.to_owned());
+        self.files.iter().filter_map(|values| at(values, path)).collect()
+    }
+
+    fn get(&self, path: &str) -> Option<&'a Value> {
+        self.all(path).pop()
+    }
+
+    fn text(&self, path: &str) -> Option<&'a str> {
+        self.get(path)?.text().map(str::trim).filter(|text| !text.is_empty())
+    }
+
+    fn flag(&self, path: &str) -> Option<bool> {
+        self.text(path).map(|text| ["true", "yes", "on"].contains(&&*text.to_ascii_lowercase()))
+    }
+
+    fn count(&self, path: &str, least: u32, most: u32) -> Result<Option<u32>, PropertiesError> {
+        self.get(path).map_or(Ok(None), |value| value.count(&format!("`{path}`"), least, most))
+    }
+
+    /// Settings as a map, which files add to, or as the text of a `server.properties`.
+    fn settings(
+        &self,
+        path: &str,
+        cluster: &mut ExistingCluster,
+    ) -> Result<Vec<WrittenSetting>, PropertiesError> {
+        let mut all: Vec<WrittenSetting> = self.all(path).into_iter().flat_map(Value::settings).collect();
+        if let Some((value, text)) = self.get(path).and_then(|value| Some((value, value.text()?))) {
+            let first = value.place();
+            // A text of several lines begins below its `|`.
+            let skipped = usize::from(!text.contains('\n'));
+            let within =
+                |line: usize| Place { line: first.line + line.saturating_sub(skipped), ..first.clone() };
+            let settings =
+                lines::properties(text, None).map_err(|error| within(error.line).error(error.reason))?;
+            all = settings
+                .into_iter()
+                .map(|it| WrittenSetting { place: within(it.place.line), ..it })
+                .collect();
+        }
+        for template in all.extract_if(.., |it| it.key.contains("{{") || it.value.contains("{{")) {
+            cluster.note(format!("{}: a template is not read", template.place));
+        }
+        Ok(all)
+    }
+
+    /// Variables as a list of `name` and `value`, or as a map.
+    fn variables(&self, path: &str, cluster: &mut ExistingCluster) -> Vec<Variable> {
+        let of_maps = self.all(path).into_iter().flat_map(Value::settings);
+        let mut all: Vec<Variable> =
+            of_maps.map(|it| Variable { place: it.place, name: it.key, value: it.value }).collect();
+        for item in self.get(path).map(Value::items).unwrap_or_default() {
+            let name = item.text_at(&["name"]).unwrap_or_default().to_owned();
+            match item.text_at(&["value"]).filter(|value| !value.contains("{{") && !value.contains("$(")) {
+                Some(value) => all.push(Variable { place: item.place(), name, value: value.to_owned() }),
+                None => cluster.note(format!("{}: the value of {name} is not in this file", item.place())),
+            }
+        }
+        all
+    }
+
+    /// The values that nothing asked for: those at the top, and those of the two pools.
+    fn unread(&self) -> BTreeSet<String> {
+        let asked = self.asked.borrow();
+        let mut all = BTreeSet::new();
+        for entry in self.files.iter().flat_map(|values| values.entries()) {
+            let inner = entry.value.entries().iter().map(|inner| format!("{}.{}", entry.key, inner.key));
+            match entry.key.as_str() {
+                "controller" | "broker" => all.extend(
+                    inner.filter(|path| !asked.contains(path) && !asked.contains(&format!("{path}.enabled"))),
+                ),
+                key if asked.iter().any(|path| path.split('.').next() == Some(key)) => {}
+                key => drop(all.insert(key.to_owned())),
+            }
+        }
+        all
+    }
+}
+
+/// Adds the cluster of the values, and returns the commands that its provisioning runs.
+pub(super) fn describe(
+    documents: &[Rc<Value>],
+    budget: &Budget,
+    cluster: &mut ExistingCluster,
+) -> Result<Vec<ShellCommand>, PropertiesError> {
+    let files = documents.iter().filter_map(|it| chart_values(it)).collect();
+    let values = Values { files, asked: RefCell::default() };
+    let has = |path: &str| values.files.iter().any(|it| at(it, path).is_some());
+    if values.flag("enabled") == Some(false) {
+        cluster.note("the chart is switched off with `enabled: false`, and is read as if it were on");
+    }
+    let has_pools = has("controller") || has("broker");
+    let is_confluents =
+        !has_pools && ["configurationOverrides", "brokers", "replicas", "imageTag"].into_iter().any(has);
+    let is_old =
+        !has_pools && !is_confluents && (has("replicaCount") || OF_OLD_CHART.iter().any(|it| has(it.0)));
+    if is_confluents {
+        confluents(&values, documents, cluster)?;
+    } else {
+        bitnamis(&values, is_old, cluster)?;
+    }
+    cluster.has_all_brokers = true;
+    for path in
+        ["existingConfigmap", "existingSecretConfig", "secretConfig", "extraEnvVarsCM", "extraEnvVarsSecret"]
+    {
+        for path in ["", "controller.", "broker."].map(|pool| format!("{pool}{path}")) {
+            if values.text(&path).is_some() {
+                cluster.note(format!("the settings behind `{path}` are not read"));
+            }
+        }
+    }
+    for (pool, path) in [("kafka", ""), ("controller", "controller."), ("broker", "broker.")] {
+        let exists = cluster.nodes.iter().any(|node| node.name == pool);
+        if exists && values.flag(&format!("{path}persistence.enabled")) == Some(false) {
+            cluster.note(format!("`{pool}` has no persistent volumes: a new pod has an empty disk, as with the fault `lose_disk`"));
+        }
+    }
+    let commands = topics(&values, budget, cluster)?;
+    let unread = values.unread();
+    if !unread.is_empty() {
+        cluster.note(format!("values that are not read: {}", listed(unread)));
+    }
+    Ok(commands)
+}
+
+fn bitnamis(values: &Values<'_>, is_old: bool, cluster: &mut ExistingCluster) -> Result<(), PropertiesError> {
+    let version = values.text("image.tag").and_then(KafkaVersion::parse);
+    let naming = Naming::Bitnami { has_aliases: version.is_none_or(|it| it.major < 4) };
+    let settings_of = |pool: &str, cluster: &mut ExistingCluster| {
+        let mut all = Vec::new();
+        for paths in [&["config"][..], &["extraConfig", "extraConfigYaml", "overrideConfiguration"]] {
+            for (prefix, path) in
+                ["", pool].into_iter().flat_map(|prefix| paths.iter().map(move |path| (prefix, path)))
+            {
+                all.extend(values.settings(&format!("{prefix}{path}"), cluster)?);
+            }
+        }
+        let given = ["", pool].map(|prefix| values.variables(&format!("{prefix}extraEnvVars"), cluster));
+        let found = variables::settings(&given.concat(), naming);
+        if !found.misnamed.is_empty() {
+            cluster.note(format!(
+                "without effect, because the image takes names with CFG_: {}",
+                listed(found.misnamed)
+            ));
+        }
+        Ok::<_, PropertiesError>(last_of_each([all, found.settings].concat()))
+    };
+    let (is_kraft, own_zookeeper) = (values.flag("kraft.enabled"), values.flag("zookeeper.enabled"));
+    let external = values.get("externalZookeeper.servers").map(Value::one_or_more).unwrap_or_default();
+    let external = external
+        .iter()
+        .filter_map(|it| it.text())
+        .flat_map(|it| it.split(','))
+        .filter(|it| !it.is_empty())
+        .count();
+    // KRaft is the default since version 22 of the chart, which has Kafka 3.4.
+    let is_named = own_zookeeper == Some(true) || external > 0 || is_kraft == Some(false);
+    let has_zookeeper = match is_kraft {
+        Some(true) => false,
+        _ => {
+            is_named
+                || is_old
+                    && own_zookeeper.is_none()
+                    && version.is_none_or(|it| it < KafkaVersion { major: 3, minor: 5 })
+        }
+    };
+    if has_zookeeper {
+        let own = values.count("zookeeper.replicaCount", 1, MOST_NODES)?.or(Some(1));
+        let servers = if external > 0 {
+            u32::try_from(external).ok()
+        } else {
+            own.filter(|_| own_zookeeper != Some(false))
+        };
+        cluster.zookeeper = Some(ExistingZooKeeper { servers, settings: Vec::new() });
+        if !is_named {
+            cluster.note("ZooKeeper is assumed, as in Bitnami's chart before version 22: write `kraft.enabled: true` otherwise");
+        }
+    }
+    cluster.has_unnamed_racks = values.text("brokerRackAssignment").is_some()
+        || values.flag("brokerRackAwareness.enabled") == Some(true);
+    let node = |name: &str, count, settings| ExistingNode {
+        name: name.into(),
+        is_broker: true,
+        is_controller: false,
+        count,
+        version,
+        settings,
+    };
+    if is_old {
+        let (mut settings, mut assumed) = (Vec::new(), Vec::new());
+        let own = settings_of("", cluster)?;
+        for (name, key, default) in OF_OLD_CHART {
+            match (values.get(name).zip(values.text(name)), default) {
+                // The chart writes large numbers as `_1073741824`, so that Helm leaves them alone.
+                (Some((value, text)), _) => settings.push(WrittenSetting {
+                    name: name.into(),
+                    ..WrittenSetting::new(&value.place(), key, text.trim_start_matches('_'))
+                }),
+                (None, Some(default)) if own.iter().all(|it| it.key != key) => {
+                    settings.push(WrittenSetting::new(&Place::default(), key, default));
+                    assumed.push(format!("{key}={default}"));
+                }
+                (None, _) => {}
+            }
+        }
+        if !assumed.is_empty() {
+            cluster.note(format!(
+                "Bitnami's chart before version 24 is assumed, which sets {}",
+                listed(assumed)
+            ));
+        }
+        settings.extend(own);
+        let count = values.count("replicaCount", 1, MOST_NODES)?.unwrap_or(1);
+        cluster.nodes.push(ExistingNode { is_controller: !has_zookeeper, ..node("kafka", count, settings) });
+        return Ok(());
+    }
+    let controllers =
+        values.count("controller.replicaCount", 0, MOST_NODES)?.unwrap_or(if has_zookeeper { 0 } else { 3 });
+    let brokers = values.count("broker.replicaCount", 0, MOST_NODES)?.unwrap_or(0);
+    let is_broker = values.flag("controller.controllerOnly") != Some(true);
+    let pools = [
+        ExistingNode {
+            is_broker,
+            is_controller: true,
+            ..node("controller", controllers, settings_of("controller.", cluster)?)
+        },
+        node("broker", brokers, settings_of("broker.", cluster)?),
+    ];
+    cluster.nodes.extend(pools.into_iter().filter(|pool| pool.count > 0));
+    if !cluster.nodes.iter().any(|pool| pool.is_broker) {
+        return Err(values.files[0]
+            .place()
+            .error("these values have no broker: expected `broker.replicaCount` above 0"));
+    }
+    cluster.note("Bitnami's chart is assumed. What its version adds to the values is not known: `--from HOST:PORT` asks the brokers");
+    Ok(())
+}
+
+/// `cp-kafka` and `incubator/kafka`: both run Confluent's image on ZooKeeper.
+fn confluents(
+    values: &Values<'_>,
+    documents: &[Rc<Value>],
+    cluster: &mut ExistingCluster,
+) -> Result<(), PropertiesError> {
+    let version = values.text("imageTag").and_then(KafkaVersion::of_confluent);
+    let mut settings = values.settings("configurationOverrides", cluster)?;
+    let given = ["customEnv", "envOverrides"].map(|path| values.variables(path, cluster));
+    settings.extend(variables::settings(&given.concat(), Naming::Plain).settings);
+    let count =
+        values.count("brokers", 1, MOST_NODES)?.or(values.count("replicas", 1, MOST_NODES)?).unwrap_or(3);
+    if let Some(disks) = values.get("persistence.disksPerBroker") {
+        let dirs = (0..disks.count("`disksPerBroker`", 1, 100)?.unwrap_or(1))
+            .map(|nth| format!("/opt/kafka/data-{nth}/logs"));
+        settings.push(WrittenSetting::new(&disks.place(), "log.dirs", &dirs.collect::<Vec<_>>().join(",")));
+    }
+    let whole = Values { files: documents.iter().map(|it| &**it).collect(), asked: RefCell::default() };
+    let own = values.count("cp-zookeeper.servers", 1, MOST_NODES)?.or(values.count(
+        "zookeeper.replicaCount",
+        1,
+        MOST_NODES,
+    )?);
+    let is_external = values.text("cp-zookeeper.url").or(values.text("zookeeper.url")).is_some();
+    let servers =
+        whole.count("cp-zookeeper.servers", 1, MOST_NODES)?.or(own).or(Some(3)).filter(|_| !is_external);
+    cluster.zookeeper = Some(ExistingZooKeeper { servers, settings: Vec::new() });
+    cluster.nodes.push(ExistingNode {
+        name: "kafka".into(),
+        is_broker: true,
+        is_controller: false,
+        count,
+        version,
+        settings,
+    });
+    cluster.note("the chart cp-kafka or incubator/kafka is assumed. Both run on ZooKeeper");
+    Ok(())
+}
+
+fn topics(
+    values: &Values<'_>,
+    budget: &Budget,
+    cluster: &mut ExistingCluster,
+) -> Result<Vec<ShellCommand>, PropertiesError> {
+    let list = |path: &str| values.get(path).map(Value::items).unwrap_or_default();
+    let is_provisioned = values.flag("provisioning.enabled") == Some(true);
+    let provisioned = list("provisioning.topics");
+    if !is_provisioned && !provisioned.is_empty() {
+        cluster.note("`provisioning.topics` is left out: `provisioning.enabled` is not true");
+    }
+    let partitions = values.count("provisioning.numPartitions", 1, MOST_PARTITIONS)?.unwrap_or(1);
+    let replication = values.count("provisioning.replicationFactor", 1, MOST_NODES)?.unwrap_or(1);
+    for topic in provisioned.iter().filter(|_| is_provisioned).chain(list("topics")) {
+        let place = topic.place();
+        let Some(name) = topic.text_at(&["name"]).filter(|name| !name.contains("{{")) else {
+            cluster.note(format!("{place}: this topic is not read: expected its `name`, without a template"));
+            continue;
+        };
+        let count =
+            |key: &str, most| topic.get(key).map_or(Ok(None), |it| it.count(&format!("`{key}`"), 1, most));
+        let settings = match topic.text_at(&["config"]) {
+            Some(text) => settings_with_commas(text, &place),
+            None => topic.get("config").map(Value::settings).unwrap_or_default(),
+        };
+        cluster.topics.push(ExistingTopic {
+            name: name.to_owned(),
+            partitions: count("partitions", MOST_PARTITIONS)?.or(Some(partitions)),
+            replication: count("replicationFactor", MOST_NODES)?.or(is_provisioned.then_some(replication)),
+            settings,
+            place,
+            ..ExistingTopic::default()
+        });
+    }
+    let mut shell = Shell::new(&[], &|_, _| Ok(None), budget);
+    let scripts = ["preScript", "extraProvisioningCommands", "postScript"]
+        .map(|key| values.get(&format!("provisioning.{key}")));
+    for script in scripts.into_iter().flatten().flat_map(Value::one_or_more).filter(|_| is_provisioned) {
+        shell
+            .execute(&["sh", "-c", script.text().unwrap_or_default()].map(str::to_owned), &script.place())?;
+    }
+    Ok(shell.commands)
+}

@@ -1,0 +1,5 @@
+services:
+  first:
+    image: apache/kafka
+    env_file: own.env
+    environment: [OUTER, INNER, BOTH]
