@@ -1,8 +1,8 @@
 //! The admin client, as Kafka's `KafkaAdminClient`.
 //!
 //! A call is repeated, if necessary at another broker, until it has a final result or `default.api.timeout.ms` is over.
-//! Most calls go to any broker, which forwards changes to the active controller. Some go to the leader of a partition or
-//! to the coordinator of a group: see [`AnsweredBy`].
+//! Most calls go to any broker, which forwards changes to the active controller. Some go to one broker, to the leader
+//! of a partition or to the coordinator of a group: see [`AnsweredBy`].
 //!
 //! | file | job |
 //! |---|---|
@@ -149,6 +149,7 @@ impl Admin {
         };
         let known = match &call.answered_by {
             AnsweredBy::AnyBroker => None,
+            AnsweredBy::Broker(broker) => Some(*broker),
             AnsweredBy::Coordinator(_) => call.coordinator,
             AnsweredBy::Leader(named) => {
                 let topic = self.view.topic(&named.topic);
@@ -307,7 +308,7 @@ impl AnsweredBy {
     fn may_retry(&self, error: ErrorCode) -> bool {
         match self {
             // An error about the topic or the election itself is final.
-            AnsweredBy::AnyBroker => {
+            AnsweredBy::AnyBroker | AnsweredBy::Broker(_) => {
                 error.is_retriable()
                     && !matches!(
                         error,

@@ -700,6 +700,17 @@ pub enum Event {
         /// The producer epoch.
         epoch: ProducerEpoch,
     } = 50,
+    /// `produce.renumber`: An idempotent producer gives new sequence numbers to records that it has sent before.
+    RecordsRenumbered {
+        /// The partition.
+        partition: TopicPartition,
+        /// The records, in order.
+        tags: Vec<RecordTag>,
+        /// The new stamp of the first one.
+        stamp: ProducerStamp,
+        /// The error that has made the producer start again.
+        error: ErrorCode,
+    } = 138,
     /// `produce.begin`: An application begins a transaction. The records that it sends from now on belong to it.
     TransactionOpened {
         /// The transactional id.
@@ -1345,6 +1356,13 @@ pub enum Event {
         /// Whether the active controller reports it.
         active: bool,
     } = 122,
+    /// `partition.retarget`: The active controller accepts a move of a partition whose last move has not ended.
+    MoveReplaced {
+        /// The partition.
+        partition: TopicPartition,
+        /// The replicas that the request asks for.
+        asked: NodeSet,
+    } = 137,
     /// `replica.throttle`: A replica waits for the quota of replication. Its leader or the replica itself reports it.
     ReplicaThrottled {
         /// The partition.

@@ -263,6 +263,7 @@ impl RunningNode {
             (Ok(_), Some(HaltReason::Shutdown)) => Ended::Shutdown,
             (Ok(_), Some(HaltReason::DiskFailed)) => Ended::DiskFailed,
             (Ok(_), Some(HaltReason::UnknownMetadataVersion)) => Ended::TooOld,
+            (Ok(_), Some(HaltReason::MetadataForgotten)) => Ended::MetadataForgotten,
             _ => Ended::Broken,
         }
     }

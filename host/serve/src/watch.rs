@@ -15,6 +15,8 @@ pub enum Ended {
     DiskFailed,
     /// Its `kafka.version` does not know the cluster's `metadata.version`.
     TooOld,
+    /// The controllers have forgotten metadata that it knows as committed.
+    MetadataForgotten,
     /// It panicked because of a bug, and the log has the details. Also returned for a node that was killed with
     /// [`RunningNode::kill`](crate::RunningNode::kill).
     Broken,
@@ -30,6 +32,9 @@ impl Ended {
             (Ended::DiskFailed, None) => "has stopped because its disk failed".to_owned(),
             (Ended::TooOld, _) => {
                 "has stopped: its kafka.version does not know the metadata.version of the cluster".to_owned()
+            }
+            (Ended::MetadataForgotten, _) => {
+                "has stopped: the controllers have forgotten committed metadata".to_owned()
             }
             (Ended::Broken, _) => "has crashed because of a bug in Trial; the log has the details".to_owned(),
         }

@@ -1,6 +1,9 @@
 //! Moves replicas to other brokers, one batch after the other, as a script around `kafka-reassign-partitions` does.
 //!
 //! Each batch gets its throttles, moves, loses its throttles, and has its preferred leaders elected.
+//!
+//! Each broker must take its own rates. So a throttled move away from a dead broker never begins (KAFKA-13392), and the
+//! throttles that were set before the operator gave up stay.
 
 use alloc::{
     collections::VecDeque,
@@ -19,12 +22,12 @@ use crate::{
         ErrorCode, NamedPartition, Request, Response,
         admin::REQUEST_TIMEOUT,
         api::{alter_partition_reassignments::*, list_partition_reassignments::*},
-        configs::{ConfigChange, ConfigOwner, IncrementalAlterConfigsRequest},
+        configs::{AlterConfigsResponse, ConfigChange, ConfigOwner, IncrementalAlterConfigsRequest},
         metadata::MetadataRequest,
         procedure::{MoveGoal, MovePlan},
         topics::{ElectLeadersRequest, ElectionKind},
     },
-    units::NodeId,
+    units::{NodeId, NodeSet},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,10 +35,16 @@ enum Step {
     /// Waits until earlier moves have ended: the metadata of a moving partition has old and new replicas.
     Idle,
     Plan,
-    Throttle,
+    /// Asks which brokers run, before any batch but the first.
+    Verify,
+    ThrottleTopics,
+    ThrottleBrokers,
     Move,
     Wait,
-    Unthrottle,
+    /// Asks which brokers run: all of them lose their throttles.
+    FindThrottled,
+    UnthrottleBrokers,
+    UnthrottleTopics,
     Elect,
 }
 
@@ -49,15 +58,43 @@ pub(crate) struct Moving {
     later: VecDeque<PlannedMove>,
     /// The first error of a partition that the controller has refused. The others move nevertheless.
     refused: Option<ErrorCode>,
+    /// The brokers that run, as far as the operator knows.
+    running: NodeSet,
+    /// The brokers whose rates have yet to be set or removed.
+    open: NodeSet,
+    /// Those of them for which the operator has said that it waits.
+    awaited: NodeSet,
 }
 
 impl Moving {
     pub(super) fn new(plan: MovePlan) -> Moving {
-        Moving { plan, step: Step::Idle, batch: Vec::new(), later: VecDeque::new(), refused: None }
+        Moving {
+            plan,
+            step: Step::Idle,
+            batch: Vec::new(),
+            later: VecDeque::new(),
+            refused: None,
+            running: NodeSet::new(),
+            open: NodeSet::new(),
+            awaited: NodeSet::new(),
+        }
     }
 
     fn partitions(&self) -> Vec<NamedPartition> {
         self.batch.iter().map(|it| it.partition.clone()).collect()
+    }
+
+    /// The broker that must answer the next request. `None` for any.
+    pub(super) fn broker(&self) -> Option<NodeId> {
+        let is_due = matches!(self.step, Step::ThrottleBrokers | Step::UnthrottleBrokers);
+        self.open.iter().find(|it| is_due && self.running.contains(*it))
+    }
+
+    /// The request has got no response. Its broker is asked again if the metadata still has it.
+    pub(super) fn lost(&mut self) {
+        if let Some(broker) = self.broker() {
+            self.running.remove(broker);
+        }
     }
 
     pub(super) fn request(&self) -> Request {
@@ -65,20 +102,26 @@ impl Moving {
         let list = |partitions| {
             Request::ListPartitionReassignments(ListPartitionReassignmentsRequest { partitions, timeout })
         };
+        let metadata =
+            |topics| Request::Metadata(MetadataRequest { topics, allow_auto_topic_creation: false });
+        let brokers = || metadata(Some(Vec::new()));
         match (self.step, &self.plan.goal) {
             (Step::Idle, MoveGoal::Replicas(partition, _)) => list(Some([partition.clone()].into())),
             (Step::Idle, _) => list(None),
-            (Step::Plan, _) => {
-                Request::Metadata(MetadataRequest { topics: None, allow_auto_topic_creation: false })
+            (Step::Plan, _) => metadata(None),
+            (Step::Verify | Step::FindThrottled, _) => brokers(),
+            (Step::ThrottleTopics, _) => self.throttled_replicas(true),
+            (Step::ThrottleBrokers, _) => {
+                self.broker().map_or_else(brokers, |it| rates(it, self.plan.throttle))
             }
-            (Step::Throttle, _) => self.throttles(self.plan.throttle),
             (Step::Move, _) => Request::AlterPartitionReassignments(AlterPartitionReassignmentsRequest {
                 partitions: self.batch.iter().map(|it| (it.partition.clone(), Some(it.to.clone()))).collect(),
                 may_change_replication_factor: true,
                 timeout,
             }),
             (Step::Wait, _) => list(Some(self.partitions())),
-            (Step::Unthrottle, _) => self.throttles(None),
+            (Step::UnthrottleBrokers, _) => self.broker().map_or_else(brokers, |it| rates(it, None)),
+            (Step::UnthrottleTopics, _) => self.throttled_replicas(false),
             (Step::Elect, _) => {
                 let partitions = Some(self.partitions());
                 Request::ElectLeaders(ElectLeadersRequest {
@@ -90,8 +133,9 @@ impl Moving {
         }
     }
 
-    /// Sets the throttles of the batch, or removes them. Any present replica may be the leader that sends; the new ones fetch.
-    fn throttles(&self, rate: Option<u64>) -> Request {
+    /// Names the throttled replicas of the batch, or removes the lists. Any present replica may be the leader that sends; the
+    /// new ones fetch.
+    fn throttled_replicas(&self, is_on: bool) -> Request {
         let mut values: FlatMap<ConfigOwner, FlatMap<&str, Vec<String>>> = FlatMap::new();
         for PlannedMove { partition, from, to } in &self.batch {
             let new: Vec<NodeId> = to.iter().copied().filter(|it| !from.contains(it)).collect();
@@ -105,17 +149,9 @@ impl Moving {
                     .or_default()
                     .extend(brokers.iter().map(|it| format!("{}:{}", partition.partition, it.0)));
             }
-            for broker in from.iter().chain(&new) {
-                let keys = ["follower.replication.throttled.rate", "leader.replication.throttled.rate"];
-                let rates = keys.map(|key| (key, rate.iter().map(ToString::to_string).collect()));
-                values.insert(ConfigOwner::Broker(*broker), rates.into());
-            }
         }
         let change = |(key, words): (&str, Vec<String>)| {
-            (
-                key.into(),
-                if rate.is_some() { ConfigChange::Set(words.join(",")) } else { ConfigChange::Delete },
-            )
+            (key.into(), if is_on { ConfigChange::Set(words.join(",")) } else { ConfigChange::Delete })
         };
         let resources = values
             .into_iter()
@@ -132,25 +168,50 @@ impl Moving {
                     (Some(error), _) => return Err(error.into()),
                     _ if !it.partitions.is_empty() => return Ok(Progress::Waits),
                     (_, Step::Idle) => Step::Plan,
-                    _ if is_throttled => Step::Unthrottle,
+                    _ if is_throttled => Step::FindThrottled,
                     _ => Step::Elect,
                 }
             }
             (Step::Plan, Response::Metadata(cluster)) => {
                 self.later = plan(&self.plan.goal, &cluster)?.into();
+                self.running = cluster.brokers;
                 return self.next_batch(said);
             }
-            (Step::Throttle | Step::Unthrottle, Response::IncrementalAlterConfigs(it)) => {
-                // A topic that was deleted, or a broker that was unregistered, needs no throttle.
-                let is_gone = |it: &ErrorCode| {
-                    matches!(it, ErrorCode::UnknownTopicOrPartition | ErrorCode::BrokerIdNotRegistered)
-                };
-                it.resources
-                    .iter()
-                    .filter_map(|it| it.1.err())
-                    .find(|it| !is_gone(it))
-                    .map_or(Ok(()), Err)?;
-                if self.step == Step::Throttle { Step::Move } else { Step::Elect }
+            (Step::Verify, Response::Metadata(cluster)) => {
+                self.running = cluster.brokers;
+                return self.next_batch(said);
+            }
+            (Step::ThrottleTopics, Response::IncrementalAlterConfigs(it)) => {
+                changed(&it)?;
+                self.open = self.batch.iter().flat_map(|it| it.from.iter().chain(&it.to)).copied().collect();
+                Step::ThrottleBrokers
+            }
+            (Step::FindThrottled, Response::Metadata(cluster)) => {
+                self.open = self.targets().union(&cluster.brokers);
+                self.running = cluster.brokers;
+                Step::UnthrottleBrokers
+            }
+            (Step::ThrottleBrokers | Step::UnthrottleBrokers, Response::Metadata(cluster)) => {
+                self.running = cluster.brokers;
+                for broker in self.open.minus(&self.running).iter().filter(|it| self.awaited.insert(*it)) {
+                    said.push(format!(
+                        "waits for {broker}, which is down and must change its throttle itself"
+                    ));
+                }
+                return Err(Setback::Again(ErrorCode::RequestTimedOut));
+            }
+            (Step::ThrottleBrokers | Step::UnthrottleBrokers, Response::IncrementalAlterConfigs(it)) => {
+                changed(&it)?;
+                self.open = self.open.without(self.broker().ok_or(UNEXPECTED)?);
+                match (self.open.is_empty(), self.step) {
+                    (false, _) => return Ok(Progress::Part),
+                    (true, Step::ThrottleBrokers) => Step::Move,
+                    (true, _) => Step::UnthrottleTopics,
+                }
+            }
+            (Step::UnthrottleTopics, Response::IncrementalAlterConfigs(it)) => {
+                changed(&it)?;
+                Step::Elect
             }
             (Step::Move, Response::AlterPartitionReassignments(it)) => {
                 it.error.map_or(Ok(()), Err)?;
@@ -158,10 +219,18 @@ impl Moving {
                 Step::Wait
             }
             // A preferred replica that cannot lead now is left to the controller's own balancing.
-            (Step::Elect, Response::ElectLeaders(_)) => return self.next_batch(said),
+            (Step::Elect, Response::ElectLeaders(_)) if self.later.is_empty() => {
+                return self.next_batch(said);
+            }
+            (Step::Elect, Response::ElectLeaders(_)) => Step::Verify,
             _ => return Err(UNEXPECTED),
         };
         Ok(Progress::Next)
+    }
+
+    /// The brokers that are to have the partitions of the batch.
+    fn targets(&self) -> NodeSet {
+        self.batch.iter().flat_map(|it| &it.to).copied().collect()
     }
 
     fn next_batch(&mut self, said: &mut Vec<String>) -> Result<Progress, Setback> {
@@ -169,9 +238,30 @@ impl Moving {
         if self.batch.is_empty() {
             return self.refused.map_or(Ok(Progress::Done), |error| Err(Setback::Final(error)));
         }
+        // Kafka's program knows only the brokers that run (`verifyBrokerIds`), also for replicas that stay.
+        if let Some(broker) = self.targets().minus(&self.running).iter().next() {
+            said.push(format!("stops, because {broker} is to have a replica and is down"));
+            return Err(Setback::Final(ErrorCode::BrokerNotAvailable));
+        }
         let moves: Vec<String> = self.batch.iter().map(ToString::to_string).collect();
         said.push(format!("{}; {} more to move", moves.join(", "), self.later.len()));
-        self.step = if self.plan.throttle.is_some() { Step::Throttle } else { Step::Move };
+        self.step = if self.plan.throttle.is_some() { Step::ThrottleTopics } else { Step::Move };
         Ok(Progress::Next)
     }
+}
+
+/// Sets the rates of replication of a broker, or removes them.
+fn rates(broker: NodeId, rate: Option<u64>) -> Request {
+    let change = rate.map_or(ConfigChange::Delete, |rate| ConfigChange::Set(rate.to_string()));
+    let keys = ["follower.replication.throttled.rate", "leader.replication.throttled.rate"];
+    let resources =
+        [(ConfigOwner::Broker(broker), keys.map(|key| (key.into(), change.clone())).into())].into();
+    Request::IncrementalAlterConfigs(IncrementalAlterConfigsRequest { resources, validate_only: false })
+}
+
+/// The first error of a change of throttles. A topic that was deleted, or a broker that was unregistered, needs none.
+fn changed(response: &AlterConfigsResponse) -> Result<(), ErrorCode> {
+    let is_gone =
+        |it: &ErrorCode| matches!(it, ErrorCode::UnknownTopicOrPartition | ErrorCode::BrokerIdNotRegistered);
+    response.resources.iter().filter_map(|it| it.1.err()).find(|it| !is_gone(it)).map_or(Ok(()), Err)
 }

@@ -21,6 +21,8 @@ const POLL: Duration = Duration::from_millis(250);
 pub(super) enum Progress {
     /// The next request follows at once.
     Next,
+    /// A part of the step has succeeded. The next part follows at once, within the time of the step.
+    Part,
     /// The cluster is still at work: ask again a little later.
     Waits,
     /// The procedure has succeeded.
@@ -74,7 +76,19 @@ impl Steps {
 
     /// The broker that must answer. `None` for any.
     fn broker(&self) -> Option<NodeId> {
-        if let Steps::MoveLog(it) = self { Some(it.broker) } else { None }
+        match self {
+            Steps::Move(it) => it.broker(),
+            Steps::MoveLog(it) => Some(it.broker),
+            Steps::ChangeVoter(_) => None,
+        }
+    }
+
+    /// The request has got no response.
+    fn lost(&mut self) -> Setback {
+        if let Steps::Move(it) = self {
+            it.lost();
+        }
+        Setback::Again(ErrorCode::NetworkException)
     }
 
     /// Takes the response. What the operator does next is added to `said`.
@@ -138,13 +152,16 @@ impl Admin {
     ) {
         let Some(running) = self.procedures.get_mut(&which) else { return };
         let mut said = Vec::new();
-        let lost = Err(Setback::Again(ErrorCode::NetworkException));
-        let progress = response.map_or(lost, |response| running.steps.take(response, &mut said));
+        let progress = match response {
+            Some(response) => running.steps.take(response, &mut said),
+            None => Err(running.steps.lost()),
+        };
         effects
             .events
             .extend(said.into_iter().map(|step| Event::AdminStep { what: running.what.clone(), step }));
         let error = match progress {
             Ok(Progress::Done) => None,
+            Ok(Progress::Part) => return self.due.set(now.monotonic, which),
             Ok(progress) => {
                 (running.gives_up_at, running.failures) = (now.monotonic + API_TIMEOUT, 0);
                 let pause = if matches!(progress, Progress::Waits) { POLL } else { Duration::ZERO };

@@ -216,15 +216,23 @@ impl Broker {
                     continue;
                 }
                 ReadOutcome::NoRoom => continue,
-                ReadOutcome::Records { batches, .. } => {
+                ReadOutcome::Records { batches, bound } => {
                     let size = batches.iter().map(Batch::size).sum::<usize>();
                     bytes += size;
                     room = room.saturating_sub(size as u32);
+                    if has_records && bytes < min_bytes {
+                        let available = reader.available(session, at, *bound);
+                        urgent |= available.is_none();
+                        bytes += (available.unwrap_or(0) as usize).saturating_sub(size);
+                    }
                 }
-                ReadOutcome::OnDisk { .. } => {
-                    let size = session.entry(at).map_or(0, |entry| entry.asked.max_bytes).min(room);
+                ReadOutcome::OnDisk { bound, .. } => {
+                    let available = reader.available(session, at, *bound);
+                    urgent |= available.is_none();
+                    let size =
+                        available.or(session.entry(at).map(|entry| entry.asked.max_bytes)).unwrap_or(0);
                     bytes += size.max(1) as usize;
-                    room -= size;
+                    room = room.saturating_sub(size);
                 }
                 ReadOutcome::Diverged(_) | ReadOutcome::ReadElsewhere(_) | ReadOutcome::Refused(_) => {
                     urgent = true;
@@ -397,6 +405,14 @@ impl PartitionReader<'_> {
         waits.then(|| replica.partition.id())
     }
 
+    /// The bytes of a partition that count for `min_bytes`: those up to `bound`, but no more than its `max_bytes`. `None` if
+    /// the reader is in an earlier segment. Such a fetch does not wait (Kafka: `DelayedFetch`).
+    fn available(&self, session: &Session, at: u32, bound: Offset) -> Option<u32> {
+        let entry = session.entry(at)?;
+        let log = &self.replicas.get(entry.slot?)?.partition.log;
+        Some(log.bytes_between(entry.asked.fetch_offset, bound)?.min(entry.asked.max_bytes))
+    }
+
     /// Reads one partition for a session. `room` is what `max_bytes` leaves. With `min_one`, the first batch
     /// is returned whatever its size (KIP-74).
     fn read_partition(
@@ -452,7 +468,13 @@ impl PartitionReader<'_> {
         if from >= bound && !stale && (partition.log.start()..=partition.log.end()).contains(&from) {
             return read_at_end(connection, session, partition, bound);
         }
-        match partition.log.read(from, limit, entry.asked.max_bytes.min(room), min_one) {
+        match partition.log.read_for(
+            session.replica.is_none(),
+            from,
+            limit,
+            entry.asked.max_bytes.min(room),
+            min_one,
+        ) {
             Ok(LogRead::Batches(batches)) if batches.is_empty() => ReadOutcome::NoRoom,
             Ok(LogRead::Batches(batches)) => ReadOutcome::Records { batches, bound },
             Ok(LogRead::Cold(_)) if room == 0 && !min_one => ReadOutcome::NoRoom,

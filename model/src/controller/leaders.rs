@@ -184,21 +184,22 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// The new eligible leader replicas. KIP-966: "the ELR is the set of replicas that are not in the ISR but
     /// are still eligible". A replica that was in the ISR or eligible stays eligible until the ISR reaches
     /// `min.insync.replicas` again, or until the replica restarts without a clean shutdown.
+    ///
+    /// As in Kafka's `maybePopulateTargetElr`, a broker that a reassignment removes is no exception. It cannot lead, and
+    /// while it is in the set, neither can the last known leader.
     fn eligible(&self) -> NodeSet {
-        let min_isr = self.min_isr.min(self.replicas().len());
+        let min_isr = self.min_isr.min(self.state.replicas.len());
         if !self.elr_enabled || self.isr.len() >= min_isr {
             return NodeSet::new();
         }
         let candidates = self.state.elr.union(&self.state.isr).minus(&self.isr);
-        let stays =
-            |replica: &NodeId| Some(*replica) != self.unclean_shutdown && self.replicas().contains(replica);
-        candidates.iter().filter(stays).collect()
+        candidates.iter().filter(|replica| Some(*replica) != self.unclean_shutdown).collect()
     }
 
     fn elect(&self, elr: &NodeSet) -> ElectionResult {
         let clean = |replica: &NodeId| {
             let complete = self.isr.contains(*replica) || self.isr.is_empty() && elr.contains(*replica);
-            complete && self.can_lead(*replica)
+            complete && self.can_lead(*replica) && self.replicas().contains(replica)
         };
         let replicas = self.replicas();
         let preferred = replicas.first().filter(|_| self.election == Election::Preferred);
@@ -267,7 +268,7 @@ impl<'a> PartitionChangeBuilder<'a> {
 /// The cost grows with the partitions that are assigned to the broker.
 pub(super) fn remove_broker(view: View<'_>, broker: NodeId) -> Vec<Record> {
     let may_lead = |replica| replica != broker && view.is_active(replica);
-    build_changes(view, broker, |partition, state| {
+    build_changes(view, view.image.held_by(broker), |partition, state| {
         let touches = state.isr.contains(broker) || state.leader == Some(broker);
         touches.then(|| {
             let builder = PartitionChangeBuilder::of(view, partition, state, &may_lead);
@@ -280,7 +281,11 @@ pub(super) fn remove_broker(view: View<'_>, broker: NodeId) -> Vec<Record> {
 /// unclean restart the broker may lack the end of its logs (KIP-966).
 pub(super) fn remove_after_unclean_restart(view: View<'_>, broker: NodeId) -> Vec<Record> {
     let may_lead = |replica| replica != broker && view.is_active(replica);
-    build_changes(view, broker, |partition, state| {
+    // The broker may be eligible in partitions that were moved away from it.
+    let moved =
+        view.image.partitions().filter(|(_, it)| it.elr.contains(broker) && !it.replicas.contains(&broker));
+    let partitions = view.image.held_by(broker).chain(moved.map(|(partition, _)| partition));
+    build_changes(view, partitions, |partition, state| {
         let touches =
             state.isr.contains(broker) || state.elr.contains(broker) || state.leader == Some(broker);
         touches.then(|| {
@@ -316,11 +321,10 @@ pub(super) fn elect_after_unfencing(view: View<'_>, broker: NodeId) -> Vec<Recor
 
 fn build_changes<'a>(
     view: View<'a>,
-    broker: NodeId,
+    partitions: impl Iterator<Item = TopicPartition>,
     builder: impl Fn(TopicPartition, &'a PartitionImage) -> Option<PartitionChangeBuilder<'a>>,
 ) -> Vec<Record> {
-    view.image
-        .held_by(broker)
+    partitions
         .filter_map(|partition| builder(partition, view.image.partition(partition)?)?.record())
         .collect()
 }

@@ -315,6 +315,9 @@ impl Controller {
             }),
         };
         let decision = state.decide(&mut context, task);
+        if let ControllerTask::Request(request) = task {
+            effects.events.extend(reassignment::replaced(state, request, decision.reply.as_ref()));
+        }
         if !decision.records.is_empty()
             && let Err(error) = self.append(now, &decision.records, effects)
         {

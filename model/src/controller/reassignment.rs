@@ -7,15 +7,16 @@ use alloc::{boxed::Box, vec::Vec};
 
 use super::{
     decide::View,
-    image::PartitionImage,
+    image::{Image, PartitionImage},
     leaders::PartitionChangeBuilder,
     record::{Assignment, Reassignment, Record},
 };
 use crate::{
+    event::Event,
     flat::FlatSet,
     museum::{Bug, Museum},
     protocol::{
-        ErrorCode, NamedPartition,
+        ErrorCode, NamedPartition, Request, Response,
         api::{alter_partition_reassignments::*, list_partition_reassignments::*},
     },
     units::{NodeId, NodeSet, TopicPartition},
@@ -77,6 +78,27 @@ pub(super) fn alter(
         partitions: partitions.collect(),
     };
     (records, response)
+}
+
+/// An event for each partition in which an accepted request takes the place of a move that has not ended. No record has
+/// what such a request asks for: see [`begun`].
+pub(super) fn replaced(image: &Image, request: &Request, reply: Option<&Response>) -> Vec<Event> {
+    let request = match request {
+        Request::Forwarded(forwarded) => &forwarded.request,
+        request => request,
+    };
+    let (Request::AlterPartitionReassignments(request), Some(Response::AlterPartitionReassignments(reply))) =
+        (request, reply)
+    else {
+        return Vec::new();
+    };
+    let accepted = request.partitions.iter().zip(&reply.partitions).filter(|(_, (_, result))| result.is_ok());
+    let event = |(named, wanted): &(NamedPartition, Option<Vec<NodeId>>)| {
+        let partition = TopicPartition::new(image.topic_id(&named.topic)?, named.partition);
+        image.partition(partition)?.moving.as_ref()?;
+        Some(Event::MoveReplaced { partition, asked: wanted.as_ref()?.iter().copied().collect() })
+    };
+    accepted.filter_map(|(asked, _)| event(asked)).collect()
 }
 
 fn find<'a>(view: View<'a>, named: &NamedPartition) -> Option<(TopicPartition, &'a PartitionImage)> {
@@ -154,7 +176,6 @@ pub(super) fn list(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::controller::image::Image;
 
     fn set(brokers: &[u32]) -> NodeSet {
         brokers.iter().copied().map(NodeId::broker).collect()

@@ -25,6 +25,8 @@ pub enum HaltReason {
     DiskFailed,
     /// The cluster has a `metadata.version` that the node's version of Kafka does not know.
     UnknownMetadataVersion,
+    /// The quorum leader lacks metadata that the node knows as committed, and has told it to truncate its log.
+    MetadataForgotten,
 }
 
 /// The value or key of a record in an event. It shares the record's memory.

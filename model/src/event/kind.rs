@@ -142,6 +142,7 @@ kinds! {
     BrokerLeaving = "broker.leaving" by Server, "A committed metadata record puts a broker into controlled shutdown.";
     ProducerIdsAllocated = "producer.ids" by Server, "A committed metadata record gives a broker a block of producer ids.";
     ReplicasMoved(partition) = "partition.reassign" by Server, "A committed metadata record begins, ends or cancels a move of replicas.";
+    MoveReplaced(partition) = "partition.retarget" by Server, "The active controller accepts a move of a partition whose last move has not ended.";
     FeatureLevelChanged = "feature.level" by Server, "A committed metadata record changes the level of a feature.";
     QuorumRoleChanged = "quorum.role" by Server, "A quorum member changes its role or epoch.";
     QuorumVoted = "quorum.vote" by Server, "A voter grants its vote, which is already flushed.";
@@ -155,6 +156,7 @@ kinds! {
     RecordFailed(partition) = "produce.fail" by Client, "A producer reports to its application that a record failed.";
     BatchRetried(partition) = "produce.retry" by Client, "A producer sends a batch again.";
     ProducerEpochRaised = "producer.epoch" by Client, "A producer gets its id and epoch, or raises the epoch (KIP-360).";
+    RecordsRenumbered(partition) = "produce.renumber" by Client, "An idempotent producer gives new sequence numbers to records that it has sent before.";
     TransactionOpened = "produce.begin" by Client, "An application begins a transaction.";
     TransactionEnding = "produce.end" by Client, "An application asks its producer to commit or abort the transaction.";
     TransactionEnded = "produce.outcome" by Client, "An application learns that its transaction was committed or aborted.";

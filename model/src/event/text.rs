@@ -146,7 +146,7 @@ words! {
     TransactionCall { InitTransactions = "initTransactions", SendOffsetsToTransaction = "sendOffsetsToTransaction", CommitTransaction = "commitTransaction", AbortTransaction = "abortTransaction", }
     MembershipEnd { Rebalance = "rebalance", Fenced = "fenced", SessionExpired = "session expired", PollTooLate = "polled too late", Left = "left", InstanceFenced = "instance fenced", Refused = "refused", }
     CommitReason { Auto = "auto", Sync = "sync", Async = "async", Revoked = "revoked", Closed = "closed", }
-    HaltReason { Shutdown = "shutdown", DiskFailed = "disk failed", UnknownMetadataVersion = "metadata.version too new", }
+    HaltReason { Shutdown = "shutdown", DiskFailed = "disk failed", UnknownMetadataVersion = "metadata.version too new", MetadataForgotten = "quorum lacks committed metadata", }
     DiskError { Io = "I/O error", Full = "no space left", NotFound = "not found", Damaged = "damaged content", }
 }
 
@@ -292,6 +292,16 @@ impl fmt::Display for EventText<'_> {
                 write!(f, "{} attempt {attempt} after {error}", Named(n, partition))
             }
             Event::ProducerEpochRaised { id, epoch } => write!(f, "{id} epoch {epoch}"),
+            Event::RecordsRenumbered { partition, tags, stamp, error } => {
+                write!(
+                    f,
+                    "{} {} records in epoch {}, after {error}",
+                    Named(n, partition),
+                    tags.len(),
+                    stamp.epoch
+                )
+            }
+            Event::MoveReplaced { partition, asked } => write!(f, "{} to {asked}", Named(n, partition)),
             Event::Assigned { partitions } => write!(f, "{}", Named(n, partitions)),
             Event::Delivered { partition, offset, value, .. } => {
                 write!(f, "{} @{offset} {value}", Named(n, partition))

@@ -35,6 +35,7 @@ pub(super) enum ReadRequest {
         bound: Offset,
         max_bytes: u32,
         min_one: bool,
+        for_consumer: bool,
     },
     /// Finds the first record in a segment whose offset is at least `lowest` and whose timestamp is `time` or later.
     Time {
@@ -115,6 +116,21 @@ impl Log {
         max_bytes: u32,
         min_one: bool,
     ) -> Result<LogRead, ErrorCode> {
+        self.read_for(false, from, bound, max_bytes, min_one)
+    }
+
+    /// As [`read`](Log::read). With `for_consumer`, the batches do not begin with a placeholder of the cleaner.
+    ///
+    /// Kafka has no batch there, and goes on to the next segment. librdkafka takes a response without any record for a
+    /// batch that is too large. Followers need the placeholders: a segment ends with its last batch.
+    pub fn read_for(
+        &self,
+        for_consumer: bool,
+        from: Offset,
+        bound: Offset,
+        max_bytes: u32,
+        min_one: bool,
+    ) -> Result<LogRead, ErrorCode> {
         if from < self.start || from > self.end {
             return Err(ErrorCode::OffsetOutOfRange);
         }
@@ -125,10 +141,17 @@ impl Log {
             return Ok(LogRead::Batches(Batches::new()));
         }
         let Some(cached) = self.tail.from(from) else {
-            return Ok(LogRead::Cold(ColdRead(ReadRequest::Batches { from, bound, max_bytes, min_one })));
+            return Ok(LogRead::Cold(ColdRead(ReadRequest::Batches {
+                from,
+                bound,
+                max_bytes,
+                min_one,
+                for_consumer,
+            })));
         };
         let (mut batches, mut size) = (Batches::new(), 0);
-        for batch in cached.map(|cached| &cached.batch) {
+        let cached = cached.map(|cached| &cached.batch);
+        for batch in cached.skip_while(|batch| for_consumer && is_passed_over(batch, bound)) {
             size += batch.size();
             let fits = size <= max_bytes as usize || (min_one && batches.is_empty());
             if batch.end_offset() > bound || !fits {
@@ -137,6 +160,23 @@ impl Log {
             batches.push(batch.clone());
         }
         Ok(LogRead::Batches(batches))
+    }
+
+    /// How many bytes lie between `from` and a greater `bound`. `None` if `from` is in an earlier segment than the last
+    /// record before `bound`.
+    ///
+    /// The positions of batches that are not in memory come from the index. Each may add up to `index.interval.bytes`.
+    pub fn bytes_between(&self, from: Offset, bound: Offset) -> Option<u32> {
+        let segment = &self.segments[self.segment_of(from)];
+        if bound > segment.end {
+            return None;
+        }
+        let cached = |offset| Some(self.tail.from(offset)?.next()?.position);
+        let start = cached(from).unwrap_or_else(|| segment.position_before(from));
+        let end = segment.position_of(bound).or_else(|| cached(bound)).unwrap_or_else(|| {
+            segment.position_before(bound).saturating_add(self.config.index_interval_bytes).min(segment.size)
+        });
+        Some(end.saturating_sub(start))
     }
 
     /// Finds the first record whose timestamp is `time` or later (KIP-79). The result is `None` if that
@@ -274,7 +314,7 @@ impl Log {
     }
 
     fn collect(&self, pending: &PendingRead, mut read: Extent) -> Result<ReadStep, ErrorCode> {
-        let ReadRequest::Batches { from, bound, max_bytes, min_one } = pending.request else {
+        let ReadRequest::Batches { from, bound, max_bytes, min_one, for_consumer } = pending.request else {
             return Err(ErrorCode::UnknownServerError);
         };
         let (total, mut damaged) = (read.len() as u64, pending.damaged);
@@ -296,6 +336,9 @@ impl Log {
             }
             if is_behind_damage && batch.base_offset() > from {
                 return Err(ErrorCode::CorruptMessage);
+            }
+            if for_consumer && batches.is_empty() && is_passed_over(&batch, bound) {
+                continue;
             }
             size += batch.size();
             let fits = size <= max_bytes as usize || (min_one && batches.is_empty());
@@ -377,6 +420,11 @@ impl Log {
             },
         }
     }
+}
+
+/// Whether a consumer gets the next batch in place of this one.
+fn is_passed_over(batch: &Batch, bound: Offset) -> bool {
+    batch.is_placeholder() && batch.end_offset() < bound
 }
 
 /// The first record of `batch` whose offset is at least `lowest` and whose timestamp is `time` or later.

@@ -77,8 +77,6 @@ pub struct ProducerBatch {
     pub stamp: Option<ProducerStamp>,
     /// True while a request with this batch is in flight.
     pub on_wire: bool,
-    /// True while the batch may be in the log. Its sequence number must not change then.
-    pub unknown: bool,
     /// True if any attempt had an unknown outcome. The application learns this if the batch fails.
     pub maybe_written: bool,
 }
@@ -416,7 +414,6 @@ impl Accumulator {
                 ..stamp
             });
             part.maybe_written = big.maybe_written;
-            part.unknown = big.unknown;
             done += part.count().0;
             part.sealed();
             ids.push(self.insert(id.created, part));
@@ -517,7 +514,6 @@ impl ProducerBatch {
             sent_to: None,
             stamp: None,
             on_wire: false,
-            unknown: false,
             maybe_written: false,
         }
     }

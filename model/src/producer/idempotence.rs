@@ -2,8 +2,9 @@
 //!
 //! Every record of a partition gets the next sequence number, and a batch keeps its numbers through all
 //! retries until its outcome is known. If a batch is lost for good, its numbers are a gap that brokers do not
-//! accept. The numbering then restarts at zero in the next producer epoch (KIP-360). The restart waits while
-//! an earlier batch may be in the log without the producer's knowledge (KAFKA-14034).
+//! accept. The numbering then restarts at zero in the next producer epoch (KIP-360). As in Kafka, all
+//! batches without an outcome get new numbers at once. A batch that is in the log already is then appended again
+//! (KAFKA-14034).
 //!
 //! Kafka: `TransactionManager` and `TxnPartitionEntry`.
 
@@ -11,6 +12,7 @@ use alloc::collections::VecDeque;
 
 use super::accumulator::BatchId;
 use crate::{
+    protocol::ErrorCode,
     record::batch::ProducerStamp,
     units::{ProducerEpoch, ProducerId, RecordCount, Sequence},
 };
@@ -62,8 +64,8 @@ pub struct Sequences {
     unresolved: bool,
     /// The end of the last batch that was given up with its outcome unknown.
     given_up: Option<Sequence>,
-    /// The numbering must restart as soon as that is safe.
-    restarting: bool,
+    /// The error because of which the numbering must restart.
+    restarting: Option<ErrorCode>,
 }
 
 impl Sequences {
@@ -82,8 +84,8 @@ impl Sequences {
         self.tracked.iter().position(|tracked| *tracked == batch)
     }
 
-    /// True if the numbering must restart.
-    pub fn is_restarting(&self) -> bool {
+    /// The error because of which the numbering must restart. `None` if it goes on.
+    pub fn restarts_after(&self) -> Option<ErrorCode> {
         self.restarting
     }
 
@@ -94,7 +96,7 @@ impl Sequences {
 
     /// True if another batch may be numbered under `identity` now.
     pub fn may_number(&self, identity: ProducerIdAndEpoch) -> bool {
-        !self.restarting
+        self.restarting.is_none()
             && !self.unresolved
             && self.tracked.len() < MAX_TRACKED
             // Batches of a new producer epoch must not overtake those of the old one.
@@ -133,11 +135,10 @@ impl Sequences {
         sequence == self.last_acked.map_or(Sequence(0), |acked| acked.plus(RecordCount(1)))
     }
 
-    /// True if a record with a later number is in the log, or may be. A leader that does not know the
-    /// producer accepts any first number, so a later batch can be appended before an earlier one.
-    pub fn is_overtaken(&self, sequence: Sequence) -> bool {
-        let after = |other: Option<Sequence>| other.is_some_and(|other| is_after(other, sequence));
-        after(self.last_acked) || after(self.given_up)
+    /// True if the leader's refusal of this number shows a gap: it follows the last batch that was given up, or else the
+    /// last one that was acknowledged. Any other batch waits for an earlier one, or was overtaken by a later one.
+    pub fn shows_gap(&self, refused: Sequence) -> bool {
+        if self.unresolved { self.given_up == Some(refused) } else { self.is_next(refused) }
     }
 
     /// Removes a batch that has an outcome or was given up.
@@ -165,16 +166,9 @@ impl Sequences {
         }
     }
 
-    /// The log has a gap: the numbering must restart.
-    pub fn request_restart(&mut self) {
-        self.restarting = true;
-    }
-
-    /// Cancels a restart because a later batch turned out to be in the log. With new numbers, the earlier
-    /// batches would be appended after it, in the wrong order. So they keep their numbers and will time out.
-    pub fn cancel_restart(&mut self) {
-        self.restarting = false;
-        self.unresolved = true;
+    /// The numbering must restart because of this error.
+    pub fn request_restart(&mut self, error: ErrorCode) {
+        self.restarting = Some(error);
     }
 
     /// Decides about batches that were given up, once all others have an outcome. If the last sequence number
@@ -183,7 +177,9 @@ impl Sequences {
         if self.unresolved && self.tracked.is_empty() {
             self.unresolved = false;
             self.given_up = None;
-            self.restarting |= !self.is_next(self.next);
+            if !self.is_next(self.next) {
+                self.restarting.get_or_insert(ErrorCode::RequestTimedOut);
+            }
         }
     }
 
@@ -198,7 +194,7 @@ impl Sequences {
         self.last_acked = None;
         self.unresolved = false;
         self.given_up = None;
-        self.restarting = false;
+        self.restarting = None;
         for batch in &self.tracked {
             self.next = self.next.plus(renumber(*batch, identity.stamp(self.next)));
         }
@@ -288,7 +284,7 @@ mod tests {
             sequences.remove(batch(0));
             sequences.resolve();
             assert!(
-                !sequences.may_number(ME) && !sequences.is_restarting(),
+                !sequences.may_number(ME) && sequences.restarts_after().is_none(),
                 "the sequence numbers wait for the batch that is still in flight"
             );
             if let Some(acked) = acked {
@@ -296,7 +292,7 @@ mod tests {
             }
             sequences.remove(batch(1));
             sequences.resolve();
-            assert_eq!(sequences.is_restarting(), restarts, "{acked:?}");
+            assert_eq!(sequences.restarts_after().is_some(), restarts, "{acked:?}");
         }
     }
 
@@ -308,8 +304,8 @@ mod tests {
         assert_eq!(number(&mut sequences, 1, 1), 1);
         sequences.acked(ME, Sequence(i32::MAX as u32));
         sequences.acked(ME, Sequence(1));
-        assert!(sequences.is_overtaken(Sequence(i32::MAX as u32 - 1)));
-        assert!(!sequences.is_overtaken(Sequence(1)));
+        sequences.acked(ME, Sequence(i32::MAX as u32));
+        assert!(sequences.is_next(Sequence(2)));
     }
 
     #[test]
@@ -317,7 +313,7 @@ mod tests {
         let mut sequences = Sequences::default();
         number(&mut sequences, 0, 2);
         number(&mut sequences, 1, 3);
-        sequences.request_restart();
+        sequences.request_restart(ErrorCode::OutOfOrderSequenceNumber);
         let raised = ME.raised().expect("the producer epoch can be raised");
         let mut given = Vec::new();
         sequences.restart(raised, |batch, stamp| {

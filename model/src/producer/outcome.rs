@@ -61,7 +61,9 @@ impl Producer {
     }
 
     fn succeed(&mut self, sent: &SentBatch, base: Option<Offset>, effects: &mut Effects) {
-        if let Some(stamp) = sent.stamp {
+        // A batch that was renumbered while it was in flight counts with its new numbers, as in Kafka. The leader never
+        // gets these, so it refuses the next batch, and the numbering restarts once more.
+        if let Some(stamp) = self.accumulator.batch(sent.batch).map_or(sent.stamp, |batch| batch.stamp) {
             let last = stamp.base_sequence.plus(RecordCount(sent.count.0.saturating_sub(1)));
             self.accumulator.queue_mut(sent.queue).sequences.acked(ProducerIdAndEpoch::of(stamp), last);
         }
@@ -79,11 +81,8 @@ impl Producer {
     fn failed_attempt(&mut self, now: Now, sent: &SentBatch, error: ErrorCode, effects: &mut Effects) {
         let refused = is_refused(error);
         let Some(batch) = self.accumulator.batch_mut(sent.batch) else { return };
-        if !refused {
-            batch.unknown = true;
-            batch.maybe_written = true;
-        }
-        let absent = refused && !batch.unknown;
+        batch.maybe_written |= !refused;
+        let absent = !batch.maybe_written;
         let retries_left = batch.attempts < self.config.retries;
         if error == ErrorCode::MessageTooLarge && batch.tags.len() > 1 {
             self.accumulator.split(sent.batch, self.config.batch_size);
@@ -98,7 +97,11 @@ impl Producer {
             if let Some(batch) = self.accumulator.batch_mut(sent.batch) {
                 batch.on_wire = false;
             }
-            self.fail_batch(now, sent.batch, error, absent && retries_left, effects);
+            let restart = match self.transactions {
+                Some(_) => absent && retries_left,
+                None => retries_left || error == ErrorCode::OutOfOrderSequenceNumber,
+            };
+            self.fail_batch(now, sent.batch, error, restart, effects);
         }
     }
 
@@ -117,22 +120,10 @@ impl Producer {
             // The batch was renumbered while this request was in flight.
             return true;
         }
-        let first = self.accumulator.queue(sent.queue).sequences.tracked().front() == Some(&sent.batch);
-        if first || self.is_first_to_be_sent_again(sent) {
-            // The leader does not have this batch: otherwise it would have answered
-            // `DuplicateSequenceNumber`. It will also refuse an older copy that is still on the network,
-            // because the missing batches before that copy are never sent again.
-            if let Some(batch) = self.accumulator.batch_mut(sent.batch) {
-                batch.unknown = false;
-            }
-        }
         let sequences = &mut self.accumulator.queue_mut(sent.queue).sequences;
-        let gap = first && !sequences.is_overtaken(stamp.base_sequence);
-        if gap || error == ErrorCode::UnknownProducerId {
-            // The log lacks acknowledged records before this batch, or the broker has forgotten the producer.
-            // In all other cases an earlier batch has no outcome yet, or a later batch was appended first. In
-            // the second case the leader refuses this batch until it times out.
-            sequences.request_restart();
+        // The producer cannot tell a gap from a leader that has the batch, and has forgotten its number.
+        if sequences.shows_gap(stamp.base_sequence) || error == ErrorCode::UnknownProducerId {
+            sequences.request_restart(error);
         }
         true
     }
@@ -148,16 +139,8 @@ impl Producer {
         error.is_retriable() || (error == ErrorCode::OutOfOrderSequenceNumber && waits)
     }
 
-    /// True if no earlier batch will be sent again under its present number: the numbering is about to
-    /// restart, and the outcome of every earlier batch is known.
-    fn is_first_to_be_sent_again(&self, sent: &SentBatch) -> bool {
-        let sequences = &self.accumulator.queue(sent.queue).sequences;
-        let open = |id: &BatchId| self.accumulator.batch(*id).is_some_and(|b| b.on_wire || b.unknown);
-        sequences.is_restarting() && !sequences.tracked().iter().take_while(|id| **id != sent.batch).any(open)
-    }
-
-    /// Gives up a batch. `restart` may be true only if the batch is certainly not in the log. Its sequence
-    /// numbers then leave a gap, and the numbering must restart.
+    /// Gives up a batch. With `restart` the producer takes its sequence numbers for a gap. Otherwise the outcomes of the
+    /// other batches decide that.
     pub(super) fn fail_batch(
         &mut self,
         now: Now,
@@ -183,7 +166,7 @@ impl Producer {
                 // The batches behind it take over its numbers.
                 self.reuse_sequences(at, stamp.base_sequence);
             } else if restart {
-                queue.sequences.request_restart();
+                queue.sequences.request_restart(error);
             } else if self.museum.has(Bug::SequenceResetOnDeliveryTimeout) {
                 self.reuse_sequences(at, stamp.base_sequence);
             } else {

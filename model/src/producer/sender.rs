@@ -23,7 +23,7 @@ use crate::{
     },
     record::batch::{Batch, ProducerStamp},
     time::{Instant, Now, earliest},
-    units::{NodeId, RecordCount, TopicPartition},
+    units::{NodeId, RecordCount, Sequence, TopicPartition},
 };
 
 /// A batch in a request, as it was when it was sent. The producer may have given it up since.
@@ -102,10 +102,8 @@ impl Producer {
         }
         let ProducerIdState::Known(me) = self.producer_id else { return None };
         let sequences = &queue.sequences;
-        if sequences.is_restarting() {
-            // Before the numbering restarts, only batches with an unknown outcome are sent again.
-            let unknown = |id: &&BatchId| self.accumulator.batch(**id).is_some_and(|batch| batch.unknown);
-            return queue.waiting.iter().find(unknown).copied();
+        if sequences.restarts_after().is_some() {
+            return None;
         }
         match self.accumulator.batch(first)?.stamp {
             // A retried batch is sent only if every earlier batch has an outcome. So batches are retried one
@@ -263,30 +261,16 @@ impl Producer {
         }
     }
 
-    /// Restarts the sequence numbers of a queue if a restart was requested and no numbered batch is in flight
-    /// or has an unknown outcome. Raises the producer epoch if the present one has been used for this
-    /// partition (KIP-360).
+    /// Restarts the sequence numbers of a queue if that was requested. Raises the producer epoch if the present one has
+    /// been used for this partition (KIP-360).
     pub(super) fn restart_sequences(&mut self, at: QueueIndex, effects: &mut Effects) {
         let sequences = &self.accumulator.queue(at).sequences;
-        if !sequences.is_restarting() {
-            return;
-        }
+        let Some(error) = sequences.restarts_after() else { return };
         if let Some(transactions) = &mut self.transactions {
             // The transaction has failed with the batch. The next one has a new epoch.
             return transactions.lost_sequences();
         }
-        let open = |id: &BatchId| self.accumulator.batch(*id).is_some_and(|b| b.on_wire || b.unknown);
-        // BUG(renumber-with-retries-in-flight, KAFKA-14034): renumbers batches whose outcome is unknown.
-        // Brokers do not recognise them under the new number, and append them again.
-        let may = self.museum.has(Bug::RenumberWithRetriesInFlight) || !sequences.tracked().iter().any(open);
         let ProducerIdState::Known(me) = self.producer_id else { return };
-        if !may {
-            return;
-        }
-        let first = sequences.tracked().front().and_then(|id| self.accumulator.batch(*id)?.stamp);
-        if first.is_some_and(|first| sequences.is_overtaken(first.base_sequence)) {
-            return self.accumulator.queue_mut(at).sequences.cancel_restart();
-        }
         let used = sequences.identity() == Some(me);
         let next = if used { me.raised() } else { Some(me) };
         let Some(identity) = next else {
@@ -296,7 +280,22 @@ impl Producer {
         if used {
             self.set_producer_id(identity, effects);
         }
+        // UNFIXED(renumber-with-retries-in-flight, KAFKA-14034): renumbers batches whose outcome is unknown.
+        // Brokers do not recognise them under the new number, and append them again.
         self.renumber(at, identity);
+        let queue = self.accumulator.queue(at);
+        let batches = queue.sequences.tracked().iter().filter_map(|id| self.accumulator.batch(*id));
+        let tags: Vec<_> = batches.flat_map(|batch| batch.tags.iter().copied()).collect();
+        if let Some(partition) =
+            self.view.partition(queue.topic, queue.partition).filter(|_| !tags.is_empty())
+        {
+            effects.note(Event::RecordsRenumbered {
+                partition,
+                tags,
+                stamp: identity.stamp(Sequence(0)),
+                error,
+            });
+        }
         // BUG(epoch-bump-rewrites-other-partitions, librdkafka #4953): renumbers the batches of all other
         // partitions, too. Those that are in the log already are appended again.
         if used && self.museum.has(Bug::EpochBumpRewritesOtherPartitions) {
@@ -317,7 +316,6 @@ impl Producer {
         sequences.restart(identity, |id, stamp| {
             self.accumulator.batch_mut(id).map_or(RecordCount(0), |batch| {
                 batch.stamp = Some(stamp);
-                batch.unknown = false;
                 batch.count()
             })
         });

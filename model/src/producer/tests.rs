@@ -283,8 +283,6 @@ fn a_gap_raises_the_producer_epoch_and_restarts_the_numbers() {
     let (second, third) = (script.question(ApiKey::Produce), script.question(ApiKey::Produce));
     // An unclean leader has lost record 1.
     answer(&mut script, &second, Err(ErrorCode::OutOfOrderSequenceNumber));
-    script.pass(200);
-    assert_eq!(script.unanswered(ApiKey::Produce), 0, "record 3 may be in the log");
     answer(&mut script, &third, Err(ErrorCode::OutOfOrderSequenceNumber));
     script.pass(200);
     let again = script.question(ApiKey::Produce);
@@ -314,32 +312,40 @@ fn an_overtaken_batch_keeps_its_number() {
 }
 
 /// Batch 1 is in the log but its response is lost. Batch 2 is refused and cannot be retried.
-fn one_unknown_and_one_refused(museum: Museum) -> Script<Producer> {
-    let mut script = started(config(), museum);
+#[test]
+fn a_batch_with_an_unknown_outcome_is_renumbered_as_in_kafka() {
+    let mut script = started(config(), Museum::CLOSED);
     send(&mut script, [1, 2]);
     let (first, second) = (script.question(ApiKey::Produce), script.question(ApiKey::Produce));
     answer(&mut script, &first, Err(ErrorCode::RequestTimedOut));
     answer(&mut script, &second, Err(ErrorCode::InvalidRecord));
     assert_eq!(failed(&mut script), [(2, ErrorCode::InvalidRecord, false)]);
+    let [Event::RecordsRenumbered { tags, error, .. }] =
+        &script.take_events(EventKind::RecordsRenumbered)[..]
+    else {
+        panic!("the producer renumbers once")
+    };
+    assert_eq!((&tags[..], *error), (&[RecordTag(1)][..], ErrorCode::InvalidRecord));
     script.pass(100);
-    script
+    assert_eq!(epoch_and_sequence(&script.question(ApiKey::Produce)), "1:0 x1");
 }
 
 #[test]
-fn a_batch_with_an_unknown_outcome_keeps_its_number() {
-    let mut script = one_unknown_and_one_refused(Museum::CLOSED);
-    send(&mut script, [3]);
+fn a_batch_that_is_acknowledged_under_its_old_number_does_not_hold_up_the_next_one() {
+    let mut script = started(config(), Museum::CLOSED);
+    send(&mut script, [1, 2]);
+    let (first, second) = (script.question(ApiKey::Produce), script.question(ApiKey::Produce));
+    answer(&mut script, &first, Err(ErrorCode::OutOfOrderSequenceNumber));
+    answer(&mut script, &second, Ok(0));
+    script.pass(200);
     let again = script.question(ApiKey::Produce);
-    assert_eq!((epoch_and_sequence(&again).as_str(), script.unanswered(ApiKey::Produce)), ("0:0 x1", 0));
-    answer(&mut script, &again, Ok(0));
-    assert_eq!(epoch_and_sequence(&script.question(ApiKey::Produce)), "1:0 x1");
-}
-
-#[test]
-#[cfg(feature = "museum")]
-fn planted_bug_renumbers_a_batch_with_an_unknown_outcome() {
-    let mut script = one_unknown_and_one_refused(Museum::CLOSED.with(Bug::RenumberWithRetriesInFlight));
-    assert_eq!(epoch_and_sequence(&script.question(ApiKey::Produce)), "1:0 x1");
+    answer(&mut script, &again, Ok(1));
+    send(&mut script, [3]);
+    let third = script.question(ApiKey::Produce);
+    assert_eq!(epoch_and_sequence(&third), "1:2 x1");
+    answer(&mut script, &third, Err(ErrorCode::OutOfOrderSequenceNumber));
+    script.pass(200);
+    assert_eq!(epoch_and_sequence(&script.question(ApiKey::Produce)), "2:0 x1");
 }
 
 #[test]

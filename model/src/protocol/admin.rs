@@ -11,7 +11,7 @@ use super::{
     api::{self, ApiKey, Exchange, Request, Response},
     procedure::Procedure,
 };
-use crate::units::GroupId;
+use crate::units::{GroupId, NodeId};
 
 /// `request.timeout.ms` of an admin client, which is also how long the servers may take for a change.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -21,6 +21,8 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 pub enum AnsweredBy {
     /// Any broker. Brokers forward changes of the cluster to the active controller.
     AnyBroker,
+    /// This broker.
+    Broker(NodeId),
     /// The leader of this partition.
     Leader(NamedPartition),
     /// The coordinator of this group.

@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use super::{Quorum, QuorumContext, Role, high_watermark, peers::PeerRequest};
 use crate::{
     config::Release,
-    event::{Event, TruncateReason},
+    event::{Event, HaltReason, TruncateReason},
     flat::FlatMap,
     log::{ColdReadResult, LogRead},
     machine::{Caller, ConnectionId},
@@ -528,12 +528,13 @@ impl Quorum {
         let own = self.end_of_epoch(leaders.epoch);
         let to = if own.epoch == leaders.epoch { own.end.min(leaders.end) } else { own.end };
         let high_watermark = self.high_watermark.unwrap_or(self.log.start());
+        if to < high_watermark {
+            // The leader lacks committed records. Kafka ends the process with a fatal fault (KAFKA-12460).
+            return self.halt(HaltReason::MetadataForgotten, cx);
+        }
         // BUG(truncation-refused-at-hw, none: a mutant): refuses to truncate exactly to its high watermark,
-        // too, although everything after that is uncommitted.
-        let refused = to == high_watermark && self.museum.has(Bug::TruncationRefusedAtHw);
-        if to < high_watermark || refused {
-            // Committed records were lost on some member. Kafka ends the process here (KAFKA-12460). This
-            // member refuses to truncate and stops catching up.
+        // although everything after that is uncommitted.
+        if to == high_watermark && self.museum.has(Bug::TruncationRefusedAtHw) {
             self.peers.pause(from, now.monotonic + self.config.fetch_timeout);
             return;
         }

@@ -24,6 +24,10 @@ impl Quorum {
             self.release(cx);
             if let Some(inbound) = self.inbox.pop_front() {
                 self.handle_message(now, inbound, cx);
+                if !self.is_loaded() {
+                    // The message has ended the process.
+                    return;
+                }
             } else if !self.expire(now, cx) && !self.run_role(now, cx) && self.deferred.is_empty() {
                 break;
             }
@@ -199,7 +203,13 @@ impl Quorum {
             return;
         }
         cx.effects.note(Event::DiskFailed { file: file.to_string(), error });
-        cx.effects.note(Event::Halted { why: HaltReason::DiskFailed });
-        cx.effects.halt = Some(HaltReason::DiskFailed);
+        self.halt(HaltReason::DiskFailed, cx);
+    }
+
+    /// Ends the process.
+    pub(super) fn halt(&mut self, why: HaltReason, cx: &mut QuorumContext<'_>) {
+        (self.stage, self.deadline) = (Stage::Failed, None);
+        cx.effects.note(Event::Halted { why });
+        cx.effects.halt = Some(why);
     }
 }

@@ -397,6 +397,11 @@ impl Batch {
         sealed(BatchHeader { max_timestamp: Timestamp(-1), ..*empty.header() }, Bytes::new())
     }
 
+    /// Whether it is a [`placeholder`](Batch::placeholder).
+    pub fn is_placeholder(&self) -> bool {
+        self.header().record_count == 0 && self.header().max_timestamp == Timestamp(-1)
+    }
+
     /// The batch that the cleaner leaves: only the records in `kept`, which keep their offsets. The batch
     /// still covers the same range of offsets and sequences. Stores the `delete_horizon`, if there is one
     /// (KIP-534).

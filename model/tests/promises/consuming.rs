@@ -66,6 +66,25 @@ pub fn a_fetch_waits_for_fetch_min_bytes() {
     assert_eq!(cluster.delivered(c1).len(), 3);
 }
 
+/// The same for records that are no longer in memory. Only a fetch from a closed segment does not wait.
+#[test]
+pub fn records_on_disk_count_with_their_size_for_fetch_min_bytes() {
+    let mut cluster = Cluster::of(1, &[]);
+    let partition = cluster.orders(&[&[1]], &[("segment.bytes", "1048576")]);
+    // The second record begins a new segment, and the third one takes its place in memory.
+    for size in [700_000, 700_000, 10] {
+        cluster.write(B1, partition, &[&"a".repeat(size)]);
+    }
+    for (offset, min_bytes, waits) in [(0, 900_000, false), (1, 900_000, true), (1, 690_000, false)] {
+        let max_wait = Duration::from_secs(2);
+        let request = fetch(&[(partition, offset)], |it| (it.min_bytes, it.max_wait) = (min_bytes, max_wait));
+        let early = cluster.ask_for(1_000, B1, Request::Fetch(request));
+        assert_eq!(early.is_none(), waits, "offset {offset}, {min_bytes} bytes");
+        cluster.run(3_000);
+        assert_eq!(cluster.answer().is_some(), waits, "the wait is over");
+    }
+}
+
 /// > The maximum amount of time the server will block before answering the fetch request there isn't sufficient
 /// > data to immediately satisfy the requirement given by fetch.min.bytes.
 ///

@@ -51,20 +51,22 @@ impl Check for AckedOffsetHoldsTheRecord {
             let place = scene.history.partitions[sent.place as usize].id;
             scene.history.are_namesakes(id, place)
         };
+        let renumbered = |read: Offset| scene.excuses_copy_behind(INFO.name, sent, read.min(acked));
         match *event {
             Event::Delivered { partition, offset, .. }
                 if offset != acked
                     && !former(partition)
                     && !lost(partition, acked)
-                    && !returned(partition, offset) =>
+                    && !returned(partition, offset)
+                    && !renumbered(offset) =>
             {
                 tell(scene, partition, sent, acked, offset, found);
             }
             Event::RecordAcked { partition, .. } => {
                 let elsewhere = sent.read_at.filter(|read| *read != acked);
-                if let Some(read) =
-                    elsewhere.filter(|read| !returned(partition, *read) && !lost(partition, acked))
-                {
+                if let Some(read) = elsewhere.filter(|read| {
+                    !returned(partition, *read) && !lost(partition, acked) && !renumbered(*read)
+                }) {
                     tell(scene, partition, sent, acked, read, found);
                 }
             }

@@ -24,6 +24,7 @@ pub(super) fn is_due(scene: Scene<'_>, sent: &SentRecord) -> bool {
         && !scene.is_deleted(partition, sent.acked_at.unwrap_or_default())
         && !scene.is_hidden_by_damage(partition, place.audited_to)
         && !scene.waits_for_shut_out(partition)
+        && !scene.is_stranded(partition)
 }
 
 struct AckedRecordsAreRead;

@@ -131,7 +131,9 @@ fn wrong(
     let replicas: NodeSet = state.replicas.iter().copied().collect();
     let elr = scene.setup.elr;
     let broker = |node| scene.cluster.broker(node).filter(|broker| broker.registered.is_some());
-    if !state.isr.is_subset(&replicas) || !state.elr.is_subset(&replicas) {
+    // Kafka keeps a broker in the ELR whose replica a move has removed.
+    let was_replica = |node| replicas.contains(node) || partition.removed.were_replicas.contains(node);
+    if !state.isr.is_subset(&replicas) || !state.elr.iter().all(was_replica) {
         return Some((
             Finding::StrangerInSync,
             None,
@@ -141,7 +143,8 @@ fn wrong(
     if let Some(both) = state.isr.iter().find(|member| state.elr.contains(*member)) {
         return Some((Finding::InIsrAndElr, Some(both), format!("{both} is in the ISR and in the ELR")));
     }
-    if elr && state.isr.len() >= partition.most_insync() && !state.elr.is_empty() {
+    if elr && state.isr.len() >= partition.most_insync() && !state.elr.is_subset(&partition.removed.eligible)
+    {
         return Some((
             Finding::NeedlessElr,
             None,

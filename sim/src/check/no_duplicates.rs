@@ -32,7 +32,11 @@ impl Check for NoDuplicates {
             known.is_some_and(|known| known.has_lost_records() || scene.excuses_repeat_of(known, sent));
         let promised = scene.setup.demands(INFO.name)
             || scene.setup.client(sent.node).is_some_and(|client| client.idempotent);
-        if first == offset || moved || !promised {
+        if first == offset
+            || moved
+            || !promised
+            || scene.excuses_copy_behind(INFO.name, sent, first.min(offset))
+        {
             return;
         }
         let node = scene.node;

@@ -40,6 +40,9 @@ impl Check for NoHangingTransactions {
             });
             let waits = !scene.setup.demands(INFO.name)
                 && known.is_some_and(|it| scene.timeout_waits_for_wall_clock(it));
+            if known.is_some_and(|it| scene.is_stranded(it.by)) {
+                continue;
+            }
             if is_ongoing && (waits || scene.excuses_throttled_transaction(INFO.name)) {
                 continue;
             }

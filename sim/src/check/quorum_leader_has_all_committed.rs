@@ -1,32 +1,89 @@
 //! Does every quorum leader have all committed metadata? (`WB-Raft-LC`)
 
-use trial_model::event::{Event, EventKind};
+use trial_model::{
+    event::{Event, EventKind},
+    units::{NodeId, NodeRole, Offset},
+};
 
 use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use crate::trace::world_event::WorldEvent;
 
 pub(super) const INFO: CheckInfo = safety(
     "quorum_leader_has_all_committed",
     "WB-Raft-LC",
-    "A newly elected quorum leader has all committed metadata records, as long as no voter lost its disk.",
+    "A newly elected quorum leader has all committed metadata records. With fixed voters, one lost disk can break this, in Kafka, too.",
 )
 .only_under(Coordination::KRaft);
 
-struct QuorumLeaderHasAllCommitted;
+#[derive(Default)]
+struct QuorumLeaderHasAllCommitted {
+    /// The controllers that have lost their disks.
+    emptied: Vec<NodeId>,
+    /// The records that operators would miss, in words, with their offsets.
+    changes: Vec<(Offset, String)>,
+}
 
 pub(super) fn check() -> Box<dyn Check> {
-    Box::new(QuorumLeaderHasAllCommitted)
+    Box::<QuorumLeaderHasAllCommitted>::default()
+}
+
+impl QuorumLeaderHasAllCommitted {
+    /// A voter with an empty disk has helped to elect `leader`, whose log lacks the records from `from` on.
+    fn forgotten(&self, scene: Scene<'_>, leader: NodeId, emptied: NodeId, from: Offset) -> Violation {
+        let log = &scene.cluster.quorum.log;
+        let mut changes = self.changes.iter().filter(|(at, _)| *at >= from).map(|(_, what)| what);
+        let among = match (changes.next(), changes.count()) {
+            (None, _) => String::new(),
+            (Some(first), 0) => format!(": {first}"),
+            (Some(first), more) => format!(": {first}, and {more} more of this kind"),
+        };
+        let cause = format!("{emptied} had lost its disk, and voted for {leader}, which lacks these records");
+        let kafka = "brokers that have them end themselves: seen on Kafka 4.3.1. With voters that can change, an empty disk has no vote (KIP-853)";
+        Violation::new(
+            Finding::MetadataForgotten,
+            format!("the controllers have forgotten committed metadata{among}"),
+        )
+        .in_partition(log.id)
+        .by(leader)
+        .naming([emptied])
+        .line(Label::Cause, cause)
+        .line(Label::Gone, format!("@{from}..{} of the metadata log", log.high_watermark))
+        .line(Label::Kafka, kafka.into())
+    }
 }
 
 impl Check for QuorumLeaderHasAllCommitted {
     fn hears(&self) -> Hears {
-        Hears { before: &[EventKind::QuorumLeaderElected], ..Hears::default() }
+        let after = &[EventKind::TopicCreated, EventKind::TopicDeleted];
+        Hears { before: &[EventKind::QuorumLeaderElected], after, ..Hears::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event, _found: &mut Found) {
+        let (topic, at, how) = match event {
+            Event::TopicCreated { topic, at, .. } => (topic, at, "creation"),
+            Event::TopicDeleted { topic, at, .. } => (topic, at, "deletion"),
+            _ => return,
+        };
+        if let Some(name) = scene.cluster.topic_name(*topic)
+            && self.changes.last().is_none_or(|(last, _)| last < at)
+        {
+            self.changes.push((*at, format!("the {how} of topic {name}")));
+        }
+    }
+
+    fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
+        if let WorldEvent::NodeStopped { node, lost_disk: true, .. } = event
+            && node.role() == NodeRole::Controller
+        {
+            self.emptied.push(*node);
+        }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let Event::QuorumLeaderElected { epoch, votes, log_end } = event else { return };
         let quorum = &scene.cluster.quorum;
         let log = &quorum.log;
-        if log.lost_disks > 0 || quorum.elections.iter().any(|(known, ..)| known > epoch) {
+        if quorum.elections.iter().any(|(known, ..)| known > epoch) {
             return;
         }
         let replica = log.replica(scene.node);
@@ -35,6 +92,13 @@ impl Check for QuorumLeaderHasAllCommitted {
             return;
         }
         let node = scene.node;
+        // A voter that has caught up since its disk was lost is as good as any other.
+        let is_empty =
+            |voter: &&NodeId| votes.contains(**voter) && log.replica(**voter).is_some_and(|it| it.lossy);
+        if let Some(emptied) = self.emptied.iter().find(is_empty) {
+            let from = replica.filter(|_| parts).map_or(*log_end, |replica| replica.agreed);
+            return found.report(INFO.name, |_| self.forgotten(scene, node, *emptied, from));
+        }
         found.report(INFO.name, |n| {
             Violation::new(
                 Finding::QuorumLeaderLacksRecords,

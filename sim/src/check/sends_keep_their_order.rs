@@ -63,6 +63,7 @@ impl Check for SendsKeepTheirOrder {
                 if had_copy
                     || !scene.history.from_same_process(last.1, sent)
                     || known.is_some_and(|known| scene.excuses_repeat_of(known, sent))
+                    || scene.excuses_copy_behind(INFO.name, sent, Offset(last.2))
                 {
                     continue;
                 }

@@ -23,6 +23,7 @@ pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(state) = &partition.truth else { return false };
     let serves = |node| scene.cluster.serves_replica(node, partition.id) && !partition.waits_at_damage(node);
     !partition.deleted
+        && !partition.waits_for_removed_replica()
         && state.replicas.iter().filter(|node| serves(**node)).count() >= partition.min_insync()
 }
 

@@ -83,7 +83,15 @@ const CONSEQUENCES: &[(&str, &[&str])] = &[
     ("committed_metadata_is_durable", &["quorum_leader_has_all_committed"]),
     (
         "quorum_leader_has_all_committed",
-        &["quorum_high_watermark_is_monotone", "metadata_log_agrees", "metadata_images_agree"],
+        // The controllers may have forgotten a topic, which brokers then delete.
+        &[
+            "quorum_high_watermark_is_monotone",
+            "metadata_log_agrees",
+            "metadata_images_agree",
+            "controller_state_is_valid",
+            "committed_records_exist",
+            "partitions_have_leaders",
+        ],
     ),
     ("quorum_high_watermark_is_monotone", &["metadata_log_agrees", "metadata_images_agree"]),
     ("metadata_log_agrees", &["metadata_images_agree"]),

@@ -240,6 +240,7 @@ findings! {
     quorum_leader_has_all_committed {
         QuorumLeaderLacksRecords "{node} leads the quorum without all committed metadata"
             ["elected" "committed" "agrees"]
+        MetadataForgotten "the controllers forget committed metadata with a lost disk" []
     }
     quorum_high_watermark_is_monotone {
         QuorumHighWatermarkGoesBack "the quorum's high watermark on {node} is wrong: goes back from to"
@@ -550,6 +551,13 @@ findings! {
     no_loss {
         RecordsNotMirrored "acknowledged records are missing in a second cluster" []
         AcknowledgedRecordsLost "acknowledged records are lost" []
+    }
+    no_kafka_bugs {
+        KafkaElectsEmptyReplica "Kafka elects a replica that it has deleted" []
+        KafkaElectsNoLeader "Kafka never elects a leader again" []
+        KafkaWritesAgain "Kafka writes renumbered records twice or out of order" []
+        KafkaMovesElsewhere "Kafka ends a move with other replicas than were asked for" []
+        KafkaNeverEndsMove "Kafka never ends a move" []
     }
     no_repeats {
         RecordsProcessedAgain "records are processed again" []

@@ -193,6 +193,7 @@ labels! {
     Group = "group",
     InSync = "in sync",
     Jumped = "jumped",
+    Kafka = "on Kafka",
     Kept = "kept",
     Knew = "knew",
     Last = "last",

@@ -15,7 +15,7 @@ use trial_model::{
 use crate::{
     judge::{
         counts::CountedRecord,
-        excuse::{LateEnds, SharedEpochs},
+        excuse::{LateEnds, Renumberings, SharedEpochs, WithRemovedReplicas},
         losses::{GivenUp, SilentRefusals},
         mirror::Lookup,
         transactions::{SentTransaction, SentTransactions, TransactionOutcome},
@@ -192,6 +192,12 @@ pub struct History {
     pub late_ends: LateEnds,
     /// Whether producers have got the epochs of their successors.
     pub shared_epochs: SharedEpochs,
+    /// The records that producers have given new sequence numbers.
+    pub(crate) renumberings: Renumberings,
+    /// The partitions that have had a removed replica in their ELR.
+    pub(crate) with_removed_replicas: WithRemovedReplicas,
+    /// The partitions whose ISR has become empty without a last known leader.
+    pub(crate) without_last_leader: Vec<TopicPartition>,
     /// The records that producers gave up before the audit.
     pub given_up: GivenUp,
     /// What leaders refused without telling the producer, because of `acks=0`.

@@ -66,8 +66,6 @@ pub struct Judge {
     clients: Option<(ClientTotals, Vec<u32>)>,
     /// What the user's system may need and did not get, although the scenario does not require it.
     against: Vec<Violation>,
-    /// Whether a partition can never get a leader again.
-    has_stranded: bool,
     /// When [`Judge::recovery`] last saw each liveness check hold.
     held: RefCell<Lookup<&'static str, Instant>>,
     checks: Vec<(CheckInfo, Box<dyn Check>)>,
@@ -118,7 +116,6 @@ impl Judge {
             accounts: Accounts::new(&setup),
             clients: None,
             against: Vec::new(),
-            has_stranded: false,
             held: RefCell::default(),
             checks,
             before,
@@ -156,13 +153,15 @@ impl Judge {
         let kind = event.kind() as usize;
         self.history.look_for_late_ends(&self.cluster.transactions, event);
         self.history.shared_epochs.hear(node, &self.cluster.transactions, event);
+        self.history.look_for_new_numbers(&self.cluster, at, node, event);
+        self.history.with_removed_replicas.hear(event);
         for check in &self.before[kind] {
             let scene =
                 Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
         if let Some(partition) = self.cluster.loses_last_candidate(event) {
-            self.has_stranded = true;
+            self.history.without_last_leader.push(partition);
             self.found.give_up(vec![partition], &self.setup.demanded);
             self.excuse_clients();
         }
@@ -279,7 +278,9 @@ impl Judge {
     /// a run that ended early would break promises only for lack of time.
     pub fn recovery(&self, at: Instant) -> Recovery {
         // A partition that can never get a leader again would keep the run going until its last instant.
-        let is_open = |(_, it): &(CheckInfo, Unsettled)| !self.has_stranded || !self.found.is_given_up(it);
+        let is_open = |(_, it): &(CheckInfo, Unsettled)| {
+            self.history.without_last_leader.is_empty() || !self.found.is_given_up(it)
+        };
         let mut missing = self.missing(at).filter(is_open).map(|(info, _)| info.name);
         let first = missing.next();
         let liveness = self.checks.iter().filter(|(info, _)| info.kind == Kind::Liveness);

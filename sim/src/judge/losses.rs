@@ -136,6 +136,9 @@ fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: 
         Some(loss) => {
             let is_allowed = known.is_some_and(|known| known.rules.may_be_unclean());
             let (how, rule) = match (loss.unclean, is_allowed) {
+                _ if known.is_some_and(|it| it.removed.elected == Some(loss.by.node)) => {
+                    ("the election of", ", whose replica a move had deleted")
+                }
                 (false, _) => ("the election of", ""),
                 (true, true) => ("an unclean election of", ""),
                 // No replica in sync is left, so the last known leader leads again.

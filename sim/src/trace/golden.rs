@@ -73,6 +73,7 @@ pub fn is_chatter(event: &Event) -> bool {
             | EventKind::OffsetListed
             | EventKind::MetadataLearned
             | EventKind::BatchRetried
+            | EventKind::RecordsRenumbered
             | EventKind::RecordFailed
             | EventKind::RecordCounted
             | EventKind::RecordMirrored

@@ -13,6 +13,7 @@ mod fuzz;
 mod imports;
 mod inputs;
 mod installed;
+mod kafka_bugs;
 mod library;
 mod limits;
 mod losses;

@@ -71,6 +71,9 @@ impl Operators {
                 let voters: Vec<String> = voters.iter().map(|(voter, _)| names.node_name(*voter)).collect();
                 (90, format!("The voters are now {}.", voters.join(", ")))
             }
+            Event::MoveReplaced { partition, .. } => {
+                return of(87, "A second move of ".into(), *partition, " replaces one that has not ended.");
+            }
             Event::AdminStep { step, .. } if step != "begins" => (87, format!("{} goes on: {step}.", me())),
             _ => return None,
         };

@@ -244,6 +244,15 @@ impl Words<'_> {
                 let before = format!("{} sends a batch again after {}, to ", self.me(), error.name());
                 self.partition(58, &before, *partition, ".").map(Moment::repeated)
             }
+            Event::RecordsRenumbered { partition, error, .. } => {
+                let before = format!(
+                    "After {}, {} gives new sequence numbers to its open batches for ",
+                    error.name(),
+                    self.me()
+                );
+                self.partition(78, &before, *partition, ": brokers cannot recognise them any more.")
+                    .map(Moment::repeated)
+            }
             Event::RecordFailed { error, .. } => {
                 let text = format!("{} gives up a record: {}.", self.me(), error.name());
                 self.sentence(76, text).map(Moment::repeated)

@@ -195,6 +195,10 @@ impl Teller {
                 );
                 Some(Moment::sentence(at, 95, text).repeated())
             }
+            (Stop::Halted(HaltReason::MetadataForgotten), _) => {
+                let after = " cannot go on: the controllers have forgotten committed metadata. Kafka ends the process.";
+                Some(Moment::new(at, 95, "", name, after))
+            }
             (Stop::Halted(HaltReason::DiskFailed), _) => {
                 Some(Moment::new(at, 90, "", name, " ends itself, because its disk has failed."))
             }

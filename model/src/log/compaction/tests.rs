@@ -249,6 +249,23 @@ fn the_newest_record_of_each_key_stays_at_its_offset() {
 }
 
 #[test]
+fn a_consumer_passes_over_segments_that_have_only_a_placeholder() {
+    let mut bench = Bench::new(compacted());
+    let value = "v".repeat(600);
+    (0..5).for_each(|_| bench.append(None, &[("key", Some(&value))]));
+    bench.roll();
+    assert!(bench.clean());
+    assert!(bench.batches(Offset(0))[0].is_placeholder(), "a follower gets it");
+    let Ok(LogRead::Cold(cold)) = bench.log.read_for(true, Offset(0), bench.log.end(), 300, true) else {
+        panic!("the first segment is not in memory")
+    };
+    bench.log.begin_cold(cold, 7, &mut bench.work);
+    let done = bench.settle().into_iter().find_map(|it| it.cold).expect("the cold read is answered");
+    let Ok(ColdReadResult::Batches(batches)) = done.answer else { panic!("the cold read returns batches") };
+    assert_eq!((batches[0].base_offset(), batches[0].header().record_count), (Offset(4), 1));
+}
+
+#[test]
 fn a_tombstone_is_removed_after_delete_retention_ms_and_not_before() {
     let mut bench = with_old_records();
     bench.clean();

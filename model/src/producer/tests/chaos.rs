@@ -1,6 +1,6 @@
 //! An idempotent producer on a faulty network, with leaders that change at random.
 //!
-//! It must write every record at most once and in order, and report the outcome correctly.
+//! It must write every record at most once and in order, unless it has renumbered it, and report the outcome correctly.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +26,7 @@ struct World {
     sent: u64,
     acked: BTreeMap<u64, Option<u64>>,
     failed: BTreeMap<u64, bool>,
+    renumbered: BTreeSet<u64>,
 }
 
 impl World {
@@ -44,6 +45,7 @@ impl World {
             sent: 0,
             acked: BTreeMap::new(),
             failed: BTreeMap::new(),
+            renumbered: BTreeSet::new(),
         }
     }
 
@@ -160,6 +162,11 @@ impl World {
                 );
             }
         }
+        for event in self.script.take_events(EventKind::RecordsRenumbered) {
+            if let Event::RecordsRenumbered { tags, .. } = event {
+                self.renumbered.extend(tags.iter().map(|tag| tag.0));
+            }
+        }
         for (tag, _, maybe) in failed(&mut self.script) {
             assert_eq!(self.failed.insert(tag, maybe), None, "each record must be reported once");
         }
@@ -177,7 +184,7 @@ impl World {
 
     fn judge(&self, seed: u64) {
         assert!(
-            self.log.is_sorted_by(|a, b| a < b),
+            self.log.iter().filter(|tag| !self.renumbered.contains(tag)).is_sorted_by(|a, b| a < b),
             "seed {seed}: records must be in order and unique: {:?}",
             self.log
         );
@@ -188,8 +195,8 @@ impl World {
                     assert!(at.is_some(), "seed {seed}: {tag} was acknowledged");
                     if let Some(offset) = offset {
                         assert_eq!(
-                            at,
-                            Some(*offset as usize),
+                            self.log.get(*offset as usize),
+                            Some(&tag),
                             "seed {seed}: {tag} must be at the acknowledged offset"
                         );
                     }

@@ -5,7 +5,7 @@ use alloc::{format, string::String, vec::Vec};
 use super::{AlterConfigs, Exchange, IncrementalAlterConfigs, Party, Route};
 use crate::protocol::{
     ErrorCode,
-    admin::{AdminCall, first_error},
+    admin::{AdminCall, AnsweredBy, first_error},
     configs::{AlterConfigsResponse, ConfigOwner},
 };
 
@@ -65,6 +65,13 @@ impl AdminCall for IncrementalAlterConfigs {
             format!("alter {owner}: {}", changes.join(", "))
         };
         request.resources.iter().map(resource).collect::<Vec<_>>().join("; ")
+    }
+
+    fn answered_by(request: &IncrementalAlterConfigsRequest) -> AnsweredBy {
+        match request.resources[..] {
+            [(ConfigOwner::Broker(broker), _)] => AnsweredBy::Broker(broker),
+            _ => AnsweredBy::AnyBroker,
+        }
     }
 
     fn result(response: &AlterConfigsResponse) -> Result<(), ErrorCode> {

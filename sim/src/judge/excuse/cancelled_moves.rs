@@ -16,7 +16,12 @@ impl Partition {
     /// state before the present one. Kafka's `PartitionReassignmentRevert` only keeps the ISR from becoming empty.
     pub(in crate::judge) fn copies_dropped_since(&self, before: &PartitionState) -> usize {
         let is_assigned = |node| self.truth.as_ref().is_some_and(|state| state.replicas.contains(&node));
-        let removed = before.isr.iter().chain(before.elr.iter()).filter(|node| !is_assigned(*node)).count();
+        let removed = before
+            .isr
+            .iter()
+            .chain(before.elr.iter())
+            .filter(|node| before.replicas.contains(node) && !is_assigned(*node))
+            .count();
         let missing = self.min_insync().saturating_sub(self.candidates().count());
         (self.dropped_copies + removed).min(missing)
     }

@@ -2,8 +2,12 @@
 
 use trial_model::{event::Event, units::TopicPartition};
 
-use super::Excuse;
-use crate::judge::mirror::Cluster;
+use super::{Excuse, KafkaBug};
+use crate::judge::{
+    findings::Finding,
+    mirror::{Cluster, Partition},
+    promise::Scene,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     happens: "the last member of the ISR leaves a partition that has no leader: eligible leader replicas were turned on meanwhile, or a reassignment has left only an offline replica",
@@ -19,6 +23,22 @@ impl Cluster {
         // Usually the leader is the last to leave the ISR.
         let was_kept = before.leader.is_none() && !before.isr.is_empty();
         (was_kept && state.isr.is_empty()).then_some(*partition)
+    }
+}
+
+impl Scene<'_> {
+    pub(super) fn lost_leader_of(&self, partition: &Partition) -> Option<KafkaBug> {
+        let is_lost = self.history.without_last_leader.contains(&partition.id)
+            && partition.candidates().next().is_none()
+            && !partition.rules.unclean;
+        Some(KafkaBug {
+            finding: Finding::KafkaElectsNoLeader,
+            partition: partition.id,
+            offset: None,
+            what: partition.without_leader(self.cluster).filter(|_| is_lost)?,
+            why: "its last replica left the ISR when it had no leader, so it has no last known leader. An unclean election ends the wait".into(),
+            is_seen: self.setup.elr_changes,
+        })
     }
 }
 

@@ -3,7 +3,7 @@
 //! A check states a promise of Kafka. Where one of these things has happened, Kafka breaks the promise, too, and the
 //! run passes. Most excuses do not count if the scenario expects the check to fail.
 //!
-//! `questions` has what the checks ask. To add an excuse, write its file, declare it, and add it to the list at the
+//! `questions` has what the checks ask, and `kafka_bugs` what reports tell. To add an excuse, write its file, declare it, and add it to the list at the
 //! end. "Adding an excuse" in `ARCHITECTURE.md` has all steps; `wall_clocks.rs` is a small example.
 
 mod cancelled_moves;
@@ -23,6 +23,7 @@ mod former_log_starts;
 mod former_processes;
 mod former_registrations;
 mod half_rebalances;
+mod kafka_bugs;
 mod late_batches;
 mod late_beginnings;
 mod late_ends;
@@ -39,6 +40,7 @@ mod lost_transaction_state;
 mod lowered_version;
 mod misread_epochs;
 mod missing_snapshots;
+mod new_numbers;
 mod old_changelog_ends;
 mod old_positions;
 mod old_timeouts;
@@ -47,6 +49,7 @@ mod pending_offsets;
 mod questions;
 mod raised_min_insync;
 mod refusals;
+mod removed_replicas;
 mod renumbered_batches;
 mod repeated_epochs;
 mod repeated_releases;
@@ -71,9 +74,12 @@ pub(super) use self::late_metadata::takes_late_metadata;
 
 pub(crate) use self::{
     former_log_starts::FormerLogStarts,
+    kafka_bugs::KafkaBug,
     late_metadata::OldBrokerLists,
+    new_numbers::Renumberings,
     old_changelog_ends::OldChangelogEnds,
     refusals::{Identity, Refusals},
+    removed_replicas::{RemovedReplicas, WithRemovedReplicas},
     repeated_releases::RepeatedReleases,
     replaced_transaction_coordinators::TransactionCoordinators,
     same_names::MovesByName,
@@ -131,6 +137,7 @@ excuses! {
     expired_producers
     missing_snapshots
     forgotten_batches
+    new_numbers
     overtaken_batches
     deleted_topics
     same_names
@@ -139,6 +146,7 @@ excuses! {
     former_registrations
     replaced_moves
     cancelled_moves
+    removed_replicas
     replaced_coordinators
     lost_group_state
     lost_group_epochs

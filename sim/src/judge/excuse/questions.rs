@@ -150,7 +150,8 @@ impl Scene<'_> {
         !self.setup.demands(check) && member.is_some_and(|member| self.has_damaged_changelog(member))
             || member.is_some_and(|member| self.may_have_pending_offsets(check, member))
             || self.excuses_throttled(check, client)
-            || !self.setup.demands(check) && self.has_expired_id(client)
+            || !self.setup.demands(check)
+                && (self.has_expired_id(client) || self.needs_stranded_partition(client))
             || self.history.transactions.has_any(client) && self.excuses_outcomes(check)
     }
 

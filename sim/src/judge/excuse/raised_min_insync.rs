@@ -26,7 +26,7 @@ impl Partition {
     }
 
     fn has_elr(&self) -> bool {
-        self.truth.as_ref().is_some_and(|state| !state.elr.is_empty())
+        self.truth.as_ref().is_some_and(|state| !state.elr.is_subset(&self.removed.eligible))
     }
 }
 

@@ -1,11 +1,13 @@
 //! A reassignment replaces one that has not ended.
 
-use super::Excuse;
-use crate::judge::mirror::Partition;
+use trial_model::units::{NodeId, NodeSet};
+
+use super::{Excuse, KafkaBug};
+use crate::judge::{findings::Finding, mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
-    happens: "a reassignment replaces one that has not ended, and drops a replica that the first one adds",
-    then: "the replica counts as added and as removed, and the reassignment never ends. Cancel the first one instead",
+    happens: "a reassignment replaces one that has not ended",
+    then: "if it drops a replica that the first one adds, that replica counts as added and as removed, and the reassignment never ends. If it removes no replica, those that the first one removes still go, and the partition has fewer than were asked for. Both were seen on Kafka 4.3.1. Cancel the first one instead",
     ticket: "",
 };
 
@@ -13,6 +15,42 @@ impl Partition {
     /// Whether its reassignment waits for a replica that it removes.
     pub fn moves_for_ever(&self) -> bool {
         self.moving.as_ref().is_some_and(|it| it.adding.iter().any(|broker| it.removing.contains(broker)))
+    }
+
+    /// Compares the `replicas` at the end of its move with the request that has replaced the move, if one has.
+    pub(in crate::judge) fn compare_with_request(&mut self, replicas: &[NodeId]) {
+        let (Some(asked), Some(moving)) = (self.asked.take(), &self.moving) else { return };
+        // A cancellation removes the replicas that were added.
+        let gone = moving.removing.minus(&moving.adding);
+        self.unmet = gone.iter().any(|it| asked.contains(it) && !replicas.contains(&it)).then_some(asked);
+    }
+}
+
+impl Scene<'_> {
+    pub(super) fn replaced_move_of(&self, partition: &Partition) -> Option<KafkaBug> {
+        let called = self.cluster.called(partition.id);
+        let (finding, what, why) = match (&partition.moving, &partition.unmet) {
+            (Some(moving), _) if partition.moves_for_ever() => (
+                Finding::KafkaNeverEndsMove,
+                format!("the move of {called} never ends"),
+                format!("it adds {} and removes {}", moving.adding, moving.removing),
+            ),
+            (None, Some(asked)) => {
+                let replicas: NodeSet = partition.truth.as_ref()?.replicas.iter().copied().collect();
+                (
+                    Finding::KafkaMovesElsewhere,
+                    format!(
+                        "{called} was to move to brokers {asked}, and has ended on {replicas} without an error"
+                    ),
+                    format!("it still removed {}", asked.minus(&replicas)),
+                )
+            }
+            _ => return None,
+        };
+        let why = format!(
+            "the move replaced one that had not ended, and kept its lists: {why}. Cancel the first move instead"
+        );
+        Some(KafkaBug { finding, partition: partition.id, offset: None, what, why, is_seen: true })
     }
 }
 

@@ -444,7 +444,16 @@ impl Cluster {
                 if !is_over && self.phase.0 > Phase::Chaos {
                     self.moved_late = Some(now);
                 }
-                self.partition_mut(*partition).moving = (!is_over).then(|| moved.clone());
+                let partition = self.partition_mut(*partition);
+                partition.unmet = None;
+                if is_over {
+                    partition.compare_with_request(&moved.replicas);
+                    partition.ends_move_with(&moved.replicas);
+                }
+                partition.moving = (!is_over).then(|| moved.clone());
+            }
+            Event::MoveReplaced { partition, asked } => {
+                self.partition_mut(*partition).asked = Some(asked.clone())
             }
             Event::FeatureLevelChanged { feature, level, at, .. }
                 if self.news(now, node, *at) && feature == TRANSACTION_VERSION =>

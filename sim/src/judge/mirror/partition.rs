@@ -11,7 +11,7 @@ use super::{
     log::{CommittedLog, DiskLoss, LoggedBatch, Replica, commit, give_up},
     transactions::LoggedTransactions,
 };
-use crate::judge::setup::TopicRules;
+use crate::judge::{excuse::RemovedReplicas, setup::TopicRules};
 
 /// An election of a partition leader, according to the controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,6 +130,12 @@ pub struct Partition {
     pub truth_since: Instant,
     /// The reassignment that is under way.
     pub moving: Option<Box<MovedReplicas>>,
+    /// The replicas of the last request that has replaced that reassignment.
+    pub(crate) asked: Option<NodeSet>,
+    /// The same, if the reassignment has ended without some of them, and no other has followed.
+    pub(crate) unmet: Option<NodeSet>,
+    /// The members of the ELR whose replicas were deleted.
+    pub(crate) removed: RemovedReplicas,
     /// The newest elections, oldest first.
     pub elected: Vec<LeaderElection>,
     /// All replicas that have reported an event, by node.
@@ -205,6 +211,9 @@ impl Partition {
             truth: None,
             truth_since: Instant::ZERO,
             moving: None,
+            asked: None,
+            unmet: None,
+            removed: RemovedReplicas::default(),
             elected: Vec::new(),
             replicas: Vec::new(),
             committed_log: CommittedLog::default(),
@@ -297,9 +306,11 @@ impl Partition {
         self.regime_losses.iter().rev().find(|loss| loss.by.epoch == epoch).map(|loss| loss.from)
     }
 
-    /// The replicas that the controller may elect without an unclean election: the ISR and the ELR.
+    /// The replicas that the controller may elect without an unclean election: the ISR and the ELR, without brokers whose
+    /// replicas were deleted.
     pub fn candidates(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.truth.iter().flat_map(|state| state.isr.iter().chain(state.elr.iter()))
+        let all = self.truth.iter().flat_map(|state| state.isr.iter().chain(state.elr.iter()));
+        all.filter(|node| !self.removed.eligible.contains(*node))
     }
 
     /// `min.insync.replicas`, but not more than there are replicas.
@@ -321,7 +332,8 @@ impl Partition {
         let lossy = || self.replicas.iter().filter(|replica| replica.lossy);
         // An operator may enable the ELR after the loss. The ISR's last member may then move to the ELR.
         let last = self.truth.iter().map(|state| if state.isr.is_empty() { &state.elr } else { &state.isr });
-        let mut in_sync = last.flat_map(|nodes| nodes.iter()).peekable();
+        let mut in_sync =
+            last.flat_map(|nodes| nodes.iter()).filter(|it| !self.removed.eligible.contains(*it)).peekable();
         LossyReplicas {
             replicas: lossy().count(),
             deceived: lossy().filter(|replica| replica.deceived).count(),
@@ -352,6 +364,9 @@ impl Partition {
         serving: &NodeSet,
     ) {
         let excused = unclean && self.is_exhausted();
+        // The controllers take the election of a replica that was deleted for a clean one.
+        let is_empty = self.removed.apply(at, state) && !unclean;
+        let (unclean, excused) = (unclean || is_empty, excused || is_empty);
         self.excused |= excused;
         self.conceded |= unclean;
         if let Some(before) = &self.truth {

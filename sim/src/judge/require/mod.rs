@@ -12,6 +12,7 @@ mod controller_gap;
 mod lag;
 mod no_failed_steps;
 mod no_gaps;
+mod no_kafka_bugs;
 mod no_loss;
 mod no_repeats;
 mod wait;
@@ -85,6 +86,8 @@ macro_rules! requirements {
 requirements! {
     /// No acknowledged record is lost.
     no_loss NoLoss;
+    /// No known bug of Kafka 4.3.1 repeats records, leaves a partition without a leader, or spoils a move.
+    no_kafka_bugs NoKafkaBugs;
     /// No group processes a record twice, or one of an aborted transaction.
     no_repeats NoRepeats;
     /// Every group processes each record: none is deleted unread.

@@ -59,6 +59,14 @@ fn named(noticed: &NoticedEvent<'_>, violation: &Violation, plain: &Wrong) -> Op
             format!("returned @{from}..{end} of {} to {}", part(*partition), names.node_name(*reader)),
             format!("only records {} were committed", violation.said(Label::Committed)?),
         ),
+        (Finding::MetadataForgotten, Event::QuorumLeaderElected { .. }) => Some(Wrong {
+            mark: "the controllers forget committed metadata".into(),
+            ..told(
+                Mistake::Noticed,
+                "became the leader of the quorum without all committed metadata".into(),
+                violation.said(Label::Cause)?.into(),
+            )?
+        }),
         (Finding::OwnEpochNotCached, Event::LeaderStarted { partition, epoch, log_end, .. }) => Some(Wrong {
             mark: format!("epoch {epoch} is not recorded"),
             ..told(

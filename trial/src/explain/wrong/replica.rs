@@ -568,6 +568,7 @@ fn recover(scene: &Scene<'_>, id: TopicPartition) -> Option<Wrong> {
         Stop::PowerLoss => "lost power",
         Stop::Halted(HaltReason::DiskFailed) => "halted after a disk failure",
         Stop::Halted(HaltReason::UnknownMetadataVersion) => "halted because it was too old",
+        Stop::Halted(HaltReason::MetadataForgotten) => "halted because the controllers lacked metadata",
         Stop::Halted(HaltReason::Shutdown) => return None,
     };
     scene.wrong(

@@ -51,6 +51,7 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
             );
         }
         Requirement::NoLoss
+        | Requirement::NoKafkaBugs
         | Requirement::NoRepeats
         | Requirement::NoGaps
         | Requirement::ControllerGap(_)

@@ -1,0 +1,34 @@
+//! Does the run get by without the known bugs of Kafka?
+
+use trial_model::event::EventNames;
+
+use super::{CheckInfo, Outcome, Requirement, info};
+use crate::judge::found::{Label, Violation};
+
+pub(super) const INFO: CheckInfo = info(
+    "no_kafka_bugs",
+    "None of these bugs of Kafka 4.3.1 does harm: an idempotent producer writes records twice or out of order, a partition never gets a leader again or an empty one, a move never ends or ends with other replicas.",
+);
+
+pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+    usual(run, names)
+}
+
+pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
+    let all = run.scene.kafka_bugs();
+    let (first, others) = all.split_first()?;
+    let evidence =
+        |is_seen| if is_seen { "seen on Kafka 4.3.1" } else { "by the source of Kafka 4.3.1, not confirmed" };
+    let mut violation = Violation::new(first.finding, format!("Kafka breaks a promise here: {}", first.what))
+        .in_partition(first.partition)
+        .of_record(first.offset)
+        .line(Label::Cause, first.why.clone())
+        .line(Label::Kafka, evidence(first.is_seen).into());
+    for other in others.iter().take(3) {
+        violation = violation.line(Label::Another, format!("{} ({})", other.what, evidence(other.is_seen)));
+    }
+    if let Some(more) = others.len().checked_sub(3).filter(|more| *more > 0) {
+        violation = violation.line(Label::Another, format!("and {more} more"));
+    }
+    Some(violation)
+}
