@@ -66,7 +66,12 @@ pub fn a_fetch_waits_for_fetch_min_bytes() {
     assert_eq!(cluster.delivered(c1).len(), 3);
 }
 
-/// The same for records that are no longer in memory. Only a fetch from a closed segment does not wait.
+/// > If insufficient data is available the request will wait for that much data to accumulate before answering
+/// > the request.
+///
+/// `ConsumerConfig.java`, `fetch.min.bytes`.
+///
+/// This holds for records that are no longer in memory, too. Only a fetch from a closed segment does not wait.
 #[test]
 pub fn records_on_disk_count_with_their_size_for_fetch_min_bytes() {
     let mut cluster = Cluster::of(1, &[]);
