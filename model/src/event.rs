@@ -1465,6 +1465,66 @@ pub enum Event {
         /// Whether the active controller reports it.
         active: bool,
     } = 135,
+    /// `program.start`: The command of a user's program starts.
+    ProgramStarted {} = 200,
+    /// `program.end`: The command of a program has ended.
+    ProgramEnded {
+        /// The exit code, or the negated number of the signal that has ended it.
+        status: i32,
+        /// Whether it had got SIGTERM from its supervisor.
+        asked: bool,
+    } = 201,
+    /// `program.print`: A program prints a line.
+    ProgramPrinted {
+        /// The line.
+        line: String,
+    } = 202,
+    /// `program.assert`: A program reaches an assertion, or announces a goal.
+    ProgramAsserted {
+        /// The name of the assertion.
+        message: String,
+        /// Whether it must hold in some run, and not always.
+        is_goal: bool,
+        /// Whether it holds.
+        holds: bool,
+        /// Its place in the program, and its values.
+        details: String,
+    } = 203,
+    /// `program.sync`: A program has synced a file.
+    ProgramSynced {
+        /// The file.
+        file: String,
+    } = 204,
+    /// `program.refuse`: The simulation refuses a program something.
+    ProgramRefused {
+        /// The end of a sentence about the program.
+        what: String,
+    } = 205,
+    /// `program.fetch`: A program's client library gets records.
+    ProgramFetched {
+        /// The partition.
+        partition: TopicPartition,
+        /// The first offset.
+        from: Offset,
+        /// One past the last offset.
+        to: Offset,
+        /// How many records these are.
+        records: u32,
+    } = 206,
+    /// `program.commit`: A program is told that another offset is committed.
+    ProgramCommitted {
+        /// The group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The next offset to read.
+        offset: Offset,
+    } = 207,
+    /// `program.rebalance`: A program joins its group again, or is told other partitions.
+    ProgramRebalances {
+        /// The group.
+        group: GroupId,
+    } = 208,
     /// `admin.done`: An operator's request was answered.
     AdminDone {
         /// The request.

@@ -73,6 +73,8 @@ pub struct Options {
     pub reseed: Option<(Instant, u64)>,
     /// Records the cause of every step, so that the run can be explained.
     pub scribe: Option<crate::trace::causes::CauseRecorder>,
+    /// The files that programs have written to their working directory are copied here at the end.
+    pub keep_files: Option<std::path::PathBuf>,
     /// Called every 100 ms of simulated time. Returns whether the run goes on.
     pub progress: Option<Box<dyn FnMut(Progress) -> bool + Send>>,
 }
@@ -179,6 +181,10 @@ pub struct Run {
     pub complete: bool,
     /// The processor time of the run. This is the only value here that differs between machines.
     pub cpu: Duration,
+    /// What has become of the user's programs.
+    pub programs: crate::world::ProgramOutcome,
+    /// The goals of the programs' assertions, and how often each was reached.
+    pub assertions: BTreeMap<String, u64>,
     /// The names of nodes and topics.
     pub names: RunNames,
 }

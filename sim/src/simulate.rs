@@ -30,7 +30,7 @@ use trial_model::{
 use crate::{
     check::{CATALOGUE, Inspector, Judge, Kind, MemberInfo, Violation},
     cpu::ThreadClock,
-    judge::{losses::GivenUp, totals::ClientTotals, unshown::unshown},
+    judge::{findings::Finding, losses::GivenUp, totals::ClientTotals, unshown::unshown},
     panics,
     run::{Engine, Goal, Options, Run},
     scenario::{
@@ -42,7 +42,7 @@ use crate::{
     trace::{
         Recorder,
         digest::Digest,
-        names::{RunNames, SharedNames},
+        names::{RunNames, SharedNames, VERIFY},
     },
     world::{
         Observers, Observing, Outcome, SimulatedNode, Tally, World,
@@ -87,6 +87,9 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
     let scenario = &nemesis::written_out(scenario, seed);
     let names = SharedNames::default();
     let mut world = build(scenario, seed, options, &names);
+    if scenario.starts_commands() {
+        world.add_programs(scenario, seed, options.keep_files.as_deref());
+    }
     let other =
         scenario.of_other_cluster().map(|it| (nemesis::written_out(&it, seed), SharedNames::default()));
     if let Some((other, names)) = &other {
@@ -163,6 +166,8 @@ fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNa
     let director =
         Director::new(plan, workload, all_nodes.built_in, &nodes, ends, options.until, options.stop_at_first);
     let director = if all_nodes.has_mirror { director.with_mirror(scenario) } else { director };
+    let director =
+        if scenario.starts_commands() { director.with_programs(scenario.phases.settle.0) } else { director };
     let director = match scenario.phases.start {
         ClusterStart::Running => {
             let config = broker_config(&scenario.topology, NodeId::broker(1));
@@ -227,6 +232,8 @@ pub struct AllNodes {
     pub servers: Vec<NodeId>,
     /// Whether the cluster has a mirror, or its relay.
     pub has_mirror: bool,
+    /// Whether the scenario has the command `verify`.
+    pub has_verify: bool,
 }
 
 impl AllNodes {
@@ -235,7 +242,13 @@ impl AllNodes {
         let built_in = BuiltInClients::NODES;
         let brokers = (1..=scenario.topology.brokers).map(NodeId::broker);
         let servers = brokers.chain(scenario.topology.voters()).collect();
-        AllNodes { clients, built_in, servers, has_mirror: scenario.second_cluster.is_some() }
+        AllNodes {
+            clients,
+            built_in,
+            servers,
+            has_mirror: scenario.second_cluster.is_some(),
+            has_verify: scenario.verify.is_some(),
+        }
     }
 
     /// All node ids: brokers, controllers, then clients.
@@ -248,6 +261,7 @@ impl AllNodes {
             .chain(clients)
             .chain(built_in)
             .chain(self.has_mirror.then_some(MIRROR))
+            .chain(self.has_verify.then_some(VERIFY))
             .collect()
     }
 
@@ -257,7 +271,8 @@ impl AllNodes {
         let BuiltInClients { setup, auditor, prober } = self.built_in;
         let built_in = [(setup, "setup".into()), (auditor, "auditor".into()), (prober, "prober".into())];
         let mirror = self.has_mirror.then(|| (MIRROR, trial_model::mirror::NAME.into()));
-        clients.chain(built_in).chain(mirror).collect()
+        let verify = self.has_verify.then(|| (VERIFY, file::Verify::NAME.into()));
+        clients.chain(built_in).chain(mirror).chain(verify).collect()
     }
 
     /// What a node runs, with its configuration.
@@ -274,6 +289,11 @@ impl AllNodes {
         Some(scenario.workload[client.actor].name())
     }
 
+    fn runs_program(&self, scenario: &Scenario, node: NodeId) -> bool {
+        let client = self.clients.iter().find(|client| client.id == node);
+        client.is_some_and(|client| matches!(scenario.workload[client.actor], Actor::Program(_)))
+    }
+
     fn member(&self, scenario: &Scenario, node: NodeId) -> Option<MemberInfo> {
         let client = self.clients.iter().find(|client| client.id == node)?;
         match &scenario.workload[client.actor] {
@@ -287,7 +307,8 @@ impl AllNodes {
         if node == MIRROR {
             return two_clusters::mirror_role(scenario);
         }
-        if node == self.built_in.setup {
+        // A program has no role in the model. Its node never becomes an admin client.
+        if node == self.built_in.setup || node == VERIFY {
             return Role::Admin;
         }
         if node == self.built_in.prober {
@@ -317,7 +338,7 @@ impl AllNodes {
                 Role::Producer(config)
             }
             Actor::Consumer(it) => Role::Consumer(member_config(it, &client.name)),
-            Actor::Admin(_) => Role::Admin,
+            Actor::Admin(_) | Actor::Program(_) => Role::Admin,
             Actor::Processor(it) => {
                 let mut config = processor_config(it, &client.name);
                 follow_brokers(&scenario.topology, &it.producer_config, &mut config.producer);
@@ -578,7 +599,19 @@ fn report(
     names: &SharedNames,
     options: &Options,
 ) -> Run {
-    let Outcome { digest, chains, steps, ended, complete, judge, tally, faults, settled, observed } = outcome;
+    let Outcome {
+        digest,
+        chains,
+        steps,
+        ended,
+        complete,
+        judge,
+        tally,
+        faults,
+        settled,
+        observed,
+        mut programs,
+    } = outcome;
     let events = tally.events();
     let goals = scenario.properties.iter().filter(|p| p.check == CheckName::SOMETIMES).filter_map(|p| {
         let event = p.event?.name();
@@ -590,6 +623,12 @@ fn report(
         judge.as_ref().map_or(Vec::new(), |judge| judge.violations().to_vec());
     if let Some(panic) = panic {
         violations.insert(0, panic.into_violation(ended));
+    }
+    if let Some((node, why)) =
+        programs.trouble.take().filter(|_| !options.without.contains("programs_can_run"))
+    {
+        violations
+            .insert(0, Violation { at: ended, ..Violation::new(Finding::ProgramCannotRun, why).by(node) });
     }
     let name = |node: NodeId| names.get().node_name(node);
     let attempts = tally.attempts();
@@ -620,7 +659,9 @@ fn report(
         settled,
         ended,
         complete,
-        cpu: observed,
+        cpu: observed + programs.cpu,
+        assertions: judge.as_ref().map(|judge| judge.history().programs.goals.clone()).unwrap_or_default(),
+        programs,
         names: RunNames::clone(&names.get()),
         events,
     }
@@ -634,9 +675,14 @@ pub fn looked_at(scenario: &Scenario, without: &BTreeSet<&'static str>) -> Vec<&
     names.dedup();
     if names.is_empty() {
         let all = CATALOGUE.iter().filter(|check| check.applies_under(scenario.topology.coordination));
-        names = all.map(|check| check.name).collect();
+        names = all.filter(|check| !check.of_programs).map(|check| check.name).collect();
     } else if !names.contains(&"no_panics") {
         names.push("no_panics");
+    }
+    for check in CATALOGUE.iter().filter(|check| check.of_programs && scenario.starts_commands()) {
+        if !names.contains(&check.name) {
+            names.push(check.name);
+        }
     }
     for requirement in scenario.require.iter().map(|requirement| requirement.info().name) {
         if !names.contains(&requirement) {

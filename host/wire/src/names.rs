@@ -61,6 +61,11 @@ impl TopicNames {
         names
     }
 
+    /// How many topics are known.
+    pub fn count(&self) -> usize {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).len()
+    }
+
     /// The name of a topic, if it is known.
     pub fn of(&self, id: TopicId) -> Option<TopicName> {
         self.0.read().unwrap_or_else(PoisonError::into_inner).get(&id).cloned()

@@ -25,6 +25,8 @@ pub struct FetchSession {
     taken_over: bool,
     /// The partitions of a consumer's session, if it [remembers](FetchSession::remembering) them.
     partitions: Option<BTreeSet<PartitionRef>>,
+    /// The id of every session on this connection. Without one, the process counts the sessions of all connections.
+    own_id: Option<i32>,
 }
 
 /// How a Fetch relates to the session of its connection.
@@ -48,7 +50,7 @@ impl FetchSession {
 
     /// A session that began on another connection and continues on this one, without an id.
     pub fn taken_over() -> FetchSession {
-        FetchSession { id: 0, next: 1, taken_over: true, partitions: None }
+        FetchSession { id: 0, next: 1, taken_over: true, ..FetchSession::default() }
     }
 
     /// Server: a session that remembers which partitions a consumer reads. [`refuse`](crate::refuse) needs them for
@@ -57,10 +59,15 @@ impl FetchSession {
         FetchSession { partitions: Some(BTreeSet::new()), ..FetchSession::default() }
     }
 
+    /// Server: a session whose id depends on nothing but `nth`, so that a simulation repeats.
+    pub fn numbered(nth: u32) -> FetchSession {
+        FetchSession { own_id: Some(nth as i32), ..FetchSession::default() }
+    }
+
     /// Server: ends the session. The client has to begin a new one.
     pub fn end(&mut self) {
         let partitions = self.partitions.is_some().then(BTreeSet::new);
-        *self = FetchSession { partitions, ..FetchSession::default() };
+        *self = FetchSession { partitions, own_id: self.own_id, ..FetchSession::default() };
     }
 
     /// The remembered partitions.
@@ -95,7 +102,8 @@ impl FetchSession {
                 SessionCheck::Full(0)
             }
             0 if may_begin => {
-                self.id = 1 + LAST.fetch_add(1, Ordering::Relaxed) % (i32::MAX - 1);
+                self.id =
+                    self.own_id.unwrap_or_else(|| 1 + LAST.fetch_add(1, Ordering::Relaxed) % (i32::MAX - 1));
                 self.id = self.id.max(1);
                 self.taken_over = false;
                 self.next = 1;

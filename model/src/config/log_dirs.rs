@@ -14,8 +14,8 @@ impl ConfigValue for LogDirList {
 
     fn parse(text: &str) -> Option<Self> {
         let names: Vec<Arc<str>> = words(text).filter(|name| !name.is_empty()).map(Arc::from).collect();
-        let differ = names.iter().enumerate().all(|(nth, name)| !names[..nth].contains(name));
-        (differ && names.len() < DiskId::MOST).then_some(LogDirList(names))
+        let differ = || names.iter().enumerate().all(|(nth, name)| !names[..nth].contains(name));
+        (names.len() < DiskId::MOST && differ()).then_some(LogDirList(names))
     }
 
     fn show(&self) -> String {

@@ -199,6 +199,15 @@ kinds! {
     StoreRestoring(partition) = "store.restore" by Client, "A processor begins to restore the store of a partition: it reads the changelog up to its end.";
     StoreRestored(partition) = "store.ready" by Client, "The store of a partition is restored, and its processor goes on with the partition.";
     StoreClosed(partition) = "store.close" by Client, "A processor closes the store of a partition.";
+    ProgramStarted = "program.start" by Client, "The command of a user's program starts.";
+    ProgramEnded = "program.end" by Client, "The command of a program has ended.";
+    ProgramPrinted = "program.print" by Client, "A program prints a line.";
+    ProgramAsserted = "program.assert" by Client, "A program reaches an assertion, or announces a goal.";
+    ProgramSynced = "program.sync" by Client, "A program has synced a file.";
+    ProgramRefused = "program.refuse" by Client, "The simulation refuses a program an address, a change of a file or a system call.";
+    ProgramFetched(partition) = "program.fetch" by Client, "A program's client library gets records.";
+    ProgramCommitted(partition group) = "program.commit" by Client, "A program is told that another offset is committed.";
+    ProgramRebalances(group) = "program.rebalance" by Client, "A program joins its group again, or is told other partitions.";
     MirrorResumed = "mirror.resume" by Client, "A mirror begins to copy a partition.";
     RecordMirrored = "mirror.copy" by Client, "A mirror has read a record and sends its copy.";
     MirrorStored = "mirror.store" by Client, "A mirror stores how far it has copied a partition.";

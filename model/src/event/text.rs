@@ -453,6 +453,20 @@ impl fmt::Display for EventText<'_> {
                 offset.map_or(Ok(()), |offset| write!(f, " @{offset}"))?;
                 f.write_str(if voters.iter().any(|it| it.1 == *own) { "" } else { ", itself an observer" })
             }
+            Event::ProgramStarted {} => f.write_str("the command runs"),
+            Event::ProgramEnded { status: signal @ ..0, .. } => write!(f, "by signal {}", -signal),
+            Event::ProgramEnded { status, .. } => write!(f, "with exit code {status}"),
+            Event::ProgramPrinted { line: text }
+            | Event::ProgramSynced { file: text }
+            | Event::ProgramRefused { what: text } => f.write_str(text),
+            Event::ProgramAsserted { message, holds, .. } => write!(f, "{message}: {holds}"),
+            Event::ProgramFetched { partition, from, to, .. } => {
+                write!(f, "{} {from}..{to}", Named(n, partition))
+            }
+            Event::ProgramCommitted { group, partition, offset } => {
+                write!(f, "{group} {} @{offset}", Named(n, partition))
+            }
+            Event::ProgramRebalances { group } => write!(f, "{group}"),
             Event::AdminStep { what, step } => write!(f, "{what}: {step}"),
             Event::DiskFailed { file, error } => write!(f, "{file} {}", error),
             Event::Halted { why } => write!(f, "{}", why),

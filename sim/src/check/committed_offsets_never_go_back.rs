@@ -38,6 +38,10 @@ impl Check for CommittedOffsetsNeverGoBack {
         let counts = |it: &(usize, &Commit)| it.0 < progress.acked || it.1.coordinator == *coordinator;
         let last = progress.commits.iter().enumerate().rev().find(counts).map(|(_, last)| last);
         let Some(last) = last.filter(|last| !last.forgotten && last.offset > *offset) else { return };
+        // Trial does not see whether a program has moved back on purpose. `no_rewinds` tells of its commits.
+        if scene.history.programs.groups.contains_key(id) {
+            return;
+        }
         let excused = |node| progress.was_moved(node) || progress.is_adrift(node, *offset);
         if group.node_of(member).is_some_and(excused)
             || scene.excuses_group(id)

@@ -24,7 +24,9 @@ impl Check for GroupsProcessEveryRecord {
 
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for group in &scene.cluster.groups.all {
-            if !commits_after(scene, &group.id) && !scene.setup.demands(INFO.name) {
+            // The wire does not show what a program has processed.
+            let has_program = scene.history.programs.groups.contains_key(&group.id);
+            if has_program || !commits_after(scene, &group.id) && !scene.setup.demands(INFO.name) {
                 continue;
             }
             for progress in &group.progress {

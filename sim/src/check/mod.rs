@@ -76,6 +76,9 @@ mod producer_ids_are_unique;
 mod producer_state_matches_log;
 mod producers_are_remembered;
 mod producers_fail_for_a_reason;
+mod programs_can_run;
+mod programs_do_not_fail;
+mod verify_passes;
 mod quorum_elects_leader;
 mod quorum_high_watermark_is_monotone;
 mod quorum_leader_has_all_committed;
@@ -282,6 +285,9 @@ checks! {
     dynamic_settings_apply
     failed_directory_takes_only_its_replicas
     brokers_support_the_features
+    programs_can_run
+    programs_do_not_fail
+    verify_passes
     nodes_stay_up
     quorum_elects_leader
     zookeeper_elects_leader

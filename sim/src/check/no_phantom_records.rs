@@ -24,7 +24,7 @@ impl Check for NoPhantomRecords {
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let Event::Delivered { partition: id, offset, value, .. } = event else { return };
-        if value.0.is_empty() {
+        if value.0.is_empty() || scene.history.latest.of_program.is_some() {
             return;
         }
         let latest = scene.history.latest;

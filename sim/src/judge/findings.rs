@@ -548,6 +548,24 @@ findings! {
     operators_finish {
         WorkNeverEnds "{node} never finishes its work" []
     }
+    programs_can_run {
+        ProgramCannotRun "a program cannot run" []
+    }
+    programs_do_not_fail {
+        ProgramEndsWithError "{node} ends with the status {detail}" []
+        ProgramPrintsFailure "{node} prints the failure {detail}" []
+        ProgramBreaksAssertion "{node} breaks the assertion {detail}" []
+    }
+    verify_passes {
+        VerifyFails "verify fails: {detail}" []
+        VerifyNeverEnds "verify does not end" []
+    }
+    no_refusals {
+        ProgramIsRefused "{node} is refused something" []
+    }
+    no_rewinds {
+        ProgramRewinds "{node} moves a committed offset back" []
+    }
     no_loss {
         RecordsNotMirrored "acknowledged records are missing in a second cluster" []
         AcknowledgedRecordsLost "acknowledged records are lost" []

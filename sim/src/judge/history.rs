@@ -24,7 +24,10 @@ use crate::{
 };
 
 mod finding;
+mod of_programs;
 
+#[allow(unused_imports, reason = "only programs need it, and not every system has them")]
+pub(crate) use finding::NAMED;
 use finding::RecordIndex;
 pub use finding::Value;
 
@@ -128,6 +131,8 @@ pub struct Position {
 pub struct EventDetails {
     /// The record that the event is about.
     pub record: Option<u32>,
+    /// In its place, the record of a program that is read. Its value may repeat, so no check may rely on it.
+    pub of_program: Option<u32>,
     /// The index of its partition.
     pub place: u32,
     /// The consumer's position before the event.
@@ -213,6 +218,9 @@ pub struct History {
     settling: Option<Instant>,
     /// Details about the current event.
     pub latest: EventDetails,
+    /// What the user's programs have done besides sending records.
+    pub programs: super::programs::ProgramHistory,
+    of_programs: of_programs::ProgramRecords,
 }
 
 impl History {
@@ -224,6 +232,11 @@ impl History {
     /// The same history with these consumers, which read only committed records.
     pub(super) fn with_isolated(self, isolated: Vec<NodeId>) -> History {
         History { isolated, ..self }
+    }
+
+    /// The same history with these nodes, which run programs.
+    pub(super) fn with_programs(self, nodes: Vec<NodeId>) -> History {
+        History { programs: super::programs::ProgramHistory::of(nodes), ..self }
     }
 
     /// The transaction that a record belongs to, if it belongs to one.
@@ -526,7 +539,10 @@ impl History {
             self.by_tag.resize_with(client + 1, RecordIndex::default);
         }
         self.by_tag[client].set(tag, at);
-        self.name_value(id.topic, value, at);
+        match self.programs.has(node) {
+            true => self.of_programs.sent(place, value, at),
+            false => self.name_value(id.topic, value, at),
+        }
         self.partitions[place as usize].pending.push_back(at);
         self.latest.record = Some(at);
         let began = transaction.map_or(now, |at| self.transactions.all[at as usize].began);
@@ -565,6 +581,9 @@ impl History {
         self.records[at as usize].acked_at = offset;
         let auditor = self.is_auditor(node);
         let place = self.place(id);
+        if let Some(offset) = offset.filter(|_| self.programs.has(node)) {
+            self.of_programs.acknowledged(place, offset, at);
+        }
         let partition = &mut self.partitions[place as usize];
         partition.last_ack = now;
         partition.audit_acked += u32::from(auditor);
@@ -583,8 +602,17 @@ impl History {
     ) {
         let place = self.place(id);
         let value = self.value(payload);
-        let record = self.valued(id.topic, value).or_else(|| self.find_in_namesakes(id, value, offset));
+        let acknowledged = self.acknowledged_to_program(place, offset, value);
+        let record = match acknowledged {
+            Some(_) => None,
+            None => self.valued(id.topic, value).or_else(|| self.find_in_namesakes(id, value, offset)),
+        };
+        let of_program =
+            if record.is_some() { None } else { acknowledged.or_else(|| self.sent_by_program(place, value)) };
         let auditor = self.is_auditor(node);
+        if let Some(at) = acknowledged.filter(|_| auditor) {
+            self.records[at as usize].audited = true;
+        }
         let isolated = self.isolated.contains(&node);
         if self.settling.is_some() {
             self.since(node).done += 1;
@@ -600,7 +628,8 @@ impl History {
         let start = expected.map_or(offset, |expected| expected.min(offset));
         let passed = if isolated { &mut partition.passed_as_committed } else { &mut partition.passed };
         pass(passed, start, offset.next());
-        let mut latest = EventDetails { record, place, expected, previous, ..EventDetails::default() };
+        let mut latest =
+            EventDetails { record, of_program, place, expected, previous, ..EventDetails::default() };
         if let (Some(at), true) = (record, offset.0 < 1 << 28) {
             let slot = offset.0 as usize;
             if partition.read.len() <= slot {
@@ -625,6 +654,9 @@ impl History {
                 partition.audited_to = partition.audited_to.max(offset.next());
                 partition.audit_complete |= self.auditors.contains(&wrote);
             }
+        }
+        if auditor && of_program.is_some() {
+            partition.audited_to = partition.audited_to.max(offset.next());
         }
         self.latest = latest;
     }

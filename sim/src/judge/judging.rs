@@ -85,9 +85,10 @@ impl Judge {
         setup: JudgeSetup,
         names: Box<dyn EventNames>,
     ) -> Judge {
-        let checks = checks
-            .into_iter()
-            .filter(|(info, _)| setup.enables(info.name) && info.applies_under(setup.coordination));
+        let checks = checks.into_iter().filter(|(info, _)| match info.of_programs {
+            true => !setup.programs.is_empty() && !setup.except.contains(info.name),
+            false => setup.enables(info.name) && info.applies_under(setup.coordination),
+        });
         let checks: Vec<(CheckInfo, Box<dyn Check>)> = checks
             .filter_map(|(info, watch)| match watch {
                 Watch::Stated(check) => Some((info, check)),
@@ -112,7 +113,7 @@ impl Judge {
         Judge {
             found: Found::new(names, setup.keep),
             cluster: Cluster::new(&setup),
-            history: History::new(auditors).with_isolated(committed),
+            history: History::new(auditors).with_isolated(committed).with_programs(setup.programs.clone()),
             accounts: Accounts::new(&setup),
             clients: None,
             against: Vec::new(),
@@ -175,6 +176,9 @@ impl Judge {
         }
         if is_clients(event) {
             self.history.apply(at, node, event);
+        }
+        if self.history.programs.has(node) {
+            self.history.programs.event(at, node, event);
         }
         self.accounts.event(at, node, event, &self.history);
         if let Event::ProduceAnswered { partition, acks: Acks::None, error: Some(error), .. } = event {

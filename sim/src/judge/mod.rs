@@ -15,6 +15,7 @@
 pub mod consequences;
 pub mod excuse;
 pub mod history;
+pub mod programs;
 pub mod transactions;
 pub mod mirror;
 pub(crate) mod findings;

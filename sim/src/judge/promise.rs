@@ -38,9 +38,15 @@ pub struct CheckInfo {
     pub about: &'static str,
     /// The way of coordination that the promise is about. `None` if it holds under both.
     pub under: Option<Coordination>,
+    /// Whether it judges the user's programs. It is on exactly if the scenario has some.
+    pub of_programs: bool,
 }
 
 impl CheckInfo {
+    pub(crate) const fn only_with_programs(self) -> CheckInfo {
+        CheckInfo { of_programs: true, ..self }
+    }
+
     /// The same promise, made only under one way of coordination.
     pub(crate) const fn only_under(self, coordination: Coordination) -> CheckInfo {
         CheckInfo { under: Some(coordination), ..self }
@@ -199,9 +205,9 @@ impl Watch {
 pub type Unsettled = Violation;
 
 pub(crate) const fn safety(name: &'static str, code: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code, kind: Kind::Safety, about, under: None }
+    CheckInfo { name, code, kind: Kind::Safety, about, under: None, of_programs: false }
 }
 
 pub(crate) const fn liveness(name: &'static str, code: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code, kind: Kind::Liveness, about, under: None }
+    CheckInfo { name, code, kind: Kind::Liveness, about, under: None, of_programs: false }
 }

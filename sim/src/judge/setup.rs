@@ -22,6 +22,8 @@ pub enum ClientKind {
     Consumer,
     /// Changes the cluster.
     Admin,
+    /// A user's program, which may do all of these.
+    Program,
 }
 
 /// A client and the settings that decide what it is promised.
@@ -276,6 +278,10 @@ pub struct RackInfo {
 /// What a judge is told before a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JudgeSetup {
+    /// The nodes that run the user's programs, with `verify`.
+    pub programs: Vec<NodeId>,
+    /// The programs that may end with an error.
+    pub may_fail: Vec<NodeId>,
     /// Who holds the metadata.
     pub coordination: Coordination,
     /// The quorum's voters, or the servers of ZooKeeper.

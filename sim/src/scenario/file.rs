@@ -26,6 +26,7 @@ pub use super::{
         FeatureLevel, OfTopic,
     },
     processor::{Guarantee, Processor},
+    program::{Program, Verify},
     quotas::Quota,
     request_costs::RequestCosts,
     second_cluster::{Failover, Mirror, SecondCluster},
@@ -86,9 +87,16 @@ pub struct Scenario {
     pub plant: Vec<BugName>,
     /// The cluster: its nodes and topics, and the network, disks and clocks they run on.
     pub topology: Topology,
-    /// The clients: producers, consumers and admin clients.
+    /// The clients: producers, consumers, admin clients and your own programs.
     #[serde(default)]
     pub workload: Vec<Actor>,
+    /// A command that judges the result of your programs when they have come to rest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<Verify>,
+    /// The folder that the paths of programs count from, and that their working directory shows. It counts from this
+    /// file, or from `{repository}`, the root of the git repository. Default: the folder of this file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
     /// Faults that begin at a given time or event: crashes, network cuts, slow disks and others.
     #[serde(default)]
     pub faults: Vec<Fault>,
@@ -409,6 +417,9 @@ pub struct Origin {
     /// A remark for people, such as the number of a ticket.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ticket: Option<String>,
+    /// The files that the programs have read, with their hashes.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<String, String>,
 }
 
 pub(super) fn one() -> u32 {

@@ -21,6 +21,7 @@ pub mod transactions;
 pub mod request_costs;
 pub mod quotas;
 pub mod processor;
+pub mod program;
 pub mod faults;
 pub mod operations;
 pub mod expect;

@@ -128,7 +128,7 @@ impl Scenario {
             Actor::Producer(it) => (Some(&it.config), Some(&it.config)),
             Actor::Consumer(it) => (Some(&it.config), Some(&it.config)),
             Actor::Processor(it) => (Some(&it.producer_config), Some(&it.consumer_config)),
-            Actor::Admin(_) => (None, None),
+            Actor::Admin(_) | Actor::Program(_) => (None, None),
         };
         ClientNames { producing: named(producing), otherwise: named(otherwise) }
     }

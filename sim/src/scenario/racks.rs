@@ -63,7 +63,7 @@ impl Scenario {
             let config = match &self.workload[client.actor] {
                 Actor::Consumer(it) => &it.config,
                 Actor::Processor(it) => &it.consumer_config,
-                Actor::Producer(_) | Actor::Admin(_) => return None,
+                Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => return None,
             };
             Some((client.id, config.get(CLIENT_RACK)?.0.trim().to_owned()))
         });

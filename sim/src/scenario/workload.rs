@@ -10,6 +10,7 @@ use super::{
     names::PartitionName,
     operations::AdminAction,
     processor::Processor,
+    program::Program,
     transactions::Transactions,
     values::{Chance, Rate, Size, Span},
 };
@@ -26,6 +27,8 @@ pub enum Actor {
     Admin(Admin),
     /// Applications that write a result to a topic for each record that they read.
     Processor(Processor),
+    /// Your own program, unmodified, with its real Kafka client. The scenario then starts commands, as a script does.
+    Program(Program),
 }
 
 impl Actor {
@@ -36,6 +39,7 @@ impl Actor {
             Actor::Consumer(it) => &it.name,
             Actor::Admin(it) => &it.name,
             Actor::Processor(it) => &it.name,
+            Actor::Program(it) => &it.name,
         }
     }
 
@@ -46,6 +50,7 @@ impl Actor {
             Actor::Consumer(it) => it.user.as_deref(),
             Actor::Admin(it) => it.user.as_deref(),
             Actor::Processor(it) => it.user.as_deref(),
+            Actor::Program(_) => None,
         }
     }
 
@@ -61,6 +66,7 @@ impl Actor {
             Actor::Consumer(it) => it.count,
             Actor::Admin(_) => 1,
             Actor::Processor(it) => it.count,
+            Actor::Program(it) => it.count,
         }
     }
 }

@@ -26,7 +26,7 @@ use crate::{
         min_insync,
         values::{CheckName, Shift},
     },
-    trace::names::MIRROR,
+    trace::names::{MIRROR, VERIFY},
 };
 
 /// What the checks need to know of a scenario, for judging a recorded run.
@@ -81,10 +81,18 @@ pub(super) fn judge_setup(
         stops: faults_that(scenario, |act| act.about().length == Length::Returns),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),
         hiccups: super::calm::hiccups(scenario),
+        programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
+        may_fail: programs(scenario, |it| it.may_fail).collect(),
         except,
         patience: patience(scenario, &broker, &controller),
         keep: 0,
     }
+}
+
+/// The nodes of the programs that `fits` chooses.
+fn programs(scenario: &Scenario, fits: fn(&file::Program) -> bool) -> impl Iterator<Item = NodeId> {
+    let is_meant = move |client: &file::Client| matches!(&scenario.workload[client.actor], Actor::Program(it) if fits(it));
+    scenario.clients().into_iter().filter(is_meant).map(|client| client.id)
 }
 
 fn faults_that(scenario: &Scenario, fits: impl Fn(&Action) -> bool) -> BTreeSet<String> {
@@ -208,6 +216,10 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
             config.producer.acks.into(),
             config.producer.max_in_flight_requests_per_connection,
         ),
+        // A program may have any settings, so it is promised the least.
+        _ if node == VERIFY || all_nodes.runs_program(scenario, node) => {
+            (ClientKind::Program, false, Acks::Leader, MOST_IN_FLIGHT)
+        }
         _ => (ClientKind::Admin, false, Acks::All, 1),
     };
     let auditor = node == all_nodes.built_in.auditor || node == all_nodes.built_in.prober;

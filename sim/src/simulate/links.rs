@@ -25,7 +25,8 @@ pub(super) fn network_of(scenario: &Scenario, seed: u64, nodes: &[NodeId]) -> Ne
         give_up_after: it.give_up.0,
     };
     let mut network = Network::new(seed, config);
-    if scenario.wire == Some(true) {
+    // Programs speak in real frames already, in the versions that they choose.
+    if scenario.wire == Some(true) && !scenario.starts_commands() {
         network.use_wire_protocol(nodes);
     }
     let racks = scenario.nodes_by_rack();

@@ -16,6 +16,9 @@ use trial_model::{
 /// The node of the mirror in a scenario with two clusters, and of its relay in the source cluster.
 pub const MIRROR: NodeId = NodeId::client(9_004);
 
+/// The node of the command `verify`.
+pub const VERIFY: NodeId = NodeId::client(9_005);
+
 /// Whether only brokers write to the topic: it stores the state of groups or of transactions.
 pub fn is_internal(topic: &str) -> bool {
     topic == OFFSETS_TOPIC || topic == TRANSACTIONS_TOPIC
@@ -70,6 +73,11 @@ impl RunNames {
     /// The name of a topic.
     pub fn topic(&self, topic: TopicId) -> Option<TopicName> {
         self.topics.get(&topic).cloned()
+    }
+
+    /// Every topic that was ever created.
+    pub fn topics(&self) -> impl ExactSizeIterator<Item = (TopicId, TopicName)> {
+        self.topics.iter().map(|(id, name)| (*id, name.clone()))
     }
 
     /// The newest topic with this name.

@@ -101,6 +101,7 @@ impl World {
                 for control in controls {
                     self.apply(control);
                 }
+                self.look_at_programs();
             }
             Control::End => self.ended = true,
         }
@@ -138,7 +139,9 @@ impl World {
             true => self.network.process_started_with_closed_port(node),
             false => self.network.process_started(now, node),
         }
-        self.instant.starts.push(index);
+        if !self.runs_program(index) {
+            self.instant.starts.push(index);
+        }
         self.instant.ready.push(index);
         self.say(WorldEvent::NodeStarted { node });
         self.director.started(now, node, &self.names);
@@ -170,6 +173,7 @@ impl World {
             slot.disks.each().for_each(|disk| disk.power_lost(now));
             self.network.power_lost(now, node);
         }
+        self.program_ended(index, how);
         if lost_disk {
             self.slots[index].disks.each().for_each(|disk| disk.replaced(now));
             self.slots[index].replacements += 1;

@@ -18,6 +18,7 @@
 //! - `controls`: what the director does to processes, disks, clocks and links.
 //! - `observers`: readers, counters and checks, on this thread or another.
 //! - `pair`: the world of a second cluster, and the mirror between the two.
+//! - `programs`: the user's own programs.
 //! - `tally`: the counters.
 
 pub mod clock;
@@ -31,6 +32,11 @@ mod batch;
 mod controls;
 mod observers;
 mod pair;
+#[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+mod programs;
+#[cfg(not(all(feature = "wire", target_os = "linux", target_arch = "x86_64")))]
+#[path = "no_programs.rs"]
+mod programs;
 mod slot;
 mod tally;
 
@@ -117,6 +123,9 @@ pub struct World {
     gate: Option<Box<Gate>>,
     /// The world of the second cluster, in that of the first.
     partner: Option<Box<Partner>>,
+    /// The user's own programs, if there are any.
+    programs: Option<Box<programs::Programs>>,
+    of_programs: ProgramOutcome,
 }
 
 /// What has happened in the current instant so far.
@@ -194,6 +203,8 @@ impl World {
             open: false,
             gate: None,
             partner: None,
+            programs: None,
+            of_programs: ProgramOutcome::default(),
         }
     }
 
@@ -276,6 +287,9 @@ impl World {
             self.tell_clients();
         }
         self.wake_sleepers();
+        if self.programs.is_some() {
+            self.step_programs();
+        }
         if self.instant.ready.len() > 1 {
             self.instant.ready.sort_unstable();
             self.instant.ready.dedup();
@@ -357,6 +371,19 @@ impl World {
             slot.is_port_closed = false;
             self.network.process_started(self.now, slot.id);
         }
+        self.record_step(index, input, effects, Some(node));
+    }
+
+    /// A program has no `node` that checks could inspect.
+    #[inline]
+    fn record_step(
+        &mut self,
+        index: NodeIndex,
+        input: InputKind,
+        effects: &mut Effects,
+        node: Option<&Node>,
+    ) {
+        let slot = &mut self.slots[index];
         slot.nth += 1;
         self.steps += 1;
         slot.chain.step(self.now, &effects.events);
@@ -372,6 +399,7 @@ impl World {
         if let Some(inspector) = &mut self.inspector
             && let concerned = inspector.concerned(&effects.events)
             && concerned != 0
+            && let Some(node) = node
         {
             let now = slot.clock.now(self.now);
             let (disk, other_disks) = (&slot.disks.first, &slot.disks.others[..]);
@@ -527,6 +555,12 @@ impl World {
         }
     }
 
+    /// Ends the run, because a program cannot go on. `why` is a sentence with advice.
+    fn give_up_programs(&mut self, node: Option<NodeId>, why: String) {
+        self.of_programs.trouble.get_or_insert((node, why));
+        self.ended = true;
+    }
+
     /// Ends all processes, for an engine whose nodes are tasks.
     pub fn end_all_processes(&mut self) {
         self.slots.iter_mut().for_each(Slot::stop);
@@ -536,6 +570,7 @@ impl World {
     ///
     /// If `orderly` is false, a node has panicked. Then the checks that need a complete run are skipped.
     pub fn finish(mut self, orderly: bool) -> Outcome {
+        self.finish_programs();
         self.close_instant();
         self.show_batch();
         let (Observers { mut judge, tally, .. }, observed) = self.observing.end();
@@ -559,6 +594,7 @@ impl World {
             faults,
             settled,
             observed,
+            programs: self.of_programs,
         }
     }
 }
@@ -585,6 +621,25 @@ pub struct Outcome {
     pub settled: Option<Instant>,
     /// Processor time of the observers, if they had a thread of their own.
     pub observed: std::time::Duration,
+    /// What has become of the user's programs.
+    pub programs: ProgramOutcome,
+}
+
+/// What the world knows of the user's programs at the end of a run.
+#[derive(Debug, Default)]
+pub struct ProgramOutcome {
+    /// Why the run could not go on, and the node whose program was the cause.
+    pub trouble: Option<(Option<NodeId>, String)>,
+    /// Whether the programs were still at work when their time to come to rest was over.
+    pub never_rested: bool,
+    /// Whether no program has opened a connection to a broker.
+    pub never_connected: bool,
+    /// The files that they have read. Relative paths count from the scenario's folder.
+    pub files_read: std::collections::BTreeSet<std::path::PathBuf>,
+    /// Why the files that they have written could not be kept.
+    pub unkept: Option<String>,
+    /// Their processor time.
+    pub cpu: std::time::Duration,
 }
 
 #[inline]

@@ -65,6 +65,9 @@ impl Tally {
                     self.delivered += 1;
                     self.attempts.read(node);
                 }
+                Event::ProgramFetched { records, .. } if node != crate::trace::names::VERIFY => {
+                    self.delivered += u64::from(*records)
+                }
                 Event::AdminDone { what, error } => self.attempts.answered(what, *error),
                 Event::LeaderElected { partition, from, state, at: record, unclean, .. } => {
                     // Every controller reports each election. Only the first report counts.

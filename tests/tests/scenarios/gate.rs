@@ -18,7 +18,10 @@ pub fn tests() -> Vec<Trial> {
     let mut trials: Vec<Trial> = CATALOGUE
         .iter()
         .chain(REQUIREMENTS)
-        .map(|info| Trial::test(format!("gate/{}", info.name), || witness(info.name)))
+        .map(|info| {
+            Trial::test(format!("gate/{}", info.name), || witness(info.name))
+                .with_ignored_flag(lacks_programs(info.name))
+        })
         .collect();
     trials.push(Trial::test("gate/every_file_is_a_witness", every_file_is_a_witness));
     trials.push(Trial::test("gate/the_command_names_missing_checks", the_command_names_missing_checks));
@@ -27,6 +30,12 @@ pub fn tests() -> Vec<Trial> {
         the_command_refuses_invalid_witnesses,
     ));
     trials
+}
+
+/// Whether the witness has a program, and this system cannot run it.
+fn lacks_programs(check: &str) -> bool {
+    let path = root().join(format!("scenarios/gate/{check}.scenario.json"));
+    !cfg!(all(target_os = "linux", target_arch = "x86_64")) && path.is_file() && load(&path).starts_commands()
 }
 
 fn witness(check: &'static str) -> Result<(), Failed> {

@@ -111,7 +111,8 @@ fn passing_runs_have_no_wrong_decision() {
     for path in folders.into_iter().flat_map(scenario_files).step_by(step) {
         let scenario = load(&path);
         let (run, record) = recorded(&scenario, seed_of(&scenario), None);
-        if !run.violations.is_empty() {
+        // A bug of Kafka is a wrong decision, too.
+        if !run.violations.is_empty() || run.against.iter().any(|it| it.check == "no_kafka_bugs") {
             continue;
         }
         let found = suspects(&record, &setup_of(&scenario), &run.names);

@@ -24,6 +24,7 @@ mod new_from;
 mod odd_names;
 mod operators;
 mod outage_page;
+mod programs;
 mod properties;
 mod queues;
 mod quotas;

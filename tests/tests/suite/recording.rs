@@ -64,6 +64,10 @@ fn a_recording_has_the_same_violations_as_its_run() {
             continue;
         }
         let scenario = load(&path);
+        // Programs run only in a simulation.
+        if scenario.starts_commands() {
+            continue;
+        }
         let dir = Directory::new(&name);
         let mut of_run = record(&scenario, &dir.0);
         of_run.retain(|(check, _)| !blind.contains(&check.as_str()));

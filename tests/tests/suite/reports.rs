@@ -43,6 +43,9 @@ fn clients() -> ClientTotals {
 fn passed() -> Summary {
     let seconds = |n: u64| n * 1_000_000_000;
     Summary {
+        assertions: Default::default(),
+        files_read: Default::default(),
+        of_programs: Default::default(),
         format: FORMAT,
         scenario: "leader-crash-mid-produce".into(),
         seed: Seed(0x9c1f_2ab4_7d03_e611),

@@ -51,7 +51,7 @@ fn nothing_in_the_model_can_break_a_replay() {
 /// The first line of every file says what the file is for.
 #[test]
 fn every_file_begins_with_a_description() {
-    for folder in ["model", "host", "sim", "trial", "tests"] {
+    for folder in ["model", "host", "loader", "sim", "trial", "tests"] {
         for (path, text) in sources(folder) {
             assert!(
                 text.starts_with("//!") || text.starts_with("#![cfg"),
@@ -65,7 +65,7 @@ fn every_file_begins_with_a_description() {
 #[test]
 fn no_source_has_a_reminder_of_unfinished_work() {
     let words = ["to".to_owned() + "do!(", "un".to_owned() + "implemented!(", "FIX".to_owned() + "ME"];
-    for folder in ["model", "host", "sim", "trial", "tests"] {
+    for folder in ["model", "host", "loader", "sim", "trial", "tests"] {
         for (path, text) in sources(folder) {
             for word in &words {
                 assert!(
@@ -212,7 +212,7 @@ fn pages() -> Vec<(PathBuf, String)> {
             let entry = entry.expect("the directory entry can be read");
             let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
             if path.is_dir() {
-                if !name.starts_with('.') && name != "target" {
+                if !name.starts_with('.') && name != "target" && name != "node_modules" {
                     folders.push(path);
                 }
             } else if name.ends_with(".md") {

@@ -81,7 +81,7 @@ fn kraft_keeps_the_records_that_zookeeper_loses() {
 fn mistakes_are_named() {
     let text = file("zookeeper/two-owners-without-a-coordinator");
     for (path, value, title) in [
-        ("topology/zookeepers", "0", "a cluster has 1 to 1000 zookeepers"),
+        ("topology/zookeepers", "0", "a cluster has 1 to 999 zookeepers"),
         ("topology/coordination", "kraft", "the cluster has no ZooKeeper for this group"),
         (
             "topology/zookeeper_config",

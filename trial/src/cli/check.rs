@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::{Value, json};
 
+use trial_sim::scenario::file::{Program, Verify};
+
 use super::{
     Common, Exit, Format, Output, input, named, recorded,
     reports::{self, Findings},
@@ -131,7 +133,19 @@ fn valid(scenario: &Scenario) -> String {
         1 => "1 property".into(),
         many => format!("{many} properties"),
     };
-    format!("ok    {:<40} {}, {properties}\n", scenario.name, counted(scenario.faults.len(), "fault"))
+    let verify = scenario.verify.as_ref().map(Verify::program);
+    let command = |it: &Program| {
+        let variables = it.env.iter().map(|(name, value)| format!("{name}={value}"));
+        let words: Vec<String> =
+            variables.chain(it.run.iter().cloned()).map(crate::report::commands::path).collect();
+        format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
+    };
+    let commands: String = scenario.programs().chain(&verify).map(command).collect();
+    format!(
+        "ok    {:<40} {}, {properties}\n{commands}",
+        scenario.name,
+        counted(scenario.faults.len(), "fault")
+    )
 }
 
 /// The test case of an invalid scenario, with a note at the line of each mistake.

@@ -192,6 +192,7 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         keeps_waiting: &keeps_waiting,
         files: plan.files.clone(),
         causes: KnownCauses::default(),
+        began: std::time::SystemTime::now(),
     };
     let past = regressions::run(&executor, old, &plan.all_kept());
     if common.format == Format::Human && !common.quiet {
@@ -362,6 +363,7 @@ fn canary(
         keeps_waiting,
         files: BTreeMap::new(),
         causes: KnownCauses::default(),
+        began: std::time::SystemTime::now(),
     };
     let new_runner = || {
         let mut tries = executor.tries();
@@ -399,6 +401,7 @@ fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: Durat
         regressions: seen.past.fixed.clone(),
         gone: seen.past.gone.clone(),
         events: seen.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
+        assertions: seen.assertions.clone(),
         unreached: seen
             .landmarks
             .iter()

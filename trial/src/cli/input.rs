@@ -34,7 +34,10 @@ pub fn load(path: &Path, changes: &[Change], output: &mut Output) -> Result<Load
 pub fn load_quietly(path: &Path, changes: &[Change], output: &mut Output) -> Result<LoadedScenario, Exit> {
     let source = named::read(path).map_err(|why| output.fail(Exit::Usage, &why))?;
     match scenario::load(&source.text, changes) {
-        Ok(scenario) => Ok(LoadedScenario { source, scenario }),
+        Ok(mut scenario) => {
+            source.file.iter().for_each(|file| scenario.anchor_folder(file));
+            Ok(LoadedScenario { source, scenario })
+        }
         Err(problems) => {
             output.note(&diagnostic::render(&source.path, &source.text, &problems, true));
             let other = problems.iter().any(|problem| problem.other_version);

@@ -75,7 +75,16 @@ pub struct Launch<'a> {
 
 impl Launch<'_> {
     /// Runs the scenario. `readers` receive every event as it happens.
-    pub fn run(&self, mut readers: Vec<Box<dyn Reader>>) -> Result<Summary, String> {
+    pub fn run(&self, readers: Vec<Box<dyn Reader>>) -> Result<Summary, String> {
+        self.run_keeping(readers, None)
+    }
+
+    /// The same. The files that programs have written are copied to `files`.
+    pub fn run_keeping(
+        &self,
+        mut readers: Vec<Box<dyn Reader>>,
+        files: Option<std::path::PathBuf>,
+    ) -> Result<Summary, String> {
         interrupt::listen();
         if logging::wanted() {
             readers.push(Box::new(logging::TracingReader));
@@ -90,6 +99,7 @@ impl Launch<'_> {
             stop_at_first: self.stop_at_first,
             without: self.without.iter().map(|check| check.0).collect(),
             readers,
+            keep_files: files,
             threads: std::thread::available_parallelism().is_ok_and(|processors| processors.get() > 1),
             progress: Some(report_progress(&clock)),
             ..Options::default()

@@ -2,6 +2,7 @@
 
 pub(super) mod clients;
 mod existing;
+mod programs;
 pub(super) mod plan;
 
 use std::{
@@ -46,6 +47,15 @@ pub struct New {
     /// Further files for `--from`, as in `--from deploy/*.yaml`.
     #[arg(value_name = "FILE", requires = "from")]
     more: Vec<PathBuf>,
+    /// Your own program, such as "python app.py", to run in the simulation under random faults. Can be repeated.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["template", "from"])]
+    program: Vec<String>,
+    /// The command that judges the result of the programs by its exit code.
+    #[arg(long, value_name = "COMMAND", requires = "program")]
+    verify: Option<String>,
+    /// A topic that the programs read. A producer of Trial's writes to it. Can be repeated.
+    #[arg(long, value_name = "TOPIC", requires = "program")]
+    input: Vec<String>,
 }
 
 /// A scenario to start from.
@@ -100,7 +110,12 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
     };
     let schema = schema_from(&file);
     let draft = match &[&it.from[..], &it.more].concat()[..] {
-        [] => Draft::plain(filled_in(it.template, &name, schema.as_deref())),
+        [] if !it.program.is_empty() => {
+            let text =
+                programs::text(&it.program, it.verify.as_deref(), &it.input, way_back(&file).as_deref());
+            Draft::plain(filled_in(&text, &name, schema.as_deref()))
+        }
+        [] => Draft::plain(filled_in(it.template.text(), &name, schema.as_deref())),
         from => match draft_from(from, &name, schema.as_deref()) {
             Ok(draft) => draft,
             Err(why) => return output.fail(Exit::Usage, &why),
@@ -126,6 +141,7 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
     if !common.quiet {
         let shown = crate::report::commands::path(&file);
         let next = match it.template {
+            _ if !it.program.is_empty() => format!("trial fuzz {shown} --stop-after 1"),
             Template::Random if it.from.is_empty() => format!("trial fuzz {shown} --seeds 100"),
             Template::RackOutage if it.from.is_empty() => {
                 format!("trial fuzz {shown} --nemesis default --stop-after 1")
@@ -211,8 +227,18 @@ fn file_and_name(wanted: &Path) -> Result<(PathBuf, String), String> {
     Ok((wanted.with_file_name(format!("{name}{ENDING}")), name))
 }
 
-fn filled_in(template: Template, name: &str, schema: Option<&str>) -> String {
-    let text = template.text().replace("@NAME@", name);
+/// The present directory as seen from a new file, if that lies elsewhere. The user's commands count from here.
+fn way_back(file: &Path) -> Option<String> {
+    let steps: Vec<_> =
+        file.parent()?.components().filter(|it| *it != std::path::Component::CurDir).collect();
+    match steps.iter().all(|it| matches!(it, std::path::Component::Normal(_))) {
+        true => (!steps.is_empty()).then(|| vec![".."; steps.len()].join("/")),
+        false => Some(std::env::current_dir().ok()?.to_string_lossy().into_owned()),
+    }
+}
+
+fn filled_in(template: &str, name: &str, schema: Option<&str>) -> String {
+    let text = template.replace("@NAME@", name);
     match schema {
         Some(schema) => text.replacen("{\n", &format!("{{\n  \"$schema\": \"{schema}\",\n"), 1),
         None => text,
@@ -296,7 +322,7 @@ mod tests {
     fn every_template_is_a_valid_scenario() {
         for template in Template::value_variants() {
             for schema in [None, Some("../schema/scenario-v1.json")] {
-                let text = filled_in(*template, "mine", schema);
+                let text = filled_in(template.text(), "mine", schema);
                 assert!(!text.contains("@NAME@"));
                 let scenario = crate::scenario::load(&text, &[]).expect("the template is a valid scenario");
                 assert_eq!(scenario.name, "mine");

@@ -99,6 +99,8 @@ struct Recording {
     broken: Option<String>,
     /// True if the scenario was changed since it was recorded.
     changed: bool,
+    /// The files that the programs have read, and that have changed since.
+    changed_files: Vec<String>,
     /// The run directory; `None` for a repro file.
     saved: Option<SavedRun>,
 }
@@ -152,6 +154,7 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
             let document = serde_json::json!({
                 "identical": same,
                 "changed": recording.changed,
+                "changed_files": recording.changed_files,
                 "recorded": recording.digest,
                 "recorded_by": recording.build,
                 "result": summary,
@@ -165,14 +168,14 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
     let mut more: Vec<TestCase> = same.map(|same| compared(&recording, same)).into_iter().collect();
     let exit = match (same, &recording.broken) {
         (Some(false), _) if recording.changed => summary.verdict.into(),
-        (Some(false), Some(check)) if !recording.is_by_this_build() => {
+        (Some(false), Some(check)) if !recording.is_of_this_code() => {
             let (failed, seeds) = with_other_seeds(it, common, &recording, check, output)?;
             let outcome = if failed == 0 { Outcome::Passed } else { Outcome::Failed };
             let message = format!("{failed} of {seeds} seeds violate it");
             more.push(TestCase::of(format!("{check} with other seeds"), outcome, message));
             if failed == 0 { Exit::Ok } else { Exit::Failed }
         }
-        (Some(false), None) if !recording.is_by_this_build() => summary.verdict.into(),
+        (Some(false), None) if !recording.is_of_this_code() => summary.verdict.into(),
         (Some(false), _) => Exit::NotDeterministic,
         _ => summary.verdict.into(),
     };
@@ -194,6 +197,9 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
     let (outcome, message) = match same {
         true => (Outcome::Passed, ""),
         false if recording.changed => (Outcome::Skipped, "the scenario was changed since it was recorded"),
+        false if !recording.changed_files.is_empty() => {
+            (Outcome::Skipped, "files of the programs have changed")
+        }
         false if !recording.is_by_this_build() => (Outcome::Skipped, "another build has made the recording"),
         false => (Outcome::Failed, "the same seed gave another trace"),
     };
@@ -205,6 +211,7 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
     let input::LoadedScenario { source, scenario } = input::load(&subject.file, &[], output)?;
     let path = subject.path;
     let changed = origin::was_changed(&scenario);
+    let changed_files = crate::report::files::changed(&scenario);
     let Some(saved) = subject.saved else {
         let origin = scenario.origin.clone().unwrap_or_default();
         let Some(seed) = scenario.seed.or(origin.seed) else {
@@ -217,7 +224,18 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
         // A check that was renamed since then is unknown and could never fail, so it is ignored.
         let broken = broken.filter(|name: &String| check::info(name).is_some());
         let build = Build::of_entries(&origin.build);
-        return Ok(Recording { path, source, scenario, seed, digest, build, broken, changed, saved: None });
+        return Ok(Recording {
+            path,
+            source,
+            scenario,
+            seed,
+            digest,
+            build,
+            broken,
+            changed,
+            changed_files,
+            saved: None,
+        });
     };
     let summary = &saved.summary;
     if !changed && scenario.seed.is_some_and(|own| own != summary.seed) {
@@ -233,12 +251,18 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
         build: Some(summary.build.clone()),
         broken: broken.map(|broken| broken.check.clone()),
         changed,
+        changed_files,
         scenario,
         saved: Some(saved),
     })
 }
 
 impl Recording {
+    /// Whether Trial and the user's programs are those that have made the recording.
+    fn is_of_this_code(&self) -> bool {
+        self.is_by_this_build() && self.changed_files.is_empty()
+    }
+
     fn is_by_this_build(&self) -> bool {
         self.build.as_ref().is_some_and(Build::is_this)
     }
@@ -350,6 +374,14 @@ fn comparison_text(
         Some(false) if recording.changed => {
             "a new run: the scenario was changed since it was recorded".to_string()
         }
+        Some(false) if let [first, others @ ..] = &recording.changed_files[..] => {
+            let others = if others.is_empty() {
+                " has".into()
+            } else {
+                format!(" and {} more files have", others.len())
+            };
+            format!("a new run with the same faults: {}{others} changed", std::path::Path::new(first).shown())
+        }
         Some(false) => {
             let recorded = recording.digest.as_deref().unwrap_or_default();
             format!("NOT identical to the recording, {}", recorded.get(..8).unwrap_or(recorded))
@@ -359,7 +391,7 @@ fn comparison_text(
     let mut out = format!("{build}   trace {}  {verdict}\n", summary.short_digest());
     if let Some(difference) = difference {
         // Another program or a changed scenario explains the difference already.
-        let cause = recording.is_by_this_build() && !recording.changed;
+        let cause = recording.is_of_this_code() && !recording.changed;
         out.push_str(&difference.show_with(("recorded", "now"), cause));
     }
     let then = recording.build.as_ref().filter(|build| !build.modified && build.commit != now.commit);
@@ -411,7 +443,7 @@ fn with_other_seeds(
             0 => format!("{check} is no longer violated, with any of {seeds} seeds: fixed?\n"),
             _ => format!("{check} is still violated, with {failed} of {seeds} seeds\n"),
         });
-        if !it.bisect {
+        if !it.bisect && recording.changed_files.is_empty() {
             output.say(&bisect(&recording.path));
         }
     }

@@ -51,8 +51,8 @@ pub struct Run {
     /// Override a value of the scenario: faults.0.for=100ms, topology.broker_config[min.insync.replicas]=2.
     #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
     set: Vec<Change>,
-    /// Take the settings of a cluster that you have: a server.properties, a compose or .env file, or resources of
-    /// Strimzi. They win over those of the scenario.
+    /// Take the settings of a cluster that you have, or of its clients: a server.properties, a compose or .env file,
+    /// resources of Strimzi, Helm values, a producer.properties. They win over those of the scenario.
     #[arg(long, value_name = "FILE")]
     properties: Option<PathBuf>,
     /// In a scenario with two clusters, the one that the trace is about, by its alias. The run stays the same. Default: the
@@ -207,7 +207,8 @@ fn carry_out(
         without: it.without_check.clone(),
         bar,
     };
-    let mut summary = launch.run(readers).map_err(|why| output.fail(Exit::Usage, &why))?;
+    let mut summary =
+        launch.run_keeping(readers, Some(draft.files())).map_err(|why| output.fail(Exit::Usage, &why))?;
     summary.explain(scenario);
     if let Some(remark) = planted::remark(&launch, &summary) {
         if summary.verdict == Verdict::Fail {

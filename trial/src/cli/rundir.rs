@@ -53,6 +53,11 @@ impl UnfinishedRunDir {
         Ok(UnfinishedRunDir { out: out.into(), dir, id, finished: false })
     }
 
+    /// The directory for the files that programs have written.
+    pub fn files(&self) -> PathBuf {
+        self.dir.join("files")
+    }
+
     /// Creates the trace file. Returns the reader that writes it during the run, and the outcome to pass to
     /// [`finish`](Self::finish).
     pub fn trace(
@@ -152,6 +157,7 @@ fn repeatable(scenario: &Scenario, summary: &Summary, command: &str) -> Scenario
         // A repro without its run directory is repeated to its end, with all checks. The hash fits only such a run.
         trace_hash: summary.is_complete().then(|| format!("blake3:{}", summary.digest)),
         bucket,
+        files: crate::report::files::hashes(scenario, &summary.files_read),
         ..Origin::default()
     });
     exact

@@ -87,8 +87,8 @@ struct ServerArgs {
     /// Directory for the nodes' data. Default: a temporary directory, which is removed at the end.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Take the settings of a cluster that you have: a server.properties, a compose or .env file, or resources of
-    /// Strimzi. They win over those of the scenario.
+    /// Take the settings of a cluster that you have, or of its clients: a server.properties, a compose or .env file,
+    /// resources of Strimzi, Helm values, a producer.properties. They win over those of the scenario.
     #[arg(long, value_name = "FILE")]
     properties: Option<PathBuf>,
     /// Override a value of the scenario: topology.brokers=1, topology.broker_config[min.insync.replicas]=2.

@@ -167,7 +167,8 @@ const LEAST: i32 = 34;
 
 /// The chain of a case: at most `depth` lines, in order of time.
 pub fn chain(case: &Case, depth: usize) -> Vec<Line> {
-    let Case { focus, wrong, .. } = case;
+    let focus = &case.focus;
+    let wrong = if case.is_of_program() { &None } else { &case.wrong };
     let wrong_entry = wrong.as_ref().and_then(|wrong| match wrong.place {
         Place::Entry(entry) => Some(entry),
         Place::Step(_) => None,
@@ -187,7 +188,9 @@ pub fn chain(case: &Case, depth: usize) -> Vec<Line> {
     }
     let end = usize::from(focus.anchor.is_none());
     let room = depth.saturating_sub(fixed.len() + messages.len() + end);
-    let mut chosen: BTreeSet<usize> = best(case, &fixed, room).into_iter().collect();
+    let chosen =
+        if case.is_of_program() { super::lifeline::entries(case, room) } else { best(case, &fixed, room) };
+    let mut chosen: BTreeSet<usize> = chosen.into_iter().collect();
     chosen.extend(&fixed);
     let mut lines: Vec<Line> = chosen.iter().filter_map(|entry| of_entry(case, *entry)).collect();
     lines.extend(messages);

@@ -11,6 +11,10 @@ impl Summary {
         if self.verdict != Verdict::Fail || self.violations.is_empty() {
             return;
         }
+        let is_of_program = |check: &str| trial_sim::check::info(check).is_some_and(|it| it.of_programs);
+        if self.main_violation(&scenario.expect).is_some_and(|it| is_of_program(&it.check)) {
+            return;
+        }
         let case = Case::of(scenario, self.seed.0);
         // If the first run was cut short, the repeated run may report another violation. Its decision would not fit.
         let told = self.main_violation(&scenario.expect).map(|broken| broken.check.clone());

@@ -15,6 +15,7 @@ mod focus;
 pub(crate) mod reach;
 mod wrong;
 mod chain;
+mod lifeline;
 mod needed;
 mod turned;
 mod parts;
@@ -132,7 +133,7 @@ impl Case {
     /// The lines of a report about the wrong decision: the decision with its time, and what contradicts it. If the
     /// second line is `None`, the first says only where the failure was noticed.
     pub fn decision(&self) -> Option<(String, Option<String>)> {
-        let wrong = self.wrong.as_ref()?;
+        let wrong = self.wrong.as_ref().filter(|_| !self.is_of_program())?;
         let why = match chain::news_for(self, wrong) {
             Some((told, _)) => {
                 let at = self.record.steps[told].at;
@@ -156,6 +157,11 @@ impl Case {
         };
         let but = (!self.is_only_noticed()).then(|| format!("{}{why}", wrong.but));
         Some((format!("{}s  {what}", seconds(wrong.at.0, 3)), but))
+    }
+
+    /// Whether a user's program has failed. Its wrong decision lies in its own code, which reports no events.
+    fn is_of_program(&self) -> bool {
+        trial_sim::check::info(self.violation.check).is_some_and(|it| it.of_programs)
     }
 
     /// Whether the run has too many events to be recorded as a whole.

@@ -292,7 +292,7 @@ impl<'a> Edit<'a> {
         self.scenario.workload.iter().any(|actor| match actor {
             Actor::Producer(producer) => producer.transactions.is_some(),
             Actor::Processor(processor) => processor.guarantee == Guarantee::ExactlyOnce,
-            Actor::Consumer(_) | Actor::Admin(_) => false,
+            Actor::Consumer(_) | Actor::Admin(_) | Actor::Program(_) => false,
         })
     }
 

@@ -146,6 +146,7 @@ fn remarks(summary: &Summary) -> String {
         others.for_each(|it| out.push_str(&remark(&it.headline)));
         out.push_str(&lagging(summary));
     }
+    summary.of_programs.iter().for_each(|it| out.push_str(&remark(it)));
     out.push_str(&unconfirmed(summary));
     out.push_str(&given_up(summary));
     out.push_str(&counted_in_stores(summary));

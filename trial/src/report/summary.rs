@@ -191,6 +191,15 @@ pub struct Summary {
     /// Size and hash of the trace file; `None` without such a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace: Option<TraceFile>,
+    /// The goals of the programs' assertions, and how often each was reached.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assertions: BTreeMap<String, u64>,
+    /// What the reader should know about the programs, a sentence each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub of_programs: Vec<String>,
+    /// The files that the programs have read. Relative paths count from the scenario's folder.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files_read: Vec<std::path::PathBuf>,
 }
 
 /// The size and hash of a trace file, which show whether it was changed.
@@ -277,6 +286,9 @@ impl Summary {
             until: around.until,
             stop_at_first: around.stop_at_first,
             without: around.without.clone(),
+            assertions: run.assertions.clone(),
+            of_programs: if run.complete { remarks_on(&run.programs) } else { Vec::new() },
+            files_read: run.programs.files_read.iter().cloned().collect(),
             trace: None,
         }
     }
@@ -350,6 +362,15 @@ impl Summary {
         let missed = self.goals.iter().filter(|goal| goal.seen < goal.at_least).count();
         (all.saturating_sub(self.broken().len() + missed), all)
     }
+}
+
+fn remarks_on(programs: &trial_sim::world::ProgramOutcome) -> Vec<String> {
+    let restless =
+        "the programs never came to rest, so they were judged at work; `until` ends one that has no end";
+    let unkept = programs.unkept.iter().map(|why| format!("the files of the programs are not kept: {why}"));
+    let alone = "no program has reached a broker: give it `{bootstrap}`, `kafka:9092` or `localhost:9092`";
+    let said = [(programs.never_rested, restless), (programs.never_connected, alone)];
+    said.into_iter().filter(|it| it.0).map(|it| it.1.into()).chain(unkept).collect()
 }
 
 fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Option<String>) {

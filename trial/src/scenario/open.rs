@@ -31,6 +31,8 @@ pub fn open(path: impl AsRef<Path>) -> Result<Scenario, UnusableScenario> {
         Some(own) => Source { path: own.name.into(), file: None, text: own.text.into() },
         None => Source::read(path).map_err(UnusableScenario)?,
     };
-    load(&source.text, &[])
-        .map_err(|problems| UnusableScenario(render(&source.path, &source.text, &problems, false)))
+    let mut scenario = load(&source.text, &[])
+        .map_err(|problems| UnusableScenario(render(&source.path, &source.text, &problems, false)))?;
+    source.file.iter().for_each(|file| scenario.anchor_folder(file));
+    Ok(scenario)
 }

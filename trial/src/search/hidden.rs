@@ -111,6 +111,7 @@ mod tests {
             events: BTreeMap::new(),
             coverage: None,
             against: Vec::new(),
+            assertions: Default::default(),
             failure: first.map(|_| Failure::Broken { signature, headline: String::new() }),
             cause: first.map(str::to_string),
             later: first.map(|_| later.into_iter().collect()),

@@ -4,12 +4,14 @@
 //! - `sentences`: the sentence for each event.
 //! - `transactions`: the sentences about transactions.
 //! - `waiting`: producers and consumers that wait.
+//! - `programs`: what the user's programs do and print.
 //! - `operators`: log directories, voters, features and settings.
 //! - `queues`: brokers whose requests wait in a queue.
 //! - `moment`: moments, and which of them matter most.
 
 mod moment;
 mod operators;
+mod programs;
 mod queues;
 mod sentences;
 mod teller;

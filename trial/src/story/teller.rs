@@ -108,7 +108,10 @@ impl Teller {
         self.queues.event(at, node, event, names, |broker| !self.silent.contains_key(&broker));
         self.waiting.event(at, node, event, names, &self.transactions);
         self.learn(at, node, event);
-        let of_operators = self.operators.event(at, node, event, names);
+        let of_operators = self
+            .operators
+            .event(at, node, event, names)
+            .or_else(|| super::programs::moment(at, node, event, names));
         let on_zookeeper = self.zookeeper.event(at, node, event, names);
         if let Some(moment) = on_zookeeper
             .unwrap_or_else(|| of_operators.or_else(|| sentences::moment(self, at, node, event, names)))

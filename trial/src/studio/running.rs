@@ -47,6 +47,12 @@ impl Default for Limits {
 impl Limits {
     /// Refuses a scenario that takes too much simulated time.
     pub fn check(&self, scenario: &Scenario) -> Result<(), String> {
+        if scenario.starts_commands() {
+            return Err(
+                "a page cannot start commands: run a scenario with `program` or `verify` by `trial run`"
+                    .into(),
+            );
+        }
         let (_, end) = scenario.ends();
         if end <= self.simulated {
             return Ok(());

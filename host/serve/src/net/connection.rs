@@ -37,7 +37,6 @@ use crate::{
         admission::Admission,
         duplex::{Duplex, Speaker},
         frames::{self, FrameReader, StreamError},
-        member_host,
         network_threads::{NetworkThread, ThreadShare},
         quotas::NamedClient,
         refused_clients::{RefusedClient, RefusedClients, reason_of_request, reason_of_size},
@@ -337,7 +336,7 @@ impl Requests<'_> {
                     self.until_served(from).await;
                 }
                 if from.is_none() {
-                    member_host::note(&mut request, self.address.ip());
+                    trial_wire::note_member_host(&mut request, self.address.ip());
                     if let Some(command) = self.named.of(self.id, &frame) {
                         let _ = server.requests.send(IncomingEvent::Named(command));
                     }

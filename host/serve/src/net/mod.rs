@@ -4,7 +4,6 @@ pub mod frames;
 pub mod view;
 pub mod admission;
 pub mod refused_clients;
-pub mod member_host;
 pub mod quotas;
 pub mod stopwatch;
 pub mod network_threads;

@@ -54,7 +54,7 @@ impl RecordIndex {
 
 /// The name and the number of a record stand in its first bytes. A client's name has up to 60 characters, and its process
 /// a number.
-const NAMED: usize = 96;
+pub(crate) const NAMED: usize = 96;
 
 impl History {
     /// A value as text, without its padding: `"p1/001226"`.

@@ -14,6 +14,8 @@ mod no_failed_steps;
 mod no_gaps;
 mod no_kafka_bugs;
 mod no_loss;
+mod no_refusals;
+mod no_rewinds;
 mod no_repeats;
 mod wait;
 
@@ -48,7 +50,7 @@ pub(crate) struct Outcome<'a> {
 
 /// A requirement, as lists show it.
 const fn info(name: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code: "REQ", kind: Kind::Safety, about, under: None }
+    CheckInfo { name, code: "REQ", kind: Kind::Safety, about, under: None, of_programs: false }
 }
 
 macro_rules! requirements {
@@ -100,6 +102,10 @@ requirements! {
     controller_gap ControllerGap(GapLimit);
     /// Every step of an operator succeeds.
     no_failed_steps NoFailedSteps;
+    /// The simulation refuses your programs nothing: no address, no change of a file and no system call.
+    no_refusals NoRefusals;
+    /// Your programs never commit a smaller offset than their group has.
+    no_rewinds NoRewinds;
 }
 
 /// If half of the records wait for longer than this, a report says so.

@@ -206,7 +206,7 @@ impl Reading {
             Event::Delivered { offset, .. } => {
                 let place = history.latest.place;
                 reader.begins(now, place, *offset);
-                let Some(record) = history.latest.record else { return };
+                let Some(record) = history.latest.record.or(history.latest.of_program) else { return };
                 let sent = &history.records[record as usize];
                 if history.is_auditor(sent.node) {
                     return;

@@ -15,6 +15,7 @@ mod copies;
 mod disturbances;
 mod groups;
 mod producers;
+mod programs;
 pub mod queued;
 mod queues;
 mod throttles;
@@ -176,7 +177,7 @@ impl Accounts {
         for (total, examples) in groups.iter_mut().filter(|_| !self.requests.is_empty()) {
             total.queued = self.queued_of_slowest(scene, total, examples);
         }
-        let (groups, examples) = groups.into_iter().unzip();
+        let (groups, examples) = groups.into_iter().chain(programs::groups(scene)).unzip();
         let (queues, throttles) = (self.queues.totals(scene), self.throttles.totals(scene));
         (ClientTotals { producers, groups, queues, throttles, mirror: None }, examples)
     }

@@ -9,9 +9,11 @@
 //! - `faults`: what the world does for each kind of fault.
 //! - `links`: which links a fault of the network hits, in words.
 //! - `nemesis`: faults that the seed draws.
+//! - `ambush`: how it aims at the user's programs.
 //! - `select`: which nodes a selector such as `leader:orders-0` means.
 //! - `view`: the state of the cluster that selectors look at.
 
+mod ambush;
 mod faults;
 mod links;
 mod producer;
@@ -51,7 +53,7 @@ use crate::{
     run::FaultRecord,
     scenario::{Scenario, values::WorldKind},
     trace::{
-        names::RunNames,
+        names::{RunNames, VERIFY},
         world_event::{Phase, Stop, WorldEvent},
     },
     world::{
@@ -170,7 +172,7 @@ pub struct Director {
     startup: Option<Box<Startup>>,
     presence: Presence,
     repairs: Repairs,
-    /// While the audit waits for a mirror: how much of the settle phase it is to have.
+    /// While the audit waits for a mirror or for programs: how much of the settle phase it is to have.
     audit_waits: Option<Duration>,
     /// Whether the cluster was at rest at the last look.
     at_rest: bool,
@@ -233,6 +235,22 @@ impl Director {
         self.startup.as_ref().is_some_and(|startup| startup.holds(node))
     }
 
+    /// The same run with programs. The audit waits for them, and has half of the `settle` phase then.
+    #[must_use]
+    pub fn with_programs(mut self, settle: Duration) -> Director {
+        self.audit_waits = Some(settle / 2);
+        self
+    }
+
+    /// The programs have ended for good.
+    #[cfg_attr(
+        not(all(feature = "wire", target_os = "linux", target_arch = "x86_64")),
+        expect(dead_code, reason = "only programs wait")
+    )]
+    pub(super) fn let_audit_begin(&mut self) {
+        self.audit_waits = None;
+    }
+
     /// The mirror may run from now on.
     pub(super) fn admit_mirror(&mut self) {
         self.presence.has_mirror = true;
@@ -284,7 +302,7 @@ impl Director {
             out.push(Control::Say(WorldEvent::PhaseBegan(Phase::Chaos)));
             let built_in = self.audit_clients();
             let late: Vec<NodeId> = self.workload.late().collect();
-            let now = |node: &NodeId| !built_in.contains(node) && !late.contains(node);
+            let now = |node: &NodeId| !built_in.contains(node) && !late.contains(node) && *node != VERIFY;
             out.extend(self.view.all().iter().copied().filter(now).map(Control::Start));
         }
         while let Some(node) = self.workload.starts_late(now) {
@@ -411,7 +429,7 @@ impl Director {
     /// Whether a client's process is not started with the settle phase: those of the audit start later, and those that
     /// the scenario has ended stay away.
     pub fn stays_down(&self, node: NodeId, now: Instant) -> bool {
-        self.audit_clients().contains(&node) || self.workload.has_finished(node, now)
+        self.audit_clients().contains(&node) || node == VERIFY || self.workload.has_finished(node, now)
     }
 
     /// Whether all topics of the scenario exist, as far as the client that creates them has seen. Until then, no other

@@ -10,6 +10,7 @@ use trial_model::{
     units::{NodeId, Ratio},
 };
 
+use super::ambush;
 use crate::{
     scenario::{
         Scenario,
@@ -61,7 +62,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Fault> {
         }
         if let Some(act) = drawing.act(kind, ends) {
             let lasts = (act.about().length != Length::AtOnce).then_some(Span(ends - at));
-            let when = When::at(Span(at));
+            let when = ambush::moment(scenario, &mut drawing.rng, &act).unwrap_or(When::at(Span(at)));
             faults.push(Fault { id: format!("n{}", faults.len() + 1), when, act, lasts, times: None });
         }
     }
@@ -120,6 +121,9 @@ struct NemesisDraw<'a> {
 impl NemesisDraw<'_> {
     /// A fault of this kind, which ends at `ends`. `None` if `keep` allows no more victims.
     fn act(&mut self, kind: NemesisKind, ends: Duration) -> Option<Action> {
+        if let Some(act) = self.on_program(kind) {
+            return Some(act);
+        }
         match kind {
             NemesisKind::ClientRestart => {
                 Some(Action::Crash(Crash { node: self.client()?, lose_unsynced: false }))
@@ -181,6 +185,37 @@ impl NemesisDraw<'_> {
                 Some(Action::ClockJump(ShiftClock { node, by: Shift { back: self.rng.below(2) == 0, by } }))
             }
         }
+    }
+
+    /// Programs get most faults of clients, and some of those that would hit a server's network or clock. Only
+    /// `client_restart` ends their processes.
+    fn on_program(&mut self, kind: NemesisKind) -> Option<Action> {
+        use NemesisKind as Kind;
+        let chance = match kind {
+            Kind::ClientRestart | Kind::ClientPause => Ratio(7, 8),
+            Kind::Cut | Kind::OneWayCut | Kind::Reset | Kind::SlowLink | Kind::ClockJump => Ratio(1, 3),
+            _ => return None,
+        };
+        let (node, all) =
+            (ambush::program(self.scenario, &mut self.rng, chance)?, Selector::All(NodeKind::Nodes));
+        Some(match kind {
+            Kind::ClientRestart => ambush::ending(self.scenario, &mut self.rng, node),
+            Kind::ClientPause => Action::Pause(OnNode { node }),
+            Kind::Cut => Action::Cut(Cut { sides: vec![vec![node], vec![Selector::Rest]], one_way: false }),
+            // Its requests arrive, and the responses do not.
+            Kind::OneWayCut => {
+                Action::Cut(Cut { sides: vec![vec![Selector::Rest], vec![node]], one_way: true })
+            }
+            Kind::Reset => Action::Reset(BetweenNodes { from: node, to: all }),
+            Kind::SlowLink => {
+                let by = Spread::fixed(Span::millis(self.rng.between(5, 500)));
+                Action::SlowLink(SlowLink { from: node, to: all, one_way: false, by })
+            }
+            _ => {
+                let by = Span::millis(self.rng.between(100, 60_000));
+                Action::ClockJump(ShiftClock { node, by: Shift { back: self.rng.below(2) == 0, by } })
+            }
+        })
     }
 
     fn client(&mut self) -> Option<Selector> {

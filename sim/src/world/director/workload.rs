@@ -78,12 +78,12 @@ enum Behaviour {
         assigned: bool,
     },
     /// Writes to all partitions at the end of the run. Partitions of the topics in `first` come first. Records for the
-    /// topics in `compacted` have a key.
+    /// topics in `compacted` have a key. Programs can make any topic compacted: it is `None` then, and all have one.
     Prober {
         pending: VecDeque<NamedPartition>,
         round: u64,
         first: BTreeSet<String>,
-        compacted: Vec<String>,
+        compacted: Option<Vec<String>>,
     },
 }
 
@@ -177,6 +177,8 @@ impl Workload {
                 file::Actor::Processor(it) => {
                     (Behaviour::Consumer(Consumer::new(&it.consumer(), scenario)), None)
                 }
+                // A program takes no commands.
+                file::Actor::Program(_) => continue,
                 file::Actor::Admin(it) => {
                     let admin = Admin::new(it, rng);
                     let first = admin.due(chaos_ends);
@@ -202,7 +204,7 @@ impl Workload {
                 pending: VecDeque::new(),
                 round: 0,
                 first: stay,
-                compacted: compacted(scenario),
+                compacted: (!scenario.starts_commands()).then(|| compacted(scenario)),
             },
             None,
         );
@@ -430,7 +432,8 @@ impl Behaviour {
                 } else {
                     now
                 };
-                let has_keys = compacted.iter().any(|topic| partition.topic.as_str() == topic);
+                let has_keys =
+                    compacted.as_ref().is_none_or(|all| all.iter().any(|it| partition.topic.as_str() == it));
                 let mut record = record(name, number, partition.topic, Some(partition.partition), 32);
                 record.key = record.value.clone().filter(|_| has_keys);
                 (Some(NodeCommand::Send(record)), Some(next))

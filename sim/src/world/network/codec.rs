@@ -178,7 +178,9 @@ impl End {
                 let decoded = decoded.throttled(if call.has_throttle_time() { told } else { time });
                 Message::Response(what.unchanged(&**whole, decoded).into())
             }
-            Message::Framed(_) => panic!("a decoded message must not contain another frame"),
+            Message::Framed(_) | Message::Segment(_) => {
+                panic!("a decoded message must not contain another frame")
+            }
         }
     }
 
@@ -253,7 +255,7 @@ impl std::fmt::Display for Checked<'_> {
         let (api, which) = match self.sent {
             Message::Request(request) => (request.api().name(), "request"),
             Message::Response(response) => (response.api().name(), "response"),
-            Message::Framed(_) => ("", "frame"),
+            Message::Framed(_) | Message::Segment(_) => ("", "frame"),
         };
         write!(f, "the wire: the {api} {which} of {} to {}", self.route.from, self.route.to)
     }

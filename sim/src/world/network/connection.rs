@@ -21,6 +21,7 @@ use super::{
     fault::MessageSide,
     link::{BARE, Fate, Link, Wire},
     queue::{Body, Message, Occurrence, Timer},
+    stream::{Arrival, Segment, StreamEnd},
 };
 
 /// One machine's end of a connection.
@@ -51,6 +52,8 @@ pub(super) struct Connection {
     rings: Option<Instant>,
     /// Whether a message is lost for good, so that nothing behind it arrives.
     stuck: bool,
+    /// Whether the process is told when the connection is open.
+    announces: bool,
     /// The state of the codec, if messages travel as frames.
     end: Option<Box<End>>,
 }
@@ -95,8 +98,14 @@ impl Connection {
             attempts: 0,
             rings: None,
             stuck: false,
+            announces: false,
             end: None,
         }
+    }
+
+    fn pass_on(&self, wire: &mut Wire<'_>, segment: Segment) {
+        let end = if self.is_server { StreamEnd::Server(self.id) } else { StreamEnd::Client(self.channel) };
+        wire.arrivals.push(Arrival { to: wire.me, from: wire.peer, end, segment });
     }
 
     fn is_outstanding(&self) -> bool {
@@ -167,6 +176,29 @@ impl Link {
             }
         };
         self.submit(wire, at, OutgoingData::Message(correlation, message));
+    }
+
+    /// Opens a connection for a program.
+    pub(super) fn connect(&mut self, wire: &mut Wire<'_>, channel: Channel, first: Option<Segment>) {
+        let at = self.open(wire, channel);
+        match first {
+            Some(segment) => self.send_segment(wire, StreamEnd::Client(channel), segment),
+            None => self.connections[at].announces = true,
+        }
+    }
+
+    pub(super) fn send_segment(&mut self, wire: &mut Wire<'_>, end: StreamEnd, segment: Segment) {
+        let found = match end {
+            StreamEnd::Client(channel) => self.ours(channel),
+            StreamEnd::Server(connection) => self.find(connection, true),
+        };
+        if let Some(at) = found {
+            self.submit(
+                wire,
+                at,
+                OutgoingData::Message(CorrelationId(0), Message::Segment(Box::new(segment))),
+            );
+        }
     }
 
     /// Closes this machine's connection for a channel.
@@ -481,6 +513,10 @@ impl Link {
             Message::Response(response) => {
                 Input::Response { from: wire.peer, channel: connection.channel, correlation, response }
             }
+            Message::Segment(segment) => {
+                connection.pass_on(wire, *segment);
+                return None;
+            }
             Message::Framed(_) => unreachable!("frames only arrive where there is a codec"),
         })
     }
@@ -502,6 +538,9 @@ impl Link {
         let connection = &mut self.connections[at];
         if matches!(connection.state, State::Connecting { .. }) {
             connection.state = State::Open;
+            if connection.announces {
+                connection.pass_on(wire, Segment::Opened);
+            }
             connection.since = wire.now;
             connection.attempts = 0;
             if !connection.waiting.is_empty() {
@@ -560,6 +599,10 @@ impl Message {
             Message::Request(request) => (request.size(), Some((request.api(), MessageSide::Request))),
             Message::Response(response) => (response.size(), Some((response.api(), MessageSide::Response))),
             Message::Framed(framed) => framed.sent.shape(),
+            Message::Segment(segment) => match &**segment {
+                Segment::Bytes(bytes) => (BARE + bytes.len(), None),
+                _ => (BARE, None),
+            },
         }
     }
 }

@@ -70,6 +70,7 @@ pub(super) struct Wire<'a> {
     /// Encodes messages as frames. `None` if messages travel as values.
     pub(super) codec: Option<&'a Codec>,
     pub(super) queue: &'a mut Queue,
+    pub(super) arrivals: &'a mut Vec<super::Arrival>,
     /// How many packets and timers the machine has created.
     pub(super) caused: &'a mut u64,
 }

@@ -6,6 +6,7 @@
 //! - `connection`: one end of a TCP connection.
 //! - `queue`: the packets and timers that are due next.
 //! - `fault`: the faults of links.
+//! - `stream`: plain bytes between programs.
 //! - `codec`: encodes messages as Kafka's frames, for scenarios with `"wire": true`.
 
 mod fault;
@@ -17,6 +18,7 @@ mod codec;
 #[path = "no_codec.rs"]
 mod codec;
 mod queue;
+mod stream;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -27,6 +29,7 @@ use trial_model::{
 };
 
 pub use self::fault::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide};
+pub use self::stream::{Arrival, Segment, StreamEnd};
 use self::{
     codec::Codec,
     link::{Link, Wire},
@@ -119,6 +122,8 @@ pub struct Network {
     faults: BTreeMap<FaultId, LinkFault>,
     /// Counts the changes of `faults`, so that links notice them.
     faults_version: u64,
+    /// What has reached the machines of programs, and was not taken yet.
+    arrivals: Vec<Arrival>,
 }
 
 /// The shortest time until TCP sends a packet again. A shorter time would only slow the simulation down.
@@ -175,6 +180,7 @@ impl Network {
             unlike: BTreeMap::new(),
             faults: BTreeMap::new(),
             faults_version: 0,
+            arrivals: Vec::new(),
         }
     }
 
@@ -228,6 +234,39 @@ impl Network {
             Outgoing::Close { connection } => link.close_accepted(&mut wire, connection),
             Outgoing::Mute { .. } => {}
         }
+    }
+
+    /// Opens a connection without a request. `first` is sent as soon as it is open. Without one, [`Segment::Opened`] arrives
+    /// then.
+    pub fn connect(
+        &mut self,
+        now: Instant,
+        from: NodeId,
+        to: NodeId,
+        channel: Channel,
+        first: Option<Segment>,
+    ) {
+        let (me, peer) = (self.place(from), self.place(to));
+        let (link, mut wire) = self.link(now, me, peer);
+        link.connect(&mut wire, channel, first);
+    }
+
+    /// Sends a segment. Does nothing if the connection has ended.
+    pub fn send_segment(&mut self, now: Instant, from: NodeId, to: NodeId, end: StreamEnd, segment: Segment) {
+        let (me, peer) = (self.place(from), self.place(to));
+        let (link, mut wire) = self.link(now, me, peer);
+        link.send_segment(&mut wire, end, segment);
+    }
+
+    /// Whether segments have arrived.
+    #[inline]
+    pub fn has_arrivals(&self) -> bool {
+        !self.arrivals.is_empty()
+    }
+
+    /// The segments that have arrived, in their order. They come before the inputs of the same instant.
+    pub fn take_arrivals(&mut self) -> Vec<Arrival> {
+        std::mem::take(&mut self.arrivals)
     }
 
     /// When `advance` must be called next.
@@ -379,6 +418,7 @@ impl Network {
             config: &self.config,
             codec: self.codec.as_ref(),
             queue: &mut self.queue,
+            arrivals: &mut self.arrivals,
             caused,
         };
         (link, wire)
@@ -393,21 +433,21 @@ impl Network {
     }
 }
 
-/// The id of the `nth` connection that `from` opens to `to` on `channel`: 16 bits for each node, 4 for the channel and
-/// 28 for the number.
+/// The id of the `nth` connection that `from` opens to `to` on `channel`: 16 bits for each node, 8 for the channel and
+/// 24 for the number. The halves of the channel are swapped: only programs have more than 16.
 fn connection_id(from: NodeId, to: NodeId, channel: Channel, nth: u64) -> ConnectionId {
-    assert!(channel.0 < 1 << 4, "a node has fewer than 16 channels");
-    assert!(nth < 1 << 28, "a node opens fewer than 2^28 connections on one channel");
-    ConnectionId(pack(from) << 48 | pack(to) << 32 | u64::from(channel.0) << 28 | nth)
+    assert!(nth < 1 << 24, "a node opens fewer than 2^24 connections on one channel");
+    ConnectionId(pack(from) << 48 | pack(to) << 32 | u64::from(channel.0.rotate_left(4)) << 24 | nth)
 }
 
-fn client_of(connection: ConnectionId) -> NodeId {
+/// The node that has opened a connection.
+pub(crate) fn client_of(connection: ConnectionId) -> NodeId {
     unpack(connection.0 >> 48)
 }
 
 /// The client's channel that a connection belongs to.
 pub(crate) fn channel_of(connection: ConnectionId) -> Channel {
-    Channel((connection.0 >> 28 & 0xf) as u8)
+    Channel(((connection.0 >> 24) as u8).rotate_right(4))
 }
 
 #[cfg(test)]

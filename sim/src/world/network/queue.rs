@@ -57,6 +57,8 @@ pub(super) enum Message {
     /// A request or response as a frame.
     #[cfg_attr(not(feature = "wire"), expect(dead_code, reason = "only a codec makes frames"))]
     Framed(Box<Framed>),
+    /// A part of a stream between programs.
+    Segment(Box<super::Segment>),
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -49,6 +49,8 @@ impl CorpusDir {
                         outdated.push(file);
                     }
                 }
+                // A corpus may come from elsewhere. It starts no command that the user has not named.
+                Some(scenario) if given.is_empty() && scenario.starts_commands() => {}
                 Some(scenario) => {
                     before.insert(name.trim_end_matches(ENDING).into(), scenario);
                 }

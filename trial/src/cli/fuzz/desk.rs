@@ -25,6 +25,7 @@ use crate::{
         values::{CheckName, Seed},
     },
     search::fuzz::{Campaign, Failure, FinishedRun, FoundFailure, Proposal},
+    shown::ShowPath,
 };
 
 /// Runs scenarios of a campaign. All threads of the campaign share it.
@@ -44,6 +45,8 @@ pub struct RunExecutor<'a> {
     pub files: BTreeMap<String, (String, String)>,
     /// The causes of the failures so far.
     pub causes: KnownCauses,
+    /// When the campaign began.
+    pub began: std::time::SystemTime,
 }
 
 /// A kind of failure after it was confirmed and shrunk.
@@ -149,6 +152,7 @@ impl RunExecutor<'_> {
             events: BTreeMap::new(),
             coverage: None,
             against: Vec::new(),
+            assertions: Default::default(),
             failure: Some(failure),
             cause: None,
             later: None,
@@ -268,6 +272,10 @@ impl RunExecutor<'_> {
                     let _ = findings.keep(kind, "found.json", &text(&repro));
                     (repro, shown) = (kept, Some(summary));
                 }
+                if let Some(summary) = &shown {
+                    repro.origin.get_or_insert_default().files =
+                        crate::report::files::hashes(&repro, &summary.files_read);
+                }
                 if let Some(summary) = shown {
                     self.report(&mut worker, &mut bucket, summary, &repro);
                 }
@@ -335,8 +343,11 @@ impl RunExecutor<'_> {
     ) -> Option<Summary> {
         let (first, kind) = self.judge(worker, repro, bucket.seed, JudgeEngine::Direct).ok()?;
         bucket.confirmed = kind.as_deref() == Some(signature);
-        let mut digests =
-            vec![("in the campaign", digest.to_string()), ("in a fresh process", first.digest.clone())];
+        let fresh = match crate::report::files::written_since(repro, &first.files_read, self.began) {
+            Some(file) => format!("in a fresh process, after {} has changed", file.shown()),
+            None => "in a fresh process".into(),
+        };
+        let mut digests = vec![("in the campaign", digest.to_string()), (&fresh, first.digest.clone())];
         if (self.keeps_waiting)() {
             match self.judge(worker, repro, bucket.seed, JudgeEngine::Tasks) {
                 Ok((summary, _)) => digests.push(("as tasks", summary.digest)),

@@ -42,6 +42,8 @@ pub struct CampaignTotals {
     pub simulated: Duration,
     /// How often each kind of event occurred. Kinds that never occurred are missing.
     pub events: BTreeMap<&'static str, u64>,
+    /// How many runs have reached each goal of the programs' assertions.
+    pub assertions: BTreeMap<String, u64>,
     /// The situations that runs reached. `None` if no run recorded them.
     pub landmarks: Option<Landmarks>,
     /// The number of runs and their real time, by scenario.
@@ -75,6 +77,9 @@ impl CampaignTotals {
         }
         for (kind, count) in &tried.events {
             *self.events.entry(kind).or_default() += count;
+        }
+        for (goal, times) in &tried.assertions {
+            *self.assertions.entry(goal.clone()).or_default() += u64::from(*times > 0);
         }
         let (runs, took) = self.scenarios.entry(tried.scenario.name.clone()).or_default();
         *runs += 1;

@@ -93,6 +93,8 @@ pub struct RunOutcome {
     coverage: Option<RunCoverage>,
     /// What stands against a pass: the names of requirements, each with a headline.
     against: Vec<(String, String)>,
+    #[serde(default)]
+    assertions: BTreeMap<String, u64>,
     /// Kind and headline of the failure, if a check found one.
     broken: Option<(String, String)>,
     /// All that the checks have found, in the order in which they first found it. Runs with the same text mostly have the
@@ -146,6 +148,7 @@ impl RunOutcome {
             events: tried.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
             coverage: tried.coverage.as_ref().map(RunCoverage::of),
             against: tried.against.clone(),
+            assertions: tried.assertions.clone(),
             broken,
             findings: format!("{findings:?}"),
             too_long,
@@ -177,6 +180,7 @@ impl RunOutcome {
             events,
             coverage: self.coverage.map(RunCoverage::coverage),
             against: self.against,
+            assertions: self.assertions,
             failure: broken,
             cause: None,
             later: None,

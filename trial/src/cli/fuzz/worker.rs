@@ -89,9 +89,10 @@ pub fn main(it: &FuzzWorker, output: &mut Output) -> Exit {
 pub fn limit_memory(most: Size) -> Result<(), String> {
     #[cfg(target_os = "linux")]
     {
-        use rustix::process::{Resource, Rlimit, setrlimit};
+        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-        let limit = Rlimit { current: Some(most.0), maximum: Some(most.0) };
+        // The user's programs lift the limit again. They have one of their own.
+        let limit = Rlimit { current: Some(most.0), ..getrlimit(Resource::Data) };
         // `RLIMIT_DATA` limits private writable memory, and counts it when it is allocated, not when it is used.
         setrlimit(Resource::Data, limit).map_err(|error| format!("memory cannot be limited: {error}"))
     }

@@ -26,6 +26,13 @@ pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
         text +=
             &wrapped(&objection, COLUMNS - 2, 3).iter().map(|line| format!("  {line}\n")).collect::<String>();
     }
+    if !summary.assertions.is_empty() {
+        let missed: Vec<&str> =
+            summary.assertions.iter().filter(|it| *it.1 == 0).map(|it| it.0.as_str()).collect();
+        let all = summary.assertions.len();
+        text += &format!("  {} of {all} goals of assertions are reached\n", all - missed.len());
+        text += &named("  never reached", &missed, "; ");
+    }
     for (nth, bucket) in summary.buckets.iter().enumerate() {
         text += &line(nth, bucket, summary.interrupted);
     }

@@ -37,6 +37,7 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
     (whole.runs, whole.simulated_ms, whole.took_ms) = (0, 0, 0);
     (whole.interrupted, whole.exit) = (false, 0);
     whole.events.clear();
+    whole.assertions.clear();
     whole.regressions.clear();
     whole.scenarios.clear();
     whole.kinds = KindsSeen::default();
@@ -52,6 +53,9 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
         whole.regressions.extend(part.regressions.iter().cloned());
         for (kind, count) in &part.events {
             *whole.events.entry(kind.clone()).or_default() += count;
+        }
+        for (goal, runs) in &part.assertions {
+            *whole.assertions.entry(goal.clone()).or_default() += runs;
         }
         part.scenarios.iter().for_each(|ran| add(&mut whole.scenarios, ran));
         let here: BTreeSet<String> = part.unreached.iter().cloned().collect();

@@ -84,6 +84,9 @@ pub struct CampaignSummary {
     pub gone: Vec<GoneFailure>,
     /// How often each kind of event occurred. Kinds that never occurred are missing.
     pub events: BTreeMap<String, u64>,
+    /// How many runs have reached each goal of the programs' assertions.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assertions: BTreeMap<String, u64>,
     /// Descriptions of the situations that no run reached.
     pub unreached: Vec<String>,
     /// The kinds of failure, in the order of [`rank`](Self::rank).
@@ -591,6 +594,7 @@ pub(crate) mod tests {
             gone: Vec::new(),
             events: BTreeMap::from([("leader.elected".into(), 51_000)]),
             unreached: vec!["no broker is up".into()],
+            assertions: BTreeMap::new(),
             buckets: vec![bucket],
             kinds: KindsSeen::default(),
             exit: 1,

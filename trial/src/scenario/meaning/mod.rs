@@ -11,6 +11,7 @@ mod operations;
 mod groups;
 mod transactions;
 mod processors;
+mod programs;
 mod faults;
 mod triggers;
 mod properties;
@@ -39,6 +40,7 @@ pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
     }
     servers::check(&mut it);
     workload::check(&mut it);
+    programs::check_whole(&mut it);
     faults::check(&mut it);
     triggers::check(&mut it);
     properties::check(&mut it);

@@ -50,8 +50,14 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
                 "needs an `admin`",
             );
         }
+        Requirement::NoRefusals | Requirement::NoRewinds if !it.scenario.starts_commands() => {
+            let title = format!("`{}` always holds: this scenario has no program", requirement.info().name);
+            it.report_at(at, title, "needs a `program`");
+        }
         Requirement::NoLoss
         | Requirement::NoKafkaBugs
+        | Requirement::NoRefusals
+        | Requirement::NoRewinds
         | Requirement::NoRepeats
         | Requirement::NoGaps
         | Requirement::ControllerGap(_)
@@ -68,7 +74,8 @@ fn wait(it: &mut Checker<'_>, limits: &WaitLimits, at: JsonLocation<'_>) {
     let Some(name) = client else { return };
     let at = at.key("client");
     let scenario = it.scenario;
-    let sends = |actor: &&Actor| matches!(actor, Actor::Producer(_) | Actor::Processor(_));
+    let sends =
+        |actor: &&Actor| matches!(actor, Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_));
     let senders = || actors(scenario).filter(sends);
     match senders().find(|actor| actor.name() == name) {
         Some(Actor::Producer(producer)) if producer.acks == Acks::None => {
@@ -91,7 +98,8 @@ fn lag(it: &mut Checker<'_>, limits: &LagLimits, at: JsonLocation<'_>) {
         it.report(Problem::new("`lag` has no limit", at.name(), label));
     }
     let Some(name) = group else { return };
-    if !readers(it).any(|reader| reader == *name) {
+    // Only a run shows the groups of programs.
+    if !readers(it).any(|reader| reader == *name) && !it.scenario.starts_commands() {
         let names: Vec<String> = readers(it).collect();
         let nearest = it.suggest(name, names.iter().map(String::as_str));
         let title = format!("there is no consumer group `{name}`");

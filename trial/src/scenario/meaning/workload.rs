@@ -38,6 +38,7 @@ pub fn check(it: &mut Checker<'_>) {
             Actor::Consumer(consumer) => check_consumer(it, consumer, at),
             Actor::Admin(admin) => operations::check(it, admin, at),
             Actor::Processor(processor) => processors::check(it, processor, at),
+            Actor::Program(program) => super::programs::check(it, program, at),
         }
     }
 }

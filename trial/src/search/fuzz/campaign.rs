@@ -119,6 +119,8 @@ pub struct FinishedRun {
     pub coverage: Option<Coverage>,
     /// What stands against a pass: the names of requirements that it breaks and does not have, each with a headline.
     pub against: Vec<(String, String)>,
+    /// The goals of the programs' assertions, and how often each was reached.
+    pub assertions: BTreeMap<String, u64>,
     /// How it failed; `None` if it passed.
     pub failure: Option<Failure>,
     /// The name of the failure's cause, such as `truncated-committed`. `None` if the failure was not explained.
@@ -306,6 +308,7 @@ impl Campaign {
             cpu: run.cpu,
             digest: run.digest.hex(),
             events: run.events,
+            assertions: run.assertions,
             against: run.against.iter().map(|it| (it.check.to_string(), it.headline.clone())).collect(),
             coverage: watcher.map(Watcher::seen),
             failure: broken.or(too_long.then_some(Failure::TooLong)),

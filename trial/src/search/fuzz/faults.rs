@@ -491,7 +491,7 @@ fn members_of(scenario: &Scenario) -> Vec<String> {
     let is_member = |actor: &Actor| match actor {
         Actor::Consumer(consumer) => consumer.group.is_some(),
         Actor::Processor(_) => true,
-        Actor::Producer(_) | Actor::Admin(_) => false,
+        Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => false,
     };
     let clients = scenario.clients().into_iter();
     clients.filter(|it| is_member(&scenario.workload[it.actor])).map(|it| it.name).collect()

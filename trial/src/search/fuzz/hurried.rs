@@ -61,6 +61,7 @@ mod tests {
     const NO_CLOCKS: &[&str] = &[
         "connections.max.idle.ms",
         "group.max.session.timeout.ms",
+        "group.consumer.max.session.timeout.ms",
         "transaction.max.timeout.ms",
         "message.timestamp.before.max.ms",
         "message.timestamp.after.max.ms",

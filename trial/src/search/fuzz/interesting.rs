@@ -115,6 +115,7 @@ mod tests {
                 ..Coverage::default()
             }),
             against: Vec::new(),
+            assertions: Default::default(),
             failure: None,
             cause: None,
             later: None,

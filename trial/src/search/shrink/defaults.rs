@@ -60,6 +60,7 @@ fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
             Actor::Consumer(it) => it.user = None,
             Actor::Processor(it) => it.user = None,
             Actor::Admin(it) => it.user = None,
+            Actor::Program(_) => {}
         });
         lab.adopt(now, candidate);
     }
@@ -93,7 +94,7 @@ fn configs(scenario: &mut Scenario) -> Vec<&mut Config> {
         Actor::Producer(it) => vec![&mut it.config],
         Actor::Consumer(it) => vec![&mut it.config],
         Actor::Processor(it) => vec![&mut it.consumer_config, &mut it.producer_config],
-        Actor::Admin(_) => Vec::new(),
+        Actor::Admin(_) | Actor::Program(_) => Vec::new(),
     }));
     all
 }

@@ -64,7 +64,7 @@ fn counts(lab: &mut Lab<'_>, now: &mut Scenario) {
                 Actor::Producer(it) => it.count = fewer,
                 Actor::Consumer(it) => it.count = fewer,
                 Actor::Processor(it) => it.count = fewer,
-                Actor::Admin(_) => continue,
+                Actor::Admin(_) | Actor::Program(_) => continue,
             }
             forget_clients(now, &mut candidate);
             if lab.adopt(now, candidate) {
@@ -138,7 +138,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                     lab.adopt(now, candidate)
                 });
             }
-            Actor::Producer(_) | Actor::Processor(_) => {}
+            Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_) => {}
         }
     }
 }

@@ -86,6 +86,7 @@ pub fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) 
     });
     for actor in &mut scenario.workload {
         match actor {
+            Actor::Program(_) => {}
             Actor::Producer(it) => {
                 if let Some(partition) = it.partition
                     && !exists(&PartitionName { topic: it.topic.clone(), partition })
@@ -138,6 +139,7 @@ fn has_its_partitions(action: &mut AdminAction, exists: impl Fn(&PartitionName) 
 pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
     scenario.topology.topics.retain(|it| it.name != topic);
     scenario.workload.retain_mut(|actor| match actor {
+        Actor::Program(_) => true,
         Actor::Producer(it) => it.topic != topic,
         Actor::Consumer(it) => {
             let read_others = it.topics.len() > 1;
@@ -166,7 +168,7 @@ pub fn drop_groups(scenario: &mut Scenario) -> Vec<String> {
     let groups = scenario.workload.iter().filter_map(|actor| match actor {
         Actor::Consumer(it) => it.group.clone(),
         Actor::Processor(it) => Some(it.name.clone()),
-        Actor::Producer(_) | Actor::Admin(_) => None,
+        Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => None,
     });
     let groups: Vec<String> = groups.collect();
     let is_there = |action: &mut AdminAction| {

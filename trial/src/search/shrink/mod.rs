@@ -279,5 +279,6 @@ fn tell_origin(scenario: &mut Scenario, seed: Seed, run: &Run) {
     origin.build = origin::build_entries(&Build::this(), scenario);
     origin.trace_hash = Some(format!("blake3:{}", run.digest.hex()));
     origin.bucket = Signature::of(run).map(|kind| kind.to_string());
+    origin.files = crate::report::files::hashes(scenario, &run.programs.files_read);
     scenario.origin = Some(origin);
 }

@@ -24,7 +24,11 @@ impl Rest {
         let drawn = found_by.is_some_and(|command| command.starts_with("trial fuzz"));
         // Without a bug, a scenario can expect only what Kafka permits.
         let permitted = scenario.expect.violates(check) || !drawn;
-        if required || (scenario.plant.is_empty() && permitted) { Rest::Keep } else { Rest::Reduce }
+        if required || scenario.starts_commands() || (scenario.plant.is_empty() && permitted) {
+            Rest::Keep
+        } else {
+            Rest::Reduce
+        }
     }
 }
 
@@ -42,6 +46,10 @@ impl System {
 
     /// Whether `candidate` has the same cluster, and none of its clients has another setting.
     pub fn is_in(&self, candidate: &Scenario) -> bool {
+        // `verify` would fail without a program, or with fewer records, but for another reason.
+        if candidate.verify.is_some() || self.clients.iter().any(|it| matches!(it, Actor::Program(_))) {
+            return candidate.topology == self.topology && candidate.workload == self.clients;
+        }
         let known = |now: &Actor| {
             let same = self.clients.iter().find(|own| own.name() == now.name());
             same.is_some_and(|own| with_load_of(own, now) == *now)

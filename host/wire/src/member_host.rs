@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use trial_model::protocol::Request;
 
 /// Puts the client's address into a request that makes it a member of a group. Descriptions of the group report it.
-pub(crate) fn note(request: &mut Request, address: IpAddr) {
+pub fn note_member_host(request: &mut Request, address: IpAddr) {
     let host = match request {
         Request::JoinGroup(request) => &mut request.host,
         Request::ConsumerGroupHeartbeat(request) => &mut request.host,

@@ -1,0 +1,96 @@
+//! Simulated machines for unmodified programs. A machine runs a command under the loader, and has its processes, its
+//! sockets and its files. It knows nothing of Kafka, and of the network only its own sockets.
+//!
+//! The caller owns the time. It calls [`Machine::run`] when [`Machine::due`] says so, and carries out the [`Report`]s.
+//! The crate is empty unless the target is Linux on x86-64.
+//!
+//! - `stage`, `system_files`: the directory of a run, which all its machines share.
+//! - `launch`: what a machine runs, and what its first process is told.
+//! - `machine`, `process`: the turns of a machine's processes, and the line to each.
+//! - `sockets`, `name_server`: the simulator's ends of the sockets.
+//! - `changes`, `unsynced`: which files may change, and what a loss of power takes back.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod stage;
+mod system_files;
+mod launch;
+mod machine;
+mod process;
+mod sockets;
+mod name_server;
+mod changes;
+mod unsynced;
+
+use std::net::SocketAddrV4;
+
+pub use launch::Launch;
+pub use machine::Machine;
+pub use sockets::{Ending, SocketId, Sockets};
+pub use stage::{Host, Stage, WORKING_DIRECTORY};
+
+/// What a machine tells its caller.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Report {
+    /// A line of standard output or standard error.
+    Printed(String),
+    /// A line for the file in `ANTITHESIS_SDK_LOCAL_OUTPUT`.
+    Asserted(String),
+    /// A file is synced. The path is the one that the program sees.
+    Synced(String),
+    /// A socket wants a connection. The caller answers with [`Sockets::opened`] or [`Sockets::end`].
+    Connects(SocketId, SocketAddrV4),
+    /// A socket sends bytes.
+    Sent(SocketId, Vec<u8>),
+    /// A socket sends no more, but still reads.
+    StoppedSending(SocketId),
+    /// A socket is closed.
+    Closed(SocketId),
+    /// The program was refused something, and goes on.
+    Refused(Refusal),
+    /// The first process has ended, and with it all others.
+    Ended(Exit),
+    /// The machine cannot run the program. Its processes are gone.
+    Broken(Trouble),
+}
+
+/// What a program cannot have in the simulation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// The address of a host that the simulation does not have.
+    Name(String),
+    /// A UDP datagram to this address. It is dropped.
+    Datagram(SocketAddrV4),
+    /// A change of a file that is not the run's own.
+    Write(String),
+    /// This system call.
+    Call(u64),
+}
+
+/// How a process has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exit {
+    /// With this exit code.
+    Code(u8),
+    /// By this signal.
+    Signal(u8),
+}
+
+/// Why a machine cannot run its program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Trouble {
+    /// There is no such command.
+    NoCommand,
+    /// The command cannot be executed, with the system's reason.
+    CannotExecute(String),
+    /// A process has computed for longer than [`Launch::patience`] without a wait.
+    NeverRests,
+    /// A process uses more than [`Launch::memory_limit`].
+    TooMuchMemory,
+    /// The program has printed more than [`Launch::output_limit`].
+    TooMuchOutput,
+    /// The kernel has no syscall user dispatch, which came with Linux 5.11.
+    OldKernel,
+    /// The real machine or the loader has failed.
+    Failed(String),
+}

@@ -1,0 +1,124 @@
+//! One real process of a machine, and the simulator's end of its line.
+
+use std::{
+    collections::VecDeque,
+    fs::File,
+    io::{self, IoSliceMut, Write},
+    mem::MaybeUninit,
+    os::{
+        fd::{AsRawFd, OwnedFd},
+        unix::net::UnixStream,
+    },
+    path::PathBuf,
+    process::{Command, Stdio},
+    sync::OnceLock,
+    time::Duration,
+};
+
+use rustix::{
+    fs::{MemfdFlags, memfd_create},
+    io::retry_on_intr,
+    net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, recvmsg, send},
+    process::{Pid, WaitOptions, kill_process, waitpid},
+};
+use trial_loader::line::{Field, Message, first_frame};
+
+/// A real process that runs under the loader. Dropping it ends it.
+pub struct Process {
+    id: Pid,
+    line: UnixStream,
+    received: Vec<u8>,
+    /// How much of `received` was read.
+    taken: usize,
+    /// Descriptors that came with messages.
+    descriptors: VecDeque<OwnedFd>,
+}
+
+/// A path of the loader. It is a file in memory, so no directory need allow executable files.
+fn loader() -> io::Result<PathBuf> {
+    static FILE: OnceLock<Result<File, String>> = OnceLock::new();
+    let write = || {
+        let mut file = File::from(memfd_create("trial-loader", MemfdFlags::CLOEXEC)?);
+        file.write_all(trial_loader::LOADER).map(|()| file)
+    };
+    let file = FILE.get_or_init(|| write().map_err(|error| error.to_string())).as_ref();
+    Ok(format!("/proc/self/fd/{}", file.map_err(|error| io::Error::other(error.clone()))?.as_raw_fd()).into())
+}
+
+impl Process {
+    /// Starts the loader. It waits for its setup.
+    pub fn start() -> io::Result<Process> {
+        let (line, theirs) = UnixStream::pair()?;
+        let mut command = Command::new(loader()?);
+        command.env_clear().stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).stderr(Stdio::null());
+        Process::adopt(command.spawn()?.id() as i32, line.into())
+    }
+
+    /// Takes over a process that the loader has forked.
+    pub fn adopt(id: i32, line: OwnedFd) -> io::Result<Process> {
+        let id = Pid::from_raw(id.max(0)).ok_or(io::ErrorKind::InvalidData)?;
+        Ok(Process { id, line: line.into(), received: Vec::new(), taken: 0, descriptors: VecDeque::new() })
+    }
+
+    pub fn send(&mut self, value: &impl Field) -> io::Result<()> {
+        let mut frame = Vec::with_capacity(64);
+        value.write_frame(&mut frame);
+        let mut rest = &frame[..];
+        while !rest.is_empty() {
+            rest = &rest[retry_on_intr(|| send(&self.line, rest, SendFlags::NOSIGNAL))?..];
+        }
+        Ok(())
+    }
+
+    /// Waits for the next message.
+    pub fn receive(&mut self) -> io::Result<Message> {
+        loop {
+            if let Some(mut frame) = first_frame(&self.received[self.taken..]) {
+                self.taken += frame.len() + 4;
+                return Message::read(&mut frame).ok_or(io::ErrorKind::InvalidData.into());
+            }
+            self.received.drain(..std::mem::take(&mut self.taken));
+            let (mut part, mut space) =
+                ([0; 4096], [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))]);
+            let mut control = RecvAncillaryBuffer::new(&mut space);
+            let mut read = || {
+                recvmsg(&self.line, &mut [IoSliceMut::new(&mut part)], &mut control, RecvFlags::CMSG_CLOEXEC)
+            };
+            let length = retry_on_intr(&mut read)?.bytes;
+            if length == 0 {
+                return Err(io::Error::other("its process has ended without a word"));
+            }
+            self.received.extend_from_slice(&part[..length]);
+            for message in control.drain() {
+                if let RecvAncillaryMessage::ScmRights(descriptors) = message {
+                    self.descriptors.extend(descriptors);
+                }
+            }
+        }
+    }
+
+    /// The descriptor that came with the last message.
+    pub fn descriptor(&mut self) -> io::Result<OwnedFd> {
+        self.descriptors
+            .pop_front()
+            .ok_or_else(|| io::Error::other("Trial has too many open files: raise `ulimit -n`"))
+    }
+
+    /// A path that leads to one of the process's open files.
+    pub fn open_file(&self, descriptor: i32) -> PathBuf {
+        format!("/proc/{}/fd/{descriptor}", self.id.as_raw_nonzero()).into()
+    }
+
+    pub fn processor_time(&self) -> Duration {
+        let text = std::fs::read_to_string(format!("/proc/{}/schedstat", self.id.as_raw_nonzero()));
+        Duration::from_nanos(text.ok().and_then(|it| it.split(' ').next()?.parse().ok()).unwrap_or(0))
+    }
+}
+
+impl Drop for Process {
+    /// Its locks and its sockets must be gone before the run goes on.
+    fn drop(&mut self) {
+        let _ = kill_process(self.id, rustix::process::Signal::KILL);
+        let _ = retry_on_intr(|| waitpid(Some(self.id), WaitOptions::empty()));
+    }
+}

@@ -1,0 +1,165 @@
+//! What a loss of power takes back: the changes of files that a machine has not synced.
+//!
+//! The rules are those of ext4. A sync keeps the content of its file, and all earlier changes of names on its machine.
+//! The kernel writes everything by itself after 30 s.
+
+use std::{
+    collections::BTreeMap,
+    ffi::OsStr,
+    fs::{self, File, OpenOptions},
+    io,
+    net::Ipv4Addr,
+    os::unix::{
+        ffi::OsStrExt,
+        fs::{FileExt, MetadataExt},
+    },
+    path::{Path, PathBuf},
+};
+
+use rustix::fs::{AtFlags, CWD, linkat};
+use trial_loader::line::Change;
+
+/// After this many nanoseconds a change is on the disk without a sync.
+const WRITE_BACK: u64 = 30_000_000_000;
+
+/// The machine that changes a file, and the time on its clock.
+pub type Writer = (Ipv4Addr, u64);
+
+pub struct Unsynced {
+    /// The directory with a link to every file that may have to be restored.
+    kept: PathBuf,
+    links: u64,
+    /// By inode.
+    contents: BTreeMap<u64, Content>,
+    names: Vec<(Writer, Undo)>,
+}
+
+/// What a file had on the disk before its first change that is not synced.
+struct Content {
+    writer: Writer,
+    link: Link,
+    size: u64,
+    /// What each write has replaced, with its offset.
+    replaced: Vec<(u64, Vec<u8>)>,
+}
+
+/// A second name of a file, which keeps it.
+struct Link(PathBuf);
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// How a change of a name is taken back. The change itself may have failed.
+enum Undo {
+    Remove(PathBuf),
+    Restore(PathBuf, Link),
+    MakeDirectory(PathBuf),
+    Rename { from: PathBuf, to: PathBuf },
+}
+
+impl Unsynced {
+    pub fn new(kept: PathBuf) -> Unsynced {
+        Unsynced { kept, links: 0, contents: BTreeMap::new(), names: Vec::new() }
+    }
+
+    fn keep(&mut self, path: &Path, flags: AtFlags) -> io::Result<Link> {
+        if self.links == 0 {
+            fs::create_dir_all(&self.kept)?;
+        }
+        self.links += 1;
+        let link = self.kept.join(self.links.to_string());
+        linkat(CWD, path, CWD, &link, flags)?;
+        Ok(Link(link))
+    }
+
+    pub fn before_change(&mut self, writer: Writer, change: &Change, path: &Path) -> io::Result<()> {
+        let present = path.symlink_metadata().ok();
+        let removal = match (change, &present) {
+            (Change::Open { empties: true, .. }, Some(_)) => {
+                return self.before_write(writer, path, 0, u64::MAX);
+            }
+            (Change::Open { .. } | Change::Create, None) => Some(Undo::Remove(path.into())),
+            (Change::Remove | Change::Rename { .. }, Some(it)) if it.is_dir() => {
+                Some(Undo::MakeDirectory(path.into()))
+            }
+            (Change::Remove | Change::Rename { .. }, Some(_)) => {
+                Some(Undo::Restore(path.into(), self.keep(path, AtFlags::empty())?))
+            }
+            _ => None,
+        };
+        self.names.retain(|((machine, since), _)| *machine != writer.0 || since + WRITE_BACK > writer.1);
+        self.names.extend(removal.map(|undo| (writer, undo)));
+        if let Change::Rename { from } = change
+            && let from = Path::new(OsStr::from_bytes(from))
+            && from.symlink_metadata().is_ok()
+        {
+            self.names.push((writer, Undo::Rename { from: path.into(), to: from.into() }));
+        }
+        Ok(())
+    }
+
+    pub fn before_write(&mut self, writer: Writer, file: &Path, offset: u64, length: u64) -> io::Result<()> {
+        let it = file.metadata()?;
+        if !it.is_file() || it.nlink() == 0 {
+            return Ok(());
+        }
+        // What another machine has written is taken as synced.
+        let is_open = |known: &Content| known.writer.0 == writer.0 && known.writer.1 + WRITE_BACK > writer.1;
+        let mut content = match self.contents.remove(&it.ino()).filter(is_open) {
+            Some(content) => content,
+            None => match self.keep(file, AtFlags::SYMLINK_FOLLOW) {
+                Ok(link) => Content { writer, link, size: it.len(), replaced: Vec::new() },
+                // The file has lost the name by which it was opened.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+                Err(error) => return Err(error),
+            },
+        };
+        let end = offset.saturating_add(length).min(content.size).min(it.len());
+        if offset < end {
+            let mut bytes = vec![0; (end - offset) as usize];
+            File::open(&content.link.0)?.read_exact_at(&mut bytes, offset)?;
+            content.replaced.push((offset, bytes));
+        }
+        self.contents.insert(it.ino(), content);
+        Ok(())
+    }
+
+    /// A machine has synced one file, or all.
+    pub fn synced(&mut self, machine: Ipv4Addr, file: Option<&Path>) {
+        self.names.retain(|(writer, _)| writer.0 != machine);
+        match file.map(Path::metadata) {
+            Some(it) => drop(it.map(|it| self.contents.remove(&it.ino()))),
+            None => self.contents.retain(|_, content| content.writer.0 != machine),
+        }
+    }
+
+    /// Takes back what a machine has not synced.
+    pub fn lose(&mut self, machine: Ipv4Addr, now: u64) {
+        let is_lost = |writer: &Writer| writer.1 + WRITE_BACK > now;
+        let contents = self.contents.extract_if(.., |_, content| content.writer.0 == machine);
+        for (_, content) in contents.filter(|(_, content)| is_lost(&content.writer)) {
+            let _ = content.restore();
+        }
+        let names: Vec<_> = self.names.extract_if(.., |(writer, _)| writer.0 == machine).collect();
+        for (_, undo) in names.into_iter().rev().filter(|(writer, _)| is_lost(writer)) {
+            let _ = match undo {
+                Undo::Remove(path) => fs::remove_file(&path).or_else(|_| fs::remove_dir(&path)),
+                Undo::Restore(path, link) => fs::rename(&link.0, path),
+                Undo::MakeDirectory(path) => fs::create_dir(path),
+                Undo::Rename { to, .. } if to.symlink_metadata().is_ok() => Ok(()),
+                Undo::Rename { from, to } => fs::rename(from, to),
+            };
+        }
+    }
+}
+
+impl Content {
+    fn restore(&self) -> io::Result<()> {
+        let file = OpenOptions::new().write(true).open(&self.link.0)?;
+        self.replaced.iter().rev().try_for_each(|(offset, bytes)| file.write_all_at(bytes, *offset))?;
+        file.set_len(self.size)
+    }
+}

@@ -1,0 +1,325 @@
+//! The messages on the line between a process and the simulator.
+//!
+//! Only one side works at a time. The simulator sends the [`Setup`] to a machine's first process, and then a [`Turn`].
+//! The process runs and sends [`Message`]s. It waits for a [`Reply`] to those that have one. `Rest` ends its turn.
+//! Times are nanoseconds on the machine's monotonic clock. Errors are Linux's numbers.
+
+use alloc::vec::Vec;
+
+/// A time that never comes.
+pub const NEVER: u64 = u64::MAX;
+
+/// The user and the group of every program.
+pub const USER: u32 = 1000;
+
+/// The lowest and the highest address of the first thread's stack.
+pub const STACK: (u64, u64) = (0x5000_0000_0000, 0x5000_0080_0000);
+
+/// How many bytes a socket has sent that is not connected yet. They keep it from being writable until the simulator
+/// reads them.
+pub const FILLING: usize = 1 << 16;
+
+/// The send buffer of both ends of every socket, so that the machine's own settings do not count.
+pub const SOCKET_BUFFER: usize = 100_000;
+
+/// A value that can be sent on the line.
+pub trait Field: Sized {
+    /// Appends the value.
+    fn write(&self, to: &mut Vec<u8>);
+
+    /// Takes a value from the front of `from`.
+    fn read(from: &mut &[u8]) -> Option<Self>;
+
+    /// Appends the value with its length in front, as four bytes.
+    fn write_frame(&self, to: &mut Vec<u8>) {
+        let start = to.len();
+        to.extend_from_slice(&[0; 4]);
+        self.write(to);
+        let length = (to.len() - start - 4) as u32;
+        to[start..start + 4].copy_from_slice(&length.to_le_bytes());
+    }
+}
+
+/// The content of the first frame in `bytes`, if all of it is there. The frame is four bytes longer.
+pub fn first_frame(bytes: &[u8]) -> Option<&[u8]> {
+    let (length, rest) = bytes.split_first_chunk()?;
+    rest.get(..u32::from_le_bytes(*length) as usize)
+}
+
+macro_rules! numbers {
+    ($($number:ty),*) => {$(
+        impl Field for $number {
+            fn write(&self, to: &mut Vec<u8>) {
+                to.extend_from_slice(&self.to_le_bytes());
+            }
+
+            fn read(from: &mut &[u8]) -> Option<Self> {
+                let (bytes, rest) = from.split_first_chunk()?;
+                *from = rest;
+                Some(Self::from_le_bytes(*bytes))
+            }
+        }
+    )*};
+}
+numbers!(u8, u16, u32, i32, u64, i64);
+
+impl Field for bool {
+    fn write(&self, to: &mut Vec<u8>) {
+        to.push(u8::from(*self));
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        u8::read(from).map(|byte| byte != 0)
+    }
+}
+
+impl<T: Field> Field for Vec<T> {
+    fn write(&self, to: &mut Vec<u8>) {
+        (self.len() as u32).write(to);
+        self.iter().for_each(|item| item.write(to));
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        (0..u32::read(from)?).map(|_| T::read(from)).collect()
+    }
+}
+
+macro_rules! structs {
+    ($($(#[$doc:meta])* $name:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* })*) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Debug, Default, PartialEq, Eq)]
+        pub struct $name { $($(#[$field_doc])* pub $field: $type,)* }
+
+        impl Field for $name {
+            fn write(&self, to: &mut Vec<u8>) {
+                $(self.$field.write(to);)*
+            }
+
+            fn read(from: &mut &[u8]) -> Option<Self> {
+                Some($name { $($field: Field::read(from)?,)* })
+            }
+        }
+    )*};
+}
+
+macro_rules! enums {
+    ($($(#[$doc:meta])* $name:ident {
+        $($(#[$variant_doc:meta])* $tag:literal $variant:ident $({ $($field:ident: $type:ty),* })?,)*
+    })*) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Debug, PartialEq, Eq)]
+        pub enum $name { $($(#[$variant_doc])* $variant $({ $($field: $type),* })?,)* }
+
+        impl Field for $name {
+            fn write(&self, to: &mut Vec<u8>) {
+                match self {
+                    $($name::$variant $({ $($field),* })? => {
+                        to.push($tag);
+                        $($($field.write(to);)*)?
+                    })*
+                }
+            }
+
+            fn read(from: &mut &[u8]) -> Option<Self> {
+                match u8::read(from)? {
+                    $($tag => Some($name::$variant $({ $($field: Field::read(from)?),* })?),)*
+                    _ => None,
+                }
+            }
+        }
+    )*};
+}
+
+structs! {
+    /// What the first process of a machine runs, and what it sees.
+    Setup {
+        /// The file to execute.
+        program: Vec<u8>,
+        /// Its arguments, with its own name first.
+        arguments: Vec<Vec<u8>>,
+        /// `NAME=VALUE` for each variable.
+        environment: Vec<Vec<u8>>,
+        /// The working directory, as the program sees it.
+        directory: Vec<u8>,
+        /// The name of the machine.
+        host_name: Vec<u8>,
+        /// Its address, with the first number in the highest byte.
+        address: u32,
+        /// The first mount that matches a path counts.
+        mounts: Vec<Mount>,
+        /// A link whose target begins with this is hidden: the program sees the target in its place.
+        hidden_links: Vec<u8>,
+        /// The real directory of the run. Only its files can change.
+        own_files: Vec<u8>,
+        /// The file to which assertions are written, as the program sees it.
+        assertions: Vec<u8>,
+        /// Whether the process sends `WillWrite`.
+        announces_writes: bool,
+        /// The real time at which the run began, in nanoseconds since 1970.
+        began: u64,
+        /// The most memory that a process may use, in bytes.
+        memory_limit: u64,
+        /// How many processor seconds a process may use without giving up its turn.
+        patience: u64,
+    }
+
+    /// A path that the program sees in place of a real one.
+    Mount {
+        /// The path that the program uses.
+        seen: Vec<u8>,
+        /// The real path.
+        real: Vec<u8>,
+    }
+
+    /// Lets a process run.
+    Turn {
+        /// The time.
+        now: u64,
+        /// The wall clock minus the monotonic clock.
+        wall_offset: u64,
+        /// Whether a socket, a pipe or a child process may have changed.
+        has_news: bool,
+        /// Signals from other processes.
+        signals: Vec<Signal>,
+        /// The id of the process.
+        process: i32,
+        /// The seed of the process. It counts in the first turn.
+        seed: u64,
+    }
+
+    /// A signal with its origin.
+    Signal {
+        /// The signal.
+        number: i32,
+        /// `si_code`.
+        code: i32,
+        /// The process that has sent it, or has ended.
+        sender: i32,
+        /// `si_status` or `si_value`.
+        value: i64,
+    }
+
+    /// An IPv4 address with a port.
+    Address {
+        /// The address, with its first number in the highest byte.
+        host: u32,
+        /// The port.
+        port: u16,
+    }
+
+    /// The simulator's answer to a message.
+    Reply {
+        /// The result, or the negated number of an error.
+        result: i64,
+        /// The status of `Wait`, or the error of a socket.
+        status: i32,
+        /// The address of a socket.
+        local: Address,
+        /// The address of its peer. The port is 0 unless the socket is connected.
+        peer: Address,
+    }
+}
+
+enums! {
+    /// What a process tells or asks the simulator. A socket is named by the inode of the process's end.
+    Message {
+        /// All threads wait. `touched` says that another process of the machine may have news. No reply.
+        0 Rest { now: u64, until: u64, touched: bool },
+        /// The process ends with this status of `wait4`. No reply.
+        1 Exit { now: u64, status: i32 },
+        /// Standard output or standard error. No reply.
+        2 Print { bytes: Vec<u8> },
+        /// Bytes for the file of assertions. No reply.
+        3 Assert { bytes: Vec<u8> },
+        /// The process cannot have what it wants. No reply.
+        4 Trouble { trouble: Trouble },
+
+        /// A new socket. Its other end comes with the message.
+        10 Socket { socket: u64, is_datagram: bool },
+        /// `bind`.
+        11 Bind { socket: u64, address: Address },
+        /// `listen`. The simulator writes one byte to the socket for each connection that waits.
+        12 Listen { socket: u64 },
+        /// `connect`. A stream sends its `FILLING` after the reply.
+        13 Connect { socket: u64, address: Address },
+        /// `socket` takes the next connection of `listener`. Its other end comes with the message.
+        14 Accept { listener: u64, socket: u64 },
+        /// Asks for the addresses and the error of a socket. The result is 1 for datagrams, and 0 for a stream.
+        15 Describe { socket: u64, takes_error: bool },
+        /// The process has written to a socket, or has closed it. No reply.
+        16 Sent { socket: u64 },
+        /// The process has closed its last descriptor of a socket. No reply.
+        17 Released { socket: u64 },
+        /// Sends a datagram. Port 0 stands for the socket's peer.
+        18 Datagram { socket: u64, to: Address, bytes: Vec<u8> },
+
+        /// The process has a child. The child's line comes with the message. The result is its id.
+        20 Fork { real_id: i32 },
+        /// `kill`.
+        21 Kill { process: i32, signal: i32 },
+        /// `wait4`, without waiting. `keeps` leaves the child to be waited for again.
+        22 Wait { process: i32, keeps: bool },
+        /// `getppid`.
+        23 Parent,
+        /// `getpgid`.
+        24 Group { process: i32 },
+        /// `setpgid`.
+        25 SetGroup { process: i32, group: i32 },
+
+        /// The process reads or executes a file that is not the run's own. No reply.
+        30 Read { path: Vec<u8> },
+        /// The process asks whether it may change a real path.
+        31 Change { change: Change, path: Vec<u8> },
+        /// The process is about to change these bytes of an open file.
+        32 WillWrite { descriptor: i32, offset: u64, length: u64 },
+        /// `fsync` is done.
+        33 Synced { descriptor: i32 },
+    }
+
+    /// What happens to a path.
+    Change {
+        /// It is opened for writing. It may be created, and emptied.
+        0 Open { creates: bool, empties: bool },
+        /// A directory, a link or a socket is created.
+        1 Create,
+        /// It is removed.
+        2 Remove,
+        /// This other path is renamed to it.
+        3 Rename { from: Vec<u8> },
+        /// Its times or permissions change.
+        4 Attributes,
+    }
+
+    /// Why a process cannot have what it wants. It goes on only after `MissingCall`.
+    Trouble {
+        /// This system call is not simulated.
+        0 MissingCall { number: u64 },
+        /// The first program cannot be executed.
+        1 CannotExecute { error: i32 },
+        /// It has computed for longer than its patience.
+        2 NeverRests,
+        /// It uses more than its limit of memory.
+        3 TooMuchMemory,
+        /// The kernel has no syscall user dispatch.
+        4 OldKernel,
+        /// A bug of the loader.
+        5 Panic { text: Vec<u8> },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+
+    #[test]
+    fn a_message_is_read_only_when_its_frame_is_whole() {
+        let message = Message::Change { change: Change::Rename { from: vec![1, 2] }, path: vec![3] };
+        let mut bytes = Vec::new();
+        message.write_frame(&mut bytes);
+        assert_eq!(first_frame(&bytes[..bytes.len() - 1]), None);
+        assert_eq!(first_frame(&bytes).and_then(|mut frame| Message::read(&mut frame)), Some(message));
+        assert_eq!(Message::read(&mut &[99][..]), None);
+    }
+}

@@ -1,0 +1,151 @@
+//! The process's end of the line to the simulator. The process ends when the line does.
+
+use alloc::vec::Vec;
+
+use super::{
+    Process, Random,
+    descriptors::LINE,
+    kernel::{Answer, HUNG_UP, Stop, answer, events_of, real},
+};
+use crate::line::{Field, Message, Reply, Trouble, Turn, first_frame};
+
+#[derive(Default)]
+pub struct Line {
+    /// Messages without a reply. They go with the next one that waits.
+    unsent: Vec<u8>,
+    received: Vec<u8>,
+    /// Whether another process of the machine may have news from this turn.
+    pub touched: bool,
+    /// The processor seconds since the turn began.
+    pub seconds_in_turn: u64,
+}
+
+impl Line {
+    /// Sends a message that has no reply.
+    pub fn tell(&mut self, message: &Message) {
+        message.write_frame(&mut self.unsent);
+        if self.unsent.len() > 1 << 16 {
+            self.flush(None);
+        }
+    }
+
+    /// Whether the simulator has heard everything.
+    pub fn is_quiet(&self) -> bool {
+        self.unsent.is_empty() && !self.touched
+    }
+
+    /// Sends a message, and returns the result of its reply.
+    pub fn ask(&mut self, message: &Message) -> Answer {
+        answer(self.reply_to(message, None)?.result)
+    }
+
+    /// Sends a message, perhaps with a descriptor, and returns its reply.
+    pub fn reply_to(&mut self, message: &Message, descriptor: Option<i32>) -> Result<Reply, Stop> {
+        message.write_frame(&mut self.unsent);
+        self.flush(descriptor);
+        let reply: Reply = self.receive();
+        answer(reply.result).map(|_| reply)
+    }
+
+    fn flush(&mut self, mut descriptor: Option<i32>) {
+        /// `SOL_SOCKET` and `SCM_RIGHTS`.
+        const RIGHTS: u64 = 1 << 32 | 1;
+        let mut rest = &self.unsent[..];
+        while !rest.is_empty() {
+            let part = [rest.as_ptr() as u64, rest.len() as u64];
+            let control = [20, RIGHTS, descriptor.unwrap_or(0) as u64];
+            let length = if descriptor.take().is_some() { size_of_val(&control) as u64 } else { 0 };
+            let header = [0, 0, &raw const part as u64, 1, &raw const control as u64, length, 0];
+            rest = &rest[real!(sendmsg, LINE, &raw const header, 0).unwrap_or_else(|_| end()) as usize..];
+        }
+        self.unsent.clear();
+    }
+
+    fn receive<T: Field>(&mut self) -> T {
+        loop {
+            if let Some(mut frame) = first_frame(&self.received) {
+                let length = frame.len() + 4;
+                let value = T::read(&mut frame).expect("the simulator sends what the loader waits for");
+                self.received.drain(..length);
+                return value;
+            }
+            let mut part = [0_u8; 512];
+            match real!(read, LINE, part.as_mut_ptr(), part.len()) {
+                Ok(length @ 1..) => self.received.extend_from_slice(&part[..length as usize]),
+                _ => end(),
+            }
+        }
+    }
+}
+
+impl Process {
+    /// The line comes as standard input.
+    pub(super) fn open_line(&mut self) {
+        super::identity::allow_descriptors();
+        if real!(dup3, 0, LINE, 0).is_err() {
+            end();
+        }
+        self.setup = self.line.receive();
+    }
+
+    /// Waits for the turn that gives a new process its id and its seed.
+    pub(super) fn take_first_turn(&mut self) {
+        let turn: Turn = self.line.receive();
+        let mut seeds = Random(turn.seed);
+        self.id = turn.process;
+        self.thread().id = turn.process;
+        self.entropy = Random(seeds.next());
+        self.scheduler.seed(seeds.next());
+        self.begin_turn(turn);
+    }
+
+    /// Gives the turn to the simulator until `until`, or until it has news.
+    pub(super) fn rest(&mut self, until: u64) {
+        let touched = core::mem::take(&mut self.line.touched);
+        self.line.tell(&Message::Rest { now: self.clock.now, until, touched });
+        self.line.flush(None);
+        let turn = self.line.receive();
+        self.begin_turn(turn);
+    }
+
+    fn begin_turn(&mut self, turn: Turn) {
+        self.line.seconds_in_turn = 0;
+        self.clock.begin_turn(turn.now, turn.wall_offset);
+        self.scheduler.news += u64::from(turn.has_news);
+        turn.signals.into_iter().for_each(|signal| self.post(None, signal));
+    }
+
+    /// Ends the process. `status` is that of `wait4`: a signal, or an exit code times 256.
+    pub(super) fn exit(&mut self, status: i32) -> ! {
+        self.line.tell(&Message::Exit { now: self.clock.now, status });
+        self.line.flush(None);
+        end()
+    }
+
+    pub(super) fn give_up(&mut self, trouble: Trouble) -> ! {
+        self.line.tell(&Message::Trouble { trouble });
+        self.line.flush(None);
+        end()
+    }
+}
+
+/// Tells the simulator of a trouble and ends, whatever the loader is doing.
+pub fn end_at_once(trouble: &Trouble) -> ! {
+    let mut frame = Vec::new();
+    Message::Trouble { trouble: trouble.clone() }.write_frame(&mut frame);
+    let _ = real!(write, LINE, frame.as_ptr(), frame.len());
+    end()
+}
+
+/// Ends the process if the simulator is gone.
+pub fn end_if_alone() {
+    if events_of(LINE, 0) & HUNG_UP != 0 {
+        end();
+    }
+}
+
+fn end() -> ! {
+    loop {
+        let _ = real!(exit_group, 0);
+    }
+}

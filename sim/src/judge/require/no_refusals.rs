@@ -1,0 +1,28 @@
+//! Has a program asked for something that the simulation does not have?
+
+use trial_model::event::EventNames;
+
+use super::{CheckInfo, Outcome, Requirement, info};
+use crate::judge::{
+    findings::Finding,
+    found::{Label, Name, Violation},
+};
+
+pub(super) const INFO: CheckInfo = info(
+    "no_refusals",
+    "The simulation refuses a program nothing: no address, no change of a file and no system call.",
+);
+
+pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+    usual(run, names)
+}
+
+pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+    let ((node, what), others) = run.scene.history.programs.refusals.split_first()?;
+    let violation =
+        Violation::new(Finding::ProgramIsRefused, format!("{} {what}", Name(names, *node))).by(*node);
+    let others = others.iter().filter(|(_, other)| other != what).take(6);
+    Some(others.fold(violation, |it, (node, what)| {
+        it.line(Label::Refused, format!("{} {what}", Name(names, *node)))
+    }))
+}

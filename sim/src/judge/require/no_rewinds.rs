@@ -1,0 +1,40 @@
+//! Has a program moved a committed offset of its group back?
+
+use trial_model::event::EventNames;
+
+use super::{CheckInfo, Outcome, Requirement, info};
+use crate::{
+    judge::{
+        findings::Finding,
+        found::{Label, Name, Violation},
+        programs::Rewind,
+    },
+    words::brief,
+};
+
+pub(super) const INFO: CheckInfo = info(
+    "no_rewinds",
+    "No program commits a smaller offset than its group has. Kafka accepts such a commit.",
+);
+
+pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+    usual(run, names)
+}
+
+pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+    let Rewind { at, node, group, partition, from, to } = run.scene.history.programs.rewinds.first()?;
+    let headline = format!(
+        "{} commits {} @{to} after @{from}, at {}",
+        Name(names, *node),
+        Name(names, *partition),
+        brief(at.0)
+    );
+    let violation =
+        Violation::new(Finding::ProgramRewinds, headline).by(*node).in_partition(*partition).of_group(group);
+    Some(
+        violation.line(
+            Label::Cause,
+            "its client library, unless the program seeks back or commits by itself".into(),
+        ),
+    )
+}

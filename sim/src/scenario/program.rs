@@ -1,0 +1,143 @@
+//! The user's own programs in a scenario: what they run, and the folder that their paths count from.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    file::{Actor, Scenario, one},
+    values::{Size, Span},
+};
+
+/// Stands in `folder` for the root of the git repository, so that a repro works in every checkout.
+pub const REPOSITORY: &str = "{repository}";
+
+/// An unmodified Linux program with its own Kafka client. It runs under virtual time, on the simulated network.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Program {
+    /// Name of the node, and its host name. If `count` is more than one, `app` becomes app-1, app-2 …
+    pub name: String,
+    /// The command and its arguments, such as `["python", "app.py"]`. `{bootstrap}` stands for the brokers' addresses,
+    /// `{name}` for the node's name and `{nth}` for its number, counted from 1.
+    pub run: Vec<String>,
+    /// Number of instances, each on a machine of its own. Default: 1.
+    #[serde(default = "one")]
+    pub count: u32,
+    /// Its environment variables, with the same placeholders. It gets none of yours.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub env: BTreeMap<String, String>,
+    /// More host names by which all programs reach it, such as `["db"]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hosts: Vec<String>,
+    /// Time of the run at which it starts. Default: as soon as the cluster runs.
+    #[serde(default)]
+    pub from: Span,
+    /// Time of the run at which it gets SIGTERM and stays away. Default: after `verify`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Span>,
+    /// Whether it may end with an error without failing the run. It starts again in either case. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_fail: bool,
+    /// The most memory for each of its processes. Default: `"4GiB"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<Size>,
+    /// The most real processor time that it may use without a wait. Default: `"20s"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub computes: Option<Span>,
+}
+
+/// A command that judges the result of the programs. It runs when they have come to rest, and meets no faults. The run
+/// fails unless its exit code is 0.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Verify {
+    /// The command and its arguments, with the placeholders of a program.
+    pub run: Vec<String>,
+    /// Its environment variables.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub env: BTreeMap<String, String>,
+    /// The programs are at rest when they have done nothing new for this long. Default: `"10s"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quiet: Option<Span>,
+}
+
+impl Verify {
+    /// The name of its node.
+    pub const NAME: &str = "verify";
+    /// How long it may run.
+    pub const PATIENCE: Duration = Duration::from_secs(300);
+
+    /// The same command as a program.
+    pub fn program(&self) -> Program {
+        Program {
+            name: Verify::NAME.into(),
+            run: self.run.clone(),
+            count: 1,
+            env: self.env.clone(),
+            hosts: Vec::new(),
+            from: Span::default(),
+            until: None,
+            may_fail: false,
+            memory: None,
+            computes: None,
+        }
+    }
+}
+
+/// The root of the git repository that has this directory.
+fn repository_of(directory: &Path) -> Option<PathBuf> {
+    directory.canonicalize().ok()?.ancestors().find(|it| it.join(".git").exists()).map(Path::to_owned)
+}
+
+impl Scenario {
+    /// The programs of the workload.
+    pub fn programs(&self) -> impl Iterator<Item = &Program> {
+        self.workload.iter().filter_map(|actor| match actor {
+            Actor::Program(it) => Some(it),
+            _ => None,
+        })
+    }
+
+    /// Whether a run of the scenario starts commands.
+    pub fn starts_commands(&self) -> bool {
+        self.verify.is_some() || self.programs().next().is_some()
+    }
+
+    /// The real folder that the paths of programs count from.
+    pub fn real_folder(&self) -> PathBuf {
+        self.folder_from(Path::new("."))
+    }
+
+    fn folder_from(&self, directory: &Path) -> PathBuf {
+        let folder = self.folder.as_deref().unwrap_or(".");
+        match folder
+            .strip_prefix(REPOSITORY)
+            .zip(repository_of(directory).or_else(|| repository_of(Path::new("."))))
+        {
+            Some((rest, root)) => root.join(rest.trim_start_matches('/')),
+            None => directory.join(folder),
+        }
+    }
+
+    /// Makes `folder` independent of the place of the scenario's `file`, so that copies and repros find the programs.
+    pub fn anchor_folder(&mut self, file: &Path) {
+        if !self.starts_commands() {
+            return;
+        }
+        let directory = file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let folder = self.folder_from(directory);
+        let folder = folder.canonicalize().unwrap_or(folder);
+        let inside =
+            repository_of(Path::new(".")).and_then(|root| Some(folder.strip_prefix(root).ok()?.to_owned()));
+        self.folder = Some(match inside {
+            Some(inside) => format!("{REPOSITORY}/{}", inside.to_string_lossy()),
+            None => folder.to_string_lossy().into_owned(),
+        });
+    }
+}

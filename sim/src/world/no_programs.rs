@@ -1,0 +1,28 @@
+//! Stands in for `programs/` where programs cannot run: in browsers, and on other systems than Linux on x86-64.
+
+use std::path::Path;
+
+use super::{NodeIndex, World};
+use crate::{scenario::Scenario, trace::world_event::Stop};
+
+pub(super) enum Programs {}
+
+impl World {
+    /// Ends the run before it begins, with the reason.
+    pub fn add_programs(&mut self, _: &Scenario, _: u64, _: Option<&Path>) {
+        let why = "programs need Linux 5.11 or newer on x86-64: use such a machine, or run them against `trial serve`";
+        self.give_up_programs(None, why.into());
+    }
+
+    pub(super) fn runs_program(&self, _: NodeIndex) -> bool {
+        false
+    }
+
+    pub(super) fn step_programs(&mut self) {}
+
+    pub(super) fn program_ended(&mut self, _: NodeIndex, _: Stop) {}
+
+    pub(super) fn look_at_programs(&mut self) {}
+
+    pub(super) fn finish_programs(&mut self) {}
+}

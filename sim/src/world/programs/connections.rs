@@ -1,0 +1,233 @@
+//! The sockets of one program on the simulated network: to brokers, and to and from other programs.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::SocketAddrV4,
+    time::Duration,
+};
+
+use trial_model::{
+    machine::{Channel, DisconnectReason, Effects, Input, Outgoing},
+    time::Instant,
+    units::{NodeId, NodeRole},
+};
+use trial_programs::{Ending, Report, SocketId, Sockets};
+
+use super::{
+    Surroundings,
+    addresses::{BROKER_PORT, address_of},
+    broker_link::BrokerLink,
+    observer::Observer,
+};
+use crate::world::network::{Arrival, Segment, StreamEnd, client_of};
+
+pub struct Connections {
+    node: NodeId,
+    all: BTreeMap<(NodeId, StreamEnd), Connection>,
+    /// Connections to brokers that were closed in this step. Their channels are free only when the network knows.
+    closing: Vec<(NodeId, StreamEnd)>,
+    opened: u32,
+    pub has_reached_a_broker: bool,
+    observer: Observer,
+    /// Addresses of its own machine at which nothing listened. A server there may just not have started yet.
+    unheard: BTreeSet<SocketAddrV4>,
+    /// What the program was refused in this step, each as the end of a sentence.
+    pub refused: Vec<String>,
+}
+
+struct Connection {
+    socket: SocketId,
+    is_open: bool,
+    /// `None` if the peer is a program.
+    link: Option<BrokerLink>,
+}
+
+fn outside(address: SocketAddrV4) -> String {
+    format!("connects to {address}, which is outside the simulation")
+}
+
+impl Connections {
+    pub fn new(node: NodeId) -> Connections {
+        let (all, closing, observer, unheard, refused) = Default::default();
+        Connections { node, all, closing, opened: 0, has_reached_a_broker: false, observer, unheard, refused }
+    }
+
+    /// Whether the program waits for a broker, other than for new records.
+    pub fn waits(&self, now: Instant) -> bool {
+        self.all.values().any(|it| it.link.as_ref().is_some_and(|link| !it.is_open || link.is_overdue(now)))
+    }
+
+    /// The process is gone, and the network knows. Returns how long a group may still wait for it.
+    pub fn forget_all(&mut self) -> Duration {
+        self.all.clear();
+        self.observer.forget_process()
+    }
+
+    /// The same for a process that has ended by itself.
+    pub fn close_all(
+        &mut self,
+        sockets: &Sockets,
+        effects: &mut Effects,
+        around: &mut Surroundings<'_>,
+    ) -> Duration {
+        self.all
+            .keys()
+            .copied()
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|key| self.close(key, effects, around));
+        let unheard = std::mem::take(&mut self.unheard).into_iter();
+        self.refused.extend(unheard.filter(|address| !sockets.has_listened(address.port())).map(outside));
+        self.forget_all()
+    }
+
+    pub fn end_step(&mut self) {
+        self.closing.clear();
+    }
+
+    fn close(&mut self, key: (NodeId, StreamEnd), effects: &mut Effects, around: &mut Surroundings<'_>) {
+        let (peer, end) = key;
+        let message = match end {
+            StreamEnd::Client(channel) => Outgoing::Disconnect { peer, channel },
+            StreamEnd::Server(connection) => Outgoing::Close { connection },
+        };
+        match self.all.remove(&key) {
+            // The requests of this step go first.
+            Some(Connection { link: Some(_), .. }) => {
+                self.closing.push(key);
+                effects.mail.push(message);
+            }
+            _ => around.network.send(around.now, self.node, message),
+        }
+    }
+
+    /// Does what a socket of the program wants.
+    pub fn carry_out(
+        &mut self,
+        report: Report,
+        sockets: &mut Sockets,
+        effects: &mut Effects,
+        around: &mut Surroundings<'_>,
+    ) {
+        let socket = match report {
+            Report::Connects(socket, to) => return self.connect(socket, to, sockets, around),
+            Report::Sent(socket, _) | Report::StoppedSending(socket) | Report::Closed(socket) => socket,
+            _ => return,
+        };
+        let Some((&key, connection)) = self.all.iter_mut().find(|(_, it)| it.socket == socket) else {
+            return;
+        };
+        let mut send = |segment| around.network.send_segment(around.now, self.node, key.0, key.1, segment);
+        match (report, &mut connection.link) {
+            (Report::Sent(_, bytes), None) => send(Segment::Bytes(bytes.into())),
+            (Report::StoppedSending(_), None) => send(Segment::Finished),
+            (Report::Sent(_, bytes), Some(link)) => {
+                if let Err(why) = link.take(&bytes, &mut self.observer, effects, around) {
+                    self.refused.push(format!("is disconnected by a broker: {why}"));
+                    sockets.end(socket, Ending::Closed);
+                    self.close(key, effects, around);
+                }
+            }
+            // A broker closes a connection whose client sends no more.
+            _ => {
+                sockets.end(socket, Ending::Closed);
+                self.close(key, effects, around);
+            }
+        }
+    }
+
+    fn connect(
+        &mut self,
+        socket: SocketId,
+        to: SocketAddrV4,
+        sockets: &mut Sockets,
+        around: &mut Surroundings<'_>,
+    ) {
+        self.opened += 1;
+        let is_own = to.ip().is_loopback() || *to.ip() == address_of(self.node);
+        let peer = match around.addresses.node_at(*to.ip()) {
+            // `localhost:9092` is each broker in turn.
+            _ if is_own => {
+                (to.port() == BROKER_PORT).then(|| NodeId::broker(1 + self.opened % around.addresses.brokers))
+            }
+            peer => peer.filter(|peer| peer.role() == NodeRole::Client || to.port() == BROKER_PORT),
+        };
+        let Some(peer) = peer else {
+            match is_own {
+                true => self.unheard.extend([to]),
+                false => self.refused.push(outside(to)),
+            }
+            return sockets.end(socket, Ending::Refused);
+        };
+        let key = |channel| (peer, StreamEnd::Client(channel));
+        let is_free = |channel: &Channel| {
+            !self.all.contains_key(&key(*channel)) && !self.closing.contains(&key(*channel))
+        };
+        let Some(channel) = (0..=u8::MAX).map(Channel).find(is_free) else {
+            self.refused.push(format!("opens more than 256 connections to {}", around.names.node_name(peer)));
+            return sockets.end(socket, Ending::Refused);
+        };
+        let link =
+            (peer.role() != NodeRole::Client).then(|| BrokerLink::new(self.node, peer, channel, self.opened));
+        let from = sockets.address(socket).map_or(0, |address| address.port());
+        let knock = link.is_none().then_some(Segment::Knock { from, to: to.port() });
+        around.network.connect(around.now, self.node, peer, channel, knock);
+        self.all.insert(key(channel), Connection { socket, is_open: false, link });
+    }
+
+    pub fn arrive(&mut self, arrival: Arrival, sockets: &mut Sockets, around: &mut Surroundings<'_>) {
+        let Arrival { from: peer, end, segment, .. } = arrival;
+        match (segment, self.all.get_mut(&(peer, end)), end) {
+            (Segment::Knock { from, to }, _, StreamEnd::Server(connection)) => {
+                let Some(socket) = sockets.incoming(to, SocketAddrV4::new(address_of(peer), from)) else {
+                    return around.network.send(around.now, self.node, Outgoing::Close { connection });
+                };
+                self.all.insert((peer, end), Connection { socket, is_open: true, link: None });
+                around.network.send_segment(around.now, self.node, peer, end, Segment::Opened);
+            }
+            (Segment::Opened, Some(connection), _) => {
+                connection.is_open = true;
+                self.has_reached_a_broker |= connection.link.is_some();
+                sockets.opened(connection.socket);
+            }
+            (Segment::Bytes(bytes), Some(connection), _) => sockets.receive(connection.socket, &bytes),
+            (Segment::Finished, Some(connection), _) => sockets.end(connection.socket, Ending::HalfClosed),
+            _ => {}
+        }
+    }
+
+    /// Takes a response, or the end of a connection.
+    pub fn hear(
+        &mut self,
+        input: Input,
+        sockets: &mut Sockets,
+        effects: &mut Effects,
+        around: &mut Surroundings<'_>,
+    ) {
+        let (key, why) = match input {
+            Input::Response { from, channel, correlation, response } => {
+                if let Some(Connection { socket, link: Some(link), .. }) =
+                    self.all.get_mut(&(from, StreamEnd::Client(channel)))
+                {
+                    sockets.receive(
+                        *socket,
+                        &link.answer(correlation, &response, &mut self.observer, effects, around),
+                    );
+                }
+                return;
+            }
+            Input::Disconnected { peer, channel, why } => ((peer, StreamEnd::Client(channel)), why),
+            Input::Closed { connection } => {
+                ((client_of(connection), StreamEnd::Server(connection)), DisconnectReason::Closed)
+            }
+            _ => return,
+        };
+        let ending = match why {
+            DisconnectReason::Refused => Ending::Refused,
+            DisconnectReason::TimedOut => Ending::TimedOut,
+            DisconnectReason::Reset => Ending::Reset,
+            DisconnectReason::Closed => Ending::Closed,
+        };
+        self.all.remove(&key).into_iter().for_each(|connection| sockets.end(connection.socket, ending));
+    }
+}

@@ -1,0 +1,311 @@
+//! One program under its supervisor: when it starts and ends, and the events that it reports.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use trial_model::{
+    command::NodeCommand,
+    event::{Event, HaltReason},
+    machine::{Effects, Input},
+    printable::printable,
+    rng::Rng,
+    time::{Instant, Now},
+    units::NodeId,
+};
+use trial_programs::{Exit, Launch, Machine, Refusal, Report, Stage, Trouble};
+
+use super::{
+    Surroundings,
+    addresses::{Addresses, address_of},
+    assertions,
+    connections::Connections,
+};
+use crate::{
+    scenario::{
+        Scenario,
+        file::{Action, Program, Verify},
+        values::{Size, Span},
+    },
+    trace::names::VERIFY,
+    world::network::Arrival,
+};
+
+const SIGTERM: i32 = 15;
+/// How long a program may take to end after SIGTERM. Kubernetes gives it the same.
+const GRACE: Duration = Duration::from_secs(30);
+/// A program that has failed starts again after a second. The wait doubles up to this while it fails at once.
+const LONGEST_WAIT: Duration = Duration::from_secs(32);
+const MEMORY: Size = Size(4 << 30);
+const COMPUTES: Span = Span(Duration::from_secs(20));
+const OUTPUT: Size = Size(16 << 20);
+/// So many different refusals of a program are reported.
+const MOST_REFUSALS: usize = 100;
+
+/// A node whose process is a real program. Its times are those of the node's own clock.
+pub struct Guest {
+    pub node: NodeId,
+    pub machine: Machine,
+    launch: Launch,
+    seed: u64,
+    lives: u64,
+    connections: Connections,
+    /// When the command starts, while it does not run.
+    starts_at: Option<Instant>,
+    /// When it last started, or first may.
+    started: Instant,
+    /// How long it waits after its next failure.
+    wait: Duration,
+    /// When it gets SIGTERM and stays away.
+    until: Option<Instant>,
+    /// When it is killed, after SIGTERM.
+    killed_at: Option<Instant>,
+    /// Whether the node's process ends with the command: a fault has shut it down.
+    halts: bool,
+    /// Whether the command never starts again.
+    is_over: bool,
+    /// When it last did something new, in the world's time.
+    active: Instant,
+    refusals: BTreeSet<String>,
+}
+
+impl Guest {
+    pub fn new(
+        node: NodeId,
+        (name, nth): (String, u32),
+        program: &Program,
+        scenario: &Scenario,
+        seed: u64,
+        stage: &Stage,
+        addresses: &Addresses,
+    ) -> Guest {
+        let filled = |text: &String| {
+            let text = text.replace("{bootstrap}", &addresses.bootstrap()).replace("{name}", &name);
+            text.replace("{nth}", &(nth + 1).to_string())
+        };
+        let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
+        let launch = Launch {
+            address: address_of(node),
+            run: program.run.iter().map(filled).collect(),
+            environment: program.env.iter().map(|(key, value)| (key.clone(), filled(value))).collect(),
+            may_lose_power: node != VERIFY && scenario.faults.iter().any(|fault| takes_power(&fault.act)),
+            memory_limit: program.memory.unwrap_or(MEMORY).0,
+            output_limit: OUTPUT.0,
+            patience: program.computes.unwrap_or(COMPUTES).0,
+            name,
+        };
+        Guest {
+            node,
+            machine: Machine::new(stage, launch.clone()),
+            launch,
+            seed,
+            lives: 0,
+            connections: Connections::new(node),
+            starts_at: None,
+            started: Instant::ZERO + program.from.0,
+            wait: Duration::from_secs(1),
+            until: program.until.map(|until| Instant::ZERO + until.0),
+            killed_at: None,
+            halts: false,
+            is_over: false,
+            active: Instant::ZERO,
+            refusals: BTreeSet::new(),
+        }
+    }
+
+    pub fn deadline(&self) -> Option<Instant> {
+        // Simulated time has whole microseconds.
+        let turn = self.machine.due().map(|due| Instant(due.saturating_add(999) / 1_000 * 1_000));
+        let until = self.until.filter(|_| !self.is_over);
+        [turn, self.starts_at, until, self.killed_at].into_iter().flatten().min()
+    }
+
+    /// Until when the program has work, as far as can be seen from outside.
+    pub fn busy_until(&mut self, now: Instant) -> Instant {
+        if self.starts_at.is_some() || self.connections.waits(now) {
+            self.active = self.active.max(now);
+        }
+        self.active
+    }
+
+    pub fn has_reached_a_broker(&self) -> bool {
+        self.connections.has_reached_a_broker
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.is_over && !self.machine.is_running()
+    }
+
+    /// Ends the program for good, at its next step.
+    pub fn retire(&mut self) {
+        self.until = Some(Instant::ZERO);
+    }
+
+    /// Kills the program. `power` is the time on its clock, if its machine loses the power.
+    pub fn kill(&mut self, stage: &mut Stage, now: Instant, power: Option<Instant>) {
+        match power {
+            Some(local) => self.machine.lose_power(stage, local.0),
+            None => self.machine.stop(stage),
+        }
+        self.active = self.active.max(now + self.connections.forget_all());
+        (self.starts_at, self.killed_at, self.halts) = (None, None, false);
+    }
+
+    pub fn arrive(&mut self, arrival: Arrival, around: &mut Surroundings<'_>) {
+        self.connections.arrive(arrival, &mut self.machine.sockets, around);
+    }
+
+    /// Fails with a sentence if the program cannot run.
+    pub fn step(
+        &mut self,
+        now: Now,
+        input: Input,
+        effects: &mut Effects,
+        around: &mut Surroundings<'_>,
+    ) -> Result<(), String> {
+        let local = now.monotonic;
+        match input {
+            Input::Start if self.node == VERIFY => {
+                (self.starts_at, self.until) = (Some(local), Some(local + Verify::PATIENCE))
+            }
+            Input::Start => self.starts_at = (!self.is_over).then_some(local.max(self.started)),
+            Input::Told(command) if *command == NodeCommand::Shutdown => {
+                self.halts = true;
+                self.terminate(local);
+            }
+            Input::Deadline => self.go_on(now, effects, around),
+            input => self.connections.hear(input, &mut self.machine.sockets, effects, around),
+        }
+        let mut result = Ok(());
+        for report in self.machine.take_reports() {
+            match report {
+                Report::Printed(line) => effects
+                    .note(Event::ProgramPrinted { line: printable(&line.replace('\t', "    ")).into() }),
+                Report::Asserted(line) => effects.events.extend(assertions::event_of(&line)),
+                Report::Synced(file) => effects.note(Event::ProgramSynced { file: printable(&file).into() }),
+                Report::Refused(refusal) => self.connections.refused.extend(told(refusal)),
+                Report::Ended(exit) => self.ended(exit, local, effects, around),
+                Report::Broken(trouble) => result = Err(self.advice(trouble)),
+                of_socket => {
+                    self.connections.carry_out(of_socket, &mut self.machine.sockets, effects, around)
+                }
+            }
+        }
+        self.connections.end_step();
+        self.report_refusals(effects);
+        if effects
+            .events
+            .iter()
+            .any(|event| !matches!(event, Event::ProgramPrinted { .. } | Event::ProgramAsserted { .. }))
+        {
+            self.active = self.active.max(around.now);
+        }
+        if self.halts && !self.machine.is_running() {
+            (self.halts, self.starts_at, effects.halt) = (false, None, Some(HaltReason::Shutdown));
+        }
+        result
+    }
+
+    fn go_on(&mut self, now: Now, effects: &mut Effects, around: &mut Surroundings<'_>) {
+        let local = now.monotonic;
+        if !self.is_over && self.until.is_some_and(|until| local >= until) {
+            (self.is_over, self.starts_at) = (true, None);
+            self.terminate(local);
+        }
+        if self.killed_at.is_some_and(|at| local >= at) {
+            self.machine.stop(around.stage);
+            return self.ended(Exit::Signal(9), local, effects, around);
+        }
+        if self.starts_at.take_if(|at| local >= *at).is_some() {
+            (self.lives, self.started) = (self.lives + 1, local);
+            let seed = Rng::named(self.seed, &format!("{}/life/{}", self.launch.name, self.lives)).next_u64();
+            self.machine.start(around.stage, seed);
+            return effects.note(Event::ProgramStarted {});
+        }
+        let wall_offset = (now.wall.0 as u64).wrapping_sub(local.0 / 1_000_000).wrapping_mul(1_000_000);
+        self.machine.run(around.stage, local.0, wall_offset);
+    }
+
+    fn report_refusals(&mut self, effects: &mut Effects) {
+        for what in std::mem::take(&mut self.connections.refused) {
+            if self.refusals.len() < MOST_REFUSALS && self.refusals.insert(what.clone()) {
+                effects.note(Event::ProgramRefused { what: printable(&what).into() });
+            }
+        }
+    }
+
+    fn terminate(&mut self, now: Instant) {
+        if self.machine.is_running() && self.killed_at.is_none() {
+            self.machine.signal(SIGTERM);
+            self.killed_at = Some(now + GRACE);
+        }
+    }
+
+    fn ended(&mut self, exit: Exit, now: Instant, effects: &mut Effects, around: &mut Surroundings<'_>) {
+        let session = self.connections.close_all(&self.machine.sockets, effects, around);
+        self.active = self.active.max(around.now + session);
+        let asked = self.killed_at.take().is_some();
+        let status = match exit {
+            Exit::Code(code) => i32::from(code),
+            Exit::Signal(signal) => -i32::from(signal),
+        };
+        // The refusals may be the cause, so they come first.
+        self.report_refusals(effects);
+        effects.note(Event::ProgramEnded { status, asked });
+        self.is_over |= !asked && (status == 0 || self.node == VERIFY);
+        if !asked && !self.is_over {
+            let wait =
+                if now.since(self.started) > LONGEST_WAIT { Duration::from_secs(1) } else { self.wait };
+            (self.starts_at, self.wait) = (Some(now + wait), (wait * 2).min(LONGEST_WAIT));
+        }
+    }
+
+    /// What has happened, and what the user can do.
+    fn advice(&self, trouble: Trouble) -> String {
+        let Launch { name, run, .. } = &self.launch;
+        let command = run.first().map_or("", String::as_str);
+        match trouble {
+            Trouble::NoCommand if command.contains('/') => {
+                format!(
+                    "{name} cannot start: there is no file `{command}`; paths count from the scenario's folder"
+                )
+            }
+            Trouble::NoCommand => {
+                format!("{name} cannot start: there is no command `{command}`; install it, or give its path")
+            }
+            Trouble::CannotExecute(why) => format!(
+                "{name} cannot start `{command}`: {why}; it must be an executable program for Linux on x86-64, or a script whose first line names one"
+            ),
+            Trouble::NeverRests => format!(
+                "{name} has computed for {} without a wait, so simulated time stands still; put a sleep into its loop, or raise `computes`",
+                Span(self.launch.patience)
+            ),
+            Trouble::TooMuchMemory => {
+                format!(
+                    "{name} uses more than {} of memory; look for a leak, or raise `memory`",
+                    Size(self.launch.memory_limit)
+                )
+            }
+            Trouble::TooMuchOutput => format!("{name} has printed more than {OUTPUT}; lower its log level"),
+            Trouble::OldKernel => {
+                format!("{name} cannot start: programs need Linux 5.11 or newer, with syscall user dispatch")
+            }
+            Trouble::Failed(why) => format!(
+                "{name} cannot go on: {why}; if the machine is not short of memory or disk, this is a bug of Trial"
+            ),
+        }
+    }
+}
+
+/// A refusal as the end of a sentence about the program. Python's cache is refused without a word.
+fn told(refusal: Refusal) -> Option<String> {
+    Some(match refusal {
+        Refusal::Name(name) => format!("asks for the host {name}, which is outside the simulation"),
+        Refusal::Datagram(to) => format!("sends UDP to {to}, which the simulation drops"),
+        Refusal::Write(path) if path.contains("__pycache__") => return None,
+        Refusal::Write(path) => {
+            format!("may not change {path}, which is outside its working directory and /tmp")
+        }
+        Refusal::Call(number) => {
+            format!("makes system call {number}, which is not simulated; `trial serve` has no such limit")
+        }
+    })
+}

@@ -1,0 +1,245 @@
+//! The user's own programs as nodes of the world. The world gives them their steps itself, so both engines run them alike.
+//!
+//! After the faults the programs come to rest, `verify` runs, and the programs are ended. Only then does the audit begin,
+//! because it writes records of its own.
+//!
+//! - `addresses`: the addresses and host names of the nodes.
+//! - `guest`: one program under its supervisor.
+//! - `connections`: its sockets on the simulated network.
+//! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
+//! - `observer`: what the requests and responses tell about the program.
+//! - `assertions`: the lines that Antithesis' SDKs write.
+
+mod addresses;
+mod guest;
+mod connections;
+mod broker_link;
+mod observer;
+mod assertions;
+
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use trial_model::{machine::Effects, time::Instant, units::NodeId};
+use trial_programs::Stage;
+use trial_wire::ClusterBook;
+
+use self::{addresses::Addresses, guest::Guest};
+use super::{Life, NodeIndex, World, director::Control, network::Network};
+use crate::{
+    scenario::{
+        Scenario,
+        file::{Actor, Verify},
+    },
+    trace::{
+        InputKind,
+        names::{RunNames, VERIFY},
+        world_event::Stop,
+    },
+};
+
+/// The programs are at rest when they have done nothing new for this long, unless `verify` says otherwise.
+const QUIET: Duration = Duration::from_secs(10);
+/// They have this much longer than the settle phase to come to rest. A group may wait for two sessions.
+const OVERTIME: Duration = Duration::from_secs(120);
+
+pub(super) struct Programs {
+    /// In the order of their nodes. They must be gone before the stage is.
+    guests: Vec<Guest>,
+    stage: Stage,
+    addresses: Addresses,
+    book: ClusterBook,
+    ending: Ending,
+    quiet: Duration,
+    chaos_ends: Instant,
+    /// When `verify` runs at the latest.
+    rests_by: Instant,
+    /// Where the files that the programs have written are kept.
+    keep: Option<PathBuf>,
+}
+
+/// How far the end of the run has come.
+#[derive(Clone, Copy, PartialEq)]
+enum Ending {
+    Resting,
+    Verifying,
+    Retiring,
+    Over,
+}
+
+/// What a guest needs of the world during a step.
+struct Surroundings<'a> {
+    now: Instant,
+    stage: &'a mut Stage,
+    network: &'a mut Network,
+    addresses: &'a Addresses,
+    book: &'a ClusterBook,
+    names: &'a RunNames,
+}
+
+impl Programs {
+    fn place_of(&self, node: NodeId) -> Option<usize> {
+        self.guests.binary_search_by_key(&node, |guest| guest.node).ok()
+    }
+}
+
+impl World {
+    /// Makes the programs of a scenario the processes of their nodes. Must be called before the first instant. Their
+    /// files are copied to `keep` at the end.
+    pub fn add_programs(&mut self, scenario: &Scenario, seed: u64, keep: Option<&Path>) {
+        let addresses = Addresses::of(scenario);
+        let folder = scenario.real_folder();
+        let stage = match Stage::new(&folder, &addresses.hosts) {
+            Ok(stage) => stage,
+            Err(error) => {
+                let why = format!(
+                    "the folder {} or the temporary directory cannot be used: {error}",
+                    folder.to_string_lossy()
+                );
+                return self.give_up_programs(None, why);
+            }
+        };
+        let of_workload =
+            scenario.clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
+                Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
+                _ => None,
+            });
+        let of_verify = scenario.verify.iter().map(|it| (VERIFY, Verify::NAME.into(), 0, it.program()));
+        let guests = of_workload.chain(of_verify).map(|(node, name, nth, program)| {
+            Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses)
+        });
+        let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
+        self.programs = Some(Box::new(Programs {
+            guests: guests.collect(),
+            stage,
+            book: addresses.book(scenario),
+            addresses,
+            ending: Ending::Resting,
+            quiet: scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0),
+            chaos_ends,
+            rests_by: chaos_ends + scenario.phases.settle.0 + OVERTIME,
+            keep: keep.map(Path::to_owned),
+        }));
+    }
+
+    pub(super) fn runs_program(&self, index: NodeIndex) -> bool {
+        self.programs.as_ref().is_some_and(|programs| programs.place_of(self.slots[index].id).is_some())
+    }
+
+    /// Takes the nodes with programs from those that are ready, and lets them step.
+    pub(super) fn step_programs(&mut self) {
+        if !self.network.has_arrivals() && !self.instant.ready.iter().any(|index| self.runs_program(*index)) {
+            return;
+        }
+        let Some(mut programs) = self.programs.take() else { return };
+        if programs.book.names.count() != self.names.topics().len() {
+            programs.book.names.set(self.names.topics());
+        }
+        // A machine's kernel takes what arrives, even while its program is paused.
+        for arrival in self.network.take_arrivals() {
+            let (index, Some(place)) = (self.index_of(arrival.to), programs.place_of(arrival.to)) else {
+                continue;
+            };
+            self.slots[index].chain.step(self.now, &arrival);
+            let (guest, mut around) = self.surroundings(&mut programs, place);
+            guest.arrive(arrival, &mut around);
+            self.instant.ready.push(index);
+        }
+        self.instant.ready.sort_unstable();
+        self.instant.ready.dedup();
+        let slots = &self.slots;
+        let ready = self.instant.ready.extract_if(.., |index| programs.place_of(slots[*index].id).is_some());
+        for index in ready.collect::<Vec<_>>() {
+            self.step_program(&mut programs, index);
+        }
+        self.programs = Some(programs);
+    }
+
+    fn surroundings<'a>(
+        &'a mut self,
+        programs: &'a mut Programs,
+        place: usize,
+    ) -> (&'a mut Guest, Surroundings<'a>) {
+        let Programs { guests, stage, addresses, book, .. } = programs;
+        let (now, network, names) = (self.now, &mut self.network, &self.names);
+        (&mut guests[place], Surroundings { now, stage, network, addresses, book, names })
+    }
+
+    fn step_program(&mut self, programs: &mut Programs, index: NodeIndex) {
+        let (node, mut effects) = (self.slots[index].id, Effects::new());
+        let Some(place) = programs.place_of(node) else { return };
+        while !self.ended
+            && let Some((now, input)) = self.take_input(index, || programs.guests[place].deadline())
+        {
+            let kind = InputKind::from(&input);
+            self.note_input(index, &input);
+            let (guest, mut around) = self.surroundings(programs, place);
+            let trouble = guest.step(now, input, &mut effects, &mut around).err();
+            self.record_step(index, kind, &mut effects, None);
+            self.perform(index, &mut effects);
+            trouble.into_iter().for_each(|why| self.give_up_programs(Some(node), why));
+        }
+    }
+
+    /// A fault has ended the process of a node, or has taken its power.
+    pub(super) fn program_ended(&mut self, index: NodeIndex, how: Stop) {
+        let slot = &self.slots[index];
+        if let Some(programs) = &mut self.programs
+            && let Some(place) = programs.place_of(slot.id)
+        {
+            let local = slot.clock.now(self.now).monotonic;
+            programs.guests[place].kill(
+                &mut programs.stage,
+                self.now,
+                (how == Stop::PowerLoss).then_some(local),
+            );
+        }
+    }
+
+    /// Goes on with the end of the run. Called whenever the checks were asked whether the cluster has settled.
+    pub(super) fn look_at_programs(&mut self) {
+        let now = self.now;
+        let Some(programs) = &mut self.programs else { return };
+        let verify = programs.place_of(VERIFY);
+        match programs.ending {
+            Ending::Resting => {
+                let busy =
+                    programs.guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
+                let is_quiet = now >= busy.fold(programs.chaos_ends, Instant::max) + programs.quiet;
+                if (is_quiet && self.director.was_at_rest()) || now >= programs.rests_by {
+                    programs.ending = Ending::Verifying;
+                    self.of_programs.never_rested = !is_quiet;
+                    verify.into_iter().for_each(|_| self.apply(Control::Start(VERIFY)));
+                }
+            }
+            Ending::Verifying if verify.is_none_or(|place| programs.guests[place].is_done()) => {
+                programs.ending = Ending::Retiring;
+                programs.guests.iter_mut().for_each(Guest::retire);
+                let running = (0..self.slots.len())
+                    .filter(|it| self.runs_program(*it) && self.slots[*it].life == Life::Up);
+                let running: Vec<NodeIndex> = running.collect();
+                self.instant.ready.extend(running);
+            }
+            Ending::Retiring if programs.guests.iter().all(|guest| !guest.machine.is_running()) => {
+                programs.ending = Ending::Over;
+                self.director.let_audit_begin();
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends all processes, and keeps what they have read and written.
+    pub(super) fn finish_programs(&mut self) {
+        let Some(mut programs) = self.programs.take() else { return };
+        let Programs { guests, stage, keep, .. } = &mut *programs;
+        guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
+        self.of_programs.files_read = stage.files_read();
+        self.of_programs.never_connected =
+            guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());
+        self.of_programs.cpu = stage.processor_time();
+        self.of_programs.unkept =
+            keep.as_ref().and_then(|to| stage.keep_written(to).err()).map(|it| it.to_string());
+    }
+}

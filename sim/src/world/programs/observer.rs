@@ -1,0 +1,213 @@
+//! What a program's requests and responses tell: what it has sent, was told, has fetched and has committed.
+//!
+//! The wire never shows what a program has processed. That takes `verify`.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use trial_model::{
+    client::NamedPartition,
+    event::{Event, Payload, RecordTag},
+    machine::Effects,
+    protocol::{
+        PartitionRef, Request, Response, TopicRef,
+        produce::{Acks, PartitionProduce, ProduceRequest},
+        transactions::TransactionResult,
+    },
+    units::{GroupId, Offset, TopicPartition, TransactionalId},
+};
+
+use crate::{judge::history::NAMED, trace::names::RunNames};
+
+/// `group.consumer.session.timeout.ms`, which a member of KIP-848 is not told.
+const MODERN_SESSION: Duration = Duration::from_secs(45);
+
+#[derive(Default)]
+pub struct Observer {
+    /// How many records the program has sent.
+    sent: u64,
+    /// The first tag of each batch without an acknowledgement. A library sends the same records again.
+    unacknowledged: BTreeMap<BatchName, u64>,
+    /// The events that count when a transaction is committed.
+    in_transaction: BTreeMap<TransactionalId, Vec<Event>>,
+    committed: BTreeMap<(GroupId, TopicPartition), Offset>,
+    /// The session timeout of each group that it is a member of.
+    sessions: BTreeMap<GroupId, Duration>,
+}
+
+/// A batch by its partition, the time of its first record, and the hash of its records.
+type BatchName = (TopicPartition, i64, [u8; 32]);
+
+/// What a response does not repeat of its request.
+pub enum Asked {
+    Nothing,
+    Produce(Option<TransactionalId>, Vec<(BatchName, u64, u32)>),
+    Commit(Option<TransactionalId>, GroupId, Vec<(NamedPartition, Offset)>),
+    End(TransactionalId, TransactionResult),
+    Heartbeat(GroupId),
+}
+
+fn known(partition: &PartitionRef, names: &RunNames) -> Option<TopicPartition> {
+    let topic = match &partition.topic {
+        TopicRef::Id(id) => *id,
+        TopicRef::Name(name) => names.topic_named(name.as_str())?,
+    };
+    Some(TopicPartition { topic, partition: partition.partition })
+}
+
+impl Observer {
+    /// The process is gone. Returns how long a group may still wait for it.
+    pub fn forget_process(&mut self) -> Duration {
+        let session = self.sessions.values().max().copied().unwrap_or_default();
+        *self = Observer { sent: self.sent, ..Observer::default() };
+        session
+    }
+
+    pub fn asks(&mut self, request: &Request, names: &RunNames, effects: &mut Effects) -> Asked {
+        let commit =
+            |id,
+             group: &GroupId,
+             offsets: &[(NamedPartition, trial_model::protocol::offsets::CommittedOffset)]| {
+                let offsets = offsets.iter().filter(|(_, it)| !it.is_negative());
+                Asked::Commit(
+                    id,
+                    group.clone(),
+                    offsets.map(|(partition, it)| (partition.clone(), it.offset)).collect(),
+                )
+            };
+        match request {
+            Request::Produce(it) => {
+                let batches =
+                    it.partitions.iter().filter_map(|part| self.sends(it, part, names, effects)).collect();
+                return Asked::Produce(
+                    it.transaction.as_ref().map(|it| it.transactional_id.clone()),
+                    batches,
+                );
+            }
+            Request::OffsetCommit(it) => return commit(None, &it.group, &it.offsets),
+            Request::TxnOffsetCommit(it) => {
+                return commit(Some(it.transactional_id.clone()), &it.group, &it.offsets);
+            }
+            Request::EndTxn(it) => return Asked::End(it.transactional_id.clone(), it.result),
+            // A new epoch aborts the open transaction.
+            Request::InitProducerId(it) => {
+                drop(it.transactional.as_ref().map(|(id, _)| self.in_transaction.remove(id)))
+            }
+            Request::JoinGroup(it) => {
+                self.sessions.insert(it.group.clone(), it.session_timeout);
+                effects.note(Event::ProgramRebalances { group: it.group.clone() });
+            }
+            Request::LeaveGroup(it) => drop(self.sessions.remove(&it.group)),
+            Request::ConsumerGroupHeartbeat(it) if it.epoch == -1 => drop(self.sessions.remove(&it.group)),
+            Request::ConsumerGroupHeartbeat(it) => {
+                self.sessions.insert(it.group.clone(), MODERN_SESSION);
+                return Asked::Heartbeat(it.group.clone());
+            }
+            _ => {}
+        }
+        Asked::Nothing
+    }
+
+    /// Reports the records of a batch, unless it was sent before. Returns its name, its first tag and its length.
+    fn sends(
+        &mut self,
+        request: &ProduceRequest,
+        it: &PartitionProduce,
+        names: &RunNames,
+        effects: &mut Effects,
+    ) -> Option<(BatchName, u64, u32)> {
+        let (partition, header) = (known(&it.partition, names)?, it.batch.header());
+        let name = (partition, header.base_timestamp.0, *blake3::hash(it.batch.records()).as_bytes());
+        // Without idempotence, equal batches may be meant. They count as one only while the first has no answer.
+        let mut records: Vec<_> = it.batch.decode_records().map_while(Result::ok).collect();
+        let count = records.len() as u32;
+        if let Some(first) = self.unacknowledged.get(&name) {
+            return Some((name, *first, count));
+        }
+        let first = self.sent;
+        for record in records.drain(..) {
+            let (tag, header) =
+                (RecordTag(self.sent), record.headers.into_iter().next().and_then(|it| it.value));
+            self.sent += 1;
+            let whole = Payload::of(record.value, header).0;
+            let value = Payload(whole.slice(..whole.len().min(NAMED)));
+            effects.note(Event::RecordSent { tag, partition, value, timestamp: record.timestamp });
+            if request.acks == Acks::None {
+                effects.note(Event::RecordAcked { tag, partition, offset: None });
+            }
+        }
+        if request.acks != Acks::None {
+            self.unacknowledged.insert(name, first);
+        }
+        Some((name, first, count))
+    }
+
+    pub fn hears(&mut self, asked: Asked, response: &Response, names: &RunNames, effects: &mut Effects) {
+        let (transaction, events): (_, Vec<Event>) = match (asked, response) {
+            (Asked::Produce(transaction, batches), Response::Produce(it)) => {
+                let mut events = Vec::new();
+                for (name @ (partition, ..), first, count) in batches {
+                    let result =
+                        it.partitions.iter().find(|it| known(&it.partition, names) == Some(partition));
+                    let Some(Ok(produced)) = result.map(|it| &it.result) else { continue };
+                    let count =
+                        if self.unacknowledged.remove(&name).is_some() { u64::from(count) } else { 0 };
+                    let offset = |nth| Some(Offset(produced.base_offset.0 + nth));
+                    events.extend((0..count).map(|nth| Event::RecordAcked {
+                        tag: RecordTag(first + nth),
+                        partition,
+                        offset: offset(nth),
+                    }));
+                }
+                (transaction, events)
+            }
+            (Asked::Commit(transaction, group, offsets), _) => {
+                let results = match response {
+                    Response::OffsetCommit(it) => &it.partitions,
+                    Response::TxnOffsetCommit(it) => &it.partitions,
+                    _ => return,
+                };
+                let accepted = offsets
+                    .into_iter()
+                    .filter(|(named, _)| results.iter().any(|it| it.0 == *named && it.1.is_none()));
+                let event = |(named, offset): (NamedPartition, Offset)| {
+                    let partition = TopicPartition {
+                        topic: names.topic_named(named.topic.as_str())?,
+                        partition: named.partition,
+                    };
+                    Some(Event::ProgramCommitted { group: group.clone(), partition, offset })
+                };
+                (transaction, accepted.filter_map(event).collect())
+            }
+            (Asked::End(id, result), Response::EndTxn(it)) if it.result.is_ok() => (
+                None,
+                self.in_transaction
+                    .remove(&id)
+                    .filter(|_| result == TransactionResult::Commit)
+                    .unwrap_or_default(),
+            ),
+            (Asked::Heartbeat(group), Response::ConsumerGroupHeartbeat(it)) if it.assignment.is_some() => {
+                (None, vec![Event::ProgramRebalances { group }])
+            }
+            (_, Response::Fetch(it)) => {
+                let event = |it: &trial_model::protocol::fetch::PartitionFetched| {
+                    let (from, to) = (it.batches.first()?.base_offset(), it.batches.last()?.end_offset());
+                    let with_data = it.batches.iter().filter(|batch| !batch.is_control());
+                    let records = with_data.map(|batch| batch.header().record_count).sum();
+                    Some(Event::ProgramFetched { partition: known(&it.partition, names)?, from, to, records })
+                };
+                (None, it.partitions.iter().filter_map(event).collect())
+            }
+            _ => return,
+        };
+        match transaction {
+            Some(id) => self.in_transaction.entry(id).or_default().extend(events),
+            None => effects.events.extend(events.into_iter().filter(|event| self.is_new(event))),
+        }
+    }
+
+    /// Many libraries commit the same offset again and again.
+    fn is_new(&mut self, event: &Event) -> bool {
+        let Event::ProgramCommitted { group, partition, offset } = event else { return true };
+        self.committed.insert((group.clone(), *partition), *offset) != Some(*offset)
+    }
+}

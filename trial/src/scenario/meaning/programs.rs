@@ -1,0 +1,138 @@
+//! Checks the user's programs and the command `verify`.
+
+use std::collections::BTreeMap;
+
+use super::{Checker, Problem};
+use crate::scenario::{
+    file::{Program, Verify},
+    text::JsonLocation,
+};
+
+const PLACEHOLDERS: [&str; 3] = ["bootstrap", "name", "nth"];
+/// Each instance is at least one real process.
+const MOST_INSTANCES: u32 = 100;
+
+pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
+    let name = &program.name;
+    command(it, name, &program.run, &program.env, at);
+    let hosts = program.hosts.iter().enumerate().map(|(nth, host)| (host, at.key("hosts").nth(nth)));
+    for (host, at) in [(name, at.key("name"))].into_iter().chain(hosts) {
+        let is_name = host.len() < 60 && host.starts_with(|it: char| it.is_ascii_alphabetic());
+        if !is_name || !host.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it)) {
+            it.report_at(
+                at,
+                format!("`{host}` is no host name"),
+                "a letter, then at most 58 letters, digits, `.`, `_` and `-`",
+            );
+        } else if ["kafka", "localhost", Verify::NAME].contains(&host.as_str()) || host.starts_with("broker-")
+        {
+            it.report_at(at, format!("the host name `{host}` is taken"), "choose another");
+        }
+    }
+    if program.count > MOST_INSTANCES {
+        it.report_at(
+            at.key("count"),
+            format!("`{name}` has too many instances"),
+            format!("at most {MOST_INSTANCES}"),
+        );
+    }
+    if program.from.0 > it.scenario.phases.chaos.0 {
+        it.report_at(
+            at.key("from"),
+            format!("`{name}` starts after the chaos phase"),
+            format!("at most {}", it.scenario.phases.chaos),
+        );
+    }
+    if program.until.is_some_and(|until| until.0 <= program.from.0) {
+        it.report_at(at.key("until"), format!("`{name}` would never run"), "must be later than `from`");
+    }
+    if program.computes.is_some_and(|computes| computes.0.as_secs() == 0) {
+        it.report_at(at.key("computes"), format!("`{name}` has no time to compute"), "at least 1s");
+    }
+}
+
+/// Checks what concerns all commands of a scenario.
+pub fn check_whole(it: &mut Checker<'_>) {
+    let (scenario, root) = (it.scenario, it.root);
+    if let Some(verify) = &scenario.verify {
+        command(it, Verify::NAME, &verify.run, &verify.env, root.key("verify"));
+        if let Some(nth) = scenario.workload.iter().position(|actor| actor.name() == Verify::NAME) {
+            it.report_at(
+                root.key("workload").nth(nth),
+                "`verify` is the name of the command that judges the run",
+                "choose another name",
+            );
+        }
+    }
+    if scenario.starts_commands() && scenario.second_cluster.is_some() {
+        it.report_at(
+            root.key("second_cluster"),
+            "programs reach only one cluster",
+            "remove this, or the programs",
+        );
+    }
+    if scenario.starts_commands() && scenario.phases.settle.0.is_zero() {
+        it.report_at(
+            root.key("phases").key("settle"),
+            "programs have no time to come to rest",
+            "more than 0s",
+        );
+    }
+}
+
+fn command(
+    it: &mut Checker<'_>,
+    name: &str,
+    run: &[String],
+    env: &BTreeMap<String, String>,
+    at: JsonLocation<'_>,
+) {
+    match run {
+        [] => it.report_at(
+            at.key("run"),
+            format!("`{name}` runs nothing"),
+            r#"expected a command, such as ["python", "app.py"]"#,
+        ),
+        [only] if only.contains(' ') && !only.starts_with(['/', '.']) => {
+            it.report_at(
+                at.key("run").nth(0),
+                format!("there is no command `{only}`"),
+                r#"each word by itself, or ["sh", "-c", "..."]"#,
+            );
+        }
+        _ => {}
+    }
+    for key in env.keys().filter(|key| key.is_empty() || key.contains(['=', '\0'])) {
+        it.report_at(
+            at.key("env").key(key),
+            format!("`{key}` cannot name a variable"),
+            "no `=`, and not empty",
+        );
+    }
+    let words = run.iter().enumerate().map(|(nth, word)| (word, at.key("run").nth(nth)));
+    for (text, at) in words.chain(env.iter().map(|(key, value)| (value, at.key("env").key(key)))) {
+        if text.starts_with("../") {
+            let title = format!(
+                "`{name}` cannot reach `{text}`: its working directory shows only the scenario's folder"
+            );
+            it.report_at(at, title, r#"set "folder": ".." in the scenario, and let paths count from there"#);
+        }
+        if text.contains('\0') {
+            it.report_at(at, "a command cannot have the character 0", "remove it");
+        }
+        // Braces are common in JSON and in shell commands, so only a near miss is a mistake.
+        let word = text
+            .strip_prefix('{')
+            .and_then(|it| it.strip_suffix('}'))
+            .filter(|it| !PLACEHOLDERS.contains(it));
+        let word = word.filter(|it| it.chars().all(|it| it.is_ascii_alphabetic() || it == '_'));
+        if let Some(help) = word.and_then(|word| it.suggest(word, PLACEHOLDERS)) {
+            let problem = Problem::new(
+                format!("there is no placeholder `{text}`"),
+                at.bytes(),
+                "expected {bootstrap}, {name} or {nth}",
+            );
+            it.report(problem.with_help(Some(help)));
+        }
+    }
+}
