@@ -1,0 +1,31 @@
+"""Books every order in SQLite, 20 at a time or once a second.
+
+The bug: the library commits every order that `poll` has returned, also those that still wait for their booking.
+"""
+
+import os
+import sqlite3
+import time
+
+from confluent_kafka import Consumer
+
+database = sqlite3.connect("ledger.db", timeout=60)
+database.execute("create table if not exists booked (part, position, primary key (part, position))")
+consumer = Consumer(
+    {
+        "bootstrap.servers": os.environ["BOOTSTRAP"],
+        "group.id": "ledger",
+        "auto.offset.reset": "earliest",
+    }
+)
+consumer.subscribe(["orders"])
+waiting: list[tuple[int, int]] = []
+booked_at = time.monotonic()
+while True:
+    order = consumer.poll(0.25)
+    if order is not None and not order.error():
+        waiting.append((order.partition() or 0, order.offset() or 0))
+    if len(waiting) >= 20 or (waiting and time.monotonic() - booked_at > 1):
+        with database:
+            database.executemany("insert or ignore into booked values (?, ?)", waiting)
+        waiting, booked_at = [], time.monotonic()
