@@ -23,7 +23,7 @@ pub(super) fn can_be_led(scene: Scene<'_>, partition: &Partition) -> bool {
             && !scene.cluster.broker(node).is_some_and(|broker| broker.leaving)
     };
     partition.candidates().any(serves)
-        || (partition.rules.unclean
+        || (partition.rules.stays_unclean()
             && partition.truth.as_ref().is_some_and(|state| state.replicas.iter().any(|node| serves(*node))))
 }
 

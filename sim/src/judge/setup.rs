@@ -180,6 +180,8 @@ pub struct TopicRules {
     pub most_insync: usize,
     /// `unclean.leader.election.enable`.
     pub unclean: bool,
+    /// Whether an operator may switch that off again.
+    pub unclean_may_end: bool,
     /// Whether an operator requests unclean elections, which no topic can refuse (KIP-460).
     pub unclean_on_request: bool,
     /// `delete.retention.ms`; the shortest if the topic has several values during the run.
@@ -193,9 +195,15 @@ impl TopicRules {
             min_insync: self.min_insync.min(other.min_insync),
             most_insync: self.most_insync.max(other.most_insync),
             unclean: self.unclean || other.unclean,
+            unclean_may_end: self.unclean_may_end || other.unclean_may_end,
             unclean_on_request: self.unclean_on_request || other.unclean_on_request,
             delete_retention: self.delete_retention.min(other.delete_retention),
         }
+    }
+
+    /// Whether the controller must elect any replica at the end of the run, if it has no better one.
+    pub fn stays_unclean(&self) -> bool {
+        self.unclean && !self.unclean_may_end
     }
 
     /// Whether an election may be unclean and so lose records.
@@ -210,6 +218,7 @@ impl Default for TopicRules {
             min_insync: 1,
             most_insync: 1,
             unclean: false,
+            unclean_may_end: false,
             unclean_on_request: false,
             delete_retention: Duration::from_secs(86_400),
         }

@@ -112,6 +112,7 @@ fn default_rules(
             min_insync: least as usize,
             most_insync: most as usize,
             unclean: controller.unclean_leader_election_enable,
+            unclean_may_end: ends_unclean_elections(scenario, None),
             unclean_on_request: false,
             delete_retention: broker.log_cleaner_delete_retention_ms,
         }
@@ -303,6 +304,19 @@ fn requests_unclean_election(scenario: &Scenario, topic: &str) -> bool {
     })
 }
 
+/// Whether an admin client removes `unclean.leader.election.enable` or sets it to false: for the brokers, or for this topic.
+fn ends_unclean_elections(scenario: &Scenario, topic: Option<&str>) -> bool {
+    scenario.admin_changes().any(|change| {
+        let config = match change {
+            ClusterChange::BrokerSettings(config) => config,
+            ClusterChange::TopicSettings(name, config) if topic == Some(name) => config,
+            _ => return false,
+        };
+        let value = config.get("unclean.leader.election.enable");
+        value.is_some_and(|value| !value.as_ref().is_some_and(|it| it.0.eq_ignore_ascii_case("true")))
+    })
+}
+
 fn topic_rules(topic: &file::Topic, defaults: &TopicRules, scenario: &Scenario) -> TopicRules {
     let rules = |min_insync: usize| {
         let mut config = trial_model::config::TopicConfig::of_broker(&BrokerConfig::default());
@@ -317,6 +331,7 @@ fn topic_rules(topic: &file::Topic, defaults: &TopicRules, scenario: &Scenario) 
         min_insync: config.min_insync_replicas as usize,
         most_insync: rules(defaults.most_insync).min_insync_replicas as usize,
         unclean: config.unclean_leader_election_enable,
+        unclean_may_end: ends_unclean_elections(scenario, Some(&topic.name)),
         unclean_on_request: requests_unclean_election(scenario, &topic.name),
         delete_retention: config.delete_retention_ms,
     }

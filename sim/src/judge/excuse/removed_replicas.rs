@@ -58,7 +58,7 @@ impl Partition {
     /// Whether it has no leader, and only brokers without its records in the ELR.
     pub(crate) fn waits_for_removed_replica(&self) -> bool {
         !self.removed.eligible.is_empty()
-            && !self.rules.unclean
+            && !self.rules.stays_unclean()
             && !self.deleted
             && self.removed.leaderless_since.is_some()
             && self.candidates().next().is_none()
