@@ -282,12 +282,10 @@ fn a_damaged_repro_is_an_error_here_and_a_note_elsewhere() {
     assert!(output.status.success() && said.contains("lost.repro.json: line 2"), "{said}");
     assert!(!said.contains("a-note.md"), "{said}");
     write("regressions/open");
-    for args in [
-        &["failures"][..],
-        &["failures", "check"],
-        &["failures", "fixed", "lost"],
-        &["fuzz", "--no-regressions", "--seeds", "1"],
-    ] {
+    let output = it.trial(&["fuzz", "--no-regressions", "--seeds", "1"]);
+    let said = text(&output.stderr);
+    assert!(output.status.success() && said.contains("lost.repro.json: line 2"), "{said}");
+    for args in [&["failures"][..], &["failures", "check"], &["failures", "fixed", "lost"]] {
         let output = it.trial(args);
         let said = text(&output.stderr);
         assert!(output.status.code() == Some(2) && said.contains("lost.repro.json:2"), "{args:?}: {said}");

@@ -150,6 +150,16 @@ impl FailureList {
         Err(output.fail(Exit::Usage, why))
     }
 
+    /// The same, but a damaged repro only gets a note.
+    pub fn readable_here(output: &mut Output) -> Result<FailureList, Exit> {
+        let mut damaged = Vec::new();
+        let list = FailureList::below(Path::new(""), &mut damaged);
+        for repro in damaged {
+            output.note(&format!("note: a damaged repro does not count as known: {}\n", repro.why));
+        }
+        list.map_err(|why| output.fail(Exit::Usage, &why))
+    }
+
     /// Adds the failure of a file. A file with another name than a repro's counts if it is one, and may be anything else.
     pub fn add(&mut self, file: &Path, text: Result<String, String>, damaged: &mut Vec<DamagedRepro>) {
         let named = |why| format!("{}: {why}", file.shown());

@@ -97,7 +97,11 @@ impl Plan {
         let stop_after = it.stop_after.or((it.profile == Some(Profile::Pr)).then_some(3));
         let (new_since, known) = known_failures(it, output)?;
         // A canary must be found even if it is a known failure.
-        let kept = if it.canary { FailureList::default() } else { FailureList::here(output)? };
+        let kept = match (it.canary, it.no_regressions) {
+            (true, _) => FailureList::default(),
+            (false, true) => FailureList::readable_here(output)?,
+            (false, false) => FailureList::here(output)?,
+        };
         let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run: it.run_timeout.0 };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let corpus = if scenarios.is_empty() { past_failures(it, output)? } else { Corpus::default() };
