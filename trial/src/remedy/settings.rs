@@ -27,6 +27,7 @@ const WAIT: &str = "wait";
 const LAG: &str = "lag";
 const CONTROLLER: &str = "controller_gap";
 const STEPS: &str = "no_failed_steps";
+const BUGS: &str = "no_kafka_bugs";
 
 const fn remedy(
     name: &'static str,
@@ -65,6 +66,9 @@ pub const REMEDIES: &[Remedy] = &[
                 (producer.acks, producer.idempotent) = (Acks::All, Some(true));
             }
         });
+    }),
+    remedy("max.in.flight.requests.per.connection=1", &[BUGS], "less throughput", |it| {
+        it.lower_in_producers("max.in.flight.requests.per.connection", 5, 1);
     }),
     remedy("processing.guarantee=exactly_once_v2", &[REPEATS], "", |it| {
         it.processors(|processor| processor.guarantee = Guarantee::ExactlyOnce);
@@ -255,8 +259,12 @@ mod tests {
         assert_eq!(names.len(), REMEDIES.len(), "two settings have the same name");
         for requirement in REQUIREMENTS {
             let keeps = |it: &&super::Remedy| it.keeps.contains(&requirement.name);
-            // Clients' settings have no say in these two.
-            let least = if [super::CONTROLLER, super::STEPS].contains(&requirement.name) { 1 } else { 4 };
+            let least = match requirement.name {
+                // These are about the code of a program.
+                "no_refusals" | "no_rewinds" => 0,
+                super::CONTROLLER | super::STEPS | super::BUGS => 1,
+                _ => 4,
+            };
             assert!(REMEDIES.iter().filter(keeps).count() >= least, "few settings keep {}", requirement.name);
         }
     }
