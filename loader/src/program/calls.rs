@@ -46,7 +46,6 @@ impl Process {
     pub(super) fn dispatch(&mut self, number: u64, arguments: [u64; 6]) -> Answer {
         let [a, b, c, d, e, f] = arguments;
         let descriptor = a as i32;
-        let done = |()| Ok(0);
         match number {
             START => self.start(),
             SPIN | sched_yield => Ok(0),
@@ -90,7 +89,7 @@ impl Process {
 
             // Clocks and timers.
             clock_gettime => self.clock_gettime(a, b),
-            clock_getres => done(put(b, [0_u64, 1])),
+            clock_getres => answer_with(b, [0_u64, 1]),
             gettimeofday => self.gettimeofday(a, b),
             time => self.time(a),
             nanosleep => self.sleep(1, false, a),
@@ -129,11 +128,11 @@ impl Process {
             getrlimit => identity::limit(a, b),
             prlimit64 => identity::limit(b, d),
             sched_getaffinity => identity::affinity(b, c),
-            sched_getparam => done(put(b, 0_i32)),
+            sched_getparam => answer_with(b, 0_i32),
             getpriority => Ok(20),
             getcpu => Ok(identity::processor(a, b)),
             prctl => identity::control(a, b),
-            capget => done(put(b, [0_u32; 3])),
+            capget => answer_with(b, [0_u32; 3]),
 
             // Descriptors.
             close => self.close(descriptor),
@@ -284,4 +283,10 @@ impl Process {
             }
         }
     }
+}
+
+/// Ends a call whose result is a value in the program's memory.
+fn answer_with<T>(address: u64, value: T) -> Answer {
+    put(address, value);
+    Ok(0)
 }

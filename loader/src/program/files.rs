@@ -1,7 +1,7 @@
 //! Files and directories. They are real, but their times, owners, numbers and order are the same in every run.
 
 use alloc::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, VecDeque, btree_map},
     vec::Vec,
 };
 
@@ -246,10 +246,11 @@ impl Process {
 
     /// Lists a directory in the order of the names.
     pub(super) fn getdents(&mut self, descriptor: i32, to: u64, room: u64) -> Answer {
-        if !self.files.listings.contains_key(&descriptor) {
-            self.files.listings.insert(descriptor, entries_of(descriptor)?);
-        }
-        let (left, mut written) = (self.files.listings.entry(descriptor).or_default(), 0);
+        let left = match self.files.listings.entry(descriptor) {
+            btree_map::Entry::Occupied(listing) => listing.into_mut(),
+            btree_map::Entry::Vacant(place) => place.insert(entries_of(descriptor)?),
+        };
+        let mut written = 0;
         while let Some(entry) = left.pop_front_if(|entry| written + entry.len() as u64 <= room) {
             written += copy_out(&entry, to + written, u64::MAX);
         }

@@ -11,7 +11,6 @@ use super::{
 };
 use crate::line::{NEVER, Signal};
 
-const DEFAULT: u64 = 0;
 pub const IGNORE: u64 = 1;
 pub const SET_MASK: u64 = 2;
 
@@ -325,6 +324,7 @@ impl Process {
 }
 
 /// Whether SA_RESTART repeats a call. Linux never repeats those that poll or sleep.
+#[allow(non_upper_case_globals, reason = "system calls have the names of the manual")]
 fn can_restart(number: u64, deadline: u64) -> bool {
     use nr::*;
     match number {
