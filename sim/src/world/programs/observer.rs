@@ -2,7 +2,10 @@
 //!
 //! The wire never shows what a program has processed. That takes `verify`.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use trial_model::{
     client::NamedPartition,
@@ -32,6 +35,8 @@ pub struct Observer {
     committed: BTreeMap<(GroupId, TopicPartition), Offset>,
     /// The session timeout of each group that it is a member of.
     sessions: BTreeMap<GroupId, Duration>,
+    /// The groups in whose rebalance it waits.
+    joining: BTreeSet<GroupId>,
 }
 
 /// A batch by its partition, the time of its first record, and the hash of its records.
@@ -57,7 +62,10 @@ fn known(partition: &PartitionRef, names: &RunNames) -> Option<TopicPartition> {
 impl Observer {
     /// The process is gone. Returns how long a group may still wait for it.
     pub fn forget_process(&mut self) -> Duration {
-        let session = self.sessions.values().max().copied().unwrap_or_default();
+        // The session of a member that waits in a rebalance begins at its end, which may wait for another dead member.
+        let waits =
+            self.sessions.iter().map(|(group, it)| if self.joining.contains(group) { *it * 2 } else { *it });
+        let session = waits.max().unwrap_or_default();
         *self = Observer { sent: self.sent, ..Observer::default() };
         session
     }
@@ -94,8 +102,10 @@ impl Observer {
             }
             Request::JoinGroup(it) => {
                 self.sessions.insert(it.group.clone(), it.session_timeout);
+                self.joining.insert(it.group.clone());
                 effects.note(Event::ProgramRebalances { group: it.group.clone() });
             }
+            Request::SyncGroup(it) => drop(self.joining.remove(&it.group)),
             Request::LeaveGroup(it) => drop(self.sessions.remove(&it.group)),
             Request::ConsumerGroupHeartbeat(it) if it.epoch == -1 => drop(self.sessions.remove(&it.group)),
             Request::ConsumerGroupHeartbeat(it) => {
