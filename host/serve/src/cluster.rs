@@ -297,7 +297,7 @@ impl Cluster {
                 Some(reserved) => {
                     layout::listen(reserved).map_err(|error| StartError::bind(host, *port, error))?
                 }
-                None => bind(host, *port)?,
+                None => layout::bind_again(host, *port)?,
             }),
             None => None,
         };

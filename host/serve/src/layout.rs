@@ -220,6 +220,18 @@ pub(crate) fn bind(host: &str, port: u16) -> Result<TcpListener, StartError> {
     bind().map_err(|error| StartError::bind(host, port, error))
 }
 
+/// Opens a port that this process has just closed, and waits up to a second for it. A child process that another thread
+/// is starting has a copy of the old listener for a moment.
+pub(crate) fn bind_again(host: &str, port: u16) -> Result<TcpListener, StartError> {
+    for _ in 0..100 {
+        if let Ok(listener) = bind(host, port) {
+            return Ok(listener);
+        }
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    }
+    bind(host, port)
+}
+
 /// Reserves a port without listening, so that connections to it are refused. The system does not give a reserved port
 /// to other processes that ask for any free port.
 pub(crate) fn reserve(host: &str, port: u16) -> io::Result<TcpSocket> {
@@ -285,6 +297,18 @@ mod tests {
         broker.set("replica.lag.time.max.ms", "400").expect("the value alone is valid");
         let refused = layout.check_settings().expect_err("an idle fetch waits for 500 ms");
         assert!(refused.starts_with("broker-2 cannot start: `replica.fetch.wait.max.ms` (500)"), "{refused}");
+    }
+
+    #[test]
+    fn a_restart_waits_for_the_last_copy_of_its_listener() -> io::Result<()> {
+        let copy = std::net::TcpListener::bind("127.0.0.1:0")?;
+        let port = copy.local_addr()?.port();
+        std::thread::spawn(move || {
+            std::thread::sleep(std::time::Duration::from_millis(50));
+            drop(copy);
+        });
+        assert!(super::bind_again("127.0.0.1", port).is_ok());
+        Ok(())
     }
 
     #[tokio::test]
