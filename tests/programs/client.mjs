@@ -1,26 +1,29 @@
-// A correct program with one of two client libraries: it sends 100 numbers, and reads them back in a group.
+// A correct program with one of two client libraries: it sends 100 numbers, and reads them in a group meanwhile.
 // usage: node client.mjs kafkajs|platformatic
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
 const brokers = (process.env.BOOTSTRAP ?? '').split(',');
 const numbers = Array.from({ length: 100 }, (_, number) => String(number));
 const missing = new Set(numbers);
 
-/** @param {string} number */
-function read(number) {
-  missing.delete(number);
-  if (missing.size === 0) {
-    writeFileSync('done', '');
-    process.exit(0);
-  }
+/** @param {number} partition @param {string | bigint} offset @param {unknown} value */
+function read(partition, offset, value) {
+  appendFileSync('read', `${partition} ${offset} ${value}\n`);
+  missing.delete(String(value));
 }
 
-/** Both libraries give a record up after some attempts. @param {(number: string) => Promise<unknown>} send */
+/** Both libraries give a call up after some attempts. @param {() => Promise<unknown>} call */
+async function insist(call) {
+  const complain = (/** @type {Error} */ error) => (console.log(error.message), false);
+  while (!(await call().then(() => true, complain))) await setTimeout(1000);
+}
+
+/** @param {(number: string) => Promise<unknown>} send */
 async function sendAll(send) {
   for (const number of numbers) {
-    while (!(await send(number).then(() => true, () => false))) await setTimeout(1000);
-    await setTimeout(100);
+    await insist(() => send(number));
+    await setTimeout(150);
   }
 }
 
@@ -28,16 +31,37 @@ if (process.argv[2] === 'kafkajs') {
   const { Kafka, logLevel } = (await import('kafkajs')).default;
   const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING });
   const producer = kafka.producer();
-  await producer.connect();
-  await sendAll((number) => producer.send({ topic: 'numbers', messages: [{ key: number, value: number }] }));
   const consumer = kafka.consumer({ groupId: 'readers' });
+  consumer.on(consumer.events.CRASH, ({ payload }) => console.log(`${payload.error.message}; restart: ${payload.restart}`));
+  await producer.connect();
   await consumer.subscribe({ topic: 'numbers', fromBeginning: true });
-  await consumer.run({ eachMessage: async ({ message }) => read(String(message.value)) });
+  await Promise.all([
+    consumer.run({ eachMessage: async ({ partition, message }) => read(partition, message.offset, message.value) }),
+    sendAll((number) => producer.send({ topic: 'numbers', messages: [{ key: number, value: number }] })),
+  ]);
+  while (missing.size > 0) await setTimeout(500);
+  await insist(() => consumer.disconnect());
 } else {
   const { Consumer, Producer } = await import('@platformatic/kafka');
   const settings = { clientId: 'numbers', bootstrapBrokers: brokers };
   const producer = new Producer(settings);
-  await sendAll((number) => producer.send({ messages: [{ topic: 'numbers', key: Buffer.from(number), value: Buffer.from(number) }] }));
-  const consumer = new Consumer({ ...settings, groupId: 'readers' });
-  for await (const message of await consumer.consume({ topics: ['numbers'], mode: 'earliest', maxWaitTime: 500 })) read(String(message.value));
+  // A stream ends with an error when the library gives up. Its user makes a new consumer.
+  const receive = async () => {
+    const consumer = new Consumer({ ...settings, groupId: 'readers' });
+    consumer.on('error', (error) => console.log(error.message));
+    try {
+      for await (const it of await consumer.consume({ topics: ['numbers'], mode: 'earliest', maxWaitTime: 500 })) {
+        read(it.partition, it.offset, it.value);
+        if (missing.size === 0) break;
+      }
+    } finally {
+      await consumer.close(true).catch((error) => console.log(error.message));
+    }
+  };
+  await Promise.all([
+    insist(receive),
+    sendAll((number) => producer.send({ messages: [{ topic: 'numbers', key: Buffer.from(number), value: Buffer.from(number) }] })),
+  ]);
 }
+writeFileSync('done', '');
+process.exit(0);

@@ -1,7 +1,10 @@
 #!/bin/sh
-# A correct program with kcat: it sends 100 numbers, and reads them back in a group.
+# A correct program with kcat: it sends 100 numbers, and reads them in a group meanwhile.
+# Without -E, kcat ends as soon as it has no connection to any broker.
 set -e
-for number in $(seq 100); do echo "$number:$number"; sleep 0.1; done |
-  kcat -b "$BOOTSTRAP" -P -t numbers -K : -X enable.idempotence=true
-[ "$(kcat -b "$BOOTSTRAP" -G readers -X auto.offset.reset=earliest -q -c 100 numbers | sort -u | wc -l)" = 100 ]
+kcat -E -b "$BOOTSTRAP" -G readers -X auto.offset.reset=earliest -q -u -f '%p %o %s\n' numbers >read &
+for number in $(seq 100); do echo "$number:$number"; sleep 0.15; done |
+  kcat -E -b "$BOOTSTRAP" -P -t numbers -K : -X enable.idempotence=true
+until [ "$(cut -d ' ' -f 3 read | sort -u | wc -l)" = 100 ]; do sleep 2; done
+kill $! && wait $!
 touch done

@@ -1,8 +1,9 @@
-// A correct program with franz-go: it sends 100 numbers, and reads them back in a group.
+// A correct program with franz-go: it sends 100 numbers, and reads them in a group meanwhile.
 package main
 
 import (
 	"context"
+	"fmt"
 	"log"
 	"os"
 	"strconv"
@@ -18,15 +19,23 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	missing := map[string]bool{}
-	for number := range 100 {
-		text := strconv.Itoa(number)
-		missing[text] = true
-		client.Produce(context.Background(), kgo.KeyStringRecord(text, text), nil)
-		time.Sleep(100 * time.Millisecond)
+	go func() {
+		for number := range 100 {
+			text := strconv.Itoa(number)
+			client.Produce(context.Background(), kgo.KeyStringRecord(text, text), nil)
+			time.Sleep(150 * time.Millisecond)
+		}
+	}()
+	read, err := os.Create("read")
+	if err != nil {
+		log.Fatal(err)
 	}
-	for len(missing) > 0 {
-		client.PollFetches(context.Background()).EachRecord(func(record *kgo.Record) { delete(missing, string(record.Value)) })
+	seen := map[string]bool{}
+	for len(seen) < 100 {
+		client.PollFetches(context.Background()).EachRecord(func(record *kgo.Record) {
+			fmt.Fprintln(read, record.Partition, record.Offset, string(record.Value))
+			seen[string(record.Value)] = true
+		})
 	}
 	client.Close()
 	if err := os.WriteFile("done", nil, 0o644); err != nil {

@@ -16,7 +16,7 @@ use trial_model::{
         produce::{Acks, PartitionProduce, ProduceRequest},
         transactions::TransactionResult,
     },
-    units::{GroupId, Offset, TopicPartition, TransactionalId},
+    units::{GroupId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition, TransactionalId},
 };
 
 use crate::{judge::history::NAMED, trace::names::RunNames};
@@ -30,6 +30,9 @@ pub struct Observer {
     sent: u64,
     /// The first tag of each batch without an acknowledgement. A library sends the same records again.
     unacknowledged: BTreeMap<BatchName, u64>,
+    /// The batches of idempotent producers with an acknowledgement. franz-go ignores one that follows an error, and sends
+    /// the batch again.
+    acknowledged: BTreeSet<(BatchName, Numbering)>,
     /// The events that count when a transaction is committed.
     in_transaction: BTreeMap<TransactionalId, Vec<Event>>,
     committed: BTreeMap<(GroupId, TopicPartition), Offset>,
@@ -42,10 +45,21 @@ pub struct Observer {
 /// A batch by its partition, the time of its first record, and the hash of its records.
 type BatchName = (TopicPartition, i64, [u8; 32]);
 
+/// The producer, its epoch and the first sequence number of a batch.
+type Numbering = (ProducerId, ProducerEpoch, Sequence);
+
+/// A batch in a request that waits for its response.
+pub struct SentBatch {
+    name: BatchName,
+    numbering: Option<Numbering>,
+    first_tag: u64,
+    records: u64,
+}
+
 /// What a response does not repeat of its request.
 pub enum Asked {
     Nothing,
-    Produce(Option<TransactionalId>, Vec<(BatchName, u64, u32)>),
+    Produce(Option<TransactionalId>, Vec<SentBatch>),
     Commit(Option<TransactionalId>, GroupId, Vec<(NamedPartition, Offset)>),
     End(TransactionalId, TransactionResult),
     Heartbeat(GroupId),
@@ -117,24 +131,28 @@ impl Observer {
         Asked::Nothing
     }
 
-    /// Reports the records of a batch, unless it was sent before. Returns its name, its first tag and its length.
+    /// Reports the records of a batch, unless it was sent before. Returns it, unless it is acknowledged already.
     fn sends(
         &mut self,
         request: &ProduceRequest,
         it: &PartitionProduce,
         names: &RunNames,
         effects: &mut Effects,
-    ) -> Option<(BatchName, u64, u32)> {
+    ) -> Option<SentBatch> {
         let (partition, header) = (known(&it.partition, names)?, it.batch.header());
         let name = (partition, header.base_timestamp.0, *blake3::hash(it.batch.records()).as_bytes());
-        // Without idempotence, equal batches may be meant. They count as one only while the first has no answer.
-        let mut records: Vec<_> = it.batch.decode_records().map_while(Result::ok).collect();
-        let count = records.len() as u32;
-        if let Some(first) = self.unacknowledged.get(&name) {
-            return Some((name, *first, count));
+        let numbering = header.producer.map(|it| (it.id, it.epoch, it.base_sequence));
+        if numbering.is_some_and(|numbering| self.acknowledged.contains(&(name, numbering))) {
+            return None;
         }
-        let first = self.sent;
-        for record in records.drain(..) {
+        // Without idempotence, equal batches may be meant. They count as one only while the first has no answer.
+        let records: Vec<_> = it.batch.decode_records().map_while(Result::ok).collect();
+        let mut batch = SentBatch { name, numbering, first_tag: self.sent, records: records.len() as u64 };
+        if let Some(first) = self.unacknowledged.get(&name) {
+            batch.first_tag = *first;
+            return Some(batch);
+        }
+        for record in records {
             let (tag, header) =
                 (RecordTag(self.sent), record.headers.into_iter().next().and_then(|it| it.value));
             self.sent += 1;
@@ -146,24 +164,24 @@ impl Observer {
             }
         }
         if request.acks != Acks::None {
-            self.unacknowledged.insert(name, first);
+            self.unacknowledged.insert(name, batch.first_tag);
         }
-        Some((name, first, count))
+        Some(batch)
     }
 
     pub fn hears(&mut self, asked: Asked, response: &Response, names: &RunNames, effects: &mut Effects) {
         let (transaction, events): (_, Vec<Event>) = match (asked, response) {
             (Asked::Produce(transaction, batches), Response::Produce(it)) => {
                 let mut events = Vec::new();
-                for (name @ (partition, ..), first, count) in batches {
+                for SentBatch { name: name @ (partition, ..), numbering, first_tag, records } in batches {
                     let result =
                         it.partitions.iter().find(|it| known(&it.partition, names) == Some(partition));
                     let Some(Ok(produced)) = result.map(|it| &it.result) else { continue };
-                    let count =
-                        if self.unacknowledged.remove(&name).is_some() { u64::from(count) } else { 0 };
+                    self.acknowledged.extend(numbering.map(|numbering| (name, numbering)));
+                    let count = if self.unacknowledged.remove(&name).is_some() { records } else { 0 };
                     let offset = |nth| Some(Offset(produced.base_offset.0 + nth));
                     events.extend((0..count).map(|nth| Event::RecordAcked {
-                        tag: RecordTag(first + nth),
+                        tag: RecordTag(first_tag + nth),
                         partition,
                         offset: offset(nth),
                     }));
