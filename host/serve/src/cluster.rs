@@ -12,12 +12,14 @@ use crate::{
         cluster_id,
         home::{self, StartError},
     },
-    layout::{self, Layout, bind},
+    layout::Layout,
     metrics::{self, Metrics},
     net::admission::Admission,
-    node::{ProcessContext, RunningNode},
+    node::RunningNode,
+    ports::{self, bind},
     setup,
     watch::{Ended, Happened, Watch},
+    wiring::ProcessContext,
 };
 
 /// Brokers that have not shut down after this time are killed.
@@ -166,20 +168,12 @@ impl Cluster {
 
     /// The addresses of all brokers, for a client's `bootstrap.servers`.
     pub fn bootstrap(&self) -> String {
-        self.addresses(|id| id.role() == NodeRole::Broker)
+        self.shared.addresses(|id| id.role() == NodeRole::Broker)
     }
 
     /// The addresses of ZooKeeper's servers, for `zookeeper.connect`. Empty under KRaft.
     pub fn zookeeper_connect(&self) -> String {
-        self.addresses(NodeId::is_zookeeper)
-    }
-
-    fn addresses(&self, is_meant: fn(NodeId) -> bool) -> String {
-        let nodes = self.shared.book.endpoints.iter().filter(|(id, _)| is_meant(**id));
-        nodes
-            .map(|(_, endpoint)| format!("{}:{}", endpoint.host, endpoint.port))
-            .collect::<Vec<_>>()
-            .join(",")
+        self.shared.addresses(NodeId::is_zookeeper)
     }
 
     /// The address of the metrics server, if there is one.
@@ -197,16 +191,7 @@ impl Cluster {
 
     /// Does the work of [`ready`](Cluster::ready), and lets the cluster be used meanwhile.
     pub(crate) fn until_ready(&self) -> impl Future<Output = Result<(), StartError>> + Send + use<> {
-        let (book, topics) = (Arc::clone(&self.shared.book), self.layout.topics.clone());
-        async move {
-            setup::wait_for_brokers(&book).await;
-            let created = setup::create_topics(&book, topics.clone()).await;
-            created.map_err(|(topic, error)| StartError::Topic { topic: topic.to_string(), error })?;
-            if !topics.is_empty() {
-                setup::wait_for_topics(&book, &topics).await;
-            }
-            Ok(())
-        }
+        setup::until_ready(Arc::clone(&self.shared.book), self.layout.topics.clone())
     }
 
     /// Lets the brokers serve clients, if they were started so that clients have to wait.
@@ -269,7 +254,7 @@ impl Cluster {
     fn prepare_restart(&mut self, id: NodeId) {
         self.ended.insert(id, tokio::time::Instant::now());
         let Some(Endpoint { host, port }) = self.shared.book.endpoints.get(&id) else { return };
-        if let Ok(port) = layout::reserve(host, *port) {
+        if let Ok(port) = ports::reserve(host, *port) {
             self.reserved_ports.insert(id, port);
         }
     }
@@ -295,9 +280,9 @@ impl Cluster {
         let listener = match self.shared.book.endpoints.get(&id) {
             Some(Endpoint { host, port }) => Some(match self.reserved_ports.remove(&id) {
                 Some(reserved) => {
-                    layout::listen(reserved).map_err(|error| StartError::bind(host, *port, error))?
+                    ports::listen(reserved).map_err(|error| StartError::bind(host, *port, error))?
                 }
-                None => layout::bind_again(host, *port)?,
+                None => ports::bind_again(host, *port)?,
             }),
             None => None,
         };
@@ -311,11 +296,7 @@ impl Cluster {
     ///
     /// Returns the fault's number. Fails if the fault could never hit a request.
     pub fn inject(&self, fault: RequestFault) -> Result<u64, ImpossibleFault> {
-        fault.check()?;
-        if let Some(broker) = fault.broker.filter(|broker| !self.shared.book.endpoints.contains_key(broker)) {
-            return Err(ImpossibleFault::new(format!("there is no {broker}")));
-        }
-        Ok(self.shared.request_faults.add(fault))
+        self.shared.inject(fault)
     }
 
     /// The request faults with their hits: all that are pending, and the last hundred that are done.

@@ -27,7 +27,8 @@ use crate::{
     },
     memory,
     net::admission::Admission,
-    system::{self, Signals},
+    signals::Signals,
+    system,
 };
 
 // Former names of public types, for programs that use them.

@@ -18,12 +18,27 @@
 //! # })?;
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! With the feature `madsim`, the module `simulated` takes the place of all that is real.
+
+#![cfg_attr(
+    feature = "madsim",
+    allow(dead_code, unused_imports, reason = "files, metrics and the console are real")
+)]
+
+#[cfg(all(feature = "madsim", not(madsim)))]
+compile_error!(
+    "the feature `madsim` needs RUSTFLAGS=\"--cfg madsim\"; name it under [target.'cfg(madsim)'.dev-dependencies]"
+);
+#[cfg(feature = "madsim")]
+extern crate madsim_tokio as tokio;
 
 // The description of a cluster.
 mod limits;
 mod layout;
 pub mod existing;
 mod properties;
+mod spelling;
 
 // Observing and disturbing a cluster.
 mod watch;
@@ -34,21 +49,38 @@ mod faults;
 mod clock;
 mod memory;
 mod system;
+#[cfg(not(feature = "madsim"))]
 mod runtime;
 mod files;
 mod net;
 mod world;
 
 // Running nodes and clusters.
+mod wiring;
+#[cfg(not(feature = "madsim"))]
+mod ports;
+#[cfg(not(feature = "madsim"))]
 mod node;
 mod setup;
+#[cfg(not(feature = "madsim"))]
 mod cluster;
 
+#[cfg(feature = "madsim")]
+pub mod simulated;
+#[cfg(feature = "madsim")]
+use simulated::runtime;
+
 // A program that runs a cluster and takes commands.
+#[cfg(not(feature = "madsim"))]
 pub mod console;
+#[cfg(not(feature = "madsim"))]
+mod signals;
+#[cfg(not(feature = "madsim"))]
 pub mod command;
 
+#[cfg(not(feature = "madsim"))]
 pub use cluster::Cluster;
+#[cfg(not(feature = "madsim"))]
 pub use console::{act::Act, said::Said};
 pub use existing::{PropertiesError, text_of as text_of_properties};
 pub use faults::{
@@ -61,6 +93,7 @@ pub use layout::{Ensemble, Layout, SERVED, internal_topic_defaults};
 pub use limits::Limits;
 pub use metrics::address as metrics_address;
 pub use net::refused_clients::RefusedClient;
+#[cfg(not(feature = "madsim"))]
 pub use node::RunningNode;
 pub use trial_wire::{Api, KafkaError};
 pub use watch::{Ended, Happened, Watch};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use trial_model::config::{BrokerConfig, ConfigError, ControllerConfig, KeyOwner, KeySupport};
 
 use crate::{
-    console,
     existing::{ClusterSettings, ExistingCluster, PropertiesError},
     layout::Layout,
+    spelling,
 };
 
 impl Layout {
@@ -41,7 +41,7 @@ impl Layout {
                 key.escape_debug()
             ));
         }
-        let near = console::nearest(key, KeyOwner::Server.simulated_keys())
+        let near = spelling::nearest(key, KeyOwner::Server.simulated_keys())
             .map_or(String::new(), |near| format!(": did you mean `{near}`?"));
         Err(format!("no broker or controller has the setting `{}`{near}", key.escape_debug()))
     }

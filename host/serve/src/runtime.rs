@@ -1,12 +1,11 @@
-//! The sockets and task sets of tokio, which are replaced when this crate itself is simulated.
-//!
-//! The test `tests/tests/adapter.rs` compiles many files of this crate again with madsim, a simulated tokio. It uses
-//! `tests/tests/adapter/runtime.rs` instead of this file.
+//! The sockets, task sets and disks of this machine. With the feature `madsim`, `simulated/runtime.rs` takes their place.
 
 pub(crate) use tokio::{
     net::{TcpListener, TcpStream},
     task::JoinSet,
 };
+
+pub(crate) use crate::files::disk::FileDisk as NodeDisk;
 
 /// The reading and the writing half of a connection.
 pub(crate) fn split(

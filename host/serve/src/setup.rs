@@ -1,8 +1,8 @@
 //! Requests to the cluster's brokers: waits until all of them are ready, creates topics, sets quotas, lists topics.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use tokio::{io::AsyncWriteExt, net::TcpStream};
+use tokio::io::AsyncWriteExt;
 use trial_model::{
     protocol::{
         ErrorCode, Request, Response, TopicName, TopicRef,
@@ -14,7 +14,7 @@ use trial_model::{
 };
 use trial_wire::{ClusterBook, FetchSession, read_response, write_request};
 
-use crate::net::frames::FrameReader;
+use crate::{files::home::StartError, net::frames::FrameReader, runtime::TcpStream};
 
 /// The client that sends these requests. Users' clients count from one.
 const SETUP: NodeId = NodeId::client(0);
@@ -24,6 +24,17 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 /// The largest expected response, in bytes.
 const MAX_RESPONSE: usize = 16 << 20;
+
+/// Waits until every broker serves requests, and creates the topics.
+pub(crate) async fn until_ready(book: Arc<ClusterBook>, topics: Vec<NewTopic>) -> Result<(), StartError> {
+    wait_for_brokers(&book).await;
+    let created = create_topics(&book, topics.clone()).await;
+    created.map_err(|(topic, error)| StartError::Topic { topic: topic.to_string(), error })?;
+    if !topics.is_empty() {
+        wait_for_topics(&book, &topics).await;
+    }
+    Ok(())
+}
 
 /// Creates topics. Existing ones stay as they are.
 ///
@@ -166,6 +177,7 @@ async fn send_request(book: &ClusterBook, broker: NodeId, request: &Request) -> 
     let mut session = FetchSession::default();
     let (frame, mut call) = write_request(SETUP, 1, request, None, &mut session, book).ok()?;
     stream.write_all(&frame).await.ok()?;
+    stream.flush().await.ok()?;
     let answer = FrameReader::new(MAX_RESPONSE).next(&mut stream).await.ok()?;
     read_response(&mut call, answer, &mut session).ok()
 }

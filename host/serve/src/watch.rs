@@ -2,7 +2,11 @@
 
 use std::{fmt, sync::Arc};
 
-use trial_model::{event::Event, machine::Input, units::NodeId};
+use trial_model::{
+    event::{Event, HaltReason},
+    machine::Input,
+    units::NodeId,
+};
 
 use crate::net::refused_clients::RefusedClient;
 
@@ -23,6 +27,17 @@ pub enum Ended {
 }
 
 impl Ended {
+    /// The end of a node that has stopped for this reason, or without one.
+    pub(crate) fn by(halt: Option<&HaltReason>) -> Ended {
+        match halt {
+            Some(HaltReason::Shutdown) => Ended::Shutdown,
+            Some(HaltReason::DiskFailed) => Ended::DiskFailed,
+            Some(HaltReason::UnknownMetadataVersion) => Ended::TooOld,
+            Some(HaltReason::MetadataForgotten) => Ended::MetadataForgotten,
+            _ => Ended::Broken,
+        }
+    }
+
     /// The end in words, without the node: `has stopped: no space left on the disk for ...`. `disk_failure` is the reason
     /// why the node's disk has failed.
     pub(crate) fn in_words(self, disk_failure: Option<&str>) -> String {

@@ -31,7 +31,6 @@ use crate::{
         links::{Ends, Half, Party},
         slow_disks::LateReplies,
     },
-    files::disk::FileDisk,
     metrics::Meter,
     net::{
         connection::{ConnectionCommand, IncomingEvent, is_silent, until},
@@ -41,6 +40,7 @@ use crate::{
         stopwatch::{Stopwatch, TimePart},
         view::MetadataView,
     },
+    runtime::NodeDisk,
     watch::Watch,
 };
 
@@ -125,7 +125,7 @@ pub(crate) struct TcpWorld {
     pub(crate) node: NodeId,
     pub(crate) clock: Clock,
     pub(crate) book: Arc<ClusterBook>,
-    pub(crate) disk: FileDisk,
+    pub(crate) disk: NodeDisk,
     pub(crate) messages: UnboundedReceiver<NodeMessage>,
     /// The sender of `messages`, for the tasks of outgoing connections.
     pub(crate) events: UnboundedSender<NodeMessage>,
@@ -155,7 +155,7 @@ impl TcpWorld {
     pub(crate) fn new(
         node: NodeId,
         book: Arc<ClusterBook>,
-        disk: FileDisk,
+        disk: NodeDisk,
         messages: UnboundedReceiver<NodeMessage>,
         events: UnboundedSender<NodeMessage>,
         requests: UnboundedReceiver<IncomingEvent>,

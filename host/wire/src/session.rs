@@ -60,8 +60,8 @@ impl FetchSession {
     }
 
     /// Server: a session whose id depends on nothing but `nth`, so that a simulation repeats.
-    pub fn numbered(nth: u32) -> FetchSession {
-        FetchSession { own_id: Some(nth as i32), ..FetchSession::default() }
+    pub fn numbered(self, nth: u32) -> FetchSession {
+        FetchSession { own_id: Some(nth as i32), ..self }
     }
 
     /// Server: ends the session. The client has to begin a new one.

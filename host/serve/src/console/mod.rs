@@ -14,6 +14,7 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 
+pub use crate::spelling::nearest;
 use crate::{
     command::OrderSender,
     console::act::Act,
@@ -211,12 +212,6 @@ pub fn understand(line: &str, nodes: &[NodeId], number: u64) -> Result<Option<Or
         }
         other => Err(unknown("command", other, COMMANDS.iter().map(|word| (*word).to_owned()))),
     }
-}
-
-/// The entry of `known` that `word` is probably meant to be, if one is similar.
-pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let distances = known.into_iter().map(|right| (strsim::damerau_levenshtein(right, word), right));
-    distances.min().filter(|(distance, right)| *distance <= 1 + right.len() / 3).map(|(_, right)| right)
 }
 
 fn unknown(what: &str, word: &str, known: impl Iterator<Item = String>) -> String {

@@ -223,7 +223,7 @@ fn of_properties(text: &str, file: Option<&str>) -> Result<FileContent, Properti
         return Err(refusal(&odd[0].place, "text of another kind, with lines that are no settings"));
     }
     if foreign.len() * 2 > settings.len() && !is_node {
-        let nearest = crate::console::nearest(&shown(&foreign[0].key), KeyOwner::Server.kafka_keys());
+        let nearest = crate::spelling::nearest(&shown(&foreign[0].key), KeyOwner::Server.kafka_keys());
         let nearest = nearest.map_or(String::new(), |nearest| format!(" (did you mean `{nearest}`?)"));
         let lines = if foreign.len() == settings.len() {
             "no line of this file is a setting"

@@ -10,7 +10,7 @@ use trial_model::config::{
 use super::{
     ExistingCluster, ExistingNode, KafkaVersion, Place, PropertiesError, WrittenSetting, listed, shown,
 };
-use crate::console;
+use crate::spelling;
 
 /// The keys that tell how a cluster is built. [`ExistingCluster`] has what they say.
 const READ: [&str; 6] = [
@@ -188,7 +188,7 @@ impl Sorter {
             place: setting.place.clone(),
             name: setting.name.clone(),
             key: setting.key.clone(),
-            nearest: is_unknown.then(|| console::nearest(&shown(&setting.key), known())).flatten(),
+            nearest: is_unknown.then(|| spelling::nearest(&shown(&setting.key), known())).flatten(),
         });
     }
 }

@@ -281,6 +281,8 @@ struct Requests<'a> {
 impl Requests<'_> {
     fn new(id: ConnectionId, address: SocketAddr, server: &Server) -> Requests<'_> {
         let session = FetchSession::remembering();
+        #[cfg(feature = "madsim")]
+        let session = session.numbered(1 + madsim::rand::random::<u32>() % (i32::MAX as u32));
         Requests {
             id,
             address,

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use tokio::sync::watch;
+use tokio::sync::Semaphore;
 use trial_model::{
     event::Event,
     node::Node,
@@ -31,7 +31,8 @@ pub(crate) struct MetadataView {
     /// The brokers that the metadata must list as unfenced.
     expected: NodeSet,
     registrations: Arc<Registrations>,
-    complete: watch::Sender<bool>,
+    /// Closed once the metadata is complete. A `watch` would wake its clients in an order that madsim's seed does not decide.
+    complete: Semaphore,
     topics: Mutex<KnownTopics>,
     /// The same topics by id, for frames and for the names of directories.
     names: TopicNames,
@@ -49,7 +50,10 @@ impl MetadataView {
     /// The view of a node that starts. Clients wait until its metadata lists the brokers `expected`, which must all run
     /// in this process.
     pub(crate) fn new(node: NodeId, expected: NodeSet, registrations: Arc<Registrations>) -> MetadataView {
-        let complete = watch::Sender::new(expected.is_empty());
+        let complete = Semaphore::new(0);
+        if expected.is_empty() {
+            complete.close();
+        }
         // The broker epoch from before the restart no longer counts.
         registrations.lock().unwrap_or_else(PoisonError::into_inner).remove(&node);
         let (topics, names) = Default::default();
@@ -80,7 +84,7 @@ impl MetadataView {
     fn update(&self, node: &Node, has_epochs: bool) {
         let Node::Broker(broker) = node else { return };
         let image = broker.image();
-        if !*self.complete.borrow() {
+        if !self.complete.is_closed() {
             let registrations = self.registrations.lock().unwrap_or_else(PoisonError::into_inner);
             // The metadata may still list a restarted broker with its previous epoch.
             let listed = |id| {
@@ -88,7 +92,7 @@ impl MetadataView {
                 listed.is_some_and(|listed| !has_epochs || registrations.get(&id) == Some(&listed.epoch))
             };
             if self.expected.iter().all(listed) {
-                self.complete.send_replace(true);
+                self.complete.close();
             }
         }
         let mut topics = self.topics.lock().unwrap_or_else(PoisonError::into_inner);
@@ -109,13 +113,12 @@ impl MetadataView {
 
     /// Waits until the metadata is complete. After `OPENING_TIMEOUT` it counts as complete for all clients.
     pub(crate) async fn until_complete(&self) {
-        if *self.complete.borrow() {
+        if self.complete.is_closed() {
             return;
         }
-        let mut changes = self.complete.subscribe();
-        let complete = tokio::time::timeout(OPENING_TIMEOUT, changes.wait_for(|complete| *complete)).await;
+        let complete = tokio::time::timeout(OPENING_TIMEOUT, self.complete.acquire()).await;
         if complete.is_err() {
-            self.complete.send_replace(true);
+            self.complete.close();
         }
     }
 }

@@ -50,7 +50,7 @@ enum Answer {
 impl BrokerLink {
     /// `nth` counts the connections of the client.
     pub fn new(client: NodeId, broker: NodeId, channel: Channel, nth: u32) -> BrokerLink {
-        let session = FetchSession::numbered(nth);
+        let session = FetchSession::default().numbered(nth);
         BrokerLink {
             client,
             broker,

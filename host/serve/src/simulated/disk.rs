@@ -1,4 +1,4 @@
-//! The counterpart of `host/serve/src/files/disk.rs` on a simulated disk, in madsim's time.
+//! The disk of Trial's simulator, in madsim's time.
 
 use std::sync::{Arc, Mutex};
 
@@ -6,11 +6,11 @@ use tokio::{
     sync::mpsc::{UnboundedSender, unbounded_channel},
     time,
 };
-use trial::disk::Disk;
 use trial_model::{
     disk::{DiskReply, DiskWork},
     time::Instant,
 };
+use trial_sim::disk::Disk;
 
 /// The disk of a node, shared by all its processes, and the start of its time.
 #[derive(Clone)]
@@ -28,6 +28,12 @@ impl Platter {
     pub(crate) fn process_died(&self) {
         let now = self.now();
         self.with(|disk| disk.process_died(now));
+    }
+
+    /// What was not flushed may be lost.
+    pub(crate) fn power_lost(&self) {
+        let now = self.now();
+        self.with(|disk| disk.power_lost(now));
     }
 
     fn now(&self) -> Instant {
@@ -49,13 +55,13 @@ impl Platter {
 }
 
 /// The access of one process to the disk.
-pub(crate) struct FileDisk {
+pub(crate) struct SimulatedDisk {
     work: UnboundedSender<DiskWork>,
 }
 
-impl FileDisk {
+impl SimulatedDisk {
     /// `reply` gets the result of every operation.
-    pub(crate) fn new(platter: Platter, mut reply: impl FnMut(DiskReply) + Send + 'static) -> FileDisk {
+    pub(crate) fn new(platter: Platter, mut reply: impl FnMut(DiskReply) + Send + 'static) -> SimulatedDisk {
         let (work, mut todo) = unbounded_channel::<DiskWork>();
         tokio::spawn(async move {
             let mut replies = Vec::new();
@@ -75,7 +81,7 @@ impl FileDisk {
                 }
             }
         });
-        FileDisk { work }
+        SimulatedDisk { work }
     }
 
     /// Requests operations without waiting for them.

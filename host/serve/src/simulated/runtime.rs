@@ -1,4 +1,4 @@
-//! The counterpart of `host/serve/src/runtime.rs` for madsim.
+//! The sockets, task sets and disks of madsim, in place of those of `../runtime.rs`.
 
 use tokio::{
     io::{ReadHalf, WriteHalf},
@@ -6,6 +6,8 @@ use tokio::{
 };
 
 pub(crate) use tokio::net::{TcpListener, TcpStream};
+
+pub(crate) use super::disk::SimulatedDisk as NodeDisk;
 
 /// The two directions of a connection.
 pub(crate) fn split(stream: &mut TcpStream) -> (ReadHalf<&mut TcpStream>, WriteHalf<&mut TcpStream>) {
