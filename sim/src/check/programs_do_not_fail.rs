@@ -53,8 +53,9 @@ impl Check for ProgramsDoNotFail {
             {
                 found.report(INFO.name, |n| {
                     let headline = format!("{} {}", Name(n, node), how_it_ends(*status));
+                    let detail = format!("{status} {}", gist(programs.last_line(node).unwrap_or_default()));
                     let violation =
-                        Violation::new(Finding::ProgramEndsWithError, headline).by(node).detailed(status);
+                        Violation::new(Finding::ProgramEndsWithError, headline).by(node).detailed(detail);
                     let violation = programs.with_last_words(programs.with_refusals(violation, node), node);
                     violation.line(
                         Label::Allowed,

@@ -27,6 +27,10 @@ const SAME: &[(&str, &str)] = &[
     ("commits-below-min-insync", "committed-below-min-insync"),
 ];
 
+/// So many words of a program, of at most so many letters, are part of a name. The name is also that of a directory.
+const OWN_WORDS: usize = 6;
+const OWN_WORD: usize = 32;
+
 impl Case {
     /// The name of the wrong decision. If none is known, what the check has found.
     pub fn cause(&self) -> String {
@@ -72,9 +76,15 @@ pub(crate) fn is_inferred(cause: &str) -> bool {
     Mistake::ALL.iter().any(|mistake| mistake.is_inferred() && of_mistake(*mistake) == cause)
 }
 
-/// The name of a violation without a known wrong decision. A panic is named after its source file.
+/// The name of a violation without a known wrong decision. A panic is named after its source file, and the failure of a
+/// program after its own words.
 fn of_violation(violation: &Violation) -> String {
     let name = of_finding(violation.finding);
+    if trial_sim::check::info(violation.check).is_some_and(|it| it.of_programs) {
+        let words = violation.detail.split(|it: char| !it.is_ascii_alphabetic());
+        let words = words.filter(|word| (1..=OWN_WORD).contains(&word.len())).take(OWN_WORDS);
+        return words.fold(name, |name, word| format!("{name}-{}", word.to_ascii_lowercase()));
+    }
     let Some(place) = violation.said(Label::Where) else { return name };
     let path = first_home(place.split(':').next().unwrap_or_default());
     let words = path.trim_end_matches(".rs").split(['/', '_']).filter(|word| !["src", "mod"].contains(word));
@@ -115,6 +125,16 @@ mod tests {
         assert_eq!(panic("model/src/partition/isr.rs:12:3"), "run-panicked-model-partition-isr");
         // The file has moved since the first release.
         assert_eq!(panic("model/src/record/batch.rs:1:1"), panic("model/src/log/batch.rs:9:9"));
+    }
+
+    #[test]
+    fn the_failure_of_a_program_is_named_after_its_words_and_not_its_values() {
+        let broken = |message: &str, details: &str| {
+            let violation = Violation::new(Finding::ProgramBreaksAssertion, "").detailed(message);
+            of_violation(&violation.line(Label::Where, details.into()))
+        };
+        assert_eq!(broken("Sums agree", "{\"sum\": 7}"), "program-breaks-assertion-sums-agree");
+        assert_eq!(broken("../ü\n$(a) b c d e f g", ""), "program-breaks-assertion-a-b-c-d-e-f");
     }
 
     /// Users keep these names in lists of known failures.

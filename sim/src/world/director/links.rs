@@ -39,7 +39,17 @@ impl LinkWords<'_> {
         if let Some(why) = self.why_none(selectors, &ends) {
             return why;
         }
-        let named: Vec<String> = without_own_links(&ends).iter().map(|side| self.side(side)).collect();
+        let ends = without_own_links(&ends);
+        let everybody = self.view.all().len();
+        let is_rest = |side: &NodeSet| {
+            side.len() > 2
+                && side.len() + 1 == everybody
+                && ends.iter().any(|it| it.len() == 1 && it.minus(side) == *it)
+        };
+        let named: Vec<String> = ends
+            .iter()
+            .map(|side| if is_rest(side) { "all others".into() } else { self.side(side) })
+            .collect();
         format!(" {}", named.join(" → "))
     }
 
