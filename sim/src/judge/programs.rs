@@ -8,7 +8,10 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 
-use super::found::{Label, Violation};
+use super::{
+    found::{Label, Violation},
+    promise::Scene,
+};
 
 /// A report shows so many of a program's last lines, and of its refusals.
 const SHOWN: usize = 3;
@@ -121,6 +124,18 @@ impl ProgramHistory {
     }
 }
 
+impl Scene<'_> {
+    /// Whether a topic that programs read has committed records that none of them has fetched.
+    pub(crate) fn has_records_for_programs(&self) -> bool {
+        let fetches = &self.history.programs.fetches;
+        let is_read = |topic| fetches.keys().any(|it| it.topic == topic);
+        self.cluster.partitions.iter().filter(|it| !it.deleted && is_read(it.id.topic)).any(|partition| {
+            let ends = fetches.get(&partition.id).into_iter().flatten().map(|fetch| fetch.offsets.end);
+            ends.fold(partition.committed_log.start, Offset::max) < partition.committed_log.end
+        })
+    }
+}
+
 /// What follows the word `FAIL` at the beginning of a line.
 pub(crate) fn failure_in(line: &str) -> Option<&str> {
     let rest = line.strip_prefix("FAIL").filter(|rest| rest.is_empty() || rest.starts_with([' ', ':']))?;
@@ -139,5 +154,22 @@ pub fn how_it_ends(status: i32) -> String {
         format!("is ended by signal {}", -status)
     } else {
         format!("ends with exit code {status}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn records_wait_for_programs_until_one_has_fetched_them() {
+        let mut bench = Bench::with("verify_passes", |setup| setup.programs = vec![C1]).begun();
+        let fetched =
+            |to| Event::ProgramFetched { partition: P, from: Offset::ZERO, to: Offset(to), records: 1 };
+        bench.replicated(0, 1, 7, &[2, 3]).replicated(1, 1, 8, &[2, 3]).hw(1, 1, 2, &[1, 2, 3]);
+        assert!(!bench.judge.scene().has_records_for_programs(), "no program reads the topic");
+        assert!(bench.say(C1, fetched(1)).judge.scene().has_records_for_programs());
+        assert!(!bench.say(C1, fetched(2)).judge.scene().has_records_for_programs());
     }
 }

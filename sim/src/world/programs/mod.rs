@@ -42,6 +42,8 @@ use crate::{
 
 /// The programs are at rest when they have done nothing new for this long, unless `verify` says otherwise.
 const QUIET: Duration = Duration::from_secs(10);
+/// The same while records wait for them. A library may need a session's timeout to go on.
+const QUIET_WITH_RECORDS: Duration = Duration::from_secs(60);
 /// They have this much longer than the settle phase to come to rest. A group may wait for two sessions.
 const OVERTIME: Duration = Duration::from_secs(120);
 
@@ -207,8 +209,16 @@ impl World {
             Ending::Resting => {
                 let busy =
                     programs.guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
-                let is_quiet = now >= busy.fold(programs.chaos_ends, Instant::max) + programs.quiet;
-                if (is_quiet && self.director.was_at_rest()) || now >= programs.rests_by {
+                let idle = now.since(busy.fold(programs.chaos_ends, Instant::max).min(now));
+                let is_quiet = idle >= programs.quiet;
+                let may_read =
+                    idle < QUIET_WITH_RECORDS && programs.guests.iter().any(|it| it.machine.is_running());
+                let mut has_records = || {
+                    self.observing
+                        .ask(|it| it.judge.as_ref().is_some_and(|it| it.scene().has_records_for_programs()))
+                };
+                let rests = is_quiet && self.director.was_at_rest() && !(may_read && has_records());
+                if rests || now >= programs.rests_by {
                     programs.ending = Ending::Verifying;
                     self.of_programs.never_rested = !is_quiet;
                     verify.into_iter().for_each(|_| self.apply(Control::Start(VERIFY)));

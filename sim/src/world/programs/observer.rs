@@ -239,3 +239,45 @@ impl Observer {
         self.committed.insert((group.clone(), *partition), *offset) != Some(*offset)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{
+        protocol::{
+            Rare,
+            produce::{PartitionProduced, ProduceResponse, Produced},
+        },
+        record::{batch::ProducerStamp, codec::BatchBuilder},
+        time::Timestamp,
+    };
+
+    use super::*;
+    use crate::judge::testing::{P, stamp};
+
+    /// How many events come of a batch that is sent and acknowledged twice.
+    fn events_of_two_sends(producer: Option<ProducerStamp>) -> usize {
+        let mut builder = BatchBuilder::new();
+        builder.push(Timestamp(1), None, Some(b"payment"), &[]);
+        let partition = PartitionRef { topic: TopicRef::Id(P.topic), partition: P.partition };
+        let batch = builder.build().with_producer(producer);
+        let partitions = vec![PartitionProduce { partition: partition.clone(), batch }];
+        let request =
+            ProduceRequest { acks: Acks::All, timeout: Duration::ZERO, partitions, transaction: None };
+        let result = Ok(Produced { base_offset: Offset(7), log_append_time: None, log_start: Offset::ZERO });
+        let (rejected, log_start) = (Rare::default(), Rare::default());
+        let produced = PartitionProduced { partition, result, leader: None, rejected, log_start };
+        let response = Response::Produce(ProduceResponse { partitions: vec![produced] });
+        let (mut observer, mut effects, names) = (Observer::default(), Effects::new(), RunNames::default());
+        for _ in 0..2 {
+            let asked = observer.asks(&Request::Produce(request.clone()), &names, &mut effects);
+            observer.hears(asked, &response, &names, &mut effects);
+        }
+        effects.events.len()
+    }
+
+    #[test]
+    fn a_batch_that_is_sent_again_after_its_acknowledgement_is_new_only_without_idempotence() {
+        assert_eq!(events_of_two_sends(stamp(1, 0, 0)), 2);
+        assert_eq!(events_of_two_sends(None), 4);
+    }
+}
