@@ -11,6 +11,7 @@ use crate::{
     check::Violation,
     judge::{
         counts::StoreTotal,
+        excuse::Excused,
         group_lag::GroupLag,
         losses::{GivenUp, LostRecords, UnconfirmedLoss},
         totals::ClientTotals,
@@ -141,6 +142,8 @@ pub struct Run {
     pub events: BTreeMap<&'static str, u64>,
     /// The violations of checks, in the order in which they should be read.
     pub violations: Vec<Violation>,
+    /// The violations that excuses have covered. They fail no run, unless it requires `no_excuse`.
+    pub excused: Vec<Excused>,
     /// The events that had to occur.
     pub goals: Vec<Goal>,
     /// How many checks were active.

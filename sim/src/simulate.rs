@@ -648,6 +648,7 @@ fn report(
         acked: tally.acked().to_vec(),
         delivered: tally.delivered(),
         clients: judge.as_ref().map_or(ClientTotals::default(), Judge::clients),
+        excused: judge.as_ref().map_or(Vec::new(), |judge| judge.excused().to_vec()),
         against: judge.as_ref().map_or(Vec::new(), |judge| judge.against().to_vec()),
         lost: judge.as_ref().map_or(Vec::new(), |judge| judge.lost_records(&names.get())),
         unconfirmed: judge.as_ref().map_or(Vec::new(), |judge| judge.unconfirmed_losses(&names.get())),

@@ -100,6 +100,9 @@ pub fn verdict(scenario: &Scenario, run: &Run) -> Result<(), String> {
     if let Some(goal) = run.goals.iter().find(|goal| !goal.reached()) {
         return Err(format!("{} occurred {} times, not {}", goal.event, goal.seen, goal.at_least));
     }
+    if let Some(name) = scenario.expect.missing_excuse(&run.excused) {
+        return Err(format!("no check has needed the excuse {name}; {:?}", run.excused));
+    }
     let failed = || run.violations.iter().map(|violation| violation.check);
     if let Some(check) =
         scenario.expect.violated().iter().find(|check| !failed().any(|failed| failed == check.0))

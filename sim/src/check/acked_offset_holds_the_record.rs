@@ -34,39 +34,18 @@ impl Check for AckedOffsetHoldsTheRecord {
         // Without idempotence, a retried record may be in the log twice, and the producer may be told either offset.
         let once = scene.setup.client(sent.node).is_some_and(|client| client.idempotent);
         let (Some(acked), true) = (sent.acked_at, once && is_binding(scene, sent)) else { return };
-        // A permitted loss may have removed the acknowledged copy. The producer's retry, or an old copy on another
-        // leader, is then read at another offset.
-        let lost = |id: TopicPartition, place: Offset| {
-            scene.cluster.partition(id).is_some_and(|known| {
-                scene.excuses_loss_at(known, place, sent.at) || scene.excuses_repeat_of(known, sent)
-            })
-        };
-        let returned = |id: TopicPartition, place: Offset| {
-            let known = scene.cluster.partition(id);
-            lost(id, place) || known.is_some_and(|known| scene.excuses_return_to(known, place, sent.at))
-        };
         // The producer sends a record again if its topic was deleted and created again. A broker that does not know of
         // this may still return the first copy.
         let former = |id: TopicPartition| {
             let place = scene.history.partitions[sent.place as usize].id;
             scene.history.are_namesakes(id, place)
         };
-        let renumbered = |read: Offset| scene.excuses_copy_behind(INFO.name, sent, read.min(acked));
         match *event {
-            Event::Delivered { partition, offset, .. }
-                if offset != acked
-                    && !former(partition)
-                    && !lost(partition, acked)
-                    && !returned(partition, offset)
-                    && !renumbered(offset) =>
-            {
+            Event::Delivered { partition, offset, .. } if offset != acked && !former(partition) => {
                 tell(scene, partition, sent, acked, offset, found);
             }
             Event::RecordAcked { partition, .. } => {
-                let elsewhere = sent.read_at.filter(|read| *read != acked);
-                if let Some(read) = elsewhere.filter(|read| {
-                    !returned(partition, *read) && !lost(partition, acked) && !renumbered(*read)
-                }) {
+                if let Some(read) = sent.read_at.filter(|read| *read != acked) {
                     tell(scene, partition, sent, acked, read, found);
                 }
             }
@@ -85,13 +64,13 @@ impl Check for AckedOffsetHoldsTheRecord {
         for pair in acked.windows(2).filter(same) {
             let (offset, one, another) = (pair[0].0, pair[0].1, pair[1].1);
             let Some(partition) = history.partitions.get(one.place as usize) else { continue };
-            if scene.cluster.partition(partition.id).is_some_and(|known| known.has_lost_records())
-                || scene.excuses_mix_up(INFO.name, one, another)
-                || scene.excuses_offset_in_namesake(partition.id.topic, another)
-            {
-                continue;
-            }
-            found.report(INFO.name, |n| {
+
+            let excuse = scene.excuse(|scene| {
+                scene.cluster.partition(partition.id).is_some_and(|known| scene.has_replaced(known, offset))
+                    || scene.excuses_mix_up(INFO.name, one, another)
+                    || scene.excuses_offset_in_namesake(partition.id.topic, another)
+            });
+            found.report_unless(excuse, INFO.name, |n| {
                 Violation::new(
                     Finding::TwoRecordsAcked,
                     format!(
@@ -117,7 +96,17 @@ fn tell(
     read: Offset,
     found: &mut Found,
 ) {
-    found.report(INFO.name, |n| {
+    // A permitted loss may have removed the acknowledged copy. The producer's retry, or an old copy on another leader, is
+    // then read at another offset.
+    let excuse = scene.excuse(|scene| {
+        scene.cluster.partition(id).is_some_and(|known| {
+            scene.excuses_loss_at(known, acked, sent.at)
+                || scene.excuses_loss_at(known, read, sent.at)
+                || scene.excuses_repeat_of(known, sent)
+                || scene.excuses_return_to(known, read, sent.at)
+        }) || scene.excuses_copy_behind(INFO.name, sent, read.min(acked))
+    });
+    found.report_unless(excuse, INFO.name, |n| {
         let value = scene.history.show(sent.value);
         Violation::new(
             Finding::AckedElsewhere,

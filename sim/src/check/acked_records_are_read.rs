@@ -15,16 +15,22 @@ pub(super) const INFO: CheckInfo = safety(
 
 /// Whether an acknowledged record still has to be read. It is not proven lost, and nothing excuses its loss.
 pub(super) fn is_due(scene: Scene<'_>, sent: &SentRecord) -> bool {
-    let place = &scene.history.partitions[sent.place as usize];
-    let partition = place.id;
+    is_unread(scene, sent) && !may_stay_unread(scene, sent)
+}
+
+fn is_unread(scene: Scene<'_>, sent: &SentRecord) -> bool {
+    let partition = scene.history.partitions[sent.place as usize].id;
     is_binding(scene, sent)
         && sent.read_at.is_none()
         && !is_lost(scene, sent)
-        && !scene.excuses_loss_of(INFO.name, sent)
         && !scene.is_deleted(partition, sent.acked_at.unwrap_or_default())
-        && !scene.is_hidden_by_damage(partition, place.audited_to)
-        && !scene.waits_for_shut_out(partition)
-        && !scene.is_stranded(partition)
+}
+
+fn may_stay_unread(scene: Scene<'_>, sent: &SentRecord) -> bool {
+    let place = &scene.history.partitions[sent.place as usize];
+    scene.excuses_loss_of(INFO.name, sent)
+        || scene.is_hidden_by_damage(place.id, place.audited_to)
+        || scene.cluster.partition(place.id).is_some_and(|it| scene.is_stranded(it))
 }
 
 struct AckedRecordsAreRead;
@@ -45,11 +51,14 @@ impl Check for AckedRecordsAreRead {
         }
         // `acked_records_are_readable` reports records that are proven lost. Records acknowledged during the audit may
         // be unread.
-        let unseen = scene.history.records.iter().filter(|sent| sent.told < since && is_due(scene, sent));
+        let unseen = scene.history.records.iter().filter(|sent| sent.told < since && is_unread(scene, sent));
         for sent in unseen {
             let partition = &scene.history.partitions[sent.place as usize];
             let offset = sent.acked_at.unwrap_or_default();
-            found.report(INFO.name, |n| {
+            let excuse = scene.excuse(|scene| {
+                may_stay_unread(scene, sent) || !scene.setup.demands(INFO.name) && scene.has_late_metadata()
+            });
+            found.report_unless(excuse, INFO.name, |n| {
                 Violation::new(
                     Finding::AckedRecordUnread,
                     format!("no consumer has read an acknowledged record of {}", Name(n, partition.id)),

@@ -29,7 +29,8 @@ impl Check for AckedRecordsAreReadable {
         let binding = scene.history.records.iter().filter(|sent| is_binding(scene, sent)).count();
         for sent in scene.history.records.iter().filter(|sent| is_lost(scene, sent)) {
             let partition = &scene.history.partitions[sent.place as usize];
-            found.report(INFO.name, |n| tell(scene, partition, sent, binding, n));
+            let excuse = scene.excuse(|scene| scene.excuses_loss_of(INFO.name, sent));
+            found.report_unless(excuse, INFO.name, |n| tell(scene, partition, sent, binding, n));
         }
     }
 }
@@ -55,9 +56,7 @@ pub(super) fn is_lost(scene: Scene<'_>, sent: &SentRecord) -> bool {
     let Some(offset) = sent.acked_at.filter(|offset| !scene.is_deleted(partition.id, *offset)) else {
         return false;
     };
-    if scene.excuses_loss_of(INFO.name, sent) {
-        return false;
-    }
+
     if partition.was_audited(offset) {
         return scene.is_missing(sent);
     }

@@ -22,7 +22,7 @@ impl Check for BrokersAreUnfenced {
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
-        let (node, broker) = scene.cluster.brokers().find(|(_, broker)| {
+        let (node, broker) = scene.cluster.brokers().find(|(node, broker)| {
             let ends = matches!(
                 broker.state,
                 Some(BrokerState::PendingControlledShutdown | BrokerState::ShuttingDown)
@@ -30,7 +30,7 @@ impl Check for BrokersAreUnfenced {
             broker.process.is_running()
                 && !ends
                 && (!broker.serves() || broker.leaving)
-                && !broker.is_shut_out()
+                && !scene.is_shut_out(*node)
         })?;
         let state = broker.state.map_or("state unknown".into(), |state| state.to_string());
         let (what, finding) = if broker.epoch.is_none() || broker.epoch != broker.registered {

@@ -76,12 +76,12 @@ fn look(scene: Scene<'_>, partition: &Partition, candidate: NodeId, found: &mut 
         // that does not know it either.
         || partition.high_watermark <= partition.committed_log.start
         || !scene.cluster.serves(candidate)
-        || scene.excuses_replica(partition, candidate)
-        || partition.gives_up_records()
     {
         return;
     }
-    found.report(INFO.name, |n| {
+    let excuse = scene
+        .excuse(|scene| scene.gives_up_records(partition) || scene.excuses_replica(partition, candidate));
+    found.report_unless(excuse, INFO.name, |n| {
         Violation::new(
             Finding::CandidateLacksRecords,
             format!(

@@ -500,7 +500,9 @@ impl Check for ClientsMakeProgress {
             let has_ended = plan.result == WorkResult::Acknowledgement && plan.until < recovered;
             if waits && !has_ended || application.is_overdue(scene) {
                 application.reported = true;
-                found.report(INFO.name, |_| application.violation(scene, self.disturbed));
+                let excuse =
+                    scene.excuse(|scene| !scene.setup.demands(INFO.name) && scene.has_late_metadata());
+                found.report_unless(excuse, INFO.name, |_| application.violation(scene, self.disturbed));
             }
         }
     }
@@ -517,7 +519,7 @@ fn can_write(scene: Scene<'_>, node: NodeId, plan: &WorkPlan) -> bool {
     let topic = plan.topic.as_deref();
     let mut partitions = scene.cluster.partitions.iter();
     let known = partitions.find(|known| scene.cluster.topic_name(known.id.topic) == topic);
-    known.is_some_and(|known| !scene.cluster.is_ambiguous(known.id.topic))
+    known.is_some_and(|known| !scene.is_ambiguous(known.id.topic))
         && !scene.excuses_fence_of(node)
         && !scene.has_lost_its_place(node)
 }

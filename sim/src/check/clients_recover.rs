@@ -3,6 +3,7 @@
 use trial_model::{event::Event, time::Instant, units::NodeId};
 
 use super::{Check, CheckInfo, ClientKind, Finding, Found, Hears, Label, Scene, Violation, liveness};
+use crate::judge::{excuse::Excuse, transactions::SentTransaction};
 use crate::{
     judge::{excuse::Refusals, history::SendOutcome},
     trace::world_event::WorldEvent,
@@ -17,8 +18,8 @@ pub(super) const INFO: CheckInfo = liveness(
 #[derive(Default)]
 struct ClientsRecover {
     refusals: Refusals,
-    /// The transactions that were refused for a reason: the producer, and when the transaction began.
-    refused: Vec<(NodeId, Instant)>,
+    /// The transactions that were refused for a reason: the producer, when the transaction began, and the excuse.
+    refused: Vec<(NodeId, Instant, &'static Excuse)>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -35,8 +36,10 @@ impl Check for ClientsRecover {
         if let Event::TransactionFailed { transactional_id, error, .. } = event {
             let latest =
                 scene.history.transactions.latest_of(transactional_id).find(|it| it.node == scene.node);
-            let excused = latest.filter(|it| self.refusals.excuses(scene, it, *error));
-            self.refused.extend(excused.map(|it| (it.node, it.began)));
+            let excused = |it: &SentTransaction| {
+                Some((it.node, it.began, scene.excuse(|scene| self.refusals.excuses(scene, it, *error))?))
+            };
+            self.refused.extend(latest.and_then(excused));
         }
     }
 
@@ -61,9 +64,7 @@ impl Check for ClientsRecover {
             if since.done > 0 || since.sent <= since.timed_out + excused {
                 continue;
             }
-            let (all, waiting) =
-                scene.records_for_deleted_topics(client.node, since.first.unwrap_or_default());
-            if since.sent == all || since.sent == since.timed_out + waiting {
+            if scene.sends_to_deleted_topics(client.node, since) {
                 continue;
             }
             let first = since.first.map_or(String::new(), |first| format!("the first at {first}s"));
@@ -97,8 +98,10 @@ impl ClientsRecover {
             let has_reason = matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
                 && transaction.is_some_and(|it| {
                     scene.may_have_timed_out(it, sent.told)
-                        || self.refusals.lowered.excuses(it)
-                        || self.refused.contains(&(client, it.began))
+                        || self.refusals.lowered.excuses(scene, it)
+                        || self.refused.iter().any(|(node, began, excuse)| {
+                            scene.grants(excuse, (*node, *began) == (client, it.began))
+                        })
                 });
             sent.node == client && (has_reason || scene.is_refused_by_damage(sent))
         });

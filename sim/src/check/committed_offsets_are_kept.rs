@@ -28,16 +28,17 @@ impl Check for CommittedOffsetsAreKept {
         let Some(progress) = group.progress_in(*partition) else { return };
         let asked = progress.asked.iter().find(|(node, _)| *node == scene.node);
         let Some((_, acked)) = asked.copied() else { return };
-        if progress.is_kept(scene.node, *offset)
-            || groups.is_outdated(scene.at, group, progress, *offset)
-            || scene.excuses_group(id)
-            || scene.cluster.is_ambiguous(partition.topic)
-        {
+        if progress.is_kept(scene.node, *offset) {
             return;
         }
         let last = acked.checked_sub(1).and_then(|at| progress.commits.get(at)).cloned();
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            scene.tells_old_offset(group, progress, *offset)
+                || scene.excuses_group(id)
+                || scene.is_ambiguous(partition.topic)
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             let (told, finding) = match offset {
                 Some(offset) => (format!("has committed @{offset} in"), Finding::CommittedOffsetDiffers),
                 None => ("has committed no offset in".into(), Finding::CommittedOffsetForgotten),

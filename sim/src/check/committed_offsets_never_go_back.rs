@@ -43,14 +43,12 @@ impl Check for CommittedOffsetsNeverGoBack {
             return;
         }
         let excused = |node| progress.was_moved(node) || progress.is_adrift(node, *offset);
-        if group.node_of(member).is_some_and(excused)
-            || scene.excuses_group(id)
-            || scene.cluster.is_ambiguous(partition.topic)
-        {
+        if group.node_of(member).is_some_and(excused) {
             return;
         }
         let last = last.clone();
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| scene.excuses_group(id) || scene.is_ambiguous(partition.topic));
+        found.report_unless(excuse, INFO.name, |n| {
             let by = last.by.map_or("an unknown client".into(), |node| format!("{}", Name(n, node)));
             Violation::new(
                 Finding::CommittedOffsetGoesBack,

@@ -28,24 +28,22 @@ impl Check for CommittedRecordsExist {
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         if let Some(partition) = event.partition().and_then(|id| scene.cluster.partition(id)) {
-            look(partition, found);
+            look(scene, partition, found);
         }
     }
 
     fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, found: &mut Found) {
         if let WorldEvent::NodeStopped { lost_disk: true, .. } = event {
-            scene.cluster.partitions.iter().for_each(|partition| look(partition, found));
+            scene.cluster.partitions.iter().for_each(|partition| look(scene, partition, found));
         }
     }
 }
 
-fn look(partition: &Partition, found: &mut Found) {
-    let excused = partition.deleted
+fn look(scene: Scene<'_>, partition: &Partition, found: &mut Found) {
+    let has_none = partition.deleted
         || partition.id.is_metadata()
-        || partition.lossy_restarts as usize >= partition.copies()
-        || partition.gives_up_records()
         || partition.committed_log.end <= partition.committed_log.start;
-    if excused
+    if has_none
         || partition
             .replicas
             .iter()
@@ -53,7 +51,9 @@ fn look(partition: &Partition, found: &mut Found) {
     {
         return;
     }
-    found.report(INFO.name, |n| {
+    let excuse =
+        scene.excuse(|scene| scene.gives_up_records(partition) || scene.has_lost_all_copies(partition));
+    found.report_unless(excuse, INFO.name, |n| {
         let kept = partition
             .replicas
             .iter()

@@ -89,9 +89,10 @@ impl Check for ConsumersReachTheEnd {
                         let asks = client.auditor && known.transactions.has_gaps();
                         asks.then(|| next_due(scene, partition.id, at..mark)).flatten()
                     });
-                let is_hidden = client.read_committed && scene.excuses_outcome_in(INFO.name, partition.id);
+                let is_hidden =
+                    client.read_committed && scene.excuses_outcome_in(INFO.name, None, partition.id);
                 if known.deleted
-                    || known.stops_consumers(at)
+                    || scene.stops_consumers(known, at)
                     || unread.is_none()
                     || is_hidden
                     || !is_led(scene, known)

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::{Lookup, Partition};
+use crate::judge::mirror::Lookup;
 
 pub(super) const INFO: CheckInfo = safety(
     "end_offsets_never_decrease",
@@ -65,16 +65,20 @@ impl Check for EndOffsetsNeverDecrease {
             known_ends.rises.push((nth, offset));
         }
         let isolated = scene.setup.client(node).is_some_and(|client| client.read_committed);
-        let lost = |known: &Partition| scene.excuses_lower_end(known, before, offset, isolated);
-        // ListOffsets names a topic without its id, so the answer may be about a deleted topic of the same name.
-        if offset >= before
-            || !counts
-            || scene.cluster.is_ambiguous(id.topic)
-            || scene.cluster.partition(id).is_some_and(lost)
-        {
+        if offset >= before {
             return;
         }
-        found.report(INFO.name, |n| {
+        // ListOffsets names a topic without its id, so the answer may be about a deleted topic of the same name.
+
+        let excuse = scene.excuse(|scene| {
+            scene.knows_former_leader(node, id)
+                || scene.is_ambiguous(id.topic)
+                || scene
+                    .cluster
+                    .partition(id)
+                    .is_some_and(|known| scene.excuses_lower_end(known, before, offset, isolated))
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::EndOffsetDecreases,
                 format!("{} is told a lower end offset of {} than before", Name(n, node), Name(n, id)),

@@ -40,15 +40,15 @@ impl Check for FencedMembersWereReplaced {
             return;
         }
         let newest = group.instances.iter().rev().find(|it| it.name == instance.name);
-        if newest.is_none_or(|newest| newest.member != *member) || scene.excuses_group(id) {
-            return;
-        }
-        // A coordinator that was replaced before the member joined knows only the member's former process.
-        if scene.cluster.groups.is_mistaken_for(group, instance) {
+        if newest.is_none_or(|newest| newest.member != *member) {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        // A coordinator that was replaced before the member joined knows only the member's former process.
+
+        let excuse =
+            scene.excuse(|scene| scene.excuses_group(id) || scene.mistakes_instance(group, instance));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::FencedByItself,
                 format!("{} is fenced although no other process replaced it", Name(n, node)),

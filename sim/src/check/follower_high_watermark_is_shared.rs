@@ -25,7 +25,7 @@ impl Check for FollowerHighWatermarkIsShared {
         let Event::HighWatermarkAdopted { partition: id, epoch, to, .. } = *event else { return };
         let Some(partition) = scene.cluster.partition(id) else { return };
         let Some(replica) = partition.replica(scene.node) else { return };
-        if partition.deleted || id.is_metadata() || !partition.lawful(epoch) {
+        if partition.deleted || id.is_metadata() {
             return;
         }
         let unannounced = to > partition.high_watermark && !partition.leaderships.is_empty();
@@ -34,7 +34,8 @@ impl Check for FollowerHighWatermarkIsShared {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| scene.is_former_epoch(partition, epoch));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::FollowerCommitsUnshared,
                 format!(

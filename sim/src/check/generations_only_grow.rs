@@ -58,9 +58,10 @@ impl Check for GenerationsOnlyGrow {
                 if *state == GroupState::Dead && (same || newer) {
                     *self.deletions.entry(id.clone()).or_default() += 1;
                 }
-                if counts && *generation < least && !scene.excuses_group(id) {
+                if counts && *generation < least {
                     let node = scene.node;
-                    found.report(INFO.name, |n| {
+                    let excuse = scene.excuse(|scene| scene.excuses_group(id));
+                    found.report_unless(excuse, INFO.name, |n| {
                         Violation::new(
                             Finding::GroupGenerationGoesBack,
                             format!("{} takes group {id} back to generation {generation}", Name(n, node)),
@@ -80,14 +81,20 @@ impl Check for GenerationsOnlyGrow {
             Event::PartitionsOwned { group, member, generation, .. } => {
                 let known = self.members.entry((group.clone(), member.clone())).or_default();
                 let newest = known.generation;
-                if *generation >= newest || scene.excuses_group(group) {
+                let excuse = scene.excuse(|scene| *generation < newest && scene.excuses_group(group));
+                if *generation >= newest {
                     known.generation = *generation;
-                } else if known.new_groups < self.deletions.get(group).copied().unwrap_or_default() {
+                } else if excuse.is_none()
+                    && known.new_groups < self.deletions.get(group).copied().unwrap_or_default()
+                {
                     // A later group with this name is a new group, also for a member that keeps its id. The member may
                     // report generations of the deleted group until it hears of that.
                     *known = Member { generation: *generation, new_groups: known.new_groups + 1 };
                 } else {
-                    found.report(INFO.name, |_| {
+                    if excuse.is_some() {
+                        known.generation = *generation;
+                    }
+                    found.report_unless(excuse, INFO.name, |_| {
                         Violation::new(
                             Finding::MemberGenerationGoesBack,
                             format!(

@@ -184,7 +184,7 @@ fn orphan(
             })
         };
         let young = heard.is_none_or(|at| scene.at.since(at) <= scene.setup.patience.lag);
-        let ambiguous = scene.cluster.is_ambiguous(partition.id.topic);
+        let ambiguous = scene.is_ambiguous(partition.id.topic);
         !young
             && !ambiguous
             && groups.holders(&group.id, partition.id).next().is_none()

@@ -64,10 +64,9 @@ impl GroupsBeginWhereTheyCommitted {
             (*who, *what) == (node, partition) && offset >= *upto
         };
         let Some((.., upto)) = self.leaving.iter().find(here).copied() else { return };
-        if scene.cluster.is_ambiguous(partition.topic) {
-            return;
-        }
-        found.report(INFO.name, |n| {
+
+        let excuse = scene.excuse(|scene| scene.is_ambiguous(partition.topic));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::ReadsAfterLastCommit,
                 format!(
@@ -136,10 +135,7 @@ impl Check for GroupsBeginWhereTheyCommitted {
             Event::Delivered { partition, offset, .. } if !self.leaving.is_empty() => {
                 self.delivered_late(scene, *partition, *offset, found);
             }
-            Event::Delivered { partition, offset, .. }
-                if self.is_unplaced(scene.node, *partition)
-                    && !scene.cluster.is_ambiguous(partition.topic) =>
-            {
+            Event::Delivered { partition, offset, .. } if self.is_unplaced(scene.node, *partition) => {
                 self.placed(scene.node, *partition);
                 read_without_asking(scene, *partition, *offset, found);
             }
@@ -151,11 +147,12 @@ impl Check for GroupsBeginWhereTheyCommitted {
                     (SeekReason::Reset, Some(Some(_))) => from.is_none(),
                     _ => false,
                 };
-                if !wrong || scene.cluster.is_ambiguous(partition.topic) {
+                if !wrong {
                     return;
                 }
                 let node = scene.node;
-                found.report(INFO.name, |n| {
+                let excuse = scene.excuse(|scene| scene.is_ambiguous(partition.topic));
+                found.report_unless(excuse, INFO.name, |n| {
                     let record = told.flatten().unwrap_or(*to);
                     let told = match told {
                         Some(Some(offset)) => format!("the group's committed offset is @{offset}"),
@@ -183,7 +180,8 @@ impl Check for GroupsBeginWhereTheyCommitted {
 
 fn read_without_asking(scene: Scene<'_>, partition: TopicPartition, offset: Offset, found: &mut Found) {
     let owner = scene.cluster.groups.owner(scene.node);
-    found.report(INFO.name, |n| {
+    let excuse = scene.excuse(|scene| scene.is_ambiguous(partition.topic));
+    found.report_unless(excuse, INFO.name, |n| {
         let group = owner.map_or("its group", |owner| owner.group.as_str());
         Violation::new(
             Finding::ReadsWithoutAsking,

@@ -66,19 +66,17 @@ impl GroupsProcessEveryRecord {
         let missed = scene
             .history
             .reads(place)
-            .filter(|(_, sent)| !isolated || scene.is_shown_to_all(INFO.name, partition.id, sent))
+            .filter(|(_, sent)| !isolated || scene.is_shown_to_all(INFO.name, sent))
             .filter(|(offset, sent)| !scene.was_damaged(partition.id, *offset, sent))
             .map(|(offset, _)| offset)
             .filter(|offset| *offset >= began && *offset < last.offset && !covered(*offset))
             .find(|offset| !scene.is_deleted(partition.id, *offset));
         let Some(missed) = missed else { return };
-        if scene.cluster.partition(partition.id).is_none_or(|it| it.has_lost_records())
-            || scene.cluster.is_ambiguous(partition.id.topic)
-        {
-            return;
-        }
+        let Some(known) = scene.cluster.partition(partition.id) else { return };
         let sent = scene.history.read(place, missed).map(|at| &scene.history.records[at as usize]);
-        found.report(INFO.name, |n| {
+        let excuse =
+            scene.excuse(|scene| scene.has_replaced(known, missed) || scene.is_ambiguous(partition.id.topic));
+        found.report_unless(excuse, INFO.name, |n| {
             let value = sent.map_or(String::new(), |sent| format!(" = {}", scene.history.show(sent.value)));
             Violation::new(
                 Finding::RecordNeverProcessed,

@@ -64,13 +64,13 @@ impl Check for IsrIsFull {
                 let refused = self.refused.get(&(partition.id, *node));
                 scene.cluster.serves_replica(*node, partition.id)
                     && !leaving
-                    && !partition.waits_at_damage(*node)
-                    && !refused.is_some_and(|error| partition.may_name_unknown_epoch(*node, *error))
-                    && !state.leader.is_some_and(|leader| self.old_lists.excuses(leader, *node))
+                    && !scene.waits_at_damage(partition, *node)
+                    && !refused.is_some_and(|error| scene.may_name_unknown_epoch(partition, *node, *error))
+                    && !state.leader.is_some_and(|leader| self.old_lists.excuses(scene, leader, *node))
                     && !state.isr.contains(*node)
             };
             let out: NodeSet = state.replicas.iter().copied().filter(stays).collect();
-            if out.is_empty() {
+            if out.is_empty() || scene.is_copied_slowly(partition.id) || scene.is_stranded(partition) {
                 return None;
             }
             let views = out.iter().filter_map(|node| {

@@ -26,9 +26,7 @@ impl Check for IsrMembersAgree {
         let Some(partition) = scene.cluster.partition(*id).filter(|partition| !partition.deleted) else {
             return;
         };
-        if !partition.lawful(*epoch) || partition.has_old_positions && !scene.setup.demands(INFO.name) {
-            return;
-        }
+
         for member in isr.iter().filter(|member| *member != scene.node) {
             let Some(replica) = partition.replica(member) else { continue };
             // The leader counts a replica by its last fetch. Since then the replica may have lost records in a crash,
@@ -38,7 +36,11 @@ impl Check for IsrMembersAgree {
                 continue;
             }
             let node = scene.node;
-            found.report(INFO.name, |n| {
+            let excuse = scene.excuse(|scene| {
+                scene.is_former_epoch(partition, *epoch)
+                    || !scene.setup.demands(INFO.name) && scene.has_old_positions(partition)
+            });
+            found.report_unless(excuse, INFO.name, |n| {
                 let parts = replica.parts(&partition.committed_log);
                 Violation::new(
                     Finding::IsrMemberLacksRecords,

@@ -33,17 +33,17 @@ impl Check for LeaderHasAllCommitted {
         if partition.newest_epoch().is_some_and(|newest| newest > epoch) {
             return;
         }
-        if partition.gives_up_records() {
-            return;
-        }
+
         let committed = partition.high_watermark;
         let replica = partition.replica(scene.node);
         let parts = replica.is_some_and(|replica| replica.parts(&partition.committed_log));
-        if (log_end >= committed && !parts) || scene.excuses_replica(partition, scene.node) {
+        if log_end >= committed && !parts {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse =
+            scene.excuse(|scene| scene.gives_up_records(partition) || scene.excuses_replica(partition, node));
+        found.report_unless(excuse, INFO.name, |n| {
             let (what, finding) = if parts {
                 ("records that differ from", Finding::LeaderHasOtherRecords)
             } else {
@@ -67,7 +67,7 @@ impl Check for LeaderHasAllCommitted {
         let Some(partition) = scene.cluster.partition(id).filter(|partition| !partition.deleted) else {
             return;
         };
-        if partition.is_newest(scene.node, epoch) || !partition.lawful(epoch) {
+        if partition.is_newest(scene.node, epoch) {
             return;
         }
         let Some(newest) = partition.leaderships.last().filter(|newest| newest.epoch > epoch) else { return };
@@ -79,14 +79,14 @@ impl Check for LeaderHasAllCommitted {
         // A leader that has crashed since may have lost uncommitted records. It leads again only after its next
         // election.
         let leads = replica.open && replica.role == Some(ReplicaRole::Leader);
-        if !leads
-            || replica.holds(&partition.committed_log, to)
-            || scene.excuses_replica(partition, newest.node)
-        {
+        if !leads || replica.holds(&partition.committed_log, to) {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            scene.is_former_epoch(partition, epoch) || scene.excuses_replica(partition, newest.node)
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::NewerLeaderLacksRecords,
                 format!(

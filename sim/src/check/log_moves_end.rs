@@ -38,7 +38,7 @@ impl Check for LogMovesEnd {
                 }
                 DirectoryTrouble::Unknown(_) | DirectoryTrouble::InService(_) => return None,
             };
-            Some(Violation::new(finding, what).in_partition(id).by(node))
+            (!scene.is_copied_slowly(id)).then(|| Violation::new(finding, what).in_partition(id).by(node))
         })
     }
 }

@@ -73,12 +73,12 @@ impl Check for NoAbortedReads {
 fn judge(scene: Scene<'_>, read: Read, found: &mut Found) {
     let sent = &scene.history.records[read.record as usize];
     let Some(transaction) = scene.history.transaction_of(sent) else { return };
-    if transaction.outcome != TransactionOutcome::Aborted
-        || scene.excuses_outcome_in(INFO.name, read.partition)
-    {
+    if transaction.outcome != TransactionOutcome::Aborted {
         return;
     }
-    found.report(INFO.name, |n| {
+    let excuse =
+        scene.excuse(|scene| scene.excuses_outcome_in(INFO.name, Some(&transaction.id), read.partition));
+    found.report_unless(excuse, INFO.name, |n| {
         let value = scene.history.show(sent.value);
         Violation::new(
             Finding::ReadsAbortedRecord,

@@ -26,21 +26,18 @@ impl Check for NoDuplicates {
         let latest = scene.history.latest;
         let (Some(at), Some(first)) = (latest.record, latest.first_read) else { return };
         let sent = &scene.history.records[at as usize];
-        // Other checks judge records that come back after a permitted loss.
-        let known = scene.cluster.partition(id);
-        let moved =
-            known.is_some_and(|known| known.has_lost_records() || scene.excuses_repeat_of(known, sent));
         let promised = scene.setup.demands(INFO.name)
             || scene.setup.client(sent.node).is_some_and(|client| client.idempotent);
-        if first == offset
-            || moved
-            || !promised
-            || scene.excuses_copy_behind(INFO.name, sent, first.min(offset))
-        {
+        if first == offset || !promised {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            scene.cluster.partition(id).is_some_and(|known| {
+                scene.excuses_move_of(known, sent) || scene.excuses_repeat_of(known, sent)
+            }) || scene.excuses_copy_behind(INFO.name, sent, first.min(offset))
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::RecordReadTwice,
                 format!("{} is in {} twice", scene.history.show(sent.value), Name(n, id)),

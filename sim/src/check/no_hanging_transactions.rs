@@ -28,19 +28,22 @@ impl Check for NoHangingTransactions {
         for partition in cluster.partitions.iter().filter(|it| !it.deleted && is_led(scene, it)) {
             let Some((producer, first, since)) = partition.transactions.first_open() else { continue };
             // An application may have just begun it.
-            if scene.at.since(since) < scene.setup.patience.lag
-                || scene.excuses_outcome_in(INFO.name, partition.id)
-            {
+            if scene.at.since(since) < scene.setup.patience.lag {
                 continue;
             }
             let called = cluster.called(partition.id);
             let known = cluster.transactions.of_producer(producer);
+            if scene.excuses_outcome_in(INFO.name, known.map(|it| &it.id), partition.id)
+                || scene.is_stranded(partition)
+            {
+                continue;
+            }
             let is_ongoing = known.is_some_and(|it| {
                 it.state == TransactionState::Ongoing && it.partitions.contains(&partition.id)
             });
             let waits = !scene.setup.demands(INFO.name)
                 && known.is_some_and(|it| scene.timeout_waits_for_wall_clock(it));
-            if known.is_some_and(|it| scene.is_stranded(it.by)) {
+            if known.and_then(|it| cluster.partition(it.by)).is_some_and(|log| scene.is_stranded(log)) {
                 continue;
             }
             if is_ongoing && (waits || scene.excuses_throttled_transaction(INFO.name)) {
@@ -87,7 +90,13 @@ fn incomplete(scene: Scene<'_>) -> Option<Violation> {
             || scene.at.since(known.at) < scene.setup.patience.lag
             || !is_led(&known.by)
             || known.partitions.iter().any(|id| !is_led(id) || scene.excuses_marker_in(INFO.name, *id))
-            || scene.excuses_outcomes(INFO.name)
+            || scene.excuses_outcomes(INFO.name, Some(&known.id))
+            || known
+                .partitions
+                .iter()
+                .chain([&known.by])
+                .filter_map(|id| cluster.partition(*id))
+                .any(|it| scene.is_stranded(it))
         {
             return None;
         }

@@ -7,6 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use crate::judge::history::SentRecord;
 
 pub(super) const INFO: CheckInfo = safety(
     "no_skipped_records",
@@ -54,27 +55,31 @@ impl Check for NoSkippedRecords {
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for gap in std::mem::take(&mut self.gaps) {
             let partition = &scene.history.partitions[gap.place as usize];
-            if scene.excuses_skips_in(partition.id.topic)
-                || scene.excuses_gap_behind(partition.id, gap.before)
-                || scene.excuses_gap_before(partition.id, gap.from, gap.behind.zip(Some(gap.to)))
-            {
-                continue;
-            }
             let isolated = scene.setup.client(gap.node).is_some_and(|client| client.read_committed);
-            let skipped = (gap.from.0..gap.to.0).map(Offset).find_map(|offset| {
+            let mut skipped = (gap.from.0..gap.to.0).map(Offset).filter_map(|offset| {
                 let at = scene
                     .history
                     .read(gap.place, offset)
                     .filter(|_| !scene.is_deleted(partition.id, offset))?;
                 let sent = &scene.history.records[at as usize];
-                let was_there = sent.at <= gap.at
-                    && !scene.was_lost(partition.id, offset, sent)
-                    && !scene.was_damaged(partition.id, offset, sent);
-                let is_shown = !isolated || scene.is_shown_to_all(INFO.name, partition.id, sent);
-                (was_there && is_shown).then_some((offset, sent))
+                let was_there = sent.at <= gap.at && !scene.was_lost(partition.id, offset, sent);
+                (was_there && (!isolated || scene.history.is_for_all(sent))).then_some((offset, sent))
             });
-            let Some((offset, sent)) = skipped else { continue };
-            found.report(INFO.name, |n| {
+            let excuse_of = |(offset, sent): (Offset, &SentRecord)| {
+                scene.excuse(|scene| {
+                    scene.excuses_skips_in(partition.id.topic)
+                        || scene.excuses_gap_behind(partition.id, gap.before)
+                        || scene.excuses_gap_before(partition.id, gap.from, gap.behind.zip(Some(gap.to)))
+                        || scene.was_damaged(partition.id, offset, sent)
+                        || isolated && !scene.is_shown_to_all(INFO.name, sent)
+                })
+            };
+            let Some((offset, sent)) =
+                skipped.clone().find(|it| excuse_of(*it).is_none()).or_else(|| skipped.next())
+            else {
+                continue;
+            };
+            found.report_unless(excuse_of((offset, sent)), INFO.name, |n| {
                 Violation::new(
                     Finding::ConsumerSkipsRecord,
                     format!("{} skips a record of {}", Name(n, gap.node), Name(n, partition.id)),

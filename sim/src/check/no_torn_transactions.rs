@@ -32,15 +32,14 @@ impl Check for NoTornTransactions {
             let records = || transaction.records.iter().map(|at| &scene.history.records[*at as usize]);
             let is_committed = transaction.outcome == TransactionOutcome::Committed;
             // Where a log has lost a marker, the next one of the producer may commit records that were aborted before.
-            let proves = |sent: &&SentRecord| {
-                let partition = scene.history.partitions[sent.place as usize].id;
-                sent.read_as_committed && !scene.excuses_outcome_in(INFO.name, partition)
-            };
+            let proves =
+                |sent: &&SentRecord| sent.read_as_committed && !scene.excuses_outcome_of(INFO.name, sent);
             let seen = records().find(proves);
             if seen.is_none() && !is_committed {
                 continue;
             }
-            let missing = records().find(|sent| is_missing(scene, sent, is_committed));
+            let missing = records().filter(|sent| is_missing(scene, sent, is_committed));
+            let missing = missing.min_by_key(|sent| may_be_missing(scene, sent));
             if let Some(missing) = missing {
                 tell(scene, transaction, seen, missing, found);
             }
@@ -52,10 +51,7 @@ impl Check for NoTornTransactions {
 /// records. `is_told` says that the application was told of the commit.
 fn is_missing(scene: Scene<'_>, sent: &SentRecord, is_told: bool) -> bool {
     let partition = &scene.history.partitions[sent.place as usize];
-    if sent.read_as_committed
-        || scene.excuses_outcome_in(INFO.name, partition.id)
-        || scene.excuses_loss_of(INFO.name, sent)
-    {
+    if sent.read_as_committed {
         return false;
     }
     if is_told && sent.outcome == SendOutcome::Failed {
@@ -63,6 +59,10 @@ fn is_missing(scene: Scene<'_>, sent: &SentRecord, is_told: bool) -> bool {
     }
     let Some(offset) = sent.acked_at.or(sent.read_at) else { return false };
     scene.history.was_passed_as_committed(sent.place, offset) && !scene.is_deleted(partition.id, offset)
+}
+
+fn may_be_missing(scene: Scene<'_>, sent: &SentRecord) -> bool {
+    scene.excuses_loss_of(INFO.name, sent) || scene.excuses_outcome_of(INFO.name, sent)
 }
 
 fn tell(
@@ -73,7 +73,8 @@ fn tell(
     found: &mut Found,
 ) {
     let place = |sent: &SentRecord| scene.history.partitions[sent.place as usize].id;
-    found.report(INFO.name, |n| {
+    let excuse = scene.excuse(|scene| may_be_missing(scene, missing));
+    found.report_unless(excuse, INFO.name, |n| {
         let offset = missing.acked_at.or(missing.read_at);
         let at = offset.map_or("never written".into(), |offset| format!("@{offset}"));
         let missing_text =

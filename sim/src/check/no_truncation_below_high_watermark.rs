@@ -124,17 +124,20 @@ impl Check for NoTruncationBelowHighWatermark {
         let committed = partition.high_watermark.min(replica.agreed);
         // After an unclean election neither the new leader nor its followers need the records that it gave up. A former
         // leader that does not know of the election yet may still raise a replica's own high watermark.
-        let given_up = partition.gives_up_records();
         let earlier =
-            self.logs.get(&id).is_some_and(|log| log.is_later_than(replica.epoch, first_gone, scene.node))
-                || partition.may_be_lacked_in(replica.epoch, first_gone);
-        let cuts_committed = !replica.opaque && first_gone < committed && !given_up && !earlier;
-        let cuts_own = !given_up && partition.regime.is_none() && first_gone < high_watermark.min(from);
-        if (!cuts_committed && !cuts_own) || partition.may_misread_epochs(scene.node) {
+            self.logs.get(&id).is_some_and(|log| log.is_later_than(replica.epoch, first_gone, scene.node));
+        let cuts_committed = !replica.opaque && first_gone < committed && !earlier;
+        let cuts_own = partition.regime.is_none() && first_gone < high_watermark.min(from);
+        if !cuts_committed && !cuts_own {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            scene.gives_up_records(partition)
+                || scene.excuses_misread_cut(partition, node)
+                || !cuts_own && scene.excuses_cut_in(partition, replica.epoch, first_gone)
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             let (finding, what, until) = if cuts_committed {
                 (Finding::TruncatesCommitted, "committed records", committed)
             } else {

@@ -27,14 +27,13 @@ impl Check for NoUncommittedReads {
         let Some(record) = scene.history.latest.record else { return };
         let sent = &scene.history.records[record as usize];
         let Some(transaction) = scene.history.transaction_of(sent) else { return };
-        if transaction.outcome != TransactionOutcome::Open
-            || !scene.promises_committed_reads(INFO.name)
-            || scene.excuses_outcome_in(INFO.name, partition)
-        {
+        if transaction.outcome != TransactionOutcome::Open || !scene.promises_committed_reads(INFO.name) {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse =
+            scene.excuse(|scene| scene.excuses_outcome_in(INFO.name, Some(&transaction.id), partition));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::ReadsUncommittedRecord,
                 format!("{} reads a record of {} before its commit", Name(n, node), Name(n, partition)),

@@ -43,27 +43,28 @@ impl Check for OneOwnerPerPartition {
         let groups = &scene.cluster.groups;
         let Some(mine) = groups.owner(scene.node) else { return };
         // Other members that own one of this member's partitions. Mostly there are none.
-        let mut others: BTreeMap<NodeId, TopicPartition> = BTreeMap::new();
+        let mut others: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
         for partition in &mine.partitions {
             for other in groups.holders(group, *partition).filter(|it| it.node != mine.node) {
-                let has_lost_znode = |member| self.releases.excuses(scene, group, *partition, member);
-                if !has_lost_znode(mine.node) && !has_lost_znode(other.node) {
-                    others.entry(other.node).or_insert(*partition);
-                }
+                others.entry(other.node).or_default().push(*partition);
             }
         }
         if others.is_empty() {
             return;
         }
-        for (other, both) in groups.owners.iter().filter_map(|it| Some((it, *others.get(&it.node)?))) {
+        for (other, shared) in groups.owners.iter().filter_map(|it| Some((it, others.get(&it.node)?))) {
             if !must_differ(scene, mine, other) {
                 continue;
             }
+            let has_lost_znode = |scene: Scene<'_>, of| {
+                [mine.node, other.node]
+                    .into_iter()
+                    .any(|member| self.releases.excuses(scene, group, of, member))
+            };
+            let Some(&both) = shared.iter().min_by_key(|it| has_lost_znode(scene, **it)) else { continue };
             // After its log was lost, a group counts its generations from the start.
-            if scene.excuses_group(group) {
-                return;
-            }
-            found.report(INFO.name, |n| {
+            let excuse = scene.excuse(|scene| has_lost_znode(scene, both) || scene.excuses_group(group));
+            found.report_unless(excuse, INFO.name, |n| {
                 let owner = |it: &OwnedPartitions| {
                     format!(
                         "{} since {}s, in generation {}, as {}",

@@ -29,16 +29,16 @@ impl Check for OneValuePerOffset {
         if now == before || record(now).value == record(before).value {
             return;
         }
-        if scene.cluster.partition(id).is_some_and(|known| {
-            // A permitted loss may have removed the older record after it was read.
-            let since = record(before).at.min(record(now).at);
-            let is_deleted = !known.has_lost_records() && known.may_return_deleted(offset);
-            is_deleted || scene.excuses_loss_at(known, offset, since)
-        }) {
-            return;
-        }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            scene.cluster.partition(id).is_some_and(|known| {
+                // A permitted loss may have removed the older record after it was read.
+                let since = record(before).at.min(record(now).at);
+                !known.has_lost_records() && scene.may_return_deleted(id, offset)
+                    || scene.excuses_loss_at(known, offset, since)
+            })
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             let show = |at: u32| scene.history.show(record(at).value);
             Violation::new(
                 Finding::TwoRecordsRead,

@@ -36,9 +36,7 @@ impl Check for OnlyUnusedOffsetsExpire {
         };
         let groups = &scene.cluster.groups;
         let Some(group) = groups.group(id).filter(|it| it.coordinator.2 == scene.node) else { return };
-        if scene.excuses_group(id) || scene.cluster.is_ambiguous(partition.topic) {
-            return;
-        }
+
         let reader = groups.holders(id, *partition).find(|it| {
             group.state == GroupState::Stable
                 && it.generation == group.generation
@@ -55,7 +53,8 @@ impl Check for OnlyUnusedOffsetsExpire {
             (None, Some(_)) => (Finding::YoungOffsetExpires, "before its retention is over"),
             (None, None) => return,
         };
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| scene.excuses_group(id) || scene.is_ambiguous(partition.topic));
+        found.report_unless(excuse, INFO.name, |n| {
             let committed = last.map_or("by no member".into(), |it| format!("@{} at {}s", it.offset, it.at));
             Violation::new(
                 finding,

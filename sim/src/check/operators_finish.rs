@@ -58,7 +58,8 @@ impl Check for OperatorsFinish {
         let (node, what, since) = self.open.first()?;
         let violation =
             Violation::new(Finding::WorkNeverEnds, format!("an operator has not finished: {what}"));
-        let may_end = scene.cluster.partitions.iter().all(|it| it.deleted || can_end(scene, it));
+        let may_end = scene.cluster.partitions.iter().all(|it| it.deleted || can_end(scene, it))
+            && !scene.ends_during_moves();
         may_end.then(|| violation.by(*node).line(Label::Since, format!("{since}s")))
     }
 }

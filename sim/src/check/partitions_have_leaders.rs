@@ -36,8 +36,9 @@ impl Check for PartitionsHaveLeaders {
         let partition = scene.cluster.partitions.iter().find(|partition| {
             !partition.deleted
                 && partition.truth.is_some()
-                && can_be_led(scene, partition)
+                && (can_be_led(scene, partition) || scene.gets_no_leader(partition))
                 && !is_led(scene, partition)
+                && !scene.is_stranded(partition)
         })?;
         let state = partition.truth.as_ref()?;
         let (leader, finding) = match state.leader {

@@ -52,12 +52,12 @@ impl Check for PlannedOperationsAreBrief {
             if !calm.holds_for(sent.node) || !is_planned || !has_worked || scene.at.since(since) <= limit {
                 continue;
             }
-            if self.overtaken.contains(sent.node) || scene.excuses_overtaken(sent) {
+            if scene.excuses_overtaken(sent) {
                 self.overtaken.insert(sent.node);
-                continue;
             }
-            self.has_reported = true;
-            return found.report(INFO.name, |n| {
+            let excuse = scene.excuse(|scene| scene.excuses_wait_behind(self.overtaken.contains(sent.node)));
+            self.has_reported = excuse.is_none();
+            found.report_unless(excuse, INFO.name, |n| {
                 let during = calm.leaving.map_or(format!("an election or a change at {planned}s"), |node| {
                     format!("the shutdown of {}", Name(n, node))
                 });
@@ -82,6 +82,9 @@ impl Check for PlannedOperationsAreBrief {
                 )
                 .line(Label::Last, format!("{}s, the last acknowledged write", partition.last_ack))
             });
+            if self.has_reported {
+                return;
+            }
         }
     }
 }

@@ -48,11 +48,12 @@ impl Check for ProducerEpochsOnlyGrow {
                 if known.producer != *producer {
                     former.push(known.producer);
                 }
-                if !goes_back || scene.excuses_outcomes(INFO.name) {
+                if !goes_back {
                     return;
                 }
                 let node = scene.node;
-                found.report(INFO.name, |n| {
+                let excuse = scene.excuse(|scene| scene.excuses_outcomes(INFO.name, Some(transactional_id)));
+                found.report_unless(excuse, INFO.name, |n| {
                     Violation::new(
                         Finding::ProducerEpochGoesBack,
                         format!("{} goes back to an older epoch of {transactional_id}", Name(n, node)),
@@ -72,10 +73,11 @@ impl Check for ProducerEpochsOnlyGrow {
                 let life = scene.cluster.process(scene.node).map_or(0, |process| process.lives);
                 let holder = (scene.node, life);
                 let other = *self.holders.entry((*id, *epoch)).or_insert(holder);
-                if other == holder || scene.excuses_outcomes(INFO.name) {
+                if other == holder {
                     return;
                 }
-                found.report(INFO.name, |n| {
+                let excuse = scene.excuse(|scene| scene.excuses_outcomes(INFO.name, Some(&known.id)));
+                found.report_unless(excuse, INFO.name, |n| {
                     Violation::new(
                         Finding::ProducerEpochShared,
                         format!("two producers have the same epoch of {}", known.id),

@@ -68,12 +68,15 @@ impl Check for ProducersFailForAReason {
             Event::TransactionsLoaded { .. } | Event::TransactionsUnloaded { .. } => {
                 self.coordinators.hear(scene, event);
             }
-            Event::TransactionFailed { transactional_id, error, .. }
-                if is_about_identity(*error) && !self.has_reason(scene, transactional_id, *error) =>
-            {
+            Event::TransactionFailed { transactional_id, error, .. } if is_about_identity(*error) => {
+                let has_reason = |scene: Scene<'_>| self.has_reason(scene, transactional_id, *error);
+                let excuse = scene.excuse(has_reason);
+                if scene.without_excuses(has_reason) {
+                    return;
+                }
                 let held = self.refusals.held.get(&node).copied();
                 let known = scene.cluster.transactions.get(transactional_id);
-                found.report(INFO.name, |n| {
+                found.report_unless(excuse, INFO.name, |n| {
                     let headline = format!("{} gets {error} without a reason", Name(n, node));
                     let wrong = Violation::new(Finding::TransactionFailsWithoutReason, headline)
                         .by(node)
@@ -84,11 +87,10 @@ impl Check for ProducersFailForAReason {
             Event::RecordFailed { partition, error, .. }
                 if is_about_identity(*error) && !scene.history.transactions.has_any(node) =>
             {
-                if partition.is_none_or(|it| scene.excuses_unknown_producer(INFO.name, it)) {
-                    return;
-                }
+                let Some(partition) = partition else { return };
                 let held = self.refusals.held.get(&node).copied();
-                found.report(INFO.name, |n| {
+                let excuse = scene.excuse(|scene| scene.excuses_unknown_producer(INFO.name, *partition));
+                found.report_unless(excuse, INFO.name, |n| {
                     let headline =
                         format!("a record of {} fails with {error} without a reason", Name(n, node));
                     let wrong = Violation::new(Finding::RecordFailsWithoutReason, headline);
@@ -108,7 +110,7 @@ impl Check for ProducersFailForAReason {
 impl ProducersFailForAReason {
     fn has_reason(&self, scene: Scene<'_>, id: &TransactionalId, error: ErrorCode) -> bool {
         // The last step of a process comes after its end, when its transaction is no longer known.
-        if scene.excuses_outcomes(INFO.name) || !scene.cluster.alive(scene.node) {
+        if scene.excuses_outcomes(INFO.name, Some(id)) || !scene.cluster.alive(scene.node) {
             return true;
         }
         let Some(held) = self.refusals.held.get(&scene.node) else { return false };
@@ -142,7 +144,7 @@ impl ProducersFailForAReason {
         let present = log.and_then(|log| log.truth.as_ref()).map(|truth| truth.leader_epoch);
         let unreported = present.is_some_and(|present| present != known.coordinator);
         // With the old rules, a producer may be fenced before its coordinator has written so.
-        self.coordinators.excuses(known, present, held.since)
+        self.coordinators.excuses(scene, known, present, held.since)
             || error == ErrorCode::ProducerFenced && scene.may_abort_unreported(known)
             || (unreported || scene.setup.old_transactions) && may_be_replaced(scene, latest)
     }

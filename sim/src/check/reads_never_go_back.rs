@@ -34,12 +34,12 @@ impl Check for ReadsNeverGoBack {
         let Some(expected) = scene.history.latest.expected.filter(|expected| offset < *expected) else {
             return;
         };
-        if was_moved || scene.cluster.is_deleted(id.topic) {
-            return;
-        }
+
         let node = scene.node;
         let sender = scene.history.latest.record.map(|at| scene.history.records[at as usize].node);
-        found.report(INFO.name, |n| {
+        let excuse =
+            scene.excuse(|scene| scene.confuses_topics(was_moved || scene.cluster.is_deleted(id.topic)));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::ConsumerGoesBack,
                 format!("{} goes back to an earlier record of {}", Name(n, node), Name(n, id)),

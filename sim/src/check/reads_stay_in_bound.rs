@@ -29,17 +29,21 @@ impl Check for ReadsStayInBound {
         let early = !replica
             && !id.is_metadata()
             && end > from
-            && scene.cluster.partition(id).is_some_and(|partition| {
-                !partition.deleted
-                    && partition.lawful(epoch)
-                    && end > partition.high_watermark
-                    && !partition.serves_given_up(scene.node, epoch, end)
-            });
+            && scene
+                .cluster
+                .partition(id)
+                .is_some_and(|partition| !partition.deleted && end > partition.high_watermark);
         if !over && !early {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            !over
+                && scene.cluster.partition(id).is_some_and(|it| {
+                    scene.is_former_epoch(it, epoch) || scene.serves_given_up(it, epoch, end)
+                })
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             let committed = scene.cluster.partition(id).map_or(0, |partition| partition.high_watermark.0);
             Violation::new(
                 Finding::ServesBeyondBound,

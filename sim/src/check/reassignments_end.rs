@@ -5,7 +5,7 @@ use trial_model::event::{Event, EventKind};
 use super::{
     Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, liveness,
 };
-use crate::judge::mirror::{Broker, Partition};
+use crate::judge::mirror::Partition;
 
 pub(super) const INFO: CheckInfo = liveness(
     "reassignments_end",
@@ -28,10 +28,11 @@ pub(super) fn check() -> Box<dyn Check> {
 pub(super) fn can_end(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(moving) = &partition.moving else { return true };
     let mut wanted = moving.replicas.iter().filter(|it| !moving.removing.contains(**it));
-    let is_out = |node| scene.cluster.broker(node).is_some_and(Broker::is_shut_out);
-    !partition.moves_for_ever()
+    !scene.moves_for_ever(partition)
+        && !scene.is_copied_slowly(partition.id)
+        && !scene.is_stranded(partition)
         && super::partitions_have_leaders::can_be_led(scene, partition)
-        && wanted.all(|node| !is_out(*node) && !partition.waits_at_damage(*node))
+        && wanted.all(|node| !scene.is_shut_out(*node) && !scene.waits_at_damage(partition, *node))
 }
 
 fn hangs(scene: Scene<'_>, partition: &Partition, finding: Finding, why: &str) -> Option<Violation> {

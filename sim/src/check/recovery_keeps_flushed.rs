@@ -65,9 +65,7 @@ impl Check for RecoveryKeepsFlushed {
         if is_damaged || self.damaged.contains(scene.node) || ended == Stop::Halted(HaltReason::DiskFailed) {
             return;
         }
-        if start == end && end > replica.end && is_former_start {
-            return;
-        }
+
         // After a power loss only flushed records are safe, also if the broker crashes again during recovery.
         let floor = if replica.lost_power { replica.flushed } else { replica.written };
         let wrong = if end < floor && floor > partition.committed_log.start && floor > replica.start {
@@ -87,7 +85,9 @@ impl Check for RecoveryKeepsFlushed {
         };
         let Some((finding, wrong)) = wrong else { return };
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene
+            .excuse(|scene| scene.excuses_log_start(start == end && end > replica.end && is_former_start));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 finding,
                 format!("{} recovers another log of {} than it had", Name(n, node), Name(n, id)),

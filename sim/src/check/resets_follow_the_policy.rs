@@ -51,14 +51,12 @@ impl Check for ResetsFollowThePolicy {
                 self.assigned(scene, partitions)
             }
             &Event::PositionMoved { partition, to, why, .. } => {
-                let known = scene
-                    .cluster
-                    .partition(partition)
-                    .filter(|_| !scene.cluster.is_ambiguous(partition.topic));
+                let known = scene.cluster.partition(partition);
                 let is_reset = matches!(why, SeekReason::Reset | SeekReason::OutOfRange);
                 let wrong = known.filter(|_| is_reset).and_then(|known| self.wrong(scene, known, to));
                 let Some((finding, setting, instead)) = wrong else { return };
-                found.report(INFO.name, |n| {
+                let excuse = scene.excuse(|scene| scene.is_ambiguous(partition.topic));
+                found.report_unless(excuse, INFO.name, |n| {
                     let (reader, of) = (Name(n, scene.node), Name(n, partition));
                     Violation::new(
                         finding,

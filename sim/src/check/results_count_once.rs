@@ -48,7 +48,7 @@ impl Check for ResultsCountOnce {
             let demanded = scene.setup.demands(INFO.name);
             let may_repeat = results.iter().any(|sent| sent.transaction.is_none()) && !demanded;
             let places = results.iter().map(|sent| scene.history.partitions[sent.place as usize].id);
-            if may_repeat || scene.excuses_count_of(INFO.name, &group, (partition, offset), places) {
+            if may_repeat {
                 continue;
             }
             let counted: Vec<&&SentRecord> =
@@ -61,7 +61,9 @@ impl Check for ResultsCountOnce {
                 0 | 1 => continue,
                 _ => Finding::TwoResults,
             };
-            found.report(INFO.name, |n| {
+            let excuse =
+                scene.excuse(|scene| scene.excuses_count_of(INFO.name, &group, (partition, offset), places));
+            found.report_unless(excuse, INFO.name, |n| {
                 let many = if finding == Finding::NoResult { "no result" } else { "several results" };
                 let headline = format!("{} @{offset} has {many} of {group}", Name(n, partition));
                 let attempt = |sent: &&&SentRecord| {

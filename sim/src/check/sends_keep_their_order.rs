@@ -30,9 +30,7 @@ impl Check for SendsKeepTheirOrder {
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for (place, partition) in scene.history.partitions.iter().enumerate() {
             let known = scene.cluster.partition(partition.id);
-            if known.is_some_and(|known| known.has_lost_records()) {
-                continue;
-            }
+
             let mut newest: Vec<(NodeId, &SentRecord, u64)> = Vec::new();
             // If a record is in the log several times, the first copy counts.
             let mut seen = BTreeSet::new();
@@ -60,15 +58,18 @@ impl Check for SendsKeepTheirOrder {
                         || deleted.any(|offset| scene.history.read(place as u32, Offset(offset)).is_none())
                 });
                 let had_copy = !idempotent && (gone_unread || sent.acked_at.is_some_and(|at| at.0 < last.2));
-                if had_copy
-                    || !scene.history.from_same_process(last.1, sent)
-                    || known.is_some_and(|known| scene.excuses_repeat_of(known, sent))
-                    || scene.excuses_copy_behind(INFO.name, sent, Offset(last.2))
-                {
+                if had_copy || !scene.history.from_same_process(last.1, sent) {
                     continue;
                 }
                 let (before, before_at) = (last.1, last.2);
-                found.report(INFO.name, |n| {
+                let excuse = scene.excuse(|scene| {
+                    known.is_some_and(|known| {
+                        scene.excuses_move_of(known, sent)
+                            || scene.has_replaced(known, Offset(before_at))
+                            || scene.excuses_repeat_of(known, sent)
+                    }) || scene.excuses_copy_behind(INFO.name, sent, Offset(before_at))
+                });
+                found.report_unless(excuse, INFO.name, |n| {
                     let told = |sent: &SentRecord, at: u64| {
                         format!("{} sent {}s, is at @{at}", scene.history.show(sent.value), sent.at)
                     };

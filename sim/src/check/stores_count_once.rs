@@ -33,17 +33,20 @@ impl Check for StoresCountOnce {
     }
 
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
-        let demanded = scene.setup.demands(INFO.name);
         for (key, counts) in by_key(scene) {
-            if demanded || !self.old_ends.excuses(key.1) {
-                judge(scene, key, &counts, found);
-            }
+            judge(scene, &self.old_ends, key, &counts, found);
         }
     }
 }
 
 /// Reports the first wrong count of a key. Only counts in committed transactions are judged.
-fn judge(scene: Scene<'_>, key: StoredKey<'_>, counts: &CountsOfKey<'_>, found: &mut Found) {
+fn judge(
+    scene: Scene<'_>,
+    old_ends: &OldChangelogEnds,
+    key: StoredKey<'_>,
+    counts: &CountsOfKey<'_>,
+    found: &mut Found,
+) {
     let (group, partition, key) = key;
     let history = scene.history;
     let changelog = |place: u32| history.partitions[place as usize].id;
@@ -51,7 +54,7 @@ fn judge(scene: Scene<'_>, key: StoredKey<'_>, counts: &CountsOfKey<'_>, found: 
     let may_repeat = counts.iter().any(|(_, sent)| sent.transaction.is_none()) && !demanded;
     let places = counts.iter().map(|(_, sent)| changelog(sent.place));
     let first = counts.iter().map(|(counted, _)| counted.offset).min().unwrap_or_default();
-    if may_repeat || scene.excuses_count_of(INFO.name, group, (partition, first), places) {
+    if may_repeat {
         return;
     }
     let committed = counts.iter().filter(|(_, sent)| history.counts(sent));
@@ -65,7 +68,11 @@ fn judge(scene: Scene<'_>, key: StoredKey<'_>, counts: &CountsOfKey<'_>, found: 
         return;
     };
     let finding = if counted.count > records { Finding::CountTooHigh } else { Finding::CountTooLow };
-    found.report(INFO.name, |n| {
+    let excuse = scene.excuse(|scene| {
+        !demanded && old_ends.excuses(scene, partition)
+            || scene.excuses_count_of(INFO.name, group, (partition, first), places)
+    });
+    found.report_unless(excuse, INFO.name, |n| {
         let (count, offset, key) = (counted.count, counted.offset, String::from_utf8_lossy(key));
         let node = Name(n, counted.node);
         let headline = format!(

@@ -76,14 +76,15 @@ impl Check for TransactionsEndOneWay {
                 (Some(before.2), format!("the first marker says {}", before.2))
             }
         };
-        if decided == Some(result)
-            || scene.is_deposed_in(partition)
-            || scene.excuses_outcome_in(INFO.name, partition)
-        {
+        if decided == Some(result) {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| {
+            scene.is_deposed_in(partition)
+                || scene.excuses_outcome_in(INFO.name, known.map(|it| &it.id), partition)
+        });
+        found.report_unless(excuse, INFO.name, |n| {
             let finding = match decided {
                 Some(_) => Finding::MarkerContradictsDecision,
                 None => Finding::MarkerWithoutDecision,
@@ -107,19 +108,24 @@ impl Check for TransactionsEndOneWay {
                 TransactionOutcome::Aborted => TransactionResult::Abort,
                 _ => continue,
             };
-            let ended = transaction.records.iter().find_map(|at| {
+            let ended = transaction.records.iter().filter_map(|at| {
                 let sent = &scene.history.records[*at as usize];
                 let partition = scene.history.partitions[sent.place as usize].id;
                 let offset = sent.acked_at?;
                 let batch = scene.cluster.partition(partition)?.transactions.at(offset)?;
                 let TransactionalBatch::Ended { result, marker } = batch else { return None };
-                let is_wrong = result != told
-                    && !scene.excuses_outcome_in(INFO.name, partition)
-                    && !scene.excuses_loss_of(INFO.name, sent);
-                is_wrong.then_some((partition, offset, result, marker))
+                let excuse = || {
+                    scene.excuse(|scene| {
+                        scene.excuses_loss_of(INFO.name, sent) || scene.excuses_outcome_of(INFO.name, sent)
+                    })
+                };
+                (result != told).then(|| (partition, offset, result, marker, excuse()))
             });
-            let Some((partition, offset, result, marker)) = ended else { continue };
-            found.report(INFO.name, |n| {
+            let Some((partition, offset, result, marker, excuse)) = ended.min_by_key(|it| it.4.is_some())
+            else {
+                continue;
+            };
+            found.report_unless(excuse, INFO.name, |n| {
                 Violation::new(
                     Finding::TransactionEndsOtherwise,
                     format!(

@@ -70,7 +70,6 @@ fn look(scene: Scene<'_>, partition: &Partition, node: NodeId, finding: Finding,
     let Some(replica) = partition.replica(node).filter(|_| scene.cluster.serves(node)) else { return };
     if partition.deleted
         || partition.is_conceded_to(node)
-        || scene.excuses_replica(partition, node)
         || !replica.lossy
         || replica.opaque
         || partition.first_undamaged(node, replica.agreed) >= partition.high_watermark
@@ -82,7 +81,8 @@ fn look(scene: Scene<'_>, partition: &Partition, node: NodeId, finding: Finding,
         Finding::LossyReplicaJoinsIsr => "joins the ISR of",
         _ => "may lead",
     };
-    found.report(INFO.name, |n| {
+    let excuse = scene.excuse(|scene| scene.excuses_replica(partition, node));
+    found.report_unless(excuse, INFO.name, |n| {
         Violation::new(
             finding,
             format!(

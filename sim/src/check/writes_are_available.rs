@@ -66,11 +66,14 @@ impl Check for WritesAreAvailable {
             if scene.excuses_overtaken(sent) {
                 self.held_up.insert(partition.id, scene.at);
             }
-            if self.held_up.get(&partition.id).is_some_and(|until| scene.at.since(*until) <= DRAINS) {
-                continue;
-            }
-            self.reported.push(partition.id);
-            found.report(INFO.name, |n| {
+            let is_held_up =
+                self.held_up.get(&partition.id).is_some_and(|until| scene.at.since(*until) <= DRAINS);
+            let excuse = scene.excuse(|scene| {
+                scene.excuses_wait_behind(is_held_up)
+                    || !scene.setup.demands(INFO.name) && scene.has_late_metadata()
+            });
+            self.reported.extend(excuse.is_none().then_some(partition.id));
+            found.report_unless(excuse, INFO.name, |n| {
                 let leader = known.truth.as_ref().and_then(|state| state.leader);
                 Violation::new(
                     Finding::HealthyPartitionUnwritable,

@@ -21,9 +21,10 @@ pub(super) fn check() -> Box<dyn Check> {
 /// Whether a partition has enough serving replicas for acks=all. The partition need not have a leader.
 pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(state) = &partition.truth else { return false };
-    let serves = |node| scene.cluster.serves_replica(node, partition.id) && !partition.waits_at_damage(node);
+    let serves =
+        |node| scene.cluster.serves_replica(node, partition.id) && !scene.waits_at_damage(partition, node);
     !partition.deleted
-        && !partition.waits_for_removed_replica()
+        && !scene.is_stranded(partition)
         && state.replicas.iter().filter(|node| serves(**node)).count() >= partition.min_insync()
 }
 
@@ -95,9 +96,10 @@ impl Check for WritesComplete {
 }
 
 /// Whether the cluster can serve every client: the controllers can decide, and each partition has a leader and enough
-/// replicas.
+/// replicas. One that is stranded holds up only the clients that need it.
 pub(super) fn is_healthy(scene: Scene<'_>) -> bool {
-    let serves = |it: &Partition| it.deleted || (is_led(scene, it) && is_writable(scene, it));
+    let serves =
+        |it: &Partition| it.deleted || (is_led(scene, it) && is_writable(scene, it)) || scene.is_stranded(it);
     can_elect(scene) && scene.cluster.partitions.iter().all(serves)
 }
 

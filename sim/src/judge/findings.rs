@@ -566,6 +566,9 @@ findings! {
     no_rewinds {
         ProgramRewinds "{node} moves a committed offset back" []
     }
+    no_excuse {
+        NeedsExcuse "a check needs the excuse {detail}" []
+    }
     no_loss {
         RecordsNotMirrored "acknowledged records are missing in a second cluster" []
         AcknowledgedRecordsLost "acknowledged records are lost" []

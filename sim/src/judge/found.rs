@@ -1,6 +1,6 @@
 //! A broken promise: the text that people read, and the fields that programs use.
 
-use std::{cell::RefCell, collections::BTreeSet, fmt};
+use std::{cell::RefCell, fmt};
 
 use trial_model::{
     event::EventNames,
@@ -8,7 +8,10 @@ use trial_model::{
     units::{GroupId, NodeId, NodeSet, Offset, TopicId, TopicPartition},
 };
 
-use super::findings::Finding;
+use super::{
+    excuse::{Excuse, Excused, TRUSTED_RESTARTS},
+    findings::Finding,
+};
 
 /// A broken promise.
 ///
@@ -186,6 +189,7 @@ labels! {
     EndedBy = "ended by",
     Epoch = "epoch",
     Event = "event",
+    Excuse = "excuse",
     File = "file",
     First = "first",
     Flushed = "flushed",
@@ -260,8 +264,7 @@ pub struct Found {
     asides: Vec<EarlyViolation>,
     /// Partitions for which only the `demanded` checks still report.
     given_up: Vec<TopicPartition>,
-    /// The checks whose violations do not count.
-    excused: BTreeSet<&'static str>,
+    excused: Vec<Excused>,
     demanded: Vec<String>,
 }
 
@@ -279,7 +282,7 @@ impl Found {
             aside: None,
             asides: Vec::new(),
             given_up: Vec::new(),
-            excused: BTreeSet::new(),
+            excused: Vec::new(),
             demanded: Vec::new(),
         }
     }
@@ -297,16 +300,26 @@ impl Found {
         }
     }
 
-    /// Kafka does not promise what these checks ask for any more. Those in `demanded` go on.
-    pub(super) fn excuse(&mut self, checks: &'static [&'static str], demanded: &[String]) {
-        self.excused.extend(checks);
-        self.demanded = demanded.to_vec();
+    fn excuse_of_partition(&self, violation: &Violation) -> Option<&'static Excuse> {
+        let is_given_up = violation.partition.is_some_and(|it| self.given_up.contains(&it));
+        (is_given_up && self.demanded.iter().all(|it| it != violation.check)).then_some(&TRUSTED_RESTARTS)
     }
 
-    pub(super) fn is_given_up(&self, violation: &Violation) -> bool {
-        (self.excused.contains(&violation.check)
-            || violation.partition.is_some_and(|it| self.given_up.contains(&it)))
-            && self.demanded.iter().all(|it| it != violation.check)
+    /// Counts an excused violation. `tell` is called only for the first of a check with this excuse.
+    pub(super) fn excuse(
+        &mut self,
+        excuse: &'static Excuse,
+        check: &str,
+        tell: impl FnOnce(&Found) -> Violation,
+    ) {
+        match self.excused.iter_mut().find(|it| it.excuse.name == excuse.name && it.first.check == check) {
+            Some(known) => known.times += 1,
+            None => self.excused.push(Excused { excuse, first: tell(self), times: 1 }),
+        }
+    }
+
+    pub(super) fn excused(&self) -> &[Excused] {
+        &self.excused
     }
 
     /// The next reports come from a node's step, before the order of the nodes in this instant is known.
@@ -325,9 +338,8 @@ impl Found {
         self.asides.extend(asides);
     }
 
-    /// At the end of an instant, adds the violations of its steps, sorted by node. Those of later instants wait. The ones
-    /// that `is_excused` accepts are dropped.
-    pub(super) fn settle_aside(&mut self, is_excused: impl Fn(&Violation) -> bool) {
+    /// At the end of an instant, adds the violations of its steps, sorted by node. Those of later instants wait.
+    pub(super) fn settle_aside(&mut self, excuse: impl Fn(&Violation) -> Option<&'static Excuse>) {
         if self.asides.is_empty() {
             return;
         }
@@ -337,11 +349,14 @@ impl Found {
         self.asides = later;
         // The sort is stable: violations of one node keep their order.
         asides.sort_by_key(|(node, violation)| (violation.at, *node));
-        asides.retain(|(_, violation)| !is_excused(violation) && !self.is_given_up(violation));
-        for (_, violation) in asides {
-            if self.count(violation.check) {
-                self.violations.push(violation);
-            }
+        asides.into_iter().for_each(|(_, violation)| self.decide(excuse(&violation), violation));
+    }
+
+    /// Keeps a violation as such, or as excused.
+    fn decide(&mut self, excuse: Option<&'static Excuse>, violation: Violation) {
+        match excuse.or_else(|| self.excuse_of_partition(&violation)) {
+            Some(excuse) => self.excuse(excuse, violation.check, |_| violation),
+            None => self.report_found(Some(violation)),
         }
     }
 
@@ -376,12 +391,24 @@ impl Found {
                 let violation = self.told(tell);
                 self.asides.push((node, violation));
             }
-        } else if !self.given_up.is_empty() || !self.excused.is_empty() {
-            let violation = self.told(tell);
-            self.report_found((!self.is_given_up(&violation)).then_some(violation));
+        } else if !self.given_up.is_empty() {
+            self.decide(None, self.told(tell));
         } else if self.count(check) {
             let violation = self.told(tell);
             self.violations.push(violation);
+        }
+    }
+
+    /// Reports a violation of `check`, or notes it as excused. [`Scene::excuse`](super::promise::Scene::excuse) finds the excuse.
+    pub(crate) fn report_unless(
+        &mut self,
+        excuse: Option<&'static Excuse>,
+        check: &'static str,
+        tell: impl FnOnce(&dyn EventNames) -> Violation,
+    ) {
+        match excuse {
+            Some(excuse) => self.excuse(excuse, check, |found| found.told(tell)),
+            None => self.report(check, tell),
         }
     }
 
@@ -403,7 +430,7 @@ impl Found {
         look(&self.names).map(|violation| self.completed(violation))
     }
 
-    fn told(&self, tell: impl FnOnce(&dyn EventNames) -> Violation) -> Violation {
+    pub(super) fn told(&self, tell: impl FnOnce(&dyn EventNames) -> Violation) -> Violation {
         self.names.named.take();
         self.completed(tell(&self.names))
     }

@@ -15,7 +15,7 @@ use trial_model::{
 use crate::{
     judge::{
         counts::CountedRecord,
-        excuse::{LateEnds, Renumberings, SharedEpochs, WithRemovedReplicas},
+        excuse::{LateEnds, LateMetadata, Renumberings, SharedEpochs},
         losses::{GivenUp, SilentRefusals},
         mirror::Lookup,
         transactions::{SentTransaction, SentTransactions, TransactionOutcome},
@@ -199,8 +199,10 @@ pub struct History {
     pub shared_epochs: SharedEpochs,
     /// The records that producers have given new sequence numbers.
     pub(crate) renumberings: Renumberings,
-    /// The partitions that have had a removed replica in their ELR.
-    pub(crate) with_removed_replicas: WithRemovedReplicas,
+    /// Whether an ELR has ever had a broker without a replica.
+    pub(super) has_removed_replicas: bool,
+    /// The brokers that may tell former leaders.
+    pub(super) late_metadata: LateMetadata,
     /// The partitions whose ISR has become empty without a last known leader.
     pub(crate) without_last_leader: Vec<TopicPartition>,
     /// The records that producers gave up before the audit.

@@ -11,13 +11,14 @@ use trial_model::{
 
 use super::{
     counts::{StoreTotal, store_totals},
+    excuse::{Excused, Hearing, THROTTLED_REPLICAS, keeps_removed_replica},
     found::{EarlyViolation, Found, Label, Violation},
     group_lag::{GroupLag, group_lags},
     history::History,
     losses::{LostRecords, UnconfirmedLoss, lost_in, lost_records, unconfirmed_losses},
     mirror::{Cluster, Lookup},
     promise::{Check, CheckInfo, Kind, Scene, Unsettled, Watch},
-    require::{Outcome, USUAL},
+    require::{Outcome, USUAL, no_excuse},
     setup::JudgeSetup,
     totals::{Accounts, Books, ClientTotals},
 };
@@ -75,6 +76,8 @@ pub struct Judge {
     ticks: Vec<u16>,
     truth_seen: (Offset, Instant, Offset),
     next_tick: Instant,
+    /// When the faults ended.
+    calm_since: Instant,
     now: Instant,
 }
 
@@ -125,6 +128,7 @@ impl Judge {
             ticks,
             truth_seen: (Offset::ZERO, Instant::ZERO, Offset::ZERO),
             next_tick: Instant::ZERO,
+            calm_since: Instant::ZERO,
             now: Instant::ZERO,
             setup,
         }
@@ -155,24 +159,24 @@ impl Judge {
         self.history.look_for_late_ends(&self.cluster.transactions, event);
         self.history.shared_epochs.hear(node, &self.cluster.transactions, event);
         self.history.look_for_new_numbers(&self.cluster, at, node, event);
-        self.history.with_removed_replicas.hear(event);
+        self.history.has_removed_replicas |= keeps_removed_replica(event);
         for check in &self.before[kind] {
-            let scene =
-                Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
+            let scene = Scene {
+                at,
+                node,
+                cluster: &self.cluster,
+                history: &self.history,
+                setup: &self.setup,
+                hearing: None,
+            };
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
-        if let Some(partition) = self.cluster.loses_last_candidate(event) {
-            self.history.without_last_leader.push(partition);
-            self.found.give_up(vec![partition], &self.setup.demanded);
-            self.excuse_clients();
-        }
+        self.history.without_last_leader.extend(self.cluster.loses_last_candidate(event));
         self.cluster.apply(at, node, event);
         if self.setup.has_zookeeper() {
             let given_up = self.cluster.newly_trusting(node, event);
             self.found.give_up(given_up, &self.setup.demanded);
-            if super::excuse::takes_late_metadata(event) {
-                self.excuse_clients();
-            }
+            self.history.late_metadata.hear(at, node, event);
         }
         if is_clients(event) {
             self.history.apply(at, node, event);
@@ -185,8 +189,14 @@ impl Judge {
             *self.history.refusals.entry((*partition, *error)).or_default() += 1;
         }
         for check in &self.after[kind] {
-            let scene =
-                Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
+            let scene = Scene {
+                at,
+                node,
+                cluster: &self.cluster,
+                history: &self.history,
+                setup: &self.setup,
+                hearing: None,
+            };
             self.checks[usize::from(*check)].1.after(scene, event, &mut self.found);
         }
     }
@@ -195,6 +205,9 @@ impl Judge {
     pub fn world(&mut self, at: Instant, event: &WorldEvent) {
         self.now = at;
         self.found.now(at);
+        if let WorldEvent::PhaseBegan(Phase::Settle) = event {
+            self.calm_since = at;
+        }
         self.cluster.world(at, event);
         self.history.world(at, event);
         self.accounts.world(at, event);
@@ -214,15 +227,29 @@ impl Judge {
         if at >= self.next_tick {
             self.next_tick = at + TICK;
             let (node, cluster) = (NodeId(0), &self.cluster);
-            self.accounts.tick(Scene { at, node, cluster, history: &self.history, setup: &self.setup });
+            self.accounts.tick(Scene {
+                at,
+                node,
+                cluster,
+                history: &self.history,
+                setup: &self.setup,
+                hearing: None,
+            });
             self.ask_some(true, |check, scene, found| check.tick(scene, found));
         }
     }
 
     fn settle_aside(&mut self) {
         let (at, node) = (self.now, NodeId(0));
-        let scene = Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
-        self.found.settle_aside(|violation| scene.excuses_state_of_group(violation));
+        let scene = Scene {
+            at,
+            node,
+            cluster: &self.cluster,
+            history: &self.history,
+            setup: &self.setup,
+            hearing: None,
+        };
+        self.found.settle_aside(|violation| scene.excuse(|it| it.excuses_state_of_group(violation)));
     }
 
     fn ask_some(&mut self, ticks: bool, mut ask: impl FnMut(&mut dyn Check, Scene<'_>, &mut Found)) {
@@ -233,6 +260,7 @@ impl Judge {
                 cluster: &self.cluster,
                 history: &self.history,
                 setup: &self.setup,
+                hearing: None,
             };
             ask(self.checks[usize::from(*at)].1.as_mut(), scene, &mut self.found);
         }
@@ -246,24 +274,21 @@ impl Judge {
                 cluster: &self.cluster,
                 history: &self.history,
                 setup: &self.setup,
+                hearing: None,
             };
             ask(check.as_mut(), scene, &mut self.found);
         }
     }
 
-    fn missing(&self, at: Instant) -> impl Iterator<Item = (CheckInfo, Unsettled)> + '_ {
-        let scene =
-            Scene { at, node: NodeId(0), cluster: &self.cluster, history: &self.history, setup: &self.setup };
-        // Liveness is judged only after the faults are over.
+    /// The liveness checks. They are judged only after the faults are over.
+    fn liveness(&self) -> impl Iterator<Item = &(CheckInfo, Box<dyn Check>)> {
         let calm = self.cluster.phase.0 > Phase::Chaos;
-        let liveness = self.checks.iter().filter(move |(info, _)| calm && info.kind == Kind::Liveness);
-        let is_excused = move |name| {
-            HELD_UP_BY_CLIENTS.contains(&name)
-                && !self.setup.demands(name)
-                && scene.has_partition_of_shut_out()
-        };
-        let liveness = liveness.filter(move |(info, _)| !is_excused(info.name));
-        liveness.filter_map(move |(info, check)| Some((*info, check.unsettled(scene)?)))
+        self.checks.iter().filter(move |(info, _)| calm && info.kind == Kind::Liveness)
+    }
+
+    fn missing(&self, at: Instant) -> impl Iterator<Item = (CheckInfo, Unsettled)> + '_ {
+        let scene = Scene { at, ..self.scene() };
+        self.liveness().filter_map(move |(info, check)| Some((*info, unsettled(scene, info, &**check)?)))
     }
 
     /// What the cluster still has to do at `at` before it is at rest, in causal order: the first line is the root
@@ -272,20 +297,16 @@ impl Judge {
         self.missing(at).map(|(info, unsettled)| format!("{}: {}", info.name, unsettled.headline)).collect()
     }
 
-    /// Clients may wait for ever from now on. The audit is a client, too.
-    fn excuse_clients(&mut self) {
-        self.found.excuse(&HELD_UP_BY_CLIENTS, &self.setup.demanded);
-        self.found.excuse(&["acked_records_are_read"], &self.setup.demanded);
-    }
-
     /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for. A violation changes nothing:
     /// a run that ended early would break promises only for lack of time.
     pub fn recovery(&self, at: Instant) -> Recovery {
-        // A partition that can never get a leader again would keep the run going until its last instant.
-        let is_open = |(_, it): &(CheckInfo, Unsettled)| {
-            self.history.without_last_leader.is_empty() || !self.found.is_given_up(it)
-        };
-        let mut missing = self.missing(at).filter(is_open).map(|(info, _)| info.name);
+        if self.cluster.has_slow_moves(at) {
+            let hearing = Hearing::at_end();
+            let scene = Scene { at, hearing: Some(&hearing), ..self.scene() };
+            let held = self.liveness().filter(|(info, check)| unsettled(scene, info, &**check).is_none());
+            self.held.borrow_mut().extend(held.map(|(info, _)| (info.name, at)));
+        }
+        let mut missing = self.missing(at).map(|(info, _)| info.name);
         let first = missing.next();
         let liveness = self.checks.iter().filter(|(info, _)| info.kind == Kind::Liveness);
         let held = liveness.map(|(info, _)| info.name).take_while(|name| Some(*name) != first);
@@ -322,10 +343,16 @@ impl Judge {
         self.settle_aside();
         self.ask(|check, scene, found| check.finish(scene, found));
         let mut missing: Vec<_> = self.missing(at).collect();
-        missing.retain(|(info, _)| !self.cluster.has_slow_moves(at) || self.setup.demands(info.name));
+        self.note_excused_liveness(&missing);
         // A check that held a moment ago is not the cause of an older failure. For example, an ISR may shrink and grow often.
         let held = self.held.take();
         let is_lasting = |name| held.get(name).is_none_or(|then| at.since(*then) > MOMENT);
+        // An operator who is still at work keeps the cluster busy.
+        let is_passing =
+            |name| self.cluster.has_slow_moves(at) && !is_lasting(name) && !self.setup.demands(name);
+        for (info, violation) in missing.extract_if(.., |(info, _)| is_passing(info.name)) {
+            self.found.report_unless(Some(&THROTTLED_REPLICAS), info.name, |_| violation);
+        }
         missing.drain(..missing.iter().position(|(info, _)| is_lasting(info.name)).unwrap_or(0));
         if !missing.is_empty() {
             let (info, mut first) = missing.remove(0);
@@ -338,14 +365,33 @@ impl Judge {
         self.compare_with_requirements();
     }
 
+    /// Notes the liveness checks that hold only because of excuses.
+    fn note_excused_liveness(&mut self, missing: &[(CheckInfo, Unsettled)]) {
+        let (scene, mut excused) = (self.scene(), Vec::new());
+        for (info, check) in self.liveness().filter(|(info, _)| missing.iter().all(|it| it.0 != *info)) {
+            excused.extend(scene.needed_excuses(|scene| unsettled(scene, info, &**check)));
+        }
+        for (excuse, violation) in excused {
+            let at = self.calm_since;
+            self.found.excuse(excuse, violation.check, |found| Violation { at, ..found.told(|_| violation) });
+        }
+    }
+
     /// Reports the requirements of the scenario that are broken. Keeps what else stands against a pass.
     fn compare_with_requirements(&mut self) {
         let (at, node) = (self.now, NodeId(0));
-        let scene = Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup };
+        let scene = Scene {
+            at,
+            node,
+            cluster: &self.cluster,
+            history: &self.history,
+            setup: &self.setup,
+            hearing: None,
+        };
         let lost = lost_in(scene);
         let (clients, examples) = self.accounts.totals(scene, &lost);
-        let run =
-            Outcome { scene, clients: &clients, examples: &examples, accounts: &self.accounts, lost: &lost };
+        let (accounts, excused) = (&self.accounts, &self.found.excused().to_vec());
+        let run = Outcome { scene, clients: &clients, examples: &examples, accounts, lost: &lost, excused };
         let is_on = |name: &str| !self.setup.except.contains(name);
         for required in self.setup.required.iter().filter(|it| is_on(it.info().name)) {
             let broken = self.found.looked(|names| required.broken(run, names));
@@ -357,6 +403,9 @@ impl Judge {
             for (_, look) in USUAL.iter().filter(|(name, _)| is_on(name) && !is_required(*name)) {
                 self.against.extend(self.found.looked(|names| look(run, names)));
             }
+        }
+        if is_on(no_excuse::INFO.name) {
+            self.against.extend(no_excuse::beside(&self.against, excused));
         }
         self.clients = Some((clients, lost));
     }
@@ -370,7 +419,7 @@ impl Judge {
     /// What a check would see now, outside of any node's step.
     pub fn scene(&self) -> Scene<'_> {
         let (at, node) = (self.now, NodeId(0));
-        Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup }
+        Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup, hearing: None }
     }
 
     /// All that is known of the cluster, to compare it with another one.
@@ -425,6 +474,11 @@ impl Judge {
         self.found.violations()
     }
 
+    /// The violations that excuses have covered, in the order in which they were found.
+    pub fn excused(&self) -> &[Excused] {
+        self.found.excused()
+    }
+
     /// How many violations each check has found; checks without one are left out.
     pub fn counts(&self) -> &[(&'static str, u64)] {
         self.found.counts()
@@ -439,6 +493,12 @@ impl Judge {
     pub fn history(&self) -> &History {
         &self.history
     }
+}
+
+/// What a liveness check still waits for. A broker with old metadata may hold up any client until the run ends.
+fn unsettled(scene: Scene<'_>, info: &CheckInfo, check: &dyn Check) -> Option<Unsettled> {
+    let is_held_up = HELD_UP_BY_CLIENTS.contains(&info.name) && !scene.setup.demands(info.name);
+    if is_held_up && scene.ends_with_late_metadata() { None } else { check.unsettled(scene) }
 }
 
 fn is_clients(event: &Event) -> bool {

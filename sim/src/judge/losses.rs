@@ -13,6 +13,7 @@ use trial_model::{
     units::{Offset, TopicPartition},
 };
 
+use super::mirror::Partition;
 use super::{
     found::Name,
     history::{SendOutcome, SentRecord},
@@ -117,6 +118,19 @@ pub(crate) fn loss_of<'a>(
 ) -> Option<&'a CommittedLoss> {
     let offset = sent.acked_at.unwrap_or_default();
     scene.cluster.partition(partition)?.losses.iter().find(|loss| loss.covers(offset, sent.at))
+}
+
+/// The kind of cause in a word or two, without the names of nodes. It names the bucket of a failure, so it must not change.
+pub(crate) fn kind_of_cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord) -> &'static str {
+    let is_damaged = |known: &Partition| known.is_damaged_at(sent.acked_at.unwrap_or_default(), sent.at);
+    match loss_of(scene, partition, sent).map(|loss| loss.lacks) {
+        _ if scene.was_aborted_after_commit(sent) => "aborted",
+        Some(Some(DiskLoss::Unflushed)) => "unflushed",
+        Some(Some(DiskLoss::Replaced | DiskLoss::Deceived)) => "with a disk",
+        Some(None) => "by an election",
+        None if scene.cluster.partition(partition).is_some_and(is_damaged) => "by damage",
+        None => "unreplicated",
+    }
 }
 
 fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: &dyn EventNames) -> String {

@@ -8,6 +8,7 @@ use trial_model::{
 };
 
 use super::{
+    excuse::Hearing,
     found::{Found, Violation},
     history::{History, SentRecord},
     mirror::{Cluster, Partition},
@@ -97,6 +98,8 @@ pub struct Scene<'a> {
     pub history: &'a History,
     /// The scenario.
     pub setup: &'a JudgeSetup,
+    /// Set while the judge wants to know which excuse applies.
+    pub hearing: Option<&'a Hearing>,
 }
 
 /// What a check can see of a node right after its step.
@@ -134,9 +137,8 @@ impl Scene<'_> {
 
     /// Whether every consumer must read the record, also one with `isolation.level=read_committed`. A committed
     /// transaction may be aborted later if its marker was lost.
-    pub(crate) fn is_shown_to_all(&self, check: &str, partition: TopicPartition, sent: &SentRecord) -> bool {
-        self.history.is_for_all(sent)
-            && (sent.transaction.is_none() || !self.excuses_outcome_in(check, partition))
+    pub(crate) fn is_shown_to_all(&self, check: &str, sent: &SentRecord) -> bool {
+        self.history.is_for_all(sent) && (sent.transaction.is_none() || !self.excuses_outcome_of(check, sent))
     }
 }
 

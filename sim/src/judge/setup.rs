@@ -313,6 +313,8 @@ pub struct JudgeSetup {
     pub elr_changes: bool,
     /// Whether transactions may follow the rules before `transaction.version` 2.
     pub old_transactions: bool,
+    /// Whether the cluster begins with `transaction.version` 0 or 1.
+    pub begins_with_old_transactions: bool,
     /// The checks to run, by name; all of them if `None`.
     pub only: Option<BTreeSet<String>>,
     /// The checks that the scenario expects to fail. They judge every client, even if its settings do not promise what

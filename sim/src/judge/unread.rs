@@ -49,7 +49,7 @@ pub(crate) fn positions_of_group<'a>(
             true => progress.is_some(),
             false => member.topics.iter().any(|name| name == topic),
         });
-        if !reads || scene.cluster.is_ambiguous(partition.id.topic) {
+        if !reads || scene.is_ambiguous(partition.id.topic) {
             return None;
         }
         let committed = progress.and_then(GroupProgress::committed);
@@ -76,7 +76,7 @@ pub(crate) fn unread_by(scene: Scene<'_>, consumer: NodeId) -> Option<UnreadReco
     let assigned = scene.history.positions(consumer).filter(|(_, position)| position.assigned);
     assigned.into_iter().find_map(|(place, position)| {
         let known = scene.cluster.partition(place.id).filter(|known| !known.deleted)?;
-        let next = position.next.filter(|_| !scene.cluster.is_ambiguous(place.id.topic))?;
+        let next = position.next.filter(|_| !scene.is_ambiguous(place.id.topic))?;
         unread_in(scene, known, next, isolated)
     })
 }
@@ -84,7 +84,7 @@ pub(crate) fn unread_by(scene: Scene<'_>, consumer: NodeId) -> Option<UnreadReco
 /// The first record of a partition from `next` on that can be read. Compaction may have removed the others.
 fn unread_in(scene: Scene<'_>, known: &Partition, next: Offset, isolated: bool) -> Option<UnreadRecord> {
     // A damaged batch stops readers also where the cleaner may have been.
-    if known.stops_consumers(next) {
+    if scene.stops_consumers(known, next) || scene.is_stranded(known) {
         return None;
     }
     let next = next.max(known.committed_log.start).max(known.committed_log.cleaned);

@@ -5,10 +5,10 @@ use std::fmt;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::values::CheckName;
+use super::values::{CheckName, ExcuseName};
 use crate::{
     check::{CATALOGUE, Kind},
-    judge::consequences::consequences_of,
+    judge::{consequences::consequences_of, excuse::Excused},
 };
 
 /// The expected result of a scenario.
@@ -20,15 +20,23 @@ pub enum Expect {
     Pass,
     /// These checks fail. Checks that fail as a consequence may fail, too. For unsafe settings, and for lessons.
     Violates(CheckNames),
+    /// Every check passes, and one needs this excuse for that.
+    Excused(ExcuseName),
 }
 
 impl Expect {
     /// The checks that should fail: none if all should pass.
     pub fn violated(&self) -> &[CheckName] {
         match self {
-            Expect::Pass => &[],
+            Expect::Pass | Expect::Excused(_) => &[],
             Expect::Violates(checks) => &checks.0,
         }
+    }
+
+    /// The excuse that a run should need, unless it is among those that it has needed.
+    pub fn missing_excuse(&self, excused: &[Excused]) -> Option<ExcuseName> {
+        let Expect::Excused(name) = self else { return None };
+        Some(*name).filter(|name| !excused.iter().any(|it| name.means(it.excuse)))
     }
 
     /// Whether a check should fail.

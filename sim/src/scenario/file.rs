@@ -408,6 +408,10 @@ pub struct Origin {
     /// The name of the failure's cause, such as `truncated-committed`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// For a broken requirement: the file of its scenario, from the root of the repository. As a kept failure, the repro runs
+    /// its faults with the cluster and the clients that this file has now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub of: Option<String>,
     /// With how many other seeds the repro fails, and how many were tried.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub strength: Option<[u64; 2]>,

@@ -19,6 +19,7 @@ use super::{
     request_costs::Preset,
     values::{bare_number, in_a_string},
 };
+use crate::judge::excuse::{EXCUSES, Excuse};
 
 /// A partition, named by its topic and number: `orders-0`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -500,6 +501,27 @@ in_a_list!(
         .map(|check| CheckName(check.name))
         .chain([CheckName::SOMETIMES]),
     |check: &CheckName| check.0
+);
+
+/// The name of an excuse, such as `lost_markers`, or `all`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ExcuseName(pub &'static str);
+
+impl ExcuseName {
+    /// Stands for every excuse.
+    pub const ALL: ExcuseName = ExcuseName("all");
+
+    /// Whether it names this excuse.
+    pub fn means(self, excuse: &Excuse) -> bool {
+        self == ExcuseName::ALL || self.0 == excuse.name
+    }
+}
+
+in_a_list!(
+    ExcuseName,
+    "excuse",
+    EXCUSES.iter().map(|excuse| ExcuseName(excuse.name)).chain([ExcuseName::ALL]),
+    |excuse: &ExcuseName| excuse.0
 );
 
 /// The value of a Kafka configuration key, as text.

@@ -73,6 +73,7 @@ pub(super) fn judge_setup(
         elr: controller.eligible_leader_replicas_enable && min_insync::has_elr(topology) && !elr_changes,
         elr_changes,
         old_transactions: has_old_transactions(scenario, all_nodes),
+        begins_with_old_transactions: super::level_of_brokers(topology) < 2,
         only: (!named.is_empty()).then_some(named),
         demanded: scenario.expect.violated().iter().map(|check| check.0.into()).collect(),
         required: scenario.require.clone(),

@@ -11,6 +11,7 @@ use trial_model::{
 };
 
 use super::{AllNodes, overtime};
+use crate::judge::excuse::Excused;
 use crate::{
     check::{Judge, Violation},
     judge::{
@@ -100,6 +101,8 @@ pub(super) fn add_other(
     run.goals.iter_mut().zip(other.goals).for_each(|(goal, other)| goal.seen += other.seen);
     run.unshown.extend(other.unshown);
     run.violations.extend(other.violations.into_iter().map(|it| from_afar(it, &alias)));
+    run.excused
+        .extend(other.excused.into_iter().map(|it| Excused { first: from_afar(it.first, &alias), ..it }));
     run.against.extend(other.against.into_iter().map(|it| from_afar(it, &alias)));
     if scenario.failover().is_some() && !scenario.is_target() {
         // The groups have moved away, and go on in the target.

@@ -97,6 +97,10 @@ fn check(path: &Path, name: &str, kept: Kept) -> Result<(), Failed> {
     };
     let (run, golden) = run_on(Engine::Direct);
     if name.starts_with("outages/") { is_outage(&run) } else { verdict(&scenario, &run) }?;
+    if let Some(idle) = scenario.faults.iter().find(|fault| run.faults.iter().all(|done| done.id != fault.id))
+    {
+        return Err(format!("the fault `{}` never begins, so the scenario has lost its case", idle.id).into());
+    }
     let (other, other_golden) = run_on(Engine::Tasks(Scheduling::default()));
     if run.digest != other.digest || golden != other_golden {
         return Err(format!("the engines differ: {} and {}", run.digest, other.digest).into());

@@ -201,7 +201,6 @@ fn steps_that_do_not_fit_are_refused_with_the_nearest_name() {
 }
 
 /// One program has three unknown bugs. The first shows in every run, before the others.
-/// `museum/triples` draws other bugs.
 #[test]
 fn three_bugs_make_three_buckets() {
     let it = Repository::new("three");
@@ -251,20 +250,56 @@ fn a_harmless_decision_is_not_blamed_for_the_panic_of_another_bug() {
 }
 
 #[test]
-fn merge_joins_the_names_that_one_bug_has_in_different_shards() {
-    let it = Repository::new("names");
-    let campaign = ["fuzz", "--plant", "poll-drops-the-rest", "--groups", "--strategy", "swarm"];
-    let campaign = [&campaign[..], &["--seeds", "6", "--shrink-time", "0s"]].concat();
-    let shards = ["1", "2", "3", "4", "5", "6"];
-    let shard =
-        |nth| names_in(&it, &[&campaign[..], &["--shard", &format!("{nth}/6"), "--out", nth]].concat());
-    let apart: Vec<Vec<String>> = shards.into_iter().flat_map(shard).collect();
-    let merged = names_in(&it, &[&["merge", "-o", "all"][..], &shards].concat());
-    assert!(merged.len() == 1 && merged[0].len() > 1, "{apart:?} became {merged:?}");
-    assert_eq!(merged, names_in(&it, &campaign));
-    let buckets = fs::read_dir(it.0.join("all/buckets")).expect("the buckets are copied");
-    let seeds = buckets.flatten().filter_map(|dir| fs::read_to_string(dir.path().join("seeds.txt")).ok());
-    assert_eq!(seeds.map(|text| text.lines().count()).collect::<Vec<_>>(), [apart.len()]);
+fn a_known_bug_does_not_hide_another_one() {
+    let it = Repository::new("hides");
+    let (known, new) = ("unclean-election-any-replica", "stale-broker-epoch-joins-isr");
+    let code = |bugs: &[&str]| {
+        let campaign = ["fuzz", "--base", "2", "--seeds", "100", "--shrink-time", "0s", "--no-progress"];
+        it.trial(
+            &campaign.into_iter().chain(bugs.iter().flat_map(|bug| ["--plant", bug])).collect::<Vec<_>>(),
+        )
+        .status
+        .code()
+    };
+    assert_eq!(code(&[known]), Some(1));
+    it.failures(&["add"]);
+    assert_eq!([code(&[known]), code(&[known, new])], [Some(0), Some(1)]);
+}
+
+#[test]
+fn a_broken_requirement_is_known_by_its_scenario_and_cause_and_fixed_by_a_setting() {
+    let it = Repository::new("required");
+    let write = |name: &str, flush: &str| {
+        let text = format!(
+            r#"{{ "version": 1, "name": "{name}", "require": ["no_loss"], "phases": {{ "chaos": "8s", "settle": "30s" }},
+              "topology": {{ "controllers": 1, "brokers": 1, "topics": [{{ "name": "orders", "config": {{ {flush} }} }}] }},
+              "workload": [{{ "producer": {{ "name": "p", "topic": "orders", "rate": "20/s" }} }}],
+              "faults": [{{ "id": "power", "when": {{ "at": "5s" }}, "do": {{ "crash": {{ "node": "broker-1", "lose_unsynced": true }} }}, "for": "1s" }}] }}"#
+        );
+        fs::write(it.0.join(format!("{name}.scenario.json")), text).unwrap();
+    };
+    let fuzz = |name: &str| {
+        let file = format!("{name}.scenario.json");
+        it.trial(&["fuzz", &file, "--base", "1", "--seeds", "6", "--shrink-time", "0s", "--no-progress"])
+            .status
+            .code()
+    };
+    write("shop", "");
+    write("audit", "");
+    assert_eq!(fuzz("shop"), Some(1));
+    it.failures(&["add"]);
+    assert_eq!([fuzz("shop"), fuzz("audit")], [Some(0), Some(1)]);
+    let name = "acknowledged-records-lost-unflushed-in-shop";
+    assert_eq!(it.trial(&["failures", "fixed", name]).status.code(), Some(1));
+    write("shop", r#""flush.messages": 1"#);
+    it.failures(&["fixed", name]);
+    write("shop", "");
+    let back = it.trial(&["fuzz", "--seeds", "1", "--base", "1", "--no-progress"]);
+    assert!(text(&back.stdout).contains("BACK  regression"), "{}", text(&back.stdout));
+    // An earlier version has written this name.
+    fs::write(it.0.join("regressions/known-buckets.txt"), "acknowledged-records-lost\n").unwrap();
+    write("shop", r#""flush.messages": 1"#);
+    assert_eq!(fuzz("audit"), Some(0));
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod campaign;
 mod clean;
 mod cli;
 mod determinism;
+mod excuses;
 mod explain;
 mod failures;
 mod formats;

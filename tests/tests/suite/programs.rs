@@ -130,13 +130,18 @@ fn a_real_client_of_kafka_asks_the_simulated_cluster() {
 
 #[test]
 fn programs_reach_each_other_by_name_and_a_cut_delays_their_bytes() {
-    let cut = fault("4s", json!({ "cut": { "sides": [["asking"], ["echoing"]] } }), "5s");
+    let cut = fault("4s", json!({ "cut": { "sides": [["asking"], ["echoing"]] } }), "16s");
     let mut server = guest("echoing");
     server["hosts"] = json!(["db"]);
-    let text = folder("sockets", json!([server, guest("asking")]), json!({ "faults": [cut] })).run(0, "");
+    let text = folder(
+        "sockets",
+        json!([server, guest("asking")]),
+        json!({ "faults": [cut], "phases": { "chaos": "60s", "settle": "10s" } }),
+    )
+    .run(0, "");
     assert_has(
         &text,
-        &["other port: ConnectionRefused", "300000 bytes came back", "the longest wait was over 4 s: true"],
+        &["other port: ConnectionRefused", "300000 bytes came back", "the longest wait was over 15 s: true"],
     );
 }
 
@@ -360,7 +365,7 @@ mod guests {
             longest = longest.max(began.elapsed());
             thread::sleep(Duration::from_millis(100));
         }
-        println!("the longest wait was over 4 s: {}", longest > Duration::from_secs(4));
+        println!("the longest wait was over 15 s: {}", longest > Duration::from_secs(15));
         stream.write_all(&vec![7; 300_000]).unwrap();
         stream.shutdown(Shutdown::Write).unwrap();
         println!("{} bytes came back", stream.read_to_end(&mut Vec::new()).unwrap());

@@ -2,7 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use trial::{check::CATALOGUE, judge::excuse::EXCUSES};
+use trial::{
+    check::CATALOGUE,
+    judge::excuse::EXCUSES,
+    scenario::{file::Expect, values::ExcuseName},
+};
 use trial_model::museum::Bug;
 use trial_tests::{assert_committed, root};
 
@@ -150,17 +154,31 @@ fn the_page_of_the_museum_is_up_to_date() {
     assert!(Bug::ALL.len() >= 56);
 }
 
-/// The table of excuses in `docs/limits.md` is made from their list.
+/// The sections of `docs/excuses.md` are made from the list of excuses, and from the scenarios that expect them.
 #[test]
-fn the_page_of_limits_has_every_excuse() {
-    const HEAD: &str = "| what happens | what Kafka then does |\n|---|---|\n";
-    let path = root().join("docs/limits.md");
-    let page = std::fs::read_to_string(&path).expect("docs/limits.md can be read");
-    let (before, after) = page.split_once(HEAD).expect("docs/limits.md has the table");
-    let rows = after.split_inclusive('\n').take_while(|line| line.starts_with('|'));
-    let rest = &after[rows.map(str::len).sum()..];
-    let table: String = EXCUSES.iter().map(|excuse| format!("{excuse}\n")).collect();
-    assert_committed(&path, &format!("{before}{HEAD}{table}{rest}"));
+fn the_page_of_excuses_has_every_excuse_with_its_scenario() {
+    let path = root().join("docs/excuses.md");
+    let page = std::fs::read_to_string(&path).expect("docs/excuses.md can be read");
+    let (mut text, files) =
+        (page.split("\n### ").next().unwrap().to_string(), trial_tests::scenario_files(""));
+    let expected: Vec<_> =
+        files.iter().map(|it| (trial_tests::load(it).expect, trial_tests::name_of(it))).collect();
+    for it in EXCUSES {
+        let ticket = if it.ticket.is_empty() { String::new() } else { format!(" ({})", it.ticket) };
+        let kind = if it.is_bug { "A broken promise" } else { "No promise" };
+        let lasts = if it.lasts { ", and it lasts" } else { "" };
+        text += &format!(
+            "\n### {}\n\n{kind}{lasts}{ticket}. **If** {}, **then** {}.\n\n",
+            it.name, it.happens, it.then
+        );
+        text += &match expected.iter().find(|(expect, _)| *expect == Expect::Excused(ExcuseName(it.name))) {
+            Some((_, scenario)) => format!("`trial run {scenario}`\n"),
+            None => {
+                format!("No kept scenario needs it. `trial fuzz --no-excuse {}` looks for one.\n", it.name)
+            }
+        };
+    }
+    assert_committed(&path, &text);
 }
 
 #[test]

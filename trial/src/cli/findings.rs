@@ -75,14 +75,6 @@ impl CampaignDir {
         append().map_err(|error| format!("{} cannot be written: {error}", file.shown()))
     }
 
-    /// Moves the seeds of one bucket to another, and removes the first.
-    pub fn join(&self, kind: &str, into: &str) -> io::Result<()> {
-        let seeds = |kind: &str| self.bucket(kind).join("seeds.txt");
-        let text = fs::read(seeds(kind))?;
-        OpenOptions::new().append(true).open(seeds(into))?.write_all(&text)?;
-        fs::remove_dir_all(self.bucket(kind))
-    }
-
     /// Writes a file of a bucket, atomically.
     pub fn keep(&self, kind: &str, name: &str, text: &str) -> Result<(), String> {
         write_file(&self.bucket(kind).join(name), text)

@@ -1,5 +1,6 @@
 //! `trial fuzz`: searches for failures with many seeds, random clusters and random faults.
 
+mod areas;
 mod bugs;
 mod causes;
 mod corpus_dir;
@@ -77,34 +78,8 @@ pub struct Fuzz {
     /// properties are checked.
     #[arg(long, conflicts_with = "files")]
     unlimited: bool,
-    /// Put consumer groups into every random cluster, instead of one in six. On by itself for a planted bug of groups.
-    #[arg(long, conflicts_with = "files")]
-    groups: bool,
-    /// Put transactional producers and read_committed consumers into every random cluster, and processors into half of
-    /// them, instead of none. On by itself if --plant names a bug of transactions.
-    #[arg(long, conflicts_with = "files")]
-    transactions: bool,
-    /// Damage files of a broker in every random cluster, instead of one in twelve. On by itself if --plant names a bug that
-    /// only damaged files show.
-    #[arg(long, conflicts_with = "files")]
-    damage: bool,
-    /// Give the servers of every random cluster threads, queues and costs of requests, instead of one in eight.
-    #[arg(long, conflicts_with = "files")]
-    costs: bool,
-    /// Put the brokers of every random cluster into racks, instead of one in eight.
-    #[arg(long, conflicts_with = "files")]
-    racks: bool,
-    /// Give the clients of every random cluster quotas, instead of one in eight. On by itself if --plant names a bug of
-    /// quotas.
-    #[arg(long, conflicts_with = "files")]
-    quotas: bool,
-    /// Put every random cluster on ZooKeeper, instead of one in eight. On by itself if --plant names a bug of ZooKeeper.
-    #[arg(long, conflicts_with = "files")]
-    zookeeper: bool,
-    /// Put an operator to work in every random cluster, instead of one in eight: moves, log directories, voters,
-    /// upgrades and settings. On by itself if --plant names a bug of operators.
-    #[arg(long, conflicts_with_all = ["files", "zookeeper"])]
-    operators: bool,
+    #[command(flatten)]
+    areas: areas::AreaArgs,
     /// Encode each message in Kafka's wire format and decode it again. A run fails if this changes a message.
     #[arg(long)]
     wire: bool,
@@ -208,7 +183,6 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     save_draft(&plan, &executor, &findings, &seen, &BTreeMap::new(), Duration::ZERO);
     let mut found = runs(&plan, &executor, common, &findings, &mut watch, &mut seen, output)?;
     bugs::uncover(&mut found, &mut seen, &executor, &findings, watch.took());
-    bugs::join(&mut found, &mut seen, &findings);
     save_draft(&plan, &executor, &findings, &seen, &found, watch.took());
     if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
         match dir.save(&interesting) {
@@ -246,6 +220,7 @@ fn runs(
         move |proposal: &Proposal| match tries(&Proposal {
             // Only a run whose coverage is measured can be kept in the corpus.
             watched: proposal.watched || plan.corpus_dir.is_some(),
+            scenario: plan.with_requirements(&proposal.scenario),
             ..proposal.clone()
         }) {
             Ok(tried) => tried,
@@ -278,9 +253,7 @@ fn runs(
                 save_draft(plan, executor, findings, seen, found, watch.took());
             }
             if let Some(most) = plan.stop_after {
-                let same = seen.kinds.same(|kind| found.contains_key(kind));
-                let bugs = found.keys().filter(|kind| !same.contains_key(*kind));
-                if bugs.filter(|kind| is_new(kind, seen) != Some(false)).count() >= most {
+                if found.keys().filter(|kind| is_new(kind, seen) != Some(false)).count() >= most {
                     enough.store(true, Ordering::Relaxed);
                 }
             }

@@ -10,6 +10,8 @@ use trial_sim::{
     judge::require::REQUIREMENTS,
 };
 
+use trial_sim::judge::excuse::{EXCUSES, Excuse};
+
 use super::{Common, Exit, Format, Output, input, named, names::nearest};
 use crate::{
     museum::{Story, story},
@@ -36,6 +38,8 @@ enum ListedKind {
     Properties,
     /// Requirements, for `require` and `--require`.
     Requirements,
+    /// Excuses, for `--no-excuse`.
+    Excuses,
     /// Events, for triggers and goals.
     Events,
     /// Faults, for `faults`.
@@ -92,6 +96,7 @@ fn rows(what: ListedKind, words: &[String]) -> Result<(Vec<Row>, &[String]), Str
     let rows = match what {
         ListedKind::Properties => properties(),
         ListedKind::Requirements => requirements(),
+        ListedKind::Excuses => excuses(),
         ListedKind::Events => events(),
         ListedKind::Faults => faults(),
         ListedKind::Selectors => selectors(),
@@ -173,6 +178,13 @@ fn properties() -> Vec<Row> {
 fn requirements() -> Vec<Row> {
     let row = |it: &CheckInfo| vec![("name", it.name.into()), ("about", it.about.into())];
     REQUIREMENTS.iter().map(row).collect()
+}
+
+fn excuses() -> Vec<Row> {
+    let row = |it: &Excuse| {
+        vec![("name", it.name.into()), ("about", format!("If {}, then {}.", it.happens, it.then))]
+    };
+    EXCUSES.iter().map(row).collect()
 }
 
 fn events() -> Vec<Row> {

@@ -1,4 +1,4 @@
-//! `--require`: what the user's system needs, in addition to the scenario's own requirements.
+//! `--require` and `--no-excuse`: what the user's system needs, in addition to the scenario's own requirements.
 
 use clap::Args;
 use trial_model::printable::printable;
@@ -6,7 +6,7 @@ use trial_model::printable::printable;
 use super::{Exit, Output};
 use crate::{
     report::commands::quoted,
-    scenario::{Scenario, file::Requirement, requirement},
+    scenario::{Scenario, file::Requirement, requirement, values::ExcuseName},
 };
 
 /// The option `--require` of every command that runs a scenario to judge it.
@@ -16,6 +16,9 @@ pub struct RequireArgs {
     /// as in a scenario, such as '{"wait": {"client": "shop", "p99": "500ms"}}' (`trial list requirements`).
     #[arg(long, value_name = "REQUIREMENT")]
     require: Vec<String>,
+    /// Fail a run in which a check needs this excuse, or with `all` any excuse (`trial list excuses`).
+    #[arg(long, value_name = "NAME|all")]
+    no_excuse: Vec<ExcuseName>,
 }
 
 impl RequireArgs {
@@ -25,15 +28,25 @@ impl RequireArgs {
             let read = requirement(text, scenario);
             let added: Requirement = read
                 .map_err(|why| output.fail(Exit::Usage, &format!("--require {}: {why}", printable(text))))?;
-            if !scenario.require.contains(&added) {
-                scenario.require.push(added);
-            }
+            scenario.require_once(added);
         }
+        self.of_excuses().for_each(|it| scenario.require_once(it));
         Ok(())
+    }
+
+    /// The requirements of `--no-excuse`. They fit every scenario, also a drawn one.
+    pub fn of_excuses(&self) -> impl Iterator<Item = Requirement> {
+        self.no_excuse.iter().copied().map(Requirement::NoExcuse)
+    }
+
+    /// Whether `--require` is given.
+    pub fn needs_scenario(&self) -> bool {
+        !self.require.is_empty()
     }
 
     /// The options again, for a command that repeats a run.
     pub fn words(&self) -> impl Iterator<Item = String> {
-        self.require.iter().map(|text| format!("--require {}", quoted(text)))
+        let required = self.require.iter().map(|text| format!("--require {}", quoted(text)));
+        required.chain(self.no_excuse.iter().map(|name| format!("--no-excuse {name}")))
     }
 }

@@ -46,6 +46,7 @@ pub(super) fn name(record: &CausalTrace, violation: &Violation, wrong: Option<&W
 
 fn own_name(record: &CausalTrace, violation: &Violation, wrong: Option<&Wrong>) -> String {
     match wrong {
+        _ if violation.finding == Finding::NeedsExcuse => of_violation(violation),
         // Kafka's rules permit the step that cost a system its records, so what counts is what was lost.
         Some(Wrong { mistake: Mistake::Noticed | Mistake::LostRecords, .. }) => of_violation(violation),
         Some(wrong) if !is_only_noticed(record, violation, wrong) => of_mistake(wrong.mistake),
@@ -71,16 +72,13 @@ pub fn is_decision(cause: &str) -> bool {
     Mistake::ALL.iter().any(|mistake| !EFFECTS.contains(mistake) && of_mistake(*mistake) == cause)
 }
 
-/// Whether a cause is named after a wrong decision that is only inferred.
-pub(crate) fn is_inferred(cause: &str) -> bool {
-    Mistake::ALL.iter().any(|mistake| mistake.is_inferred() && of_mistake(*mistake) == cause)
-}
-
-/// The name of a violation without a known wrong decision. A panic is named after its source file, and the failure of a
-/// program after its own words.
+/// The name of a violation without a known wrong decision. A panic is named after its source file, the failure of a
+/// program after its own words, and a broken requirement after its cause.
 fn of_violation(violation: &Violation) -> String {
     let name = of_finding(violation.finding);
-    if trial_sim::check::info(violation.check).is_some_and(|it| it.of_programs) {
+    if is_requirement(violation.check)
+        || trial_sim::check::info(violation.check).is_some_and(|it| it.of_programs)
+    {
         let words = violation.detail.split(|it: char| !it.is_ascii_alphabetic());
         let words = words.filter(|word| (1..=OWN_WORD).contains(&word.len())).take(OWN_WORDS);
         return words.fold(name, |name, word| format!("{name}-{}", word.to_ascii_lowercase()));
@@ -89,6 +87,11 @@ fn of_violation(violation: &Violation) -> String {
     let path = first_home(place.split(':').next().unwrap_or_default());
     let words = path.trim_end_matches(".rs").split(['/', '_']).filter(|word| !["src", "mod"].contains(word));
     words.fold(name, |name, word| format!("{name}-{word}"))
+}
+
+/// Whether this is the name of a requirement, and not of a check.
+pub fn is_requirement(name: &str) -> bool {
+    trial_sim::require::REQUIREMENTS.iter().any(|it| it.name == name)
 }
 
 fn of_mistake(mistake: Mistake) -> String {

@@ -34,11 +34,12 @@ pub use record::{
     TracedSteps,
 };
 
-#[cfg(not(target_family = "wasm"))]
-pub(crate) use self::cause::is_inferred;
 use self::wrong::WrongSearch;
 #[cfg(not(target_family = "wasm"))]
-pub use self::{cause::is_decision, later::LaterFailure};
+pub use self::{
+    cause::{is_decision, is_requirement},
+    later::LaterFailure,
+};
 pub use self::{
     chain::{Line, event_text, first_registration},
     focus::Focus,

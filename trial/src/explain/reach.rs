@@ -135,13 +135,6 @@ pub fn is_liveness(check: &str) -> bool {
     CATALOGUE.iter().any(|it| it.name == check && it.kind == Kind::Liveness)
 }
 
-/// Whether two liveness checks wait for the same part: the nodes, the partitions, or the coordinators and their clients.
-pub fn wait_for_one_part(one: &str, other: &str) -> bool {
-    let firsts = ["partitions_have_leaders", "coordinators_are_there"];
-    let part = |check: &str| firsts.iter().filter(|first| place(first) <= place(check)).count();
-    is_liveness(one) && is_liveness(other) && part(one) == part(other)
-}
-
 /// The place of a check in the catalogue. There a liveness check comes after those that it depends on.
 fn place(check: &str) -> Option<usize> {
     CATALOGUE.iter().position(|it| it.name == check)
@@ -156,11 +149,6 @@ pub fn is_about_groups(check: &str) -> bool {
         "groups_begin_where_they_committed",
     ];
     GROUPS.contains(&check) || OTHERS.contains(&check)
-}
-
-/// Whether a check sees only what comes of a bug in the end: a panic, a wait, or what an application gets.
-pub fn is_far_from_cause(check: &str) -> bool {
-    check == "no_panics" || is_liveness(check) || RECORDS.contains(&check) || READING.contains(&check)
 }
 
 /// Whether the promise of `later` can break because that of `earlier` is broken, with no other broken promise in between.

@@ -229,7 +229,7 @@ impl Search<'_> {
     /// The settings that bear on the requirement.
     fn remedies(&self) -> impl Iterator<Item = &'static Remedy> {
         let name = self.name;
-        REMEDIES.iter().filter(move |it| it.keeps.contains(&name))
+        REMEDIES.iter().filter(move |it| it.may_keep(name))
     }
 
     /// Tries each setting alone. Returns those that make no difference.

@@ -29,6 +29,13 @@ const CONTROLLER: &str = "controller_gap";
 const STEPS: &str = "no_failed_steps";
 const BUGS: &str = "no_kafka_bugs";
 
+impl Remedy {
+    /// Whether it is worth a try for this requirement. Most excuses begin with lost records or with a bug of Kafka.
+    pub(super) fn may_keep(&self, name: &str) -> bool {
+        self.keeps.iter().any(|it| *it == name || name == "no_excuse" && [LOSS, BUGS].contains(it))
+    }
+}
+
 const fn remedy(
     name: &'static str,
     keeps: &'static [&'static str],
@@ -258,7 +265,7 @@ mod tests {
         let names: BTreeSet<&str> = REMEDIES.iter().map(|it| it.name).collect();
         assert_eq!(names.len(), REMEDIES.len(), "two settings have the same name");
         for requirement in REQUIREMENTS {
-            let keeps = |it: &&super::Remedy| it.keeps.contains(&requirement.name);
+            let keeps = |it: &&super::Remedy| it.may_keep(requirement.name);
             let least = match requirement.name {
                 // These are about the code of a program.
                 "no_refusals" | "no_rewinds" => 0,

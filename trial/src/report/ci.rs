@@ -54,17 +54,21 @@ pub fn junit(case: &Case<'_>) -> String {
     test_report::junit(&tested(case))
 }
 
-/// The run as test cases: one for each property and goal. What stands against a pass is a skipped test case, with the name
-/// of the requirement that would make it a failure.
+/// The run as test cases: one for each check and goal. A check that needed an excuse is skipped. So is what stands against a
+/// pass, with the name of the requirement that would make it a failure.
 pub fn tested(case: &Case<'_>) -> TestReport {
     let summary = case.summary;
     let is_pass = summary.verdict == Verdict::Pass;
     let broken = if is_pass { Vec::new() } else { summary.broken() };
     let unlisted = broken.iter().copied().filter(|check| summary.checks.iter().all(|known| known != check));
     let checks = summary.checks.iter().map(String::as_str).chain(unlisted);
-    let mut cases: Vec<TestCase> = checks
-        .map(|check| if broken.contains(&check) { failed(case, check) } else { TestCase::passed(check) })
-        .collect();
+    let excused = summary.excused_checks();
+    let case_of = |check: &str| match excused.get(check) {
+        _ if broken.contains(&check) => failed(case, check),
+        Some(excused) => TestCase::of(check, Outcome::Skipped, excused.sentence()),
+        None => TestCase::passed(check),
+    };
+    let mut cases: Vec<TestCase> = checks.map(case_of).collect();
     cases.extend(summary.goals.iter().map(|goal| {
         let name = format!("sometimes {}", goal.event);
         match (goal.seen < goal.at_least, summary.verdict) {

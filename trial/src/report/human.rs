@@ -13,6 +13,7 @@ use super::{
     Summary, Verdict, clients,
     commands::{self, NextSteps},
     failure, goals,
+    summary::Broken,
     words::{counted, grouped, seconds, sparkline, trigger, wrapped},
 };
 use trial_model::protocol::ErrorCode;
@@ -140,12 +141,14 @@ fn of_clients(summary: &Summary) -> String {
 fn remarks(summary: &Summary) -> String {
     let mut out = String::new();
     if summary.objection().is_none() {
-        // These two have lines of their own.
-        let others = summary.against.iter().filter(|it| !["no_loss", "lag"].contains(&it.check.as_str()));
+        // These have lines of their own.
+        let others =
+            summary.against.iter().filter(|it| !["no_loss", "lag", "no_excuse"].contains(&it.check.as_str()));
         out.push_str(&lost(summary));
         others.for_each(|it| out.push_str(&remark(&it.headline)));
         out.push_str(&lagging(summary));
     }
+    summary.excuse_lines().iter().for_each(|it| out.push_str(&remark(it)));
     summary.of_programs.iter().for_each(|it| out.push_str(&remark(it)));
     out.push_str(&unconfirmed(summary));
     out.push_str(&given_up(summary));
@@ -263,7 +266,11 @@ fn objections(summary: &Summary, objection: &str, next: &NextSteps) -> String {
         details.iter().for_each(|line| out.push_str(&format!("{line}\n")));
     }
     let first = summary.against.first().map_or("", |it| it.check.as_str());
-    out += &remark(&format!("To make this a failure: --require {}", demand(first, &summary.clients)));
+    let option = match summary.against.first().and_then(Broken::excuse) {
+        Some(name) => format!("--no-excuse {name}"),
+        None => format!("--require {}", demand(first, &summary.clients)),
+    };
+    out += &remark(&format!("To make this a failure: {option}"));
     // A command that is to be pasted stays on one line.
     out + &next.remedy().map_or(String::new(), |it| format!("       What would have helped: {it}\n"))
 }
@@ -275,6 +282,7 @@ pub(crate) fn demand<'a>(name: &'a str, clients: &ClientTotals) -> &'a str {
         "wait" => r#"'{"wait": {"median": "1s"}}'"#,
         "lag" if clients.groups.iter().any(|it| it.lag > 0) => r#"'{"lag": {"at_most": 0}}'"#,
         "lag" => r#"'{"lag": {"median": "1s"}}'"#,
+        "no_excuse" => r#"'{"no_excuse": "all"}'"#,
         "controller_gap" => r#"'{"controller_gap": {"longest": "30s"}}'"#,
         name => name,
     }
@@ -287,14 +295,14 @@ fn is_refused(it: &ProducerTotal) -> bool {
 
 fn line(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> String {
     let (kept, all) = summary.kept();
-    let properties = if all == 1 { "property" } else { "properties" };
+    let checks = format!("{kept} of {}{}", counted(all, "check"), summary.leniencies());
     let (acked, read) = summary.records();
     let speed = match summary.took_ms {
         0 => String::new(),
         took => format!(" ({}×)", grouped(summary.ended / 1_000_000 / took)),
     };
     let totals = format!(
-        "{kept} of {all} {properties}   {} acknowledged, {} read   {} s simulated in {} s{speed}\n",
+        "{checks}   {} acknowledged, {} read   {} s simulated in {} s{speed}\n",
         grouped(acked),
         grouped(read),
         seconds(summary.ended, 1),

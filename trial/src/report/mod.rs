@@ -8,6 +8,7 @@ pub mod human;
 pub mod clients;
 mod mirror;
 pub mod failure;
+pub mod excused;
 pub mod files;
 mod goals;
 #[cfg(not(target_family = "wasm"))]

@@ -23,6 +23,7 @@ use crate::scenario::{
 };
 
 pub use super::build::Build;
+use super::excused::ExcusedCheck;
 pub use trial_sim::trace::FORMAT;
 
 /// The result of a run, compared with what its scenario expects.
@@ -60,6 +61,14 @@ pub struct Broken {
     pub headline: String,
     /// Details, as pairs of a label and a text.
     pub lines: Vec<(String, String)>,
+}
+
+impl Broken {
+    /// The name of the excuse, if this says that a check has needed one.
+    pub fn excuse(&self) -> Option<&str> {
+        let (_, text) = self.lines.iter().find(|(label, _)| label == Label::Excuse.text())?;
+        text.split(':').next()
+    }
 }
 
 impl From<&Violation> for Broken {
@@ -134,6 +143,9 @@ pub struct Summary {
     pub checks: Vec<String>,
     /// The violations, in the order in which they were found.
     pub violations: Vec<Broken>,
+    /// The violations that excuses have covered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excused: Vec<ExcusedCheck>,
     /// The wrong decision. `None` until [`explain`](Self::explain) has searched for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision: Option<Decision>,
@@ -256,6 +268,7 @@ impl Summary {
             events: run.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
             checks: checks.iter().map(|check| (*check).to_string()).collect(),
             violations: run.violations.iter().map(Broken::from).collect(),
+            excused: run.excused.iter().map(ExcusedCheck::from).collect(),
             decision: None,
             goals: goals
                 .map(|g| Seen { event: g.event.clone(), at_least: g.at_least, seen: g.seen })
@@ -356,11 +369,12 @@ impl Summary {
         self.violations.iter().find(|broken| broken.check == reported)
     }
 
-    /// The number of properties that held plus goals that were reached, and the number of all properties and goals.
+    /// The number of checks that held plus goals that were reached, and the number of all checks and goals. A check that
+    /// needed an excuse has not held.
     pub fn kept(&self) -> (usize, usize) {
         let all = self.checks.len() + self.goals.len();
         let missed = self.goals.iter().filter(|goal| goal.seen < goal.at_least).count();
-        (all.saturating_sub(self.broken().len() + missed), all)
+        (all.saturating_sub(self.broken().len() + self.excused_checks().len() + missed), all)
     }
 }
 
@@ -404,6 +418,9 @@ fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Op
     }
     if let Some(why) = &around.cut_short {
         return (Verdict::Inconclusive, Some(why.clone()));
+    }
+    if let Some(name) = scenario.expect.missing_excuse(&run.excused) {
+        return (Verdict::Fail, Some(format!("expected the excuse {name}, but no check needed it")));
     }
     if let Some(goal) = run.goals.iter().find(|goal| !goal.reached()) {
         let why = format!("{} occurred {} of {} times", goal.event, goal.seen, goal.at_least);

@@ -4,8 +4,12 @@ use trial_model::event::PartitionState;
 
 use super::Excuse;
 use crate::judge::mirror::Partition;
+use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "cancelled_moves",
+    is_bug: true,
+    lasts: false,
     happens: "a reassignment is cancelled, and without its new replicas the ISR is smaller than `min.insync.replicas`",
     then: "the new replicas are deleted at once. Until the ISR has grown again, committed records have fewer than `min.insync.replicas` copies. One failed disk may then be enough to lose them",
     ticket: "",
@@ -29,6 +33,15 @@ impl Partition {
     /// How many replicas have to fail before committed records may be lost.
     pub(crate) fn copies(&self) -> usize {
         self.min_insync().saturating_sub(self.dropped_copies).max(1)
+    }
+}
+
+impl Scene<'_> {
+    /// Whether as many replicas have lost records as there were copies.
+    pub(crate) fn has_lost_all_copies(&self, partition: &Partition) -> bool {
+        let lossy = partition.lossy_restarts as usize;
+        self.grants(&super::lost_replicas::EXCUSE, lossy >= partition.min_insync())
+            || self.grants(&EXCUSE, lossy >= partition.copies())
     }
 }
 

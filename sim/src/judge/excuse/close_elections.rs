@@ -4,8 +4,12 @@ use trial_model::units::{LeaderEpoch, Offset};
 
 use super::Excuse;
 use crate::judge::mirror::{LeaderElection, Partition};
+use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "close_elections",
+    is_bug: false,
+    lasts: false,
     happens: "unclean elections follow each other closely",
     then: "a replica that has not heard of the last one truncates its log to the leader before, even records that are committed again",
     ticket: "",
@@ -22,6 +26,13 @@ impl Partition {
         };
         self.late_leaders().iter().any(|late| late.by.epoch == epoch && late.from <= offset)
             || (self.rules.may_be_unclean() && self.election(epoch).is_some_and(is_unknown))
+    }
+}
+
+impl Scene<'_> {
+    /// Whether a replica in `epoch` may truncate the committed record at `offset`.
+    pub(crate) fn excuses_cut_in(&self, partition: &Partition, epoch: LeaderEpoch, offset: Offset) -> bool {
+        self.grants(&EXCUSE, partition.may_be_lacked_in(epoch, offset))
     }
 }
 

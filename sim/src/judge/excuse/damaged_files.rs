@@ -13,6 +13,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "damaged_files",
+    is_bug: false,
+    lasts: false,
     happens: "a file of a leader's log is damaged, or of a follower that consumers read from",
     then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch. A follower that has to copy it stays out of the ISR, which may then be too small for writes",
     ticket: "",
@@ -25,15 +28,28 @@ impl Partition {
     }
 
     /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged.
-    pub(crate) fn waits_at_damage(&self, node: NodeId) -> bool {
+    fn waits_at_damage(&self, node: NodeId) -> bool {
         !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_readers(it.end))
     }
 }
 
 impl Scene<'_> {
+    /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged.
+    pub(crate) fn waits_at_damage(&self, partition: &Partition, node: NodeId) -> bool {
+        self.grants(&EXCUSE, partition.waits_at_damage(node))
+    }
+
+    /// Whether consumers at `next` do not come past a damaged batch, of the leader or of a follower that they read from.
+    pub(crate) fn stops_consumers(&self, partition: &Partition, next: Offset) -> bool {
+        self.grants(&EXCUSE, partition.stops_consumers(next))
+    }
+
     /// Whether damage has taken a record at `offset` from a leader.
     pub(crate) fn was_damaged(&self, partition: TopicPartition, offset: Offset, sent: &SentRecord) -> bool {
-        self.cluster.partition(partition).is_some_and(|it| it.is_damaged_at(offset, sent.at))
+        self.grants(
+            &EXCUSE,
+            self.cluster.partition(partition).is_some_and(|it| it.is_damaged_at(offset, sent.at)),
+        )
     }
 
     /// Whether a record with acks=all cannot be acknowledged, because too many followers of its partition wait at a damaged
@@ -41,16 +57,19 @@ impl Scene<'_> {
     pub(crate) fn is_refused_by_damage(&self, sent: &SentRecord) -> bool {
         let needs_followers = self.setup.client(sent.node).is_some_and(|it| it.acks == Acks::All);
         let place = self.history.partitions.get(sent.place as usize).filter(|_| needs_followers);
-        place.and_then(|place| self.cluster.partition(place.id)).is_some_and(|known| {
-            let replicas = known.truth.as_ref().map_or(&[][..], |state| &state.replicas);
-            let waiting = replicas.iter().filter(|node| known.waits_at_damage(**node)).count();
-            waiting > 0 && replicas.len() - waiting < known.min_insync()
-        })
+        self.grants(
+            &EXCUSE,
+            place.and_then(|place| self.cluster.partition(place.id)).is_some_and(|known| {
+                let replicas = known.truth.as_ref().map_or(&[][..], |state| &state.replicas);
+                let waiting = replicas.iter().filter(|node| known.waits_at_damage(**node)).count();
+                waiting > 0 && replicas.len() - waiting < known.min_insync()
+            }),
+        )
     }
 
     /// Whether readers at `next` do not come past a damaged batch of the leader.
     pub(crate) fn is_hidden_by_damage(&self, partition: TopicPartition, next: Offset) -> bool {
-        self.cluster.partition(partition).is_some_and(|it| it.stops_readers(next))
+        self.grants(&EXCUSE, self.cluster.partition(partition).is_some_and(|it| it.stops_readers(next)))
     }
 }
 

@@ -4,28 +4,42 @@ use trial_model::{time::Instant, units::NodeId};
 
 use super::Excuse;
 use crate::judge::{
-    history::{SendOutcome, SentRecord},
+    history::{SendOutcome, SentRecord, SettleProgress},
     promise::Scene,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "deleted_topics",
+    is_bug: false,
+    lasts: false,
     happens: "a topic is deleted while clients write to it or commit",
     then: "they try again until their timeouts are over: an unknown topic may only mean that the broker's metadata is old",
     ticket: "",
 };
 
 impl Scene<'_> {
+    /// Whether a producer has sent only records to deleted topics since the faults ended, besides those that timed out.
+    pub(crate) fn sends_to_deleted_topics(&self, producer: NodeId, since: &SettleProgress) -> bool {
+        let (all, waiting) = self.records_for_deleted_topics(producer, since.first.unwrap_or_default());
+        self.grants(&EXCUSE, since.sent == all || since.sent == since.timed_out + waiting)
+    }
+
     /// Whether a member is stuck in `commitSync` because one of its topics was deleted.
     pub(crate) fn commits_to_deleted_topic(&self, member: NodeId) -> bool {
         let Some(owner) = self.cluster.groups.owner(member) else { return false };
         let Some(group) = self.cluster.groups.group(&owner.group) else { return false };
         let in_vain = owner.partitions.iter().filter_map(|id| group.progress_in(*id)?.in_vain);
-        in_vain.into_iter().any(|(node, at)| node == member && self.at.since(at) < self.setup.patience.lag)
+        self.grants(
+            &EXCUSE,
+            in_vain
+                .into_iter()
+                .any(|(node, at)| node == member && self.at.since(at) < self.setup.patience.lag),
+        )
     }
 
     /// How many records a producer has sent since `first` to topics that are deleted, and how many of them have no
     /// outcome.
-    pub(crate) fn records_for_deleted_topics(&self, producer: NodeId, first: Instant) -> (u32, u32) {
+    fn records_for_deleted_topics(&self, producer: NodeId, first: Instant) -> (u32, u32) {
         let sent = self.history.records.iter().rev().take_while(|sent| sent.at >= first);
         let is_for_deleted = |sent: &&SentRecord| {
             let place = self.history.partitions.get(sent.place as usize);

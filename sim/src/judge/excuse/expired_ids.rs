@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{mirror::CoordinatedTransaction, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "expired_ids",
+    is_bug: false,
+    lasts: true,
     happens: "a producer begins no transaction for `transactional.id.expiration.ms`",
     then: "its next one fails with `INVALID_PRODUCER_ID_MAPPING`. A producer that always rests so long never commits",
     ticket: "KIP-98",
@@ -14,17 +17,24 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether the client has rested until its transactional id expired. It may do so again.
     pub(super) fn has_expired_id(&self, client: NodeId) -> bool {
-        self.transactional_id_of(client).is_some_and(|it| self.cluster.transactions.expired.contains(&it.id))
+        self.grants(
+            &EXCUSE,
+            self.transactional_id_of(client)
+                .is_some_and(|it| self.cluster.transactions.expired.contains(&it.id)),
+        )
     }
 
     /// Whether an id may have expired without an event. A coordinator reports it when the tombstone is committed, but the
     /// next coordinator also loads a tombstone that was only written.
     pub(crate) fn may_have_expired_unreported(&self, known: &CoordinatedTransaction) -> bool {
         let present = self.cluster.partition(known.by).and_then(|log| log.truth.as_ref());
-        known.state != TransactionState::Ongoing
-            && !known.state.is_prepared()
-            && self.at.since(known.at) + self.setup.patience.clocks >= self.setup.patience.id_expiration
-            && present.is_some_and(|present| present.leader_epoch > known.coordinator)
+        self.grants(
+            &EXCUSE,
+            known.state != TransactionState::Ongoing
+                && !known.state.is_prepared()
+                && self.at.since(known.at) + self.setup.patience.clocks >= self.setup.patience.id_expiration
+                && present.is_some_and(|present| present.leader_epoch > known.coordinator),
+        )
     }
 }
 

@@ -8,6 +8,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "expired_producers",
+    is_bug: false,
+    lasts: false,
     happens: "a batch reaches its leader again when its timestamp is older than `producer.id.expiration.ms`",
     then: "the leader may have forgotten the producer, and appends the batch again: a duplicate despite idempotence",
     ticket: "KIP-854",
@@ -24,8 +27,11 @@ impl Scene<'_> {
     /// Whether the producer has waited so long for the answer to this record that the leader may have forgotten it.
     pub(super) fn may_have_expired_before(&self, partition: &Partition, sent: &SentRecord) -> bool {
         let until = if sent.outcome == SendOutcome::InFlight { self.at } else { sent.told };
-        until.since(sent.at) >= self.setup.patience.producer_expiration
-            && self.may_still_come(partition, sent)
+        self.grants(
+            &EXCUSE,
+            until.since(sent.at) >= self.setup.patience.producer_expiration
+                && self.may_still_come(partition, sent),
+        )
     }
 }
 

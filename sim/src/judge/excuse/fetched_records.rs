@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "fetched_records",
+    is_bug: false,
+    lasts: false,
     happens: "a consumer has fetched records that an unclean election then loses",
     then: "it still returns them, and goes on behind them: it skips what the new leader has written there",
     ticket: "",
@@ -21,9 +24,12 @@ impl Scene<'_> {
         partition: TopicPartition,
         before: Option<(u32, Offset)>,
     ) -> bool {
-        before.is_some_and(|(record, offset)| {
-            self.was_lost(partition, offset, &self.history.records[record as usize])
-        })
+        self.grants(
+            &EXCUSE,
+            before.is_some_and(|(record, offset)| {
+                self.was_lost(partition, offset, &self.history.records[record as usize])
+            }),
+        )
     }
 
     /// Whether a consumer may go from `from` to the record `behind` the gap. If an election has lost both offsets, the
@@ -34,10 +40,13 @@ impl Scene<'_> {
         from: Offset,
         behind: Option<(u32, Offset)>,
     ) -> bool {
-        behind.is_some_and(|(record, to)| {
-            let sent = &self.history.records[record as usize];
-            self.was_lost(partition, from, sent) && self.was_lost(partition, to, sent)
-        })
+        self.grants(
+            &EXCUSE,
+            behind.is_some_and(|(record, to)| {
+                let sent = &self.history.records[record as usize];
+                self.was_lost(partition, from, sent) && self.was_lost(partition, to, sent)
+            }),
+        )
     }
 }
 

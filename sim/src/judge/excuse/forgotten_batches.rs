@@ -11,6 +11,9 @@ use super::{Excuse, late_batches::LateBatches};
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "forgotten_batches",
+    is_bug: true,
+    lasts: false,
     happens: "a broker starts again while a producer waits for the answers to several batches",
     then: "the broker's producer snapshot has only the last batch. The retry of an earlier one is refused with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and a transaction fails. A producer without transactions writes duplicates: see the next row",
     ticket: "",
@@ -46,7 +49,11 @@ impl ForgottenBatches {
             is_during(retries.last_repeated(partition, scene.node))
                 && leader.is_some_and(|leader| is_during(self.loaded.get(&(partition, leader))))
         };
-        error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(has_forgotten)
+        scene.grants(
+            &EXCUSE,
+            error == ErrorCode::OutOfOrderSequenceNumber
+                && scene.partitions_of(transaction).any(has_forgotten),
+        )
     }
 }
 

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "forgotten_deletions",
+    is_bug: false,
+    lasts: false,
     happens: "records are deleted, and the next leader has not heard of it",
     then: "it returns them again, or other records that it has kept at their offsets",
     ticket: "",
@@ -32,8 +35,11 @@ impl Partition {
 
 impl Scene<'_> {
     /// Whether a consumer that looks for the first record may find this one, although it was deleted.
-    pub(super) fn may_return_deleted(&self, partition: TopicPartition, offset: Offset) -> bool {
-        self.cluster.partition(partition).is_some_and(|known| known.may_return_deleted(offset))
+    pub(crate) fn may_return_deleted(&self, partition: TopicPartition, offset: Offset) -> bool {
+        self.grants(
+            &EXCUSE,
+            self.cluster.partition(partition).is_some_and(|known| known.may_return_deleted(offset)),
+        )
     }
 }
 

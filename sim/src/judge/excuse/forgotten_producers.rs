@@ -1,5 +1,7 @@
 //! A leader does not know an idempotent producer.
 
+use trial_model::{time::Instant, units::NodeId};
+
 use super::Excuse;
 use crate::judge::{
     history::{SendOutcome, SentRecord},
@@ -8,10 +10,38 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "forgotten_producers",
+    is_bug: true,
+    lasts: false,
     happens: "a follower has started after old records were deleted, or has recovered only a part of its log, and leads next",
     then: "it does not know the producers of these records, and takes a retry for new records: a duplicate despite idempotence",
     ticket: "",
 };
+
+impl Partition {
+    /// The replica on `node` does not know all producers from now on.
+    pub(in crate::judge) fn forgets_producers(&mut self, now: Instant, node: NodeId) {
+        self.forgetful_since.get_or_insert(now);
+        if self.forgetful.iter().all(|(known, _)| *known != node) {
+            self.forgetful.push((node, now));
+        }
+    }
+
+    /// When such replicas have begun to lead.
+    fn forgetful_leaderships(&self) -> impl Iterator<Item = Instant> {
+        self.forgetful.iter().flat_map(|(node, since)| {
+            self.leaderships.iter().filter(|led| led.node == *node && led.at >= *since).map(|led| led.at)
+        })
+    }
+
+    pub(super) fn has_had_forgetful_leader(&self) -> bool {
+        self.forgetful_leaderships().next().is_some()
+    }
+
+    pub(super) fn why_forgetful(&self) -> &'static Excuse {
+        if self.may_forget_transactions { &super::missing_snapshots::EXCUSE } else { &EXCUSE }
+    }
+}
 
 impl Scene<'_> {
     /// Whether a leader may take a repetition of this record for a new one.
@@ -20,9 +50,9 @@ impl Scene<'_> {
     /// were deleted, or crashes and recovers what is left of its log, and becomes leader. It does not know their
     /// producer, so it accepts a retry, or a delayed request that the producer had given up, as new records.
     pub(super) fn may_forget_producer_of(&self, partition: &Partition, sent: &SentRecord) -> bool {
-        partition
-            .forgetful_since
-            .is_some_and(|since| sent.told >= since || self.may_still_come(partition, sent))
+        let meets =
+            |began: Instant| sent.at <= began && (sent.told >= began || self.may_still_come(partition, sent));
+        self.grants(partition.why_forgetful(), partition.forgetful_leaderships().any(meets))
     }
 
     /// Whether a request with this record has got no answer.

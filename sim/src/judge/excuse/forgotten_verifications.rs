@@ -11,6 +11,9 @@ use super::Excuse;
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "forgotten_verifications",
+    is_bug: true,
+    lasts: false,
     happens: "a leader asks the coordinator whether its partition belongs to a transaction. Before the answer comes, the replica is moved away and back, and leads again",
     then: "the new log has no verification state, so the leader refuses the batch with `INVALID_TXN_STATE`. The transaction fails",
     ticket: "KIP-890",
@@ -39,7 +42,10 @@ impl ForgottenVerifications {
             let deleted = leader.and_then(|leader| self.deleted.get(&(partition, leader)));
             deleted.is_some_and(|at| *at >= transaction.began)
         };
-        error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(has_forgotten)
+        scene.grants(
+            &EXCUSE,
+            error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(has_forgotten),
+        )
     }
 }
 

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "former_epochs",
+    is_bug: true,
+    lasts: false,
     happens: "a topic is deleted and created again while a group commits, and the committed offset has a leader epoch that the new topic has not reached",
     then: "the consumer reads nothing there until it starts again",
     ticket: "",
@@ -16,7 +19,12 @@ impl Scene<'_> {
     /// committed offset of a deleted topic with the same name, and takes all true metadata for older.
     pub(crate) fn waits_for_former_epoch(&self, client: NodeId, partition: &Partition) -> bool {
         let heard = self.cluster.groups.heard.get(client, partition.id);
-        heard.zip(partition.truth.as_ref()).is_some_and(|((_, epoch), truth)| *epoch > truth.leader_epoch)
+        self.grants(
+            &EXCUSE,
+            heard
+                .zip(partition.truth.as_ref())
+                .is_some_and(|((_, epoch), truth)| *epoch > truth.leader_epoch),
+        )
     }
 }
 

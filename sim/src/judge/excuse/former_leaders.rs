@@ -3,28 +3,38 @@
 use trial_model::units::{NodeId, TopicPartition};
 
 use super::Excuse;
+use crate::judge::mirror::Partition;
 use crate::judge::promise::Scene;
+use trial_model::units::LeaderEpoch;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "former_leaders",
+    is_bug: false,
+    lasts: false,
     happens: "a leader has not heard that another one was elected uncleanly",
     then: "it goes on telling clients the end of its own log, and returns records that do not count any more",
     ticket: "",
 };
 
 impl Scene<'_> {
+    /// Whether the leader of `epoch` may not have heard of an unclean election. What it commits does not count.
+    pub(crate) fn is_former_epoch(&self, partition: &Partition, epoch: LeaderEpoch) -> bool {
+        self.grants(&EXCUSE, !partition.lawful(epoch))
+    }
+
     /// Whether a client knows only a former leader that may not have heard of an unclean election. What that leader
     /// tells does not count.
     pub(crate) fn knows_former_leader(&self, client: NodeId, partition: TopicPartition) -> bool {
         let heard = self.cluster.groups.heard.get(client, partition);
         let known = self.cluster.partition(partition);
-        known.zip(heard).is_some_and(|(known, (_, epoch))| !known.lawful(*epoch))
+        self.grants(&EXCUSE, known.zip(heard).is_some_and(|(known, (_, epoch))| !known.lawful(*epoch)))
     }
 
     /// Whether the node of the current event no longer leads a partition. Until it knows that, it may take records and
     /// markers late. Its log does not count.
     pub(crate) fn is_deposed_in(&self, partition: TopicPartition) -> bool {
         let leader = self.cluster.partition(partition).and_then(|known| known.truth.as_ref()?.leader);
-        leader.is_some_and(|leader| leader != self.node)
+        self.grants(&EXCUSE, leader.is_some_and(|leader| leader != self.node))
     }
 }
 

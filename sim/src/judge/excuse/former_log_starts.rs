@@ -14,6 +14,9 @@ use crate::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "former_log_starts",
+    is_bug: false,
+    lasts: false,
     happens: "a replica truncates its log below its start, and dies before it has saved the new start. Or a bit flips in `log-start-offset-checkpoint`, which has no checksum",
     then: "it finds a start behind its end in the checkpoint, deletes its segments, and begins there with an empty log",
     ticket: "",
@@ -55,6 +58,13 @@ impl FormerLogStarts {
     pub(crate) fn recovers(&mut self, node: NodeId, partition: TopicPartition, start: Offset) -> bool {
         self.given_up.remove(&(node, partition)).is_some_and(|former| start <= former)
             || self.flipped.contains(node)
+    }
+}
+
+impl Scene<'_> {
+    /// Takes the answer of [`FormerLogStarts::recovers`].
+    pub(crate) fn excuses_log_start(&self, is_former: bool) -> bool {
+        self.grants(&EXCUSE, is_former)
     }
 }
 

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "former_processes",
+    is_bug: true,
+    lasts: false,
     happens: "a producer has started again, and a request of its former process comes late",
     then: "that request takes over the `transactional.id`. The present process gets `PRODUCER_FENCED`, and stays silent",
     ticket: "",
@@ -14,7 +17,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether a producer has had another process, whose requests may still come.
     pub(crate) fn has_former_process(&self, producer: NodeId) -> bool {
-        self.cluster.process(producer).is_some_and(|process| process.lives > 1)
+        self.grants(&EXCUSE, self.cluster.process(producer).is_some_and(|process| process.lives > 1))
     }
 }
 

@@ -4,10 +4,14 @@ use trial_model::units::{BrokerEpoch, TopicPartition};
 
 use super::Excuse;
 use crate::judge::{mirror::Broker, promise::Scene};
+use trial_model::units::NodeId;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "former_registrations",
+    is_bug: true,
+    lasts: true,
     happens: "a broker has started again, and a registration of its former process comes late",
-    then: "it replaces that of the present process, which stays fenced until it starts again. If a partition has no leader without that broker, no client's progress is judged",
+    then: "it replaces that of the present process, which stays fenced until it starts again. A partition may have no leader without that broker",
     ticket: "",
 };
 
@@ -29,18 +33,20 @@ impl Broker {
 }
 
 impl Scene<'_> {
-    /// Whether any partition has no leader because a replica that could lead is shut out.
-    pub(in crate::judge) fn has_partition_of_shut_out(&self) -> bool {
-        self.cluster.brokers().any(|(_, broker)| broker.is_shut_out())
-            && self.cluster.partitions.iter().any(|it| !it.deleted && self.waits_for_shut_out(it.id))
+    /// Whether a broker stays fenced for this reason.
+    pub(crate) fn is_shut_out(&self, node: NodeId) -> bool {
+        self.grants(&EXCUSE, self.cluster.broker(node).is_some_and(Broker::is_shut_out))
     }
 
     /// Whether a partition has no leader because a replica that could lead is shut out.
-    pub(crate) fn waits_for_shut_out(&self, id: TopicPartition) -> bool {
+    pub(super) fn waits_for_shut_out(&self, id: TopicPartition) -> bool {
         let is_out = |node| self.cluster.broker(node).is_some_and(Broker::is_shut_out);
-        self.cluster.partition(id).is_some_and(|it| {
-            it.truth.as_ref().is_some_and(|state| state.leader.is_none()) && it.candidates().any(is_out)
-        })
+        self.grants(
+            &EXCUSE,
+            self.cluster.partition(id).is_some_and(|it| {
+                it.truth.as_ref().is_some_and(|state| state.leader.is_none()) && it.candidates().any(is_out)
+            }),
+        )
     }
 }
 

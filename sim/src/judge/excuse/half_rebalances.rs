@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{mirror::groups::Group, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "half_rebalances",
+    is_bug: true,
+    lasts: false,
     happens: "a static member has to give up a partition in a cooperative rebalance, and starts again or polls too late before it joins the second one",
     then: "it gets its place in the first assignment back. The partition has no owner until the next rebalance",
     ticket: "KIP-345, KIP-429",
@@ -15,12 +18,20 @@ impl Scene<'_> {
     /// Whether a partition may have no owner: the member that had to give it up in the current generation was to join
     /// again, and was replaced before.
     pub(crate) fn excuses_half_rebalance(&self, group: &Group, partition: TopicPartition) -> bool {
-        self.cluster.groups.given_up.iter().any(|it| {
-            let returned = group.instances.iter().any(|instance| {
-                instance.met_stable && instance.at > it.at && group.node_of(&instance.member) == Some(it.by)
-            });
-            it.group == group.id && it.generation == group.generation && it.partition == partition && returned
-        })
+        self.grants(
+            &EXCUSE,
+            self.cluster.groups.given_up.iter().any(|it| {
+                let returned = group.instances.iter().any(|instance| {
+                    instance.met_stable
+                        && instance.at > it.at
+                        && group.node_of(&instance.member) == Some(it.by)
+                });
+                it.group == group.id
+                    && it.generation == group.generation
+                    && it.partition == partition
+                    && returned
+            }),
+        )
     }
 }
 

@@ -11,6 +11,9 @@ use super::Excuse;
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_batches",
+    is_bug: true,
+    lasts: false,
     happens: "with `transaction.version` 0 or 1, a batch was sent twice, and the first one comes after its transaction",
     then: "batches of the next transaction are refused with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and the producer aborts",
     ticket: "",
@@ -56,7 +59,10 @@ impl LateBatches {
             let mut repeated = self.repeated.get(&(partition, scene.node)).into_iter().flatten();
             repeated.any(|at| (since..transaction.began).contains(at))
         };
-        error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(may_come)
+        scene.grants(
+            &EXCUSE,
+            error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(may_come),
+        )
     }
 }
 

@@ -9,6 +9,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_beginnings",
+    is_bug: true,
+    lasts: false,
     happens: "with `transaction.version` 0 or 1, a producer gives a transaction up while its AddPartitionsToTxn is still on the way, and asks for a new epoch",
     then: "the late request begins the transaction. To end it, the coordinator raises the epoch. The producer, which asks again with the old one, gets `PRODUCER_FENCED` and stays silent",
     ticket: "",
@@ -25,7 +28,7 @@ impl Scene<'_> {
             let gave_up = it.asked.map_or(it.told, |(_, at)| at.min(it.told));
             it.outcome == TransactionOutcome::Aborted && from < it.told && gave_up < until
         };
-        self.setup.old_transactions && sent.any(is_given_up)
+        self.grants(&EXCUSE, self.setup.old_transactions && sent.any(is_given_up))
     }
 }
 

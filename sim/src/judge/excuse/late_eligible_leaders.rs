@@ -10,6 +10,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_eligible_leaders",
+    is_bug: true,
+    lasts: true,
     happens: "the last member of the ISR leaves a partition that has no leader: eligible leader replicas were turned on meanwhile, or a reassignment has left only an offline replica",
     then: "the partition has no last known leader among its replicas. If that replica has crashed, only an unclean election gives it a leader again",
     ticket: "KIP-966",
@@ -27,10 +30,15 @@ impl Cluster {
 }
 
 impl Scene<'_> {
-    pub(super) fn lost_leader_of(&self, partition: &Partition) -> Option<KafkaBug> {
-        let is_lost = self.history.without_last_leader.contains(&partition.id)
+    /// Whether only an unclean election can give the partition a leader, for this reason.
+    pub(super) fn has_lost_last_candidate(&self, partition: &Partition) -> bool {
+        self.history.without_last_leader.contains(&partition.id)
             && partition.candidates().next().is_none()
-            && !partition.rules.unclean;
+            && !partition.rules.unclean
+    }
+
+    pub(super) fn lost_leader_of(&self, partition: &Partition) -> Option<KafkaBug> {
+        let is_lost = self.has_lost_last_candidate(partition);
         Some(KafkaBug {
             finding: Finding::KafkaElectsNoLeader,
             partition: partition.id,

@@ -5,6 +5,8 @@
 //! transaction. A late WriteTxnMarkers does the same in one partition. With version 2 each transaction has an epoch of
 //! its own, so both are refused (KIP-890).
 
+use std::collections::BTreeSet;
+
 use trial_model::{
     event::Event,
     protocol::transactions::{TransactionResult, TransactionState},
@@ -19,6 +21,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_ends",
+    is_bug: true,
+    lasts: true,
     happens: "with `transaction.version` 0 or 1, an EndTxn or WriteTxnMarkers comes late",
     then: "it can end another transaction of its producer",
     ticket: "KIP-890",
@@ -31,8 +36,8 @@ pub struct LateEnds {
     decisions: Lookup<(TransactionalId, TransactionResult), ProducerEpoch>,
     /// For each producer and partition, the last marker with each result: its epoch, and that of its coordinator.
     markers: Lookup<(TopicPartition, ProducerId, TransactionResult), (ProducerEpoch, LeaderEpoch)>,
-    /// Whether this has happened at all.
-    pub any: bool,
+    /// The transactional ids to which this has happened.
+    pub(super) ids: BTreeSet<TransactionalId>,
 }
 
 impl History {
@@ -71,27 +76,28 @@ impl History {
         match event {
             Event::TransactionStateChanged { transactional_id, state, epoch, .. } => {
                 let Some(result) = decision(*state) else { return };
-                self.late_ends.any |= known.was_open(transactional_id, *epoch)
-                    && self.is_late(transactional_id, *epoch, result);
+                if known.was_open(transactional_id, *epoch) && self.is_late(transactional_id, *epoch, result)
+                {
+                    self.late_ends.ids.insert(transactional_id.clone());
+                }
                 self.late_ends.decisions.insert((transactional_id.clone(), result), *epoch);
             }
             Event::MarkerAppended { partition, producer, epoch, result, coordinator, first, .. } => {
                 // Leaders refuse a former coordinator with every version.
                 let marker = (*epoch, *coordinator);
                 let before = self.late_ends.markers.insert((*partition, *producer, *result), marker);
-                let is_another = known.of_producer(*producer).is_some_and(|known| {
-                    let decided = decision(known.state);
-                    known.epoch == *epoch
-                        && (decided.is_some() || known.state == TransactionState::Ongoing)
-                        && decided != Some(*result)
-                });
-                self.late_ends.any |= first.is_some() && before == Some(marker) && is_another;
+                let Some(own) = known.of_producer(*producer) else { return };
+                let decided = decision(own.state);
+                let is_another = own.epoch == *epoch
+                    && (decided.is_some() || own.state == TransactionState::Ongoing)
+                    && decided != Some(*result);
                 // A coordinator that stops may have written a decision without reporting it. The next one carries it out.
-                self.late_ends.any |= known.of_producer(*producer).is_some_and(|it| {
-                    it.coordinator < *coordinator
-                        && known.was_open(&it.id, *epoch)
-                        && self.is_late(&it.id, *epoch, *result)
-                });
+                let is_inherited = own.coordinator < *coordinator
+                    && known.was_open(&own.id, *epoch)
+                    && self.is_late(&own.id, *epoch, *result);
+                if first.is_some() && before == Some(marker) && is_another || is_inherited {
+                    self.late_ends.ids.insert(own.id.clone());
+                }
             }
             _ => {}
         }

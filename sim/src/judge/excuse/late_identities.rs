@@ -12,6 +12,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_identities",
+    is_bug: true,
+    lasts: false,
     happens: "a producer asks twice for an epoch, and the first request comes when it already writes with the second answer",
     then: "the coordinator takes it for another producer and aborts the transaction, if it knows of one. The producer gets `PRODUCER_FENCED`, and stays silent",
     ticket: "",
@@ -22,20 +25,26 @@ impl Scene<'_> {
     pub(super) fn was_aborted_unasked(&self, producer: NodeId) -> bool {
         let Some(known) = self.transactional_id_of(producer) else { return false };
         let last = self.history.transactions.all.iter().rev().find(|it| it.node == producer);
-        matches!(known.state, TransactionState::PrepareAbort | TransactionState::CompleteAbort)
-            && last.is_some_and(|last| {
-                let has_asked = |(asked, at)| asked == TransactionResult::Abort && at <= known.decided;
-                last.began < known.decided && !last.asked.is_some_and(has_asked)
-            })
+        self.grants(
+            &EXCUSE,
+            matches!(known.state, TransactionState::PrepareAbort | TransactionState::CompleteAbort)
+                && last.is_some_and(|last| {
+                    let has_asked = |(asked, at)| asked == TransactionResult::Abort && at <= known.decided;
+                    last.began < known.decided && !last.asked.is_some_and(has_asked)
+                }),
+        )
     }
 
     /// Whether the coordinator has given out another epoch after a slow producer had begun to work with its own.
     pub(super) fn was_renewed_unasked(&self, producer: NodeId) -> bool {
         let Some(known) = self.transactional_id_of(producer) else { return false };
         let sent = &self.history.transactions;
-        known.state == TransactionState::Empty
-            && sent.has_started_slowly(producer)
-            && sent.all.iter().any(|it| it.node == producer && it.began < known.at)
+        self.grants(
+            &EXCUSE,
+            known.state == TransactionState::Empty
+                && sent.has_started_slowly(producer)
+                && sent.all.iter().any(|it| it.node == producer && it.began < known.at),
+        )
     }
 
     /// Whether a coordinator may be aborting an open transaction for such a request. By the old rules it raises the epoch
@@ -43,9 +52,12 @@ impl Scene<'_> {
     pub(crate) fn may_abort_unreported(&self, known: &CoordinatedTransaction) -> bool {
         let is_writing =
             |log: &Partition| log.replica(known.node).is_some_and(|it| it.end > log.high_watermark);
-        self.setup.old_transactions
-            && known.state == TransactionState::Ongoing
-            && self.cluster.partition(known.by).is_some_and(is_writing)
+        self.grants(
+            &EXCUSE,
+            self.setup.old_transactions
+                && known.state == TransactionState::Ongoing
+                && self.cluster.partition(known.by).is_some_and(is_writing),
+        )
     }
 }
 

@@ -11,6 +11,9 @@ use super::Excuse;
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_markers",
+    is_bug: true,
+    lasts: false,
     happens: "the marker of a transaction is written twice, and the second one comes when the producer begins its next transaction in that partition",
     then: "the first batch is refused with `INVALID_TXN_STATE`, and the producer aborts",
     ticket: "",
@@ -49,7 +52,10 @@ impl LateMarkers {
                 is_earlier && *at >= transaction.began
             })
         };
-        error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(is_late)
+        scene.grants(
+            &EXCUSE,
+            error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(is_late),
+        )
     }
 }
 

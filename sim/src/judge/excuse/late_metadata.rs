@@ -9,19 +9,36 @@ use trial_model::{
 };
 
 use super::Excuse;
+use crate::judge::promise::Scene;
+use trial_model::{time::Instant, units::LeaderEpoch};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_metadata",
+    is_bug: true,
+    lasts: true,
     happens: "with ZooKeeper, an UpdateMetadata request times out, and the broker gets it after the controller has sent it again and gone on",
-    then: "the broker takes it, and tells clients of former leaders until these partitions change again. Clients that keep asking this broker stand still, so their progress is not judged any more. The broker also takes over the old list of live brokers. Until the next UpdateMetadata, a broker that is missing in this list cannot join the ISRs that it leads",
+    then: "the broker takes it, and tells clients of former leaders until these partitions change again. Clients that keep asking this broker stand still, so their progress is not judged until it starts again or there is a new controller. The broker also takes over the old list of live brokers. Until the next UpdateMetadata, a broker that is missing in this list cannot join the ISRs that it leads",
     ticket: "KIP-500",
 };
 
-/// Whether a broker carries out an UpdateMetadata from a connection that its controller has replaced.
-pub(in crate::judge) fn takes_late_metadata(event: &Event) -> bool {
-    matches!(
-        event,
-        Event::ControlRequestHandled { api: ApiKey::UpdateMetadata, is_late: true, error: None, .. }
-    )
+/// The brokers that have carried out an UpdateMetadata from a connection that their controller had replaced.
+#[derive(Default)]
+pub(crate) struct LateMetadata(BTreeMap<NodeId, (Instant, LeaderEpoch)>);
+
+impl LateMetadata {
+    pub(in crate::judge) fn hear(&mut self, now: Instant, broker: NodeId, event: &Event) {
+        let Event::ControlRequestHandled { api: ApiKey::UpdateMetadata, is_late, error: None, epoch, .. } =
+            event
+        else {
+            return;
+        };
+        if *is_late {
+            self.0.insert(broker, (now, *epoch));
+        } else if self.0.get(&broker).is_some_and(|(_, late)| late < epoch) {
+            // A new controller sends all partitions.
+            self.0.remove(&broker);
+        }
+    }
 }
 
 /// For each broker, the live brokers that a late UpdateMetadata has taken from its list.
@@ -48,8 +65,23 @@ impl OldBrokerLists {
     }
 
     /// Whether this leader keeps this follower out of the ISR.
-    pub(crate) fn excuses(&self, leader: NodeId, follower: NodeId) -> bool {
-        self.0.get(&leader).is_some_and(|forgotten| forgotten.contains(follower))
+    pub(crate) fn excuses(&self, scene: Scene<'_>, leader: NodeId, follower: NodeId) -> bool {
+        scene.grants(&EXCUSE, self.0.get(&leader).is_some_and(|forgotten| forgotten.contains(follower)))
+    }
+}
+
+impl Scene<'_> {
+    /// Whether a broker may tell clients of former leaders.
+    pub(crate) fn has_late_metadata(&self) -> bool {
+        let still_runs = |(broker, (at, _)): (&NodeId, &(Instant, _))| {
+            self.cluster.process(*broker).is_some_and(|it| it.since <= *at)
+        };
+        self.grants(&EXCUSE, self.history.late_metadata.0.iter().any(still_runs))
+    }
+
+    /// The same at the end of the run. Until then, the judge waits for the clients.
+    pub(in crate::judge) fn ends_with_late_metadata(&self) -> bool {
+        self.is_over() && self.has_late_metadata()
     }
 }
 

@@ -4,6 +4,9 @@ use super::Excuse;
 use crate::judge::{mirror::groups::Group, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_group_epochs",
+    is_bug: false,
+    lasts: false,
     happens: "an unclean election loses the newest epoch of a KIP-848 group, and compaction has removed the one before",
     then: "the group counts from the start again, and assigns nothing until it has passed the epoch of its last assignment",
     ticket: "",
@@ -14,7 +17,7 @@ impl Scene<'_> {
     /// expects `check` to fail.
     pub(crate) fn excuses_epoch_of(&self, check: &str, group: &Group) -> bool {
         let is_behind = group.standings.iter().any(|member| member.epoch > group.generation);
-        is_behind && !self.setup.demands(check) && self.excuses_group(&group.id)
+        self.grants(&EXCUSE, is_behind && !self.setup.demands(check) && self.excuses_group(&group.id))
     }
 }
 

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{findings::Finding, found::Violation, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_group_state",
+    is_bug: false,
+    lasts: true,
     happens: "the log of a group coordinator loses committed records",
     then: "its groups go back to old members, generations and committed offsets, and process records again",
     ticket: "",
@@ -17,7 +20,7 @@ impl Scene<'_> {
     pub(crate) fn excuses_group(&self, group: &GroupId) -> bool {
         let Some(group) = self.cluster.groups.group(group) else { return false };
         let log = self.cluster.partition(group.coordinator.0);
-        log.is_some_and(|log| self.may_lack_records(log))
+        self.grants(&EXCUSE, log.is_some_and(|log| self.may_lack_records(log)))
     }
 
     /// Whether a coordinator may have found a group in its log whose epochs contradict each other: compaction removed

@@ -4,6 +4,9 @@ use super::Excuse;
 use crate::judge::{mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_markers",
+    is_bug: true,
+    lasts: true,
     happens: "a partition loses the marker of a transaction, or its leader was away while compaction removed it",
     then: "the transaction stays open there, and consumers with `isolation.level=read_committed` wait for ever, or its records belong to the next transaction of the producer",
     ticket: "",
@@ -12,7 +15,8 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether a partition may have lost markers, or other records of transactions.
     pub fn may_lack_markers(&self, partition: &Partition) -> bool {
-        partition.lacks_marker || partition.may_forget_transactions || self.may_lack_records(partition)
+        self.grants(&EXCUSE, partition.lacks_marker || self.may_lack_records(partition))
+            || self.grants(&super::missing_snapshots::EXCUSE, partition.may_forget_transactions)
     }
 }
 

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_places",
+    is_bug: false,
+    lasts: true,
     happens: "with `transaction.version` 0 or 1, a producer writes to a partition that has lost records, of which a replica may have forgotten the producers of deleted records, or whose topic was created again",
     then: "the partition may refuse the producer for ever",
     ticket: "",
@@ -19,15 +22,18 @@ impl Scene<'_> {
     /// each transaction helps (`transaction.version` 2): before, a producer does not raise its epoch if a commit fails.
     pub(crate) fn has_lost_its_place(&self, producer: NodeId) -> bool {
         let last = self.history.records.iter().rev().find(|sent| sent.node == producer);
-        self.setup.old_transactions
-            && last.filter(|sent| sent.transaction.is_some()).is_some_and(|sent| {
-                let id = self.history.partitions[sent.place as usize].id;
-                self.cluster.has_namesake(id.topic)
-                    || self
-                        .cluster
-                        .partition(id)
-                        .is_some_and(|it| it.has_lost_records() || it.forgetful_since.is_some())
-            })
+        self.grants(
+            &EXCUSE,
+            self.setup.old_transactions
+                && last.filter(|sent| sent.transaction.is_some()).is_some_and(|sent| {
+                    let id = self.history.partitions[sent.place as usize].id;
+                    self.cluster.has_namesake(id.topic)
+                        || self
+                            .cluster
+                            .partition(id)
+                            .is_some_and(|it| it.has_lost_records() || it.has_had_forgetful_leader())
+                }),
+        )
     }
 }
 

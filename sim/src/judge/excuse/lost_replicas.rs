@@ -8,6 +8,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_replicas",
+    is_bug: false,
+    lasts: false,
     happens: "more disks lose data than `min.insync.replicas` protects from. A broker that shuts down before it is registered again, or with a log directory that has failed, or that is unregistered, counts, too: the controllers take this for a crash",
     then: "the last known leader leads again, and the records that it lacks are lost",
     ticket: "KIP-966",
@@ -48,7 +51,10 @@ impl Scene<'_> {
     /// alone can be too many as well. Suppose `min.insync.replicas` brokers crashed, and ISR and ELR are empty. The
     /// controller then elects the last known leader, uncleanly. Records that this broker lacks are lost once it leads.
     pub(super) fn has_lost_too_many_replicas(&self, partition: &Partition) -> bool {
-        partition.excused || self.setup.excuses(partition.lossy(), partition.min_insync())
+        self.grants(
+            &EXCUSE,
+            partition.excused || self.setup.excuses(partition.lossy(), partition.min_insync()),
+        )
     }
 }
 

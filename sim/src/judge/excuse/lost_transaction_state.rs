@@ -4,14 +4,27 @@ use trial_model::transaction::TRANSACTIONS_TOPIC;
 
 use super::Excuse;
 use crate::judge::{mirror::Partition, promise::Scene};
+use trial_model::units::TransactionalId;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_transaction_state",
+    is_bug: false,
+    lasts: true,
     happens: "the log of a transaction coordinator loses committed records",
     then: "it goes back to old states and producer epochs. Leaders that know a newer epoch refuse its markers, so transactions stay open, or they end otherwise than their applications were told",
     ticket: "",
 };
 
 impl Scene<'_> {
+    /// Whether the coordinator of this transactional id may have lost what it knew. Without an id, any coordinator.
+    pub(super) fn has_lost_state_of(&self, id: Option<&TransactionalId>) -> bool {
+        let log = id.and_then(|id| self.cluster.partition(self.cluster.transactions.get(id)?.by));
+        self.grants(
+            &EXCUSE,
+            log.map_or_else(|| self.has_lost_transaction_state(), |log| self.may_lack_records(log)),
+        )
+    }
+
     /// Whether a transaction coordinator may have lost what it knew.
     pub fn has_lost_transaction_state(&self) -> bool {
         let coordinates = |it: &&Partition| self.cluster.topic_name(it.id.topic) == Some(TRANSACTIONS_TOPIC);

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lowered_version",
+    is_bug: true,
+    lasts: false,
     happens: "an operator lowers `transaction.version` while a producer commits, with records that it has not sent yet",
     then: "the transaction fails, perhaps with a fatal error",
     ticket: "",
@@ -29,8 +32,8 @@ impl LoweredVersion {
 
     /// Whether the transaction may fail. Records that wait are sent by the old rules, but their partitions were not
     /// announced. So they are refused, and the coordinator has no transaction to abort.
-    pub(crate) fn excuses(&self, transaction: &SentTransaction) -> bool {
-        self.at.get(&transaction.node).is_some_and(|at| *at >= transaction.began)
+    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction) -> bool {
+        scene.grants(&EXCUSE, self.at.get(&transaction.node).is_some_and(|at| *at >= transaction.began))
     }
 }
 

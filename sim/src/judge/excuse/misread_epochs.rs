@@ -4,8 +4,12 @@ use trial_model::{protocol::ErrorCode, units::NodeId};
 
 use super::Excuse;
 use crate::judge::mirror::Partition;
+use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "misread_epochs",
+    is_bug: false,
+    lasts: false,
     happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
     then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again. A follower that believes in a later epoch than its leader's is refused with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
     ticket: "",
@@ -17,11 +21,23 @@ impl Partition {
         let leads = |it: &NodeId| self.leaderships.last().is_some_and(|last| last.node == *it);
         self.damaged_epochs.iter().any(|it| *it == node || leads(it))
     }
+}
+
+impl Scene<'_> {
+    /// Whether the replica on `node` may truncate committed records for this reason.
+    pub(crate) fn excuses_misread_cut(&self, partition: &Partition, node: NodeId) -> bool {
+        self.grants(&EXCUSE, partition.may_misread_epochs(node))
+    }
 
     /// Whether the follower on `node` may name an epoch that its leader does not know, given that its fetch was refused with
     /// `error`. It then finds nothing to truncate, and names the same epoch again.
-    pub(crate) fn may_name_unknown_epoch(&self, node: NodeId, error: ErrorCode) -> bool {
-        error == ErrorCode::OffsetOutOfRange && self.damaged_epochs.contains(&node)
+    pub(crate) fn may_name_unknown_epoch(
+        &self,
+        partition: &Partition,
+        node: NodeId,
+        error: ErrorCode,
+    ) -> bool {
+        self.grants(&EXCUSE, error == ErrorCode::OffsetOutOfRange && partition.damaged_epochs.contains(&node))
     }
 }
 

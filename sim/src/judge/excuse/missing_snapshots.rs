@@ -3,6 +3,9 @@
 use super::Excuse;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "missing_snapshots",
+    is_bug: false,
+    lasts: false,
     happens: "the only producer snapshot of a log is removed after a clean shutdown, and the broker leads next",
     then: "it takes the log for one without producers: a retry is a duplicate or out of order, and consumers with `isolation.level=read_committed` read the records of an open transaction",
     ticket: "",

@@ -1,10 +1,11 @@
 //! What Kafka does not promise: one file for each thing that can happen, and the list of them all.
 //!
-//! A check states a promise of Kafka. Where one of these things has happened, Kafka breaks the promise, too, and the
-//! run passes. Most excuses do not count if the scenario expects the check to fail.
+//! A check states a promise of Kafka. Where one of these things has happened, Kafka breaks the promise, too. The violation
+//! is then excused: the run passes, and its report tells both. Most excuses do not count if the scenario expects the check
+//! to fail.
 //!
-//! `questions` has what the checks ask, and `kafka_bugs` what reports tell. To add an excuse, write its file, declare it, and add it to the list at the
-//! end. "Adding an excuse" in `ARCHITECTURE.md` has all steps; `wall_clocks.rs` is a small example.
+//! `questions` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
+//! that reports describe. "Adding an excuse" in `ARCHITECTURE.md` has all steps; `wall_clocks.rs` is a small example.
 
 mod cancelled_moves;
 mod close_elections;
@@ -23,6 +24,7 @@ mod former_log_starts;
 mod former_processes;
 mod former_registrations;
 mod half_rebalances;
+mod hearing;
 mod kafka_bugs;
 mod late_batches;
 mod late_beginnings;
@@ -61,6 +63,7 @@ mod returning_copies;
 mod same_names;
 mod shared_epochs;
 mod static_leaders;
+mod stranded;
 mod trusted_restarts;
 mod unclean_elections;
 mod unrestored_stores;
@@ -70,27 +73,40 @@ mod throttled_clients;
 mod throttled_replicas;
 mod wall_clocks;
 
-pub(super) use self::late_metadata::takes_late_metadata;
+pub(super) use self::{
+    removed_replicas::keeps_removed_replica, throttled_replicas::EXCUSE as THROTTLED_REPLICAS,
+    trusted_restarts::EXCUSE as TRUSTED_RESTARTS,
+};
 
 pub(crate) use self::{
     former_log_starts::FormerLogStarts,
     kafka_bugs::KafkaBug,
-    late_metadata::OldBrokerLists,
+    late_metadata::{LateMetadata, OldBrokerLists},
     new_numbers::Renumberings,
     old_changelog_ends::OldChangelogEnds,
     refusals::{Identity, Refusals},
-    removed_replicas::{RemovedReplicas, WithRemovedReplicas},
+    removed_replicas::RemovedReplicas,
     repeated_releases::RepeatedReleases,
     replaced_transaction_coordinators::TransactionCoordinators,
     same_names::MovesByName,
 };
+
+pub use self::{
+    hearing::Hearing, late_ends::LateEnds, shared_epochs::SharedEpochs, throttled_clients::ThrottledClients,
+};
 use std::fmt;
 
-pub use self::{late_ends::LateEnds, shared_epochs::SharedEpochs, throttled_clients::ThrottledClients};
+use super::found::Violation;
 
 /// Something that Kafka does not promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Excuse {
+    /// The name that scenarios and reports use. It is that of its file.
+    pub name: &'static str,
+    /// Whether Kafka breaks what it promises. Otherwise it promises nothing for this case.
+    pub is_bug: bool,
+    /// Whether it goes on to excuse the same check for the same partition, group or client. These are not judged any more.
+    pub lasts: bool,
     /// What happens.
     pub happens: &'static str,
     /// What Kafka then does.
@@ -100,7 +116,7 @@ pub struct Excuse {
 }
 
 impl fmt::Display for Excuse {
-    /// Writes the row of the table in `docs/limits.md`.
+    /// Writes it as a row of a table.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.ticket {
             "" => write!(f, "| {} | {} |", self.happens, self.then),
@@ -109,9 +125,20 @@ impl fmt::Display for Excuse {
     }
 }
 
+/// The violations of one check that one excuse has covered in a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Excused {
+    /// The excuse.
+    pub excuse: &'static Excuse,
+    /// The first violation. That of a liveness check has the time from which the check should have held.
+    pub first: Violation,
+    /// How many there were.
+    pub times: u64,
+}
+
 macro_rules! excuses {
     ($($module:ident)*) => {
-        /// Every excuse, in the order in which `docs/limits.md` lists them.
+        /// Every excuse, in the order in which `docs/excuses.md` lists them.
         pub const EXCUSES: &[Excuse] = &[$($module::EXCUSE,)*];
     };
 }

@@ -22,6 +22,9 @@ use crate::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "new_numbers",
+    is_bug: true,
+    lasts: false,
     happens: "a batch of an idempotent producer fails, or is refused as out of order, while batches of the same partition are in the log without its knowledge. An orderly restart of the leader is enough: it then knows only the last batch",
     then: "the producer gives new sequence numbers to all its open batches of the partition. They are in the log twice, or behind later ones. Seen on Kafka 4.3.1 with a restart",
     ticket: "KAFKA-14034",
@@ -95,8 +98,11 @@ impl Scene<'_> {
     /// That takes new numbers for this very record, and `earlier` must have been written with old ones.
     pub(crate) fn excuses_copy_behind(&self, check: &str, sent: &SentRecord, earlier: Offset) -> bool {
         let partition = self.history.partitions[sent.place as usize].id;
-        !self.setup.demands(check)
-            && self.history.renumberings.0.iter().any(|it| it.parts(partition, sent, earlier))
+        self.grants(
+            &EXCUSE,
+            !self.setup.demands(check)
+                && self.history.renumberings.0.iter().any(|it| it.parts(partition, sent, earlier)),
+        )
     }
 
     /// The records that consumers have found twice or out of order because of new numbers, for each producer and partition.

@@ -9,6 +9,9 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "old_changelog_ends",
+    is_bug: true,
+    lasts: false,
     happens: "a broker that was paused does not know that another one leads a changelog",
     then: "it tells an old end. The store of a `processor` is restored only up to there, and counts too little",
     ticket: "",
@@ -31,8 +34,8 @@ impl OldChangelogEnds {
     }
 
     /// Whether the store of a partition may count too little.
-    pub(crate) fn excuses(&self, partition: TopicPartition) -> bool {
-        self.partitions.contains(&partition)
+    pub(crate) fn excuses(&self, scene: Scene<'_>, partition: TopicPartition) -> bool {
+        scene.grants(&EXCUSE, self.partitions.contains(&partition))
     }
 }
 

@@ -7,8 +7,12 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::mirror::{HighWatermarkAdvance, Partition};
+use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "old_positions",
+    is_bug: true,
+    lasts: false,
     happens: "a leader is replaced and elected again, and learns of both at once",
     then: "it keeps the positions of its followers, although they may have truncated their logs for the other leader. It may commit records that a follower in the ISR lacks. If that follower is elected before it has fetched them, they are lost. By the source of Kafka 4.3.1; not confirmed on a running Kafka",
     ticket: "",
@@ -34,6 +38,13 @@ impl Partition {
         (by.node, by.epoch) == (moved.node, moved.epoch)
             && moved.to <= by.log_end
             && counted.any(|it| it.epoch > before && !it.holds(&self.committed_log, moved.to))
+    }
+}
+
+impl Scene<'_> {
+    /// Whether such a leader has committed records that a member of the ISR lacks.
+    pub(crate) fn has_old_positions(&self, partition: &Partition) -> bool {
+        self.grants(&EXCUSE, partition.has_old_positions)
     }
 }
 

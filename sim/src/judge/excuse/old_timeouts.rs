@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "old_timeouts",
+    is_bug: false,
+    lasts: false,
     happens: "a transaction times out with `transaction.version` 0 or 1, or after a change from 2 to 1",
     then: "its producer may get `PRODUCER_FENCED`, as if another one had its id, and stays silent",
     ticket: "",
@@ -16,7 +19,10 @@ impl Scene<'_> {
     /// application expects the error only if the producer follows them, too.
     pub(super) fn has_timed_out_by_old_rules(&self, producer: NodeId) -> bool {
         let last = self.history.transactions.all.iter().rev().find(|it| it.node == producer);
-        self.setup.old_transactions && last.is_some_and(|last| self.may_have_timed_out(last, last.told))
+        self.grants(
+            &EXCUSE,
+            self.setup.old_transactions && last.is_some_and(|last| self.may_have_timed_out(last, last.told)),
+        )
     }
 }
 

@@ -16,6 +16,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "overtaken_batches",
+    is_bug: true,
+    lasts: false,
     happens: "a leader refuses the first batch of an idempotent producer, because the batch is too large or the leader lacks in-sync replicas or does not know yet that it leads, and accepts the second one a moment later",
     then: "the first batch is out of order: it waits for `delivery.timeout.ms`, and a transaction fails",
     ticket: "",
@@ -48,7 +51,10 @@ impl RefusedBatches {
             let refused = self.refused.get(&(partition, scene.node));
             refused.is_some_and(|at| *at >= transaction.began)
         };
-        error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(was_refused)
+        scene.grants(
+            &EXCUSE,
+            error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(was_refused),
+        )
     }
 }
 
@@ -63,9 +69,17 @@ impl History {
 }
 
 impl Scene<'_> {
+    /// Takes what a check remembers of [`Scene::excuses_overtaken`].
+    pub(crate) fn excuses_wait_behind(&self, was_overtaken: bool) -> bool {
+        self.grants(&EXCUSE, was_overtaken)
+    }
+
     /// Whether a record may still wait, because its producer sends it again until its timeout.
     pub(crate) fn excuses_overtaken(&self, sent: &SentRecord) -> bool {
-        self.at.since(sent.at) < self.setup.patience.delivery && self.history.is_overtaken(sent)
+        self.grants(
+            &EXCUSE,
+            self.at.since(sent.at) < self.setup.patience.delivery && self.history.is_overtaken(sent),
+        )
     }
 
     /// Whether a producer has such a record. Its later records for that partition wait behind it.

@@ -4,6 +4,9 @@ use super::Excuse;
 use crate::judge::{MemberInfo, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "pending_offsets",
+    is_bug: true,
+    lasts: true,
     happens: "the log of a group coordinator loses the marker of a transaction",
     then: "the offsets of the transaction stay pending, and members wait for them for ever, until an operator ends it with `kafka-transactions`",
     ticket: "",
@@ -12,12 +15,15 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether committed offsets of a member's group may stay pending.
     pub(super) fn may_have_pending_offsets(&self, check: &str, member: &MemberInfo) -> bool {
-        self.cluster.groups.group(&member.group).is_some_and(|group| {
-            let at = group.coordinator.0;
-            let log = self.cluster.partition(at);
-            log.is_some_and(|log| log.transactions.first_open().is_some())
-                && self.excuses_outcome_in(check, at)
-        })
+        self.grants(
+            &EXCUSE,
+            self.cluster.groups.group(&member.group).is_some_and(|group| {
+                let at = group.coordinator.0;
+                let log = self.cluster.partition(at);
+                log.is_some_and(|log| log.transactions.first_open().is_some())
+                    && self.excuses_outcome_in(check, None, at)
+            }),
+        )
     }
 }
 

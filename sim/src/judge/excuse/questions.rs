@@ -1,10 +1,16 @@
 //! What the checks ask. Several excuses answer each question.
 
+use std::collections::BTreeSet;
+
 use trial_model::{
     time::Instant,
-    units::{GroupId, NodeId, Offset, TopicPartition},
+    units::{GroupId, NodeId, Offset, TopicPartition, TransactionalId},
 };
 
+use super::{
+    damaged_files, deleted_topics, forgotten_deletions, late_ends, lost_markers, lost_places,
+    raised_min_insync, shared_epochs, trusted_restarts,
+};
 use crate::judge::{
     history::SentRecord,
     mirror::{CommittedLoss, CoordinatedTransaction, Partition},
@@ -15,27 +21,30 @@ use crate::judge::{
 impl Scene<'_> {
     /// Whether replicas of a partition may lack committed records.
     pub(crate) fn excuses_losses_in(&self, partition: &Partition) -> bool {
-        partition.has_old_minimum
-            || partition.has_old_positions
-            || partition.trusts_restarted
+        self.grants(&raised_min_insync::EXCUSE, partition.has_old_minimum)
+            || self.has_old_positions(partition)
+            || self.grants(&trusted_restarts::EXCUSE, partition.trusts_restarted)
             || self.has_lost_too_many_replicas(partition)
     }
 
     /// The same for one replica, which may also be shorter because a file of its log was damaged.
     pub fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
-        self.excuses_losses_in(partition) || partition.may_be_cut_on(node)
+        self.excuses_losses_in(partition)
+            || self.grants(&damaged_files::EXCUSE, partition.may_be_cut_on(node))
     }
 
     /// Whether the committed record at `offset` may be gone: it was lost at `since` or later, by more failures than the
     /// configuration protects from, by an unclean election that the topic allows, or by a damaged file of a leader.
     pub(crate) fn excuses_loss_at(&self, partition: &Partition, offset: Offset, since: Instant) -> bool {
-        partition.trusts_restarted
-            || partition.is_damaged_at(offset, since)
+        self.grants(&trusted_restarts::EXCUSE, partition.trusts_restarted)
+            || self.grants(&damaged_files::EXCUSE, partition.is_damaged_at(offset, since))
             || partition.losses.iter().any(|loss| loss.covers(offset, since) && self.excuses(partition, loss))
     }
 
     fn excuses(&self, partition: &Partition, loss: &CommittedLoss) -> bool {
-        loss.excused || partition.permits(loss) || self.setup.excuses(loss.lossy, partition.min_insync())
+        let is_excused =
+            loss.excused || partition.permits(loss) || self.setup.excuses(loss.lossy, partition.min_insync());
+        self.grants(loss.excuse(partition), is_excused)
     }
 
     /// Whether an acknowledged record may be gone, or was never written. Never if the scenario expects `check` to fail.
@@ -74,16 +83,19 @@ impl Scene<'_> {
         self.excuses_losses_in(partition)
             || self.excuses_loss_at(partition, offset, Instant::ZERO)
             || (isolated && self.excuses_loss_at(partition, last, Instant::ZERO))
-            || (isolated && (partition.lacks_marker || partition.losses.iter().any(may_be_marker)))
-            || (isolated && partition.is_damaged_between(offset, before, Instant::ZERO))
-            || (isolated && partition.may_wait_for_deleted(offset))
+            || (isolated && (self.grants(&lost_markers::EXCUSE, partition.lacks_marker) || partition.losses.iter().any(may_be_marker)))
+            || self.grants(&damaged_files::EXCUSE, isolated && partition.is_damaged_between(offset, before, Instant::ZERO))
+            || self.grants(&forgotten_deletions::EXCUSE, isolated && partition.may_wait_for_deleted(offset))
             // The chosen leader has not begun yet, but may still lead by an earlier election.
-            || partition.gives_up_records()
+            || self.gives_up_records(partition)
     }
 
     /// Whether a log may lack committed records. A coordinator then lacks what they said.
     pub(super) fn may_lack_records(&self, log: &Partition) -> bool {
-        self.excuses_losses_in(log) || log.has_lost_records() || log.deleted || log.has_damaged_leader()
+        Scene { hearing: None, ..*self }.excuses_losses_in(log)
+            || log.has_lost_records()
+            || log.deleted
+            || log.has_damaged_leader()
     }
 }
 
@@ -93,9 +105,10 @@ impl Scene<'_> {
     pub(crate) fn excuses_early_commit(&self, member: NodeId, at: TopicPartition, since: Instant) -> bool {
         let known = self.cluster.partition(at);
         // The consumer may have passed markers that are lost since.
-        known.is_some_and(|known| known.losses.iter().any(|loss| loss.by.at >= since))
-            || self.knows_former_leader(member, at)
-            || self.cluster.is_ambiguous(at.topic)
+        known.is_some_and(|known| {
+            known.losses.iter().any(|loss| self.grants(loss.excuse(known), loss.by.at >= since))
+        }) || self.knows_former_leader(member, at)
+            || self.is_ambiguous(at.topic)
     }
 
     /// Whether a group may process records again that it has committed: the committed offsets may be gone, or a
@@ -116,7 +129,7 @@ impl Scene<'_> {
         // Results in a topic that is gone cannot be counted. A log that has lost records may have lost the record, its
         // results or their markers.
         let is_doubtful = |place: TopicPartition| {
-            self.cluster.is_ambiguous(place.topic) || self.excuses_outcome_in(check, place)
+            self.is_ambiguous(place.topic) || self.excuses_outcome_in(check, None, place)
         };
         self.excuses_repetition(check, group)
             || self.may_return_deleted(partition, offset)
@@ -126,21 +139,34 @@ impl Scene<'_> {
 
 /// Transactions that may end otherwise.
 impl Scene<'_> {
-    /// Whether transactions may end otherwise than they should, or not at all. Never if the scenario expects `check` to
-    /// fail.
-    pub(crate) fn excuses_outcomes(&self, check: &str) -> bool {
-        let history = self.history;
+    /// Whether the transactions of this id may end otherwise than they should, or not at all. Without an id, any
+    /// transactions. Never if the scenario expects `check` to fail.
+    pub(crate) fn excuses_outcomes(&self, check: &str, id: Option<&TransactionalId>) -> bool {
+        let has = |ids: &BTreeSet<TransactionalId>| {
+            self.setup.old_transactions && id.map_or(!ids.is_empty(), |id| ids.contains(id))
+        };
         !self.setup.demands(check)
             && (self.has_unwritten_states()
-                || self.setup.old_transactions && (history.late_ends.any || history.shared_epochs.any)
-                || self.has_lost_transaction_state())
+                || self.grants(&late_ends::EXCUSE, has(&self.history.late_ends.ids))
+                || self.grants(&shared_epochs::EXCUSE, has(&self.history.shared_epochs.ids))
+                || self.has_lost_state_of(id))
     }
 
-    /// The same for the transactions in one partition, which may itself have lost records and markers.
-    pub(crate) fn excuses_outcome_in(&self, check: &str, partition: TopicPartition) -> bool {
-        let known = self.cluster.partition(partition);
-        let lost = known.is_some_and(|it| self.may_lack_markers(it));
-        !self.setup.demands(check) && (lost || self.excuses_outcomes(check))
+    /// The same in one partition, which may itself have lost records and markers.
+    pub(crate) fn excuses_outcome_in(
+        &self,
+        check: &str,
+        id: Option<&TransactionalId>,
+        partition: TopicPartition,
+    ) -> bool {
+        let known = self.cluster.partition(partition).filter(|_| !self.setup.demands(check));
+        known.is_some_and(|it| self.may_lack_markers(it)) || self.excuses_outcomes(check, id)
+    }
+
+    /// The same for the transaction of a record.
+    pub(crate) fn excuses_outcome_of(&self, check: &str, sent: &SentRecord) -> bool {
+        let id = self.history.transaction_of(sent).map(|it| &it.id);
+        self.excuses_outcome_in(check, id, self.history.partitions[sent.place as usize].id)
     }
 
     /// Whether a client may wait for ever, for the end of a transaction of its own or of others. A client that
@@ -152,15 +178,21 @@ impl Scene<'_> {
             || self.excuses_throttled(check, client)
             || !self.setup.demands(check)
                 && (self.has_expired_id(client) || self.needs_stranded_partition(client))
-            || self.history.transactions.has_any(client) && self.excuses_outcomes(check)
+            || self.history.transactions.has_any(client)
+                && self.excuses_outcomes(check, self.transactional_id_of(client).map(|it| &it.id))
     }
 
     /// Whether a partition may not know the last records of a producer: it has lost records, or its topic was created
     /// anew.
     pub(crate) fn excuses_unknown_producer(&self, check: &str, partition: TopicPartition) -> bool {
-        self.excuses_outcome_in(check, partition)
-            || self.cluster.has_namesake(partition.topic)
-            || self.cluster.partition(partition).is_none_or(|known| known.forgetful_since.is_some())
+        let Some(known) = self.cluster.partition(partition) else {
+            return self.grants(&deleted_topics::EXCUSE, true);
+        };
+        self.excuses_skips_in(partition.topic)
+            || self.grants(known.why_forgetful(), known.has_had_forgetful_leader())
+            || !self.setup.demands(check)
+                && (self.excuses_losses_in(known)
+                    || self.grants(&lost_places::EXCUSE, known.lacks_marker || self.may_lack_records(known)))
     }
 
     /// What the coordinator knows of a producer's `transactional.id`.

@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::mirror::{HighWatermarkAdvance, Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "raised_min_insync",
+    is_bug: true,
+    lasts: false,
     happens: "`min.insync.replicas` is raised, and a leader has not heard of it",
     then: "it goes on committing records with fewer replicas. Another replica that lacks them may be elected",
     ticket: "",

@@ -88,6 +88,6 @@ impl Refusals {
             || self.refused_batches.excuses(scene, transaction, error)
             || self.forgotten_batches.excuses(scene, &self.late_batches, transaction, error)
             || self.forgotten_verifications.excuses(scene, transaction, error)
-            || self.lowered.excuses(transaction)
+            || self.lowered.excuses(scene, transaction)
     }
 }

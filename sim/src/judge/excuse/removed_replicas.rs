@@ -3,18 +3,20 @@
 use trial_model::{
     event::{Event, PartitionState},
     time::Instant,
-    units::{NodeId, NodeSet, TopicPartition},
+    units::{NodeId, NodeSet},
 };
 
 use super::{Excuse, KafkaBug};
 use crate::judge::{
     findings::Finding,
-    history::SendOutcome,
     mirror::{Cluster, Partition},
     promise::Scene,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "removed_replicas",
+    is_bug: true,
+    lasts: true,
     happens: "a reassignment ends or is cancelled, and without the replicas that go the ISR is smaller than `min.insync.replicas`. Then the members of the ISR crash",
     then: "the brokers that went are still in the ELR, so the last known leader does not lead again. The partition has no leader until an unclean election, or until they crash, too. Seen on Kafka 4.3.1 with a cancellation. If such a broker gets the replica back, it may be elected with an empty log",
     ticket: "KIP-966",
@@ -56,7 +58,7 @@ impl Partition {
     }
 
     /// Whether it has no leader, and only brokers without its records in the ELR.
-    pub(crate) fn waits_for_removed_replica(&self) -> bool {
+    pub(super) fn waits_for_removed_replica(&self) -> bool {
         !self.removed.eligible.is_empty()
             && !self.rules.stays_unclean()
             && !self.deleted
@@ -71,48 +73,18 @@ impl Partition {
     }
 }
 
-/// The partitions that have ever had a removed replica in their ELR.
-#[derive(Default)]
-pub(crate) struct WithRemovedReplicas(Vec<TopicPartition>);
-
-impl WithRemovedReplicas {
-    pub(in crate::judge) fn hear(&mut self, event: &Event) {
-        if let Event::LeaderElected { partition, state, .. }
-        | Event::IsrShrunk { partition, state, .. }
-        | Event::PartitionChanged { partition, state, .. } = event
-            && state.elr.iter().any(|it| !state.replicas.contains(&it))
-            && !self.0.contains(partition)
-        {
-            self.0.push(*partition);
-        }
-    }
+/// Whether an event leaves a broker in the ELR that has no replica.
+pub(in crate::judge) fn keeps_removed_replica(event: &Event) -> bool {
+    let (Event::LeaderElected { state, .. }
+    | Event::IsrShrunk { state, .. }
+    | Event::PartitionChanged { state, .. }) = event
+    else {
+        return false;
+    };
+    state.elr.iter().any(|it| !state.replicas.contains(&it))
 }
 
 impl Scene<'_> {
-    /// Whether this partition waits for a removed replica.
-    pub(crate) fn is_stranded(&self, id: TopicPartition) -> bool {
-        self.cluster.partition(id).is_some_and(Partition::waits_for_removed_replica)
-    }
-
-    /// Whether a client needs such a partition: its coordinator is there, or its records wait for it. These hold up its
-    /// transaction, and fill its memory.
-    pub(super) fn needs_stranded_partition(&self, node: NodeId) -> bool {
-        let Some(client) = self.setup.client(node) else { return false };
-        let mut stranded = self.history.with_removed_replicas.0.iter().filter(|id| self.is_stranded(**id));
-        stranded.any(|id| match self.cluster.topic_name(id.topic) {
-            Some("__consumer_offsets") => client.member.as_ref().is_some_and(|member| {
-                self.cluster.groups.group(&member.group).is_none_or(|group| group.coordinator.0 == *id)
-            }),
-            Some("__transaction_state") => {
-                client.transactions.is_some() && self.transactional_id_of(node).is_none_or(|it| it.by == *id)
-            }
-            _ => self.history.place_of(*id).is_some_and(|place| {
-                let last = self.history.records.iter().rfind(|sent| (sent.node, sent.place) == (node, place));
-                last.is_some_and(|sent| sent.outcome != SendOutcome::Acked || sent.transaction.is_some())
-            }),
-        })
-    }
-
     pub(super) fn removed_replica_of(&self, partition: &Partition) -> Option<KafkaBug> {
         let broker =
             partition.removed.eligible.iter().next().filter(|_| partition.waits_for_removed_replica())?;

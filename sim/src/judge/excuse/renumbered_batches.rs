@@ -9,6 +9,9 @@ use super::Excuse;
 use crate::judge::{history::SentRecord, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "renumbered_batches",
+    is_bug: false,
+    lasts: false,
     happens: "a topic is deleted and created again while an idempotent producer writes to it",
     then: "until all brokers have heard of it, the producer can write records to the new topic twice",
     ticket: "",
@@ -22,7 +25,7 @@ impl Scene<'_> {
     /// batches new numbers, and sends them again, also those that the new topic already has.
     pub(super) fn was_renumbered(&self, topic: TopicId, sent: &SentRecord) -> bool {
         let raised = |(node, at): &(NodeId, Instant)| *node == sent.node && *at >= sent.at;
-        self.cluster.has_namesake(topic) && self.history.raised.iter().any(raised)
+        self.grants(&EXCUSE, self.cluster.has_namesake(topic) && self.history.raised.iter().any(raised))
     }
 }
 

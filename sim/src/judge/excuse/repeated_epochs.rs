@@ -4,6 +4,9 @@ use super::Excuse;
 use crate::judge::{history::SentRecord, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "repeated_epochs",
+    is_bug: false,
+    lasts: false,
     happens: "a transaction coordinator that has lost records gives a producer an epoch that it has had before",
     then: "sequence numbers start at zero again. A leader takes new records for repetitions of old ones, and acknowledges them without writing them",
     ticket: "",
@@ -14,14 +17,19 @@ impl Scene<'_> {
     /// of `other`.
     pub(crate) fn excuses_mix_up(&self, check: &str, other: &SentRecord, sent: &SentRecord) -> bool {
         let id = |sent| self.history.transaction_of(sent).map(|transaction| &transaction.id);
-        id(sent).is_some() && id(other) == id(sent) && self.excuses_outcomes(check)
+        self.grants(
+            &EXCUSE,
+            id(sent).is_some() && id(other) == id(sent) && self.excuses_outcomes(check, id(sent)),
+        )
     }
 
     /// The same for the record that is at the acknowledged offset.
     pub(super) fn is_mixed_up(&self, check: &str, sent: &SentRecord) -> bool {
         let holder = sent.acked_at.and_then(|offset| self.history.read(sent.place, offset));
         let holder = holder.and_then(|at| self.history.records.get(at as usize));
-        holder.is_some_and(|holder| self.excuses_mix_up(check, holder, sent))
+        holder.is_some_and(|holder| {
+            (holder.node, holder.nth) != (sent.node, sent.nth) && self.excuses_mix_up(check, holder, sent)
+        })
     }
 }
 

@@ -12,6 +12,9 @@ use super::Excuse;
 use crate::judge::promise::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "repeated_releases",
+    is_bug: true,
+    lasts: false,
     happens: "a member with `group.protocol=zookeeper` gives up a partition, loses its connection before the answer, and deletes the znode in `owners` again",
     then: "the second deletion removes the znode of the next owner, which does not notice that. Another member can then claim the partition, and two members read it",
     ticket: "",
@@ -72,7 +75,7 @@ impl RepeatedReleases {
     ) -> bool {
         let path = |topic| format!("/consumers/{group}/owners/{topic}/{}", of.partition);
         let znode = scene.cluster.topic_name(of.topic).and_then(|topic| self.0.get(&path(topic)));
-        znode.is_some_and(|it| it.robbed.contains(&member))
+        scene.grants(&EXCUSE, znode.is_some_and(|it| it.robbed.contains(&member)))
     }
 }
 

@@ -1,23 +1,32 @@
 //! A producer asks again for a new epoch, and another broker answers.
 
-use trial_model::units::NodeId;
+use trial_model::{time::Instant, units::NodeId};
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::{promise::Scene, transactions::TransactionOutcome};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "repeated_requests",
+    is_bug: true,
+    lasts: false,
     happens: "a producer raises its epoch, loses the answer, and asks again when another broker coordinates it",
     then: "the new coordinator takes it for replaced. It gets `PRODUCER_FENCED`, although no other producer has its id, and stays silent",
     ticket: "",
 };
 
 impl Scene<'_> {
-    /// Whether the coordinator of a producer has changed. The new one does not know the former epoch of a producer that
+    /// Whether the coordinator of a producer has changed since its last commit. The new one does not know the former epoch of a producer that
     /// has raised its epoch itself.
     pub(super) fn has_new_coordinator(&self, producer: NodeId) -> bool {
         let known = self.transactional_id_of(producer);
         let log = known.and_then(|known| self.cluster.partition(known.by));
-        log.is_some_and(|log| log.leaderships.len() > 1)
+        let mut sent = self.history.transactions.all.iter().rev().filter(|it| it.node == producer);
+        let worked =
+            sent.find(|it| it.outcome == TransactionOutcome::Committed).map_or(Instant::ZERO, |it| it.began);
+        self.grants(
+            &EXCUSE,
+            log.is_some_and(|log| log.leaderships.iter().skip(1).any(|led| led.at >= worked)),
+        )
     }
 }
 

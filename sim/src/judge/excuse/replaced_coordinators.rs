@@ -14,6 +14,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "replaced_coordinators",
+    is_bug: true,
+    lasts: false,
     happens: "a group coordinator is cut off from the controllers, and does not know that it was replaced",
     then: "a client that still asks it is told an old committed offset, and processes records again, also in exactly-once applications",
     ticket: "",
@@ -56,10 +59,25 @@ impl Groups {
 }
 
 impl Scene<'_> {
+    /// Whether a coordinator that has not heard of its successor tells that `offset` is committed.
+    pub(crate) fn tells_old_offset(
+        &self,
+        group: &Group,
+        progress: &GroupProgress,
+        offset: Option<Offset>,
+    ) -> bool {
+        self.grants(&EXCUSE, self.cluster.groups.is_outdated(self.at, group, progress, offset))
+    }
+
+    /// Whether a former coordinator takes another member for the owner of this `group.instance.id`.
+    pub(crate) fn mistakes_instance(&self, group: &Group, instance: &Instance) -> bool {
+        self.grants(&EXCUSE, self.cluster.groups.is_mistaken_for(group, instance))
+    }
+
     /// Whether a member of the group was told an old committed offset. The records from there on may be processed
     /// again.
     pub(super) fn was_told_old_offset(&self, group: &GroupId) -> bool {
-        self.cluster.groups.group(group).is_some_and(|group| group.told_old_offset)
+        self.grants(&EXCUSE, self.cluster.groups.group(group).is_some_and(|group| group.told_old_offset))
     }
 }
 

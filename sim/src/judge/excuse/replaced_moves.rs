@@ -6,6 +6,9 @@ use super::{Excuse, KafkaBug};
 use crate::judge::{findings::Finding, mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "replaced_moves",
+    is_bug: true,
+    lasts: false,
     happens: "a reassignment replaces one that has not ended",
     then: "if it drops a replica that the first one adds, that replica counts as added and as removed, and the reassignment never ends. If it removes no replica, those that the first one removes still go, and the partition has fewer than were asked for. Both were seen on Kafka 4.3.1. Cancel the first one instead",
     ticket: "",
@@ -27,6 +30,11 @@ impl Partition {
 }
 
 impl Scene<'_> {
+    /// Whether the move of a partition waits for a replica that it removes.
+    pub(crate) fn moves_for_ever(&self, partition: &Partition) -> bool {
+        self.grants(&EXCUSE, partition.moves_for_ever())
+    }
+
     pub(super) fn replaced_move_of(&self, partition: &Partition) -> Option<KafkaBug> {
         let called = self.cluster.called(partition.id);
         let (finding, what, why) = match (&partition.moving, &partition.unmet) {

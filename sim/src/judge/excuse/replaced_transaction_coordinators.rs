@@ -13,6 +13,9 @@ use crate::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "replaced_transaction_coordinators",
+    is_bug: true,
+    lasts: false,
     happens: "a transaction coordinator does not know that it was replaced",
     then: "it answers as it last knew the producer, which may get a fatal error",
     ticket: "",
@@ -66,15 +69,19 @@ impl TransactionCoordinators {
     /// coordinator in epoch `present`.
     pub(crate) fn excuses(
         &self,
+        scene: Scene<'_>,
         known: &CoordinatedTransaction,
         present: Option<LeaderEpoch>,
         since: Instant,
     ) -> bool {
-        self.hosts.iter().any(|host| {
-            host.partition == known.by
-                && present.is_some_and(|present| host.epoch < present)
-                && host.until.is_none_or(|until| until >= since)
-        })
+        scene.grants(
+            &EXCUSE,
+            self.hosts.iter().any(|host| {
+                host.partition == known.by
+                    && present.is_some_and(|present| host.epoch < present)
+                    && host.until.is_none_or(|until| until >= since)
+            }),
+        )
     }
 }
 

@@ -9,6 +9,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "returning_copies",
+    is_bug: false,
+    lasts: false,
     happens: "an unclean election loses a record, its producer sends it again, and the next leader has the first copy",
     then: "the record is in the partition twice",
     ticket: "",
@@ -20,7 +23,11 @@ impl Scene<'_> {
     /// record may have begun so late that another one was already elected.
     pub(crate) fn excuses_return_to(&self, partition: &Partition, offset: Offset, since: Instant) -> bool {
         let lost = |loss: &CommittedLoss| loss.unclean && loss.from <= offset && loss.by.at >= since;
-        partition.rules.may_be_unclean() && partition.losses.iter().chain(partition.late_leaders()).any(lost)
+        self.grants(
+            &EXCUSE,
+            partition.rules.may_be_unclean()
+                && partition.losses.iter().chain(partition.late_leaders()).any(lost),
+        )
     }
 }
 

@@ -10,6 +10,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "same_names",
+    is_bug: false,
+    lasts: true,
     happens: "a topic is deleted, or created again with the same name, while clients use it",
     then: "clients know it by its name, and take answers about one topic for the other: positions, ends and committed offsets",
     ticket: "",
@@ -24,12 +27,22 @@ impl Cluster {
 }
 
 impl Scene<'_> {
+    /// Takes the answer of [`MovesByName::was_moved`], or another sign of the same.
+    pub(crate) fn confuses_topics(&self, is_confused: bool) -> bool {
+        self.grants(&EXCUSE, is_confused)
+    }
+
+    /// Whether clients may confuse this topic with another one of its name.
+    pub(crate) fn is_ambiguous(&self, topic: TopicId) -> bool {
+        self.grants(&EXCUSE, self.cluster.is_ambiguous(topic))
+    }
+
     /// Whether a consumer may skip records of a topic, because it has one position for all topics of the same name.
     ///
     /// A stale broker may serve the deleted topic, even with an empty batch that compaction left there. The position
     /// then moves on, and the consumer skips records of the new topic.
     pub(crate) fn excuses_skips_in(&self, topic: TopicId) -> bool {
-        self.cluster.has_namesake(topic)
+        self.grants(&EXCUSE, self.cluster.has_namesake(topic))
     }
 
     /// Whether a record was acknowledged in the former topic of the same name, which is gone: no leader of the new topic
@@ -42,7 +55,10 @@ impl Scene<'_> {
     /// Whether the producer may have been told an offset in another topic of the same name. Before
     /// `transaction.version` 2 a transactional producer names only the topic, and not its id.
     pub(crate) fn excuses_offset_in_namesake(&self, topic: TopicId, sent: &SentRecord) -> bool {
-        self.setup.old_transactions && sent.transaction.is_some() && self.cluster.has_namesake(topic)
+        self.grants(
+            &EXCUSE,
+            self.setup.old_transactions && sent.transaction.is_some() && self.cluster.has_namesake(topic),
+        )
     }
 }
 

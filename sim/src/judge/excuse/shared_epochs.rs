@@ -1,5 +1,7 @@
 //! An operator lowers `transaction.version`, and two producers get the same epoch.
 
+use std::collections::BTreeSet;
+
 use trial_model::{
     event::Event,
     protocol::transactions::TransactionState,
@@ -13,6 +15,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "shared_epochs",
+    is_bug: true,
+    lasts: true,
     happens: "an operator lowers `transaction.version`, and a producer that was replaced still asks for the end of its transaction",
     then: "it may get the epoch of its successor",
     ticket: "",
@@ -27,8 +32,8 @@ pub(super) const EXCUSE: Excuse = Excuse {
 pub struct SharedEpochs {
     /// The first client that had each producer epoch, and whether a transaction has ended without raising that epoch.
     holders: Lookup<(ProducerId, ProducerEpoch), (NodeId, bool)>,
-    /// Whether this has happened at all.
-    pub any: bool,
+    /// The transactional ids to which this has happened.
+    pub(super) ids: BTreeSet<TransactionalId>,
 }
 
 impl SharedEpochs {
@@ -46,9 +51,8 @@ impl SharedEpochs {
             Event::ProducerEpochRaised { id, epoch } => {
                 let (holder, ended) = *self.holders.entry((*id, *epoch)).or_insert((node, false));
                 // InitProducerId leaves the transactional id empty. Two producers never get one epoch that way.
-                let state = known.of_producer(*id).map(|known| known.state);
-                self.any |=
-                    ended && holder != node && state.is_some_and(|state| state != TransactionState::Empty);
+                let own = known.of_producer(*id).filter(|it| it.state != TransactionState::Empty);
+                self.ids.extend(own.filter(|_| ended && holder != node).map(|it| it.id.clone()));
             }
             _ => {}
         }

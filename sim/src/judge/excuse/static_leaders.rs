@@ -6,6 +6,9 @@ use super::Excuse;
 use crate::judge::{mirror::groups::Group, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "static_leaders",
+    is_bug: true,
+    lasts: false,
     happens: "the static member that leads a group starts again, and returns to the same generation",
     then: "it assigns nothing. Partitions that were created since the last assignment wait for the next rebalance",
     ticket: "KIP-814",
@@ -24,7 +27,7 @@ impl Scene<'_> {
         let own = self.cluster.groups.owner(leader).filter(|own| own.generation == group.generation);
         let knew = own.map_or(joined, |own| own.since.max(joined));
         let made = group.assigned();
-        made < heard && heard <= knew && made < joined
+        self.grants(&EXCUSE, made < heard && heard <= knew && made < joined)
     }
 }
 

@@ -10,9 +10,12 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::{mirror::Lookup, promise::Scene};
+use crate::judge::{mirror::Lookup, promise::Scene, setup::ClientInfo};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "throttled_clients",
+    is_bug: false,
+    lasts: true,
     happens: "a client is above its quota",
     then: "it waits as long as brokers throttle it, and so does its group. A run goes on while they have work, up to the longest timeout of its clients",
     ticket: "KIP-219",
@@ -75,7 +78,7 @@ impl Scene<'_> {
         let throttled = &self.cluster.throttled;
         if throttled.until.is_empty()
             || self.setup.demands(check)
-            || WAITED_FOR.contains(&check) && !throttled.is_over
+            || WAITED_FOR.contains(&check) && !self.is_over()
         {
             return false;
         }
@@ -83,6 +86,7 @@ impl Scene<'_> {
             |node: NodeId| throttled.until.get(&node).is_some_and(|until| self.at < *until + AFTERWARDS);
         let group = |node: NodeId| Some(&self.setup.client(node)?.member.as_ref()?.group);
         let of_group = |other: NodeId| group(client).is_some() && group(other) == group(client);
-        self.setup.clients.iter().any(|it| waits(it.node) && (it.node == client || of_group(it.node)))
+        let waits = |it: &ClientInfo| waits(it.node) && (it.node == client || of_group(it.node));
+        self.grants(&EXCUSE, self.setup.clients.iter().any(waits))
     }
 }

@@ -9,10 +9,15 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::mirror::Cluster;
+use crate::judge::mirror::Lookup;
+use crate::judge::promise::Scene;
 
-pub(super) const EXCUSE: Excuse = Excuse {
+pub(in crate::judge) const EXCUSE: Excuse = Excuse {
+    name: "throttled_replicas",
+    is_bug: false,
+    lasts: true,
     happens: "when the run ends, a replica still waits for the quota of replication or copies what the quota has held back, or an operator has just begun the next batch of moves",
-    then: "the replica stays out of sync until it has copied the log. The cluster does not settle, and its recovery is not judged",
+    then: "the replica stays out of sync until it has copied the log. The recovery of this partition is not judged, nor whether operators finish",
     ticket: "KIP-73",
 };
 
@@ -24,7 +29,7 @@ const COPY: Duration = Duration::from_secs(30);
 impl Cluster {
     /// A replica waits for the quota of replication.
     pub(in crate::judge) fn holds_back(&mut self, now: Instant, id: TopicPartition, reader: NodeId) {
-        self.replica_throttled = Some(now);
+        self.slow_until.insert(id, now + WINDOWS);
         let leader = self.partition(id).and_then(|it| it.replica(it.truth.as_ref()?.leader?));
         let end = leader.map_or(Offset::ZERO, |it| it.end);
         self.held_back.insert((reader, id), end);
@@ -39,14 +44,34 @@ impl Cluster {
         base: Offset,
     ) {
         if !self.held_back.is_empty() && self.held_back.get(&(node, id)).is_some_and(|end| base < *end) {
-            self.replica_throttled = Some(now);
+            self.slow_until.insert(id, now + WINDOWS);
         }
+    }
+
+    /// A partition begins to move after the faults.
+    pub(in crate::judge) fn moves_late(&mut self, now: Instant, id: TopicPartition) {
+        self.moving_until.insert(id, now + COPY);
     }
 
     /// Whether a replica has waited for the quota of replication shortly before `at`, or has begun to move after the faults.
     pub(in crate::judge) fn has_slow_moves(&self, at: Instant) -> bool {
-        self.replica_throttled.is_some_and(|last| at.since(last) < WINDOWS)
-            || self.moved_late.is_some_and(|last| at.since(last) < COPY)
+        self.slow_until.values().chain(self.moving_until.values()).any(|until| at < *until)
+    }
+}
+
+impl Scene<'_> {
+    /// Whether the run has ended while this partition is copied slowly. Until then, the judge waits for it.
+    pub(crate) fn is_copied_slowly(&self, id: TopicPartition) -> bool {
+        let lasts = |until: &Lookup<_, Instant>| until.get(&id).is_some_and(|until| self.at < *until);
+        self.grants(
+            &EXCUSE,
+            self.is_over() && (lasts(&self.cluster.slow_until) || lasts(&self.cluster.moving_until)),
+        )
+    }
+
+    /// The same for any partition.
+    pub(crate) fn ends_during_moves(&self) -> bool {
+        self.grants(&EXCUSE, self.is_over() && self.cluster.has_slow_moves(self.at))
     }
 }
 

@@ -11,7 +11,10 @@ use crate::judge::{
     promise::Scene,
 };
 
-pub(super) const EXCUSE: Excuse = Excuse {
+pub(in crate::judge) const EXCUSE: Excuse = Excuse {
+    name: "trusted_restarts",
+    is_bug: true,
+    lasts: true,
     happens: "with ZooKeeper, a broker loses records in a restart and stays in the ISR: there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart",
     then: "nothing says that its shutdown was unclean. It may lead without committed records, even in its old leader epoch, and its followers then keep other records at the same offsets, or stop fetching. No check judges this partition any more",
     ticket: "KIP-903, KIP-966",
@@ -47,7 +50,10 @@ impl Partition {
 impl Scene<'_> {
     /// Whether a marker in this partition may never be committed, because its followers have stopped fetching.
     pub(crate) fn excuses_marker_in(&self, check: &str, id: TopicPartition) -> bool {
-        !self.setup.demands(check) && self.cluster.partition(id).is_some_and(|it| it.trusts_restarted)
+        self.grants(
+            &EXCUSE,
+            !self.setup.demands(check) && self.cluster.partition(id).is_some_and(|it| it.trusts_restarted),
+        )
     }
 }
 

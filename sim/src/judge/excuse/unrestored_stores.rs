@@ -4,6 +4,9 @@ use super::Excuse;
 use crate::judge::{MemberInfo, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "unrestored_stores",
+    is_bug: false,
+    lasts: true,
     happens: "the changelog of a `processor` loses the marker of a transaction, or has a damaged batch",
     then: "the processor cannot read past the open transaction or the batch, and its store is never restored",
     ticket: "",
@@ -18,7 +21,10 @@ impl Scene<'_> {
         };
         let mut lost =
             self.cluster.partitions.iter().filter(|it| it.has_lost_records() || it.has_unreadable_batch());
-        lost.any(|partition| self.cluster.topic_name(partition.id.topic).is_some_and(is_changelog))
+        self.grants(
+            &EXCUSE,
+            lost.any(|partition| self.cluster.topic_name(partition.id.topic).is_some_and(is_changelog)),
+        )
     }
 }
 

@@ -1,21 +1,27 @@
 //! A consumer reads from a follower that has not truncated its log yet.
 
-use trial_model::units::{LeaderEpoch, NodeId, Offset};
+use trial_model::units::{LeaderEpoch, Offset};
 
 use super::Excuse;
-use crate::judge::mirror::Partition;
+use crate::judge::{mirror::Partition, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "untruncated_followers",
+    is_bug: false,
+    lasts: false,
     happens: "an election gives up committed records, and a consumer reads from a follower that has not fetched from the new leader yet",
     then: "the consumer gets these records, although the follower already knows the new leader epoch",
     ticket: "KIP-392",
 };
 
-impl Partition {
-    /// Whether the follower on `node` returns records up to `end` that were committed before `epoch`, and then given up.
-    pub(crate) fn serves_given_up(&self, node: NodeId, epoch: LeaderEpoch, end: Offset) -> bool {
-        let leads = self.leaderships.iter().any(|led| (led.node, led.epoch) == (node, epoch));
-        !leads && self.losses.iter().any(|loss| loss.by.epoch <= epoch && end <= loss.to)
+impl Scene<'_> {
+    /// Whether the follower of the current event returns records up to `end` that were committed before `epoch`, and then given up.
+    pub(crate) fn serves_given_up(&self, partition: &Partition, epoch: LeaderEpoch, end: Offset) -> bool {
+        let leads = partition.leaderships.iter().any(|led| (led.node, led.epoch) == (self.node, epoch));
+        self.grants(
+            &EXCUSE,
+            !leads && partition.losses.iter().any(|loss| loss.by.epoch <= epoch && end <= loss.to),
+        )
     }
 }
 

@@ -4,6 +4,9 @@ use super::Excuse;
 use crate::judge::{mirror::Cluster, promise::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "unwritten_states",
+    is_bug: true,
+    lasts: true,
     happens: "an operator changes `transaction.version` from 2 to 0, or from 0 to 2 and a producer learns of it before its coordinator",
     then: "coordinators cannot write the states of producers that have followed version 2. Their transactions stay open until another broker coordinates them",
     ticket: "",
@@ -20,7 +23,7 @@ impl Cluster {
 impl Scene<'_> {
     /// Whether coordinators may be unable to complete transactions.
     pub(super) fn has_unwritten_states(&self) -> bool {
-        self.cluster.transactions.cannot_write
+        self.grants(&EXCUSE, self.cluster.transactions.cannot_write)
     }
 }
 

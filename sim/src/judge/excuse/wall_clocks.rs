@@ -9,6 +9,9 @@ use crate::judge::{
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
+    name: "wall_clocks",
+    is_bug: false,
+    lasts: false,
     happens: "the wall clock of the coordinator of a KIP-848 group or of a transaction is set back, or that of the next coordinator is behind",
     then: "the next assignment waits for as long: there is at most one per `group.consumer.assignment.interval.ms`, by wall clocks. An open transaction times out that much later, and `read_committed` consumers wait for it",
     ticket: "",
@@ -18,7 +21,10 @@ impl Scene<'_> {
     /// Whether the next assignment of a group may still wait until the coordinator's clock is as far as that of the
     /// last assignment.
     pub(crate) fn waits_for_wall_clock(&self, group: &Group) -> bool {
-        group.state == GroupState::Assigning && self.at.since(group.since) < self.setup.patience.clocks
+        self.grants(
+            &EXCUSE,
+            group.state == GroupState::Assigning && self.at.since(group.since) < self.setup.patience.clocks,
+        )
     }
 
     /// Whether the run has ended before the coordinator's clock can have reached the timeout of this transaction, which has
@@ -29,10 +35,13 @@ impl Scene<'_> {
         let own = self.setup.clients.iter().filter_map(|client| client.transactions.as_ref());
         let timeout = own.filter(|it| it.id == known.id.to_string()).map(|it| it.timeout).max();
         let (clocks, began) = (self.setup.patience.clocks, known.idle.map_or(known.at, |(_, began)| began));
-        self.cluster.throttled.is_over
-            && known.state == TransactionState::Ongoing
-            && !clocks.is_zero()
-            && self.at.since(began) < timeout.unwrap_or_default() + clocks
+        self.grants(
+            &EXCUSE,
+            self.is_over()
+                && known.state == TransactionState::Ongoing
+                && !clocks.is_zero()
+                && self.at.since(began) < timeout.unwrap_or_default() + clocks,
+        )
     }
 }
 

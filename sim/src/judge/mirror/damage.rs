@@ -129,7 +129,7 @@ impl Partition {
     /// A broker has opened its log. After a clean shutdown it reads no segment if it finds no producer snapshot.
     pub(super) fn opens_without_snapshot(&mut self, now: Instant, node: NodeId, clean: bool) {
         if clean && self.lack_snapshot.contains(&node) {
-            self.forgetful_since.get_or_insert(now);
+            self.forgets_producers(now, node);
             self.may_forget_transactions = true;
         }
         self.lack_snapshot.retain(|it| *it != node);

@@ -99,12 +99,12 @@ pub struct Cluster {
     pub disturbed: Instant,
     /// The clients that brokers have throttled.
     pub throttled: ThrottledClients,
-    /// When a replica last waited for the quota of replication, or copied what the quota had held back.
-    pub replica_throttled: Option<Instant>,
+    /// Until when the quota of replication may hold each partition back.
+    pub(in crate::judge) slow_until: Lookup<TopicPartition, Instant>,
     /// For each replica that has waited for that quota: where its leader's log ended then.
     pub(in crate::judge) held_back: Lookup<(NodeId, TopicPartition), Offset>,
-    /// When a reassignment last began after the chaos phase.
-    pub moved_late: Option<Instant>,
+    /// Until when each partition may be copied that has begun to move after the faults.
+    pub(in crate::judge) moving_until: Lookup<TopicPartition, Instant>,
     /// The ids of the active faults. One that ends a process is over at once.
     pub faults: Vec<String>,
     /// Whether only planned operations have happened.
@@ -119,9 +119,9 @@ impl Cluster {
         };
         Cluster {
             throttled: ThrottledClients::default(),
-            replica_throttled: None,
+            slow_until: Lookup::default(),
             held_back: Lookup::default(),
-            moved_late: None,
+            moving_until: Lookup::default(),
             brokers: vec![Broker::default(); most(&mut setup.brokers.iter().copied())],
             clients: vec![Process::default(); most(&mut setup.clients.iter().map(|client| client.node))],
             partitions: Vec::new(),
@@ -132,7 +132,7 @@ impl Cluster {
             groups: Groups::default(),
             directories: Directories::default(),
             versions: Versions::default(),
-            transactions: CoordinatedTransactions::default(),
+            transactions: CoordinatedTransactions::new(setup),
             truth: (Offset::ZERO, NodeId(0)),
             truth_at: Instant::ZERO,
             phase: (Phase::Chaos, Instant::ZERO),
@@ -327,7 +327,7 @@ impl Cluster {
                 let partition = self.partition_mut(*partition);
                 partition.log_event(now, node, event);
                 if to > from {
-                    partition.forgetful_since.get_or_insert(now);
+                    partition.forgets_producers(now, node);
                 }
             }
             Event::Appended { partition, base, .. } => {
@@ -336,7 +336,7 @@ impl Cluster {
                 // All records were deleted, and the log starts again with a batch that begins before the log's start
                 // (KAFKA-6975).
                 if partition.replica(node).is_some_and(|replica| replica.open && *base < replica.end) {
-                    partition.forgetful_since.get_or_insert(now);
+                    partition.forgets_producers(now, node);
                 }
                 partition.log_event(now, node, event);
             }
@@ -347,7 +347,7 @@ impl Cluster {
                 // If damage has shortened the log, the broker deletes the snapshots behind its end, also after a clean shutdown.
                 let is_shortened = damage.0.iter().any(|it| it.to.is_none());
                 if (!clean || is_shortened) && *start > Offset::ZERO {
-                    partition.forgetful_since.get_or_insert(now);
+                    partition.forgets_producers(now, node);
                 }
                 partition.opens_without_snapshot(now, node, *clean);
                 partition.log_event(now, node, event);
@@ -442,7 +442,7 @@ impl Cluster {
             Event::ReplicasMoved { partition, moved, at, .. } if self.news(now, node, *at) => {
                 let is_over = moved.adding.is_empty() && moved.removing.is_empty();
                 if !is_over && self.phase.0 > Phase::Chaos {
-                    self.moved_late = Some(now);
+                    self.moves_late(now, *partition);
                 }
                 let partition = self.partition_mut(*partition);
                 partition.unmet = None;
@@ -458,7 +458,8 @@ impl Cluster {
             Event::FeatureLevelChanged { feature, level, at, .. }
                 if self.news(now, node, *at) && feature == TRANSACTION_VERSION =>
             {
-                self.transactions.cannot_write |= *level == 0;
+                self.transactions.has_had_version_2 |= *level >= 2;
+                self.transactions.cannot_write |= *level == 0 && self.transactions.has_had_version_2;
                 self.transactions.first_level_change.get_or_insert(*at);
             }
             Event::TransactionFailed { error: ErrorCode::UnsupportedVersion, .. } => {

@@ -182,6 +182,8 @@ pub struct Partition {
     /// When a replica first skipped records that were deleted, or recovered a log that begins behind them. It does not know
     /// the producers of these records. If it leads one day, it accepts a retry of them as new records.
     pub forgetful_since: Option<Instant>,
+    /// The same for each such replica.
+    pub(in crate::judge) forgetful: Vec<(NodeId, Instant)>,
     /// The transactions in the committed log.
     pub transactions: LoggedTransactions,
     /// Whether a replica was away while compaction removed the marker of a transaction. There the transaction is still
@@ -234,6 +236,7 @@ impl Partition {
             lost_disks: 0,
             dropped_copies: 0,
             forgetful_since: None,
+            forgetful: Vec::new(),
             transactions: LoggedTransactions::default(),
             lacks_marker: false,
             read_followers: Vec::new(),

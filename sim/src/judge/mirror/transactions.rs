@@ -14,6 +14,7 @@ use trial_model::{
 };
 
 use super::log::LoggedBatch;
+use crate::judge::setup::JudgeSetup;
 
 /// What a batch in the committed log of a partition means for a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -261,11 +262,17 @@ pub struct CoordinatedTransactions {
     /// Whether a coordinator with `transaction.version` 0 may have met a producer that follows version 2. It cannot write
     /// the state of such a producer, and never completes its transaction.
     pub cannot_write: bool,
+    /// Whether `transaction.version` was 2 at some time.
+    pub(super) has_had_version_2: bool,
     /// The metadata record with which an operator first changed `transaction.version`.
     pub first_level_change: Option<Offset>,
 }
 
 impl CoordinatedTransactions {
+    pub(super) fn new(setup: &JudgeSetup) -> CoordinatedTransactions {
+        CoordinatedTransactions { has_had_version_2: !setup.begins_with_old_transactions, ..Self::default() }
+    }
+
     /// The newest state of a transactional id.
     pub fn get(&self, id: &TransactionalId) -> Option<&CoordinatedTransaction> {
         self.all.iter().find(|known| known.id == *id)

@@ -10,6 +10,7 @@
 mod across;
 mod controller_gap;
 mod lag;
+pub(super) mod no_excuse;
 mod no_failed_steps;
 mod no_gaps;
 mod no_kafka_bugs;
@@ -28,10 +29,12 @@ use trial_model::event::EventNames;
 pub(crate) use self::{across::across_clusters, no_failed_steps::FailedCall};
 pub use self::{controller_gap::GapLimit, lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
+    excuse::Excused,
     found::Violation,
     promise::{CheckInfo, Kind, Scene},
     totals::{Accounts, ClientTotals, Examples},
 };
+use crate::scenario::{Scenario, values::ExcuseName};
 
 /// What a requirement can see: the whole run, and what its clients got.
 #[derive(Clone, Copy)]
@@ -46,6 +49,8 @@ pub(crate) struct Outcome<'a> {
     pub(crate) accounts: &'a Accounts,
     /// The lost records, by their indexes in the history.
     pub(crate) lost: &'a [u32],
+    /// The violations that excuses have covered.
+    pub(crate) excused: &'a [Excused],
 }
 
 /// A requirement, as lists show it.
@@ -106,6 +111,17 @@ requirements! {
     no_refusals NoRefusals;
     /// Your programs never commit a smaller offset than their group has.
     no_rewinds NoRewinds;
+    /// No check needs this excuse, such as `"lost_markers"`, or with `"all"` any excuse.
+    no_excuse NoExcuse(ExcuseName);
+}
+
+impl Scenario {
+    /// Adds a requirement, unless the scenario has it.
+    pub fn require_once(&mut self, requirement: Requirement) {
+        if !self.require.contains(&requirement) {
+            self.require.push(requirement);
+        }
+    }
 }
 
 /// If half of the records wait for longer than this, a report says so.

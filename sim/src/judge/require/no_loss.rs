@@ -7,7 +7,7 @@ use crate::{
     judge::{
         findings::Finding,
         found::{Label, Name, Violation},
-        losses::{LostRecords, loss_of, lost_records, unconfirmed_losses},
+        losses::{LostRecords, kind_of_cause, loss_of, lost_records, unconfirmed_losses},
         mirror::DiskLoss,
         promise::Scene,
     },
@@ -49,6 +49,7 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
     let mut violation = violation
         .in_partition(partition)
         .of_record(first.acked_at)
+        .detailed(kind_of_cause(scene, partition, first))
         .by(loss.map(|loss| loss.by.node))
         .line(Label::Lost, listed(&places));
     let mut causes: Vec<&LostRecords> = losses.iter().collect();

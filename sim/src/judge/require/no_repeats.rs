@@ -3,6 +3,7 @@
 use trial_model::{event::EventNames, units::GroupId};
 
 use super::{CheckInfo, Outcome, Requirement, info, listed};
+use crate::judge::setup::ClientInfo;
 use crate::{
     judge::{
         findings::Finding,
@@ -48,9 +49,15 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
         let mut text = format!("{}  {} of {} again", it.group, grouped(it.again), grouped(it.processed));
         if it.aborted > 0 {
             let from = grouped(it.aborted);
-            text += &format!(
-                ", {from} from aborted transactions: it does not use isolation.level=read_committed"
-            );
+            text += &format!(", {from} from aborted transactions");
+            let reads_all = |client: &ClientInfo| {
+                let group =
+                    client.member.as_ref().map_or(client.application.as_str(), |it| it.group.as_str());
+                group == it.group && !client.read_committed
+            };
+            if run.scene.setup.clients.iter().any(reads_all) {
+                text += ": it does not use isolation.level=read_committed";
+            }
         }
         violation = violation.line(Label::Group, text);
     }

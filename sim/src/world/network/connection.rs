@@ -371,7 +371,7 @@ impl Link {
         let connection = &mut self.connections[at];
         let since = connection.overdue_since();
         let again = since + backed_off(wire.config.retransmit_after, connection.attempts + 1);
-        let rings = again.min(since + wire.config.give_up_after).max(wire.now + NEXT_INSTANT);
+        let rings = again.min(since + wire.give_up_after()).max(wire.now + NEXT_INSTANT);
         // An earlier timer can stay: when it fires, it sets the next one. A later timer would come too late.
         if connection.rings.is_none_or(|earlier| rings < earlier) {
             connection.rings = Some(rings);
@@ -559,7 +559,7 @@ impl Link {
             return None;
         }
         let since = connection.overdue_since();
-        if wire.now >= since + wire.config.give_up_after {
+        if wire.now >= since + wire.give_up_after() {
             return self.end(wire, at, DisconnectReason::TimedOut);
         }
         if wire.now < since + backed_off(wire.config.retransmit_after, connection.attempts + 1) {

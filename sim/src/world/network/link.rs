@@ -1,5 +1,7 @@
 //! The path from one machine to another: how long a packet takes, and whether it arrives.
 
+use std::time::Duration;
+
 use trial_model::{
     machine::ConnectionId,
     protocol::ApiKey,
@@ -7,6 +9,8 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Ratio},
 };
+
+use trial_model::units::NodeSet;
 
 use super::{
     LinkConfig, NetworkConfig,
@@ -67,6 +71,8 @@ pub(super) struct Wire<'a> {
     pub(super) me: NodeId,
     pub(super) peer: NodeId,
     pub(super) config: &'a NetworkConfig,
+    /// The nodes that run the user's programs.
+    pub(super) programs: &'a NodeSet,
     /// Encodes messages as frames. `None` if messages travel as values.
     pub(super) codec: Option<&'a Codec>,
     pub(super) queue: &'a mut Queue,
@@ -76,6 +82,14 @@ pub(super) struct Wire<'a> {
 }
 
 impl Wire<'_> {
+    /// Time without an acknowledgement after which TCP closes the connection. A user's program must not be blamed for a
+    /// half-open connection that Linux would not have left.
+    pub(super) fn give_up_after(&self) -> Duration {
+        const OF_LINUX: Duration = Duration::from_secs(924);
+        let is_of_program = self.programs.contains(self.me) || self.programs.contains(self.peer);
+        if is_of_program { OF_LINUX } else { self.config.give_up_after }
+    }
+
     /// Schedules something at the peer. `at` must be later than now.
     pub(super) fn put(&mut self, at: Instant, what: Occurrence) {
         assert!(at > self.now, "a message must arrive at least a microsecond after it was sent");

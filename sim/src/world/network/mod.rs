@@ -122,6 +122,8 @@ pub struct Network {
     faults: BTreeMap<FaultId, LinkFault>,
     /// Counts the changes of `faults`, so that links notice them.
     faults_version: u64,
+    /// The nodes that run the user's programs.
+    pub(super) programs: NodeSet,
     /// What has reached the machines of programs, and was not taken yet.
     arrivals: Vec<Arrival>,
 }
@@ -180,6 +182,7 @@ impl Network {
             unlike: BTreeMap::new(),
             faults: BTreeMap::new(),
             faults_version: 0,
+            programs: NodeSet::new(),
             arrivals: Vec::new(),
         }
     }
@@ -416,6 +419,7 @@ impl Network {
             me: *node,
             peer: peer_id,
             config: &self.config,
+            programs: &self.programs,
             codec: self.codec.as_ref(),
             queue: &mut self.queue,
             arrivals: &mut self.arrivals,

@@ -112,9 +112,11 @@ impl World {
         let guests = of_workload.chain(of_verify).map(|(node, name, nth, program)| {
             Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses)
         });
+        let guests: Vec<Guest> = guests.collect();
+        self.network.programs = guests.iter().map(|guest| guest.node).collect();
         let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         self.programs = Some(Box::new(Programs {
-            guests: guests.collect(),
+            guests,
             stage,
             book: addresses.book(scenario),
             addresses,

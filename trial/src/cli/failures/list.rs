@@ -10,6 +10,7 @@ use std::{
 
 use crate::{
     cli::{Exit, Output, input},
+    explain::is_requirement,
     json,
     report::campaign::CampaignSummary,
     scenario::{Scenario, file::Origin},
@@ -43,6 +44,8 @@ pub struct KeptFailure {
     pub file: Option<PathBuf>,
     /// The name of its cause, such as `truncated-committed`. Older repros have none.
     pub cause: Option<String>,
+    /// For a broken requirement with a repro: the name of its scenario.
+    pub scenario: Option<String>,
     /// What checks report about it: `CHECK/HASH`.
     pub noticed: BTreeSet<String>,
     /// The date since when it has this state.
@@ -54,11 +57,23 @@ pub struct KeptFailure {
 impl KeptFailure {
     /// Whether a kind of failure of a campaign is this one. `noticed` is what the checks have reported about it.
     fn is(&self, kind: &str, noticed: &BTreeSet<String>) -> bool {
+        if self.is_of_requirement(kind) {
+            return true;
+        }
         match &self.cause {
+            Some(cause) if self.scenario.is_some() => cause == kind || self.noticed.contains(kind),
             // A run that could not be explained has the name of its violation.
             Some(cause) => cause == kind || self.noticed.contains(kind) || noticed.contains(cause),
             None => self.name == kind || self.noticed.iter().any(|it| it == kind || noticed.contains(it)),
         }
+    }
+
+    /// Whether this is the broken requirement of a bucket, under a shorter name. The name from `trial shrink` lacks the
+    /// scenario, and that from an earlier version also the cause. A line of a list then stands for all scenarios.
+    fn is_of_requirement(&self, kind: &str) -> bool {
+        let (name, scenario) = (self.cause.as_ref().unwrap_or(&self.name), self.scenario.as_deref());
+        let is_here = scenario.map_or(kind.contains(IN), |it| kind.ends_with(&in_scenario("", it)));
+        (scenario.is_some() || self.file.is_none()) && is_here && kind.starts_with(&format!("{name}-"))
     }
 
     /// A failure that only a list names.
@@ -68,6 +83,7 @@ impl KeptFailure {
             state: State::Open,
             file: None,
             cause: None,
+            scenario: None,
             noticed: BTreeSet::from([name.into()]),
             since: None,
             ticket: (!ticket.is_empty()).then(|| ticket.into()),
@@ -76,7 +92,10 @@ impl KeptFailure {
 
     /// The failure that a repro shows. `None` if the file does not come from a failure. Fails if the text is damaged.
     pub fn of_repro(file: &Path, text: &str) -> Result<Option<KeptFailure>, String> {
-        let origin = json::value(text)?.get_mut("origin").map(serde_json::Value::take).unwrap_or_default();
+        let mut value = json::value(text)?;
+        let origin = value.get_mut("origin").map(serde_json::Value::take).unwrap_or_default();
+        let is_required =
+            |origin: &Origin| origin.bucket.iter().any(|it| it.split('/').next().is_some_and(is_requirement));
         let origin: Option<Origin> =
             serde_json::from_value(origin).map_err(|why| format!("`origin`: {why}"))?;
         let origin = origin.filter(|it| it.bucket.is_some() || it.cause.is_some());
@@ -84,12 +103,20 @@ impl KeptFailure {
             name: name_of(file),
             state: if is_open(file) { State::Open } else { State::Fixed },
             file: Some(file.into()),
+            scenario: value["name"].as_str().filter(|_| is_required(&origin)).map(String::from),
             cause: origin.cause,
             noticed: origin.bucket.into_iter().collect(),
             since: origin.since,
             ticket: origin.ticket,
         }))
     }
+}
+
+const IN: &str = "-in-";
+
+/// The name of a broken requirement with this cause in this scenario.
+pub fn in_scenario(cause: &str, scenario: &str) -> String {
+    format!("{cause}{IN}{}", scenario.replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-"))
 }
 
 /// Whether a file is in a folder of open failures.

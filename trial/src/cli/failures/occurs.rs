@@ -3,14 +3,15 @@
 //! A change of the code changes the trace of a run, so the seed of a repro may miss the failure by chance. Other seeds then
 //! decide.
 
-use trial_model::museum::Museum;
+use trial_model::{museum::Museum, printable::printable};
 use trial_sim::nth_seed;
 
 use super::list::{FailureList, State};
 use crate::{
     explain::Case,
     scenario::{
-        Scenario,
+        self, Scenario,
+        file::{Expect, Requirement},
         values::{BugName, Seed},
     },
 };
@@ -39,12 +40,37 @@ pub fn strength_of(scenario: &Scenario) -> Option<(u64, u64)> {
 }
 
 /// The repro as the present program has to pass it: without the bugs that were planted when it was found, and without goals
-/// that only the whole scenario reaches.
+/// and excuses that only the whole scenario reaches. That of a broken requirement gets the present settings of its scenario.
 pub fn as_promise(scenario: &Scenario) -> Scenario {
-    let mut promise = scenario.clone();
+    let mut promise = on_present_scenario(scenario).unwrap_or_else(|why| {
+        eprintln!("note: the repro of {} runs with its own settings: {}", scenario.name, printable(&why));
+        scenario.clone()
+    });
     promise.plant.clear();
+    if promise.expect.violated().is_empty() {
+        promise.expect = Expect::Pass;
+    }
     promise.properties.retain(|property| property.event.is_none());
     promise
+}
+
+/// The faults and the seed of a repro, on top of the scenario in which it has broken a requirement.
+fn on_present_scenario(repro: &Scenario) -> Result<Scenario, String> {
+    let Some(file) = repro.origin.as_ref().and_then(|it| it.of.as_ref()) else { return Ok(repro.clone()) };
+    let here = std::env::current_dir().unwrap_or_default();
+    let found = here.ancestors().map(|dir| dir.join(file)).find(|it| it.is_file());
+    let present = scenario::open(found.ok_or_else(|| format!("there is no {file}"))?);
+    let mut present = present.map_err(|_| format!("{file} has a mistake; `trial check` shows it"))?;
+    // One of the command line is only in the repro. The scenario's own limit goes first.
+    let is_new = |it: &&Requirement| present.require.iter().all(|own| own.info().name != it.info().name);
+    let more: Vec<Requirement> = repro.require.iter().filter(is_new).cloned().collect();
+    present.require.extend(more);
+    present.phases.chaos = present.phases.chaos.max(repro.phases.chaos);
+    let Scenario { name, seed, faults, origin, expect, .. } = repro.clone();
+    let joined = Scenario { name, seed, faults, origin, expect, nemesis: None, ..present };
+    // The scenario may have lost a node that a fault names.
+    let fits = scenario::load(&serde_json::to_string(&joined).unwrap_or_default(), &[]).is_ok();
+    fits.then_some(joined).ok_or_else(|| format!("its faults do not fit {file} any more"))
 }
 
 /// A past failure, and the program that runs it.

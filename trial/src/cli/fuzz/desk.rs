@@ -2,6 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Mutex, time::Duration};
 
+use std::path::Path;
+
+use crate::{
+    cli::failures::list::in_scenario, explain::is_requirement, report::repository::path_in_repository,
+};
+
 use super::{
     causes::KnownCauses,
     plan::Plan,
@@ -94,9 +100,19 @@ impl RunExecutor<'_> {
             later.retain(|it| !self.campaign.without.contains(it.signature.check()));
             is_it.then_some((explained.cause, later))
         });
-        if let Some((cause, later)) = named {
-            (tried.cause, tried.later) = (Some(cause), Some(later));
+        if let Some((cause, mut later)) = named {
+            later
+                .iter_mut()
+                .for_each(|it| it.cause = self.kind_of(it.signature.check(), &it.cause, &tried.scenario));
+            (tried.cause, tried.later) =
+                (Some(self.kind_of(signature.check(), &cause, &tried.scenario)), Some(later));
         }
+    }
+
+    /// The name of the bucket for a cause. What a given scenario requires is a failure of that scenario alone.
+    pub fn kind_of(&self, check: &str, cause: &str, scenario: &Scenario) -> String {
+        let is_own = is_requirement(check) && !self.campaign.scenarios.is_empty();
+        if is_own { in_scenario(cause, &scenario.name) } else { cause.into() }
     }
 
     /// Explains a failing run. `None` if that takes too long.
@@ -251,6 +267,11 @@ impl RunExecutor<'_> {
     ) -> ExaminedFailure {
         let best = &found.best;
         let mut repro = findings.repro(self.campaign, found, kind);
+        let file = self.files.get(&repro.name).filter(|_| is_requirement(found.failure.check()));
+        let of = file.and_then(|(file, _)| {
+            path_in_repository(Path::new(file)).or_else(|| Path::new(file).is_file().then(|| file.clone()))
+        });
+        repro.origin.get_or_insert_default().of.clone_from(&of);
         let mut bucket = self.entry(kind, found, seen, plan);
         // In a fresh process earlier runs cannot influence the result.
         let mut worker = self.worker();
@@ -267,7 +288,8 @@ impl RunExecutor<'_> {
                     && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, &repro, &signature)
                 {
                     let mut kept = kept;
-                    kept.origin.get_or_insert_default().cause = Some(kind.into());
+                    let origin = kept.origin.get_or_insert_default();
+                    (origin.cause, origin.of) = (Some(kind.into()), of);
                     // The original run is saved, too.
                     let _ = findings.keep(kind, "found.json", &text(&repro));
                     (repro, shown) = (kept, Some(summary));
@@ -383,7 +405,10 @@ impl RunExecutor<'_> {
             self.judge(&mut self.worker(), &cut.scenario, seed, JudgeEngine::Direct).ok()?;
         // A smaller run may break the same promise for another reason.
         let mut has_cause = || match self.explain(worker, &cut.scenario, seed) {
-            Some(explained) => explained.cause == bucket.kind || bucket.kind == signature,
+            Some(explained) => {
+                self.kind_of(&explained.check, &explained.cause, repro) == bucket.kind
+                    || bucket.kind == signature
+            }
             None => bucket.kind == signature,
         };
         if kind.as_deref() != Some(signature) || !has_cause() {

@@ -9,6 +9,11 @@ use std::{
 use clap::ValueEnum;
 use trial_model::museum::Museum;
 
+use std::sync::Arc;
+
+use super::areas::Area;
+use crate::scenario::file::Requirement;
+
 use super::{Fuzz, corpus_dir::CorpusDir, known, pool::WorkerCommand, regressions};
 use crate::{
     cli::{
@@ -48,6 +53,8 @@ pub struct Plan {
     pub campaign: Campaign,
     /// How to start worker processes.
     pub worker_command: WorkerCommand,
+    /// What every scenario requires, also a drawn one.
+    required: Vec<Requirement>,
     /// How to start worker processes without the canary. `None` if no canary is planted.
     pub worker_without_canary: Option<WorkerCommand>,
     /// The settings as the summary records them.
@@ -126,14 +133,14 @@ impl Plan {
             corpus,
             strategy: it.strategy,
             unlimited: it.unlimited,
-            groups: it.groups || all_need(|it| it.groups),
-            transactions: it.transactions || all_need(|it| it.transactions),
-            damage: it.damage || all_need(|it| it.damage),
-            costs: it.costs,
-            racks: it.racks,
-            quotas: it.quotas || all_need(|it| it.quotas),
-            zookeeper: it.zookeeper || all_need(|it| it.zookeeper),
-            operators: it.operators || all_need(|it| it.operators),
+            groups: it.areas.has(Area::Groups) || all_need(|it| it.groups),
+            transactions: it.areas.has(Area::Transactions) || all_need(|it| it.transactions),
+            damage: it.areas.has(Area::Damage) || all_need(|it| it.damage),
+            costs: it.areas.has(Area::Costs),
+            racks: it.areas.has(Area::Racks),
+            quotas: it.areas.has(Area::Quotas) || all_need(|it| it.quotas),
+            zookeeper: it.areas.has(Area::Zookeeper) || all_need(|it| it.zookeeper),
+            operators: it.areas.has(Area::Operators) || all_need(|it| it.operators),
             wire: it.wire,
             without: it.without_check.iter().map(|check| check.0).collect(),
             museum,
@@ -159,8 +166,16 @@ impl Plan {
             known,
             files,
             corpus_dir,
+            required: it.require.of_excuses().collect(),
             canary_first: it.profile == Some(Profile::Nightly) && it.plant.is_empty() && !it.canary,
         })
+    }
+
+    /// A proposed scenario with what the command line requires.
+    pub fn with_requirements(&self, scenario: &Arc<Scenario>) -> Arc<Scenario> {
+        let mut scenario = Arc::clone(scenario);
+        self.required.iter().for_each(|it| Arc::make_mut(&mut scenario).require_once(it.clone()));
+        scenario
     }
 
     /// A copy of the campaign with the canary planted. It ends when the canary is found.
@@ -252,10 +267,13 @@ fn contradiction(it: &Fuzz) -> Result<(), String> {
     if it.time.is_some_and(|time| time.0.is_zero()) {
         return Err("--time must be longer than 0s".into());
     }
+    if it.areas.has(Area::Zookeeper) && it.areas.has(Area::Operators) {
+        return Err("zookeeper and operators cannot be used together: operators work only under KRaft".into());
+    }
     if it.run_timeout.0.is_zero() {
         return Err("--run-timeout must be longer than 0s".into());
     }
-    if it.files.is_empty() && it.require.words().next().is_some() {
+    if it.files.is_empty() && it.require.needs_scenario() {
         return Err("--require needs scenarios: random clusters may lose records by chance".into());
     }
     if it.corpus.is_some() && (it.canary || !it.plant.is_empty()) {

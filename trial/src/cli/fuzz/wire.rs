@@ -130,7 +130,7 @@ pub struct ShrunkScenario {
 
 impl RunOutcome {
     /// Converts the result of a run in this process.
-    pub fn of(tried: &FinishedRun, findings: &[Finding]) -> RunOutcome {
+    pub fn of(tried: &FinishedRun, findings: &[(Finding, String)]) -> RunOutcome {
         let (broken, too_long) = match &tried.failure {
             Some(Failure::Broken { signature, headline }) => {
                 (Some((signature.to_string(), headline.clone())), false)

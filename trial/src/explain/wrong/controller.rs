@@ -51,11 +51,12 @@ impl Memory {
         let found = match event {
             Event::LeaderElected { partition, state, unclean, .. } if news => {
                 // An unclean election may choose any replica.
-                let joins = || (!*unclean).then(|| self.join(scene, *partition, &state.isr)).flatten();
+                let joins =
+                    || (!*unclean).then(|| self.join(scene, *partition, &state.isr, state.leader)).flatten();
                 elect(scene, *partition, state.leader, *unclean).or_else(joins)
             }
             Event::IsrExpanded { partition, from, state, .. } if news => {
-                self.join(scene, *partition, &state.isr.minus(from))
+                self.join(scene, *partition, &state.isr.minus(from), state.leader)
             }
             Event::IsrAdopted { partition, epoch, partition_epoch, isr } => {
                 self.adopt(scene, *partition, (*epoch, *partition_epoch), isr)
@@ -346,7 +347,13 @@ impl Memory {
     }
 
     /// A controller adds to the ISR a broker that is fenced, shutting down or lacks committed records.
-    fn join(&self, scene: &Scene<'_>, id: TopicPartition, more: &NodeSet) -> Option<Wrong> {
+    fn join(
+        &self,
+        scene: &Scene<'_>,
+        id: TopicPartition,
+        more: &NodeSet,
+        leader: Option<NodeId>,
+    ) -> Option<Wrong> {
         let partition = scene.cluster.partition(id).filter(|partition| !partition.deleted)?;
         let told = scene.truths.get(id);
         let isr = partition.truth.as_ref().map_or_else(NodeSet::new, |truth| truth.isr.clone());
@@ -401,8 +408,22 @@ impl Memory {
                         against: scene.marks.before(id, entry),
                     });
                 }
+                // A broker that joins the ISR as its leader was elected from outside.
+                let (mistake, what) = if leader == Some(member) {
+                    (
+                        Mistake::ElectedOutsideIsr,
+                        format!(
+                            "{} elected {} for {}",
+                            scene.name(scene.node),
+                            scene.name(member),
+                            scene.part(id)
+                        ),
+                    )
+                } else {
+                    (Mistake::AddedLaggingBroker, what)
+                };
                 return scene.wrong(
-                    Mistake::AddedLaggingBroker,
+                    mistake,
                     Some(id),
                     what,
                     format!("its log ends at {}, but {} is committed", replica.end, partition.high_watermark),

@@ -22,9 +22,11 @@ pub use text as told;
 /// directory that contains the buckets.
 pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
     let mut text = head(summary);
-    for objection in summary.objections() {
-        text +=
-            &wrapped(&objection, COLUMNS - 2, 3).iter().map(|line| format!("  {line}\n")).collect::<String>();
+    for objection in summary.objections().into_iter().chain(summary.excuses()) {
+        text += &wrapped(&objection, COLUMNS - 2, 20)
+            .iter()
+            .map(|line| format!("  {line}\n"))
+            .collect::<String>();
     }
     if !summary.assertions.is_empty() {
         let missed: Vec<&str> =
@@ -35,6 +37,10 @@ pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
     }
     for (nth, bucket) in summary.buckets.iter().enumerate() {
         text += &line(nth, bucket, summary.interrupted);
+        let other = summary.kinds.probably_with(&bucket.kind);
+        if let Some(other) = other.filter(|other| summary.buckets.iter().any(|it| it.kind == *other)) {
+            text += &format!("    probably one bug with {other}\n");
+        }
     }
     for it in summary.regressed() {
         let because = it.because.as_deref().unwrap_or("a property is violated");

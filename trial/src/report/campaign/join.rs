@@ -64,7 +64,6 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
             keep(&mut buckets, bucket, nth);
         }
     }
-    join_bugs(&mut buckets, &whole.kinds);
     whole.unreached = unreached.unwrap_or_default().into_iter().collect();
     whole.regressions.sort_by(|one, other| one.file.cmp(&other.file));
     let from: BTreeMap<String, usize> = buckets.iter().map(|(kind, (_, nth))| (kind.clone(), *nth)).collect();
@@ -154,7 +153,7 @@ fn keep(buckets: &mut BTreeMap<String, (Bucket, usize)>, bucket: &Bucket, nth: u
     add_runs(known, other);
 }
 
-/// Counts the runs of `other` for `bucket`. Both show one bug.
+/// Counts the runs of `other` for `bucket`. Both are of one kind.
 fn add_runs(bucket: &mut Bucket, other: Bucket) {
     // Runs that show another bug first count for that one. As in one campaign, they count here only if no others do.
     if other.behind.is_empty() || !bucket.behind.is_empty() {
@@ -167,9 +166,8 @@ fn add_runs(bucket: &mut Bucket, other: Bucket) {
         }
         bucket.behind = sorted(bucket.behind.drain(..).chain(other.behind));
     }
-    let name = (other.kind != bucket.kind).then_some(other.kind);
-    bucket.noticed = sorted(bucket.noticed.drain(..).chain(other.noticed).chain(name));
-    // A bug is known, or back, if one of its names is.
+    bucket.noticed = sorted(bucket.noticed.drain(..).chain(other.noticed));
+    // A list may know it by what a check has reported in only one of the shards.
     if other.new == Some(false) || bucket.new == Some(false) {
         (bucket.new, bucket.back) = (Some(false), None);
     } else {
@@ -179,23 +177,6 @@ fn add_runs(bucket: &mut Bucket, other: Bucket) {
 
 fn sorted(names: impl Iterator<Item = String>) -> Vec<String> {
     names.collect::<BTreeSet<_>>().into_iter().collect()
-}
-
-/// Joins the buckets that come from one bug, as the runs of all shards together show.
-fn join_bugs(buckets: &mut BTreeMap<String, (Bucket, usize)>, kinds: &KindsSeen) {
-    for (kind, into) in kinds.same(|kind| buckets.contains_key(kind)) {
-        // A run that was not deterministic keeps its bucket, with the digests.
-        if !buckets[&kind].0.parts.is_empty() {
-            continue;
-        }
-        if let (Some((other, _)), Some((bucket, _))) = (buckets.remove(&kind), buckets.get_mut(&into)) {
-            add_runs(bucket, other);
-        }
-        for (bucket, _) in buckets.values_mut() {
-            let renamed = bucket.behind.drain(..).map(|it| if it == kind { into.clone() } else { it });
-            bucket.behind = sorted(renamed.filter(|it| *it != bucket.kind));
-        }
-    }
 }
 
 #[cfg(test)]
@@ -237,18 +218,16 @@ mod tests {
     }
 
     #[test]
-    fn the_names_of_one_bug_are_joined_across_shards() {
+    fn a_known_kind_of_one_shard_makes_no_kind_of_another_known() {
         let mut parts = [
-            shard(1, "broker-stays-fenced", "brokers_are_unfenced", 3),
-            shard(2, "brokers-behind", "metadata_converges", 5),
-            shard(3, "voted-twice", "single_controller_per_epoch", 1),
+            shard(1, "left-fenced", "brokers_are_unfenced", 3),
+            shard(2, "brokers-behind", "brokers_are_unfenced", 5),
         ];
         (parts[0].1.buckets[0].new, parts[1].1.buckets[0].new) = (Some(false), Some(true));
-        let (whole, from) = join(&parts).expect("the shards belong to one campaign");
-        let kinds: Vec<(&str, u64)> = whole.buckets.iter().map(|it| (&*it.kind, it.seen())).collect();
-        assert_eq!((kinds, from), (vec![("voted-twice", 1), ("brokers-behind", 8)], vec![2, 1]));
-        assert_eq!(whole.buckets[1].other_names().collect::<Vec<_>>(), ["broker-stays-fenced"]);
-        assert_eq!(whole.buckets[1].new, Some(false), "one of its names is known");
+        let (whole, _) = join(&parts).expect("the shards belong to one campaign");
+        let kinds: Vec<_> = whole.buckets.iter().map(|it| (&*it.kind, it.new)).collect();
+        assert_eq!(kinds, [("brokers-behind", Some(true)), ("left-fenced", Some(false))]);
+        assert_eq!(whole.kinds.probably_with("left-fenced"), Some("brokers-behind"));
     }
 
     #[test]

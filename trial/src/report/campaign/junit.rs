@@ -44,7 +44,10 @@ fn suite(summary: &CampaignSummary, ran: &ScenarioRuns) -> TestSuite {
     let mut cases: Vec<TestCase> = held.map(TestCase::passed).collect();
     cases.extend(here.iter().map(|bucket| of_bucket(summary, bucket)));
     // Random clusters are no system that anyone needs.
-    let against = ran.against.iter().filter(|_| !summary.what.scenarios.is_empty());
+    let against = ran
+        .against
+        .iter()
+        .filter(|it| !summary.what.scenarios.is_empty() || it.requirement.starts_with(super::OF_EXCUSE));
     cases.extend(against.map(|Objection { requirement, runs, seed, headline }| {
         let why = format!("not required, and broken by {runs} runs; with seed {seed}, {headline}");
         TestCase::of(requirement, Outcome::Skipped, why)

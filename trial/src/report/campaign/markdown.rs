@@ -21,10 +21,10 @@ pub fn page(summary: &CampaignSummary) -> String {
     if summary.interrupted {
         out += "The campaign was interrupted before its end.\n\n";
     }
-    for objection in summary.objections() {
+    for objection in summary.objections().into_iter().chain(summary.excuses()) {
         let _ = writeln!(out, "- {}", sentence(&objection));
     }
-    if !summary.objections().is_empty() {
+    if !summary.objections().is_empty() || summary.excuses().is_some() {
         out.push('\n');
     }
     table(summary, &mut out);

@@ -169,10 +169,13 @@ pub struct ScenarioRuns {
     pub against: Vec<Objection>,
 }
 
+/// The name of an [`Objection`] begins with this if it is that of an excuse.
+pub(crate) const OF_EXCUSE: &str = "no_excuse ";
+
 /// A requirement that runs break although they pass, because the scenario does not have it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Objection {
-    /// Its name.
+    /// Its name, or `no_excuse` with a space and the name of an excuse.
     pub requirement: String,
     /// The number of these runs.
     pub runs: u64,
@@ -355,14 +358,34 @@ impl CampaignSummary {
         let told = given.flat_map(|ran| ran.against.iter().map(move |it| (ran, it)));
         told.map(|(ran, it)| {
             let Objection { requirement, runs, seed, headline } = it;
+            let option = requirement
+                .strip_prefix(OF_EXCUSE)
+                .map_or(format!("--require {requirement}"), |name| format!("--no-excuse {name}"));
             format!(
-                "{} of {} runs of {} pass, but not with `--require {requirement}`: with seed {seed}, {headline}",
+                "{} of {} runs of {} pass, but not with `{option}`: with seed {seed}, {headline}",
                 grouped(*runs),
                 grouped(ran.runs),
                 ran.name
             )
         })
         .collect()
+    }
+
+    /// How many passing runs of random clusters have needed each excuse, the most frequent first.
+    pub fn excuses(&self) -> Option<String> {
+        let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
+        for it in
+            self.scenarios.iter().filter(|_| self.what.scenarios.is_empty()).flat_map(|ran| &ran.against)
+        {
+            if let Some(name) = it.requirement.strip_prefix(OF_EXCUSE) {
+                *runs.entry(name).or_default() += it.runs;
+            }
+        }
+        let mut runs: Vec<(&str, u64)> = runs.into_iter().collect();
+        runs.sort_by_key(|(_, runs)| std::cmp::Reverse(*runs));
+        let told: Vec<String> =
+            runs.iter().map(|(name, runs)| format!("{name} {}", grouped(*runs))).collect();
+        (!told.is_empty()).then(|| format!("runs that pass by an excuse: {}", told.join(", ")))
     }
 
     /// The number of runs as text: `500 runs`, or `312 of 500 runs` if something ended the campaign early.
@@ -465,7 +488,7 @@ fn runs_of(buckets: &[&Bucket]) -> u64 {
 }
 
 impl Bucket {
-    /// Other names of causes under which its runs were sorted first: one bug can show in several ways.
+    /// Other names of causes whose runs an earlier version of the program has put into this bucket.
     pub fn other_names(&self) -> impl Iterator<Item = &str> {
         self.noticed.iter().map(String::as_str).filter(|name| !name.contains('/') && *name != self.kind)
     }

@@ -56,6 +56,7 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
         }
         Requirement::NoLoss
         | Requirement::NoKafkaBugs
+        | Requirement::NoExcuse(_)
         | Requirement::NoRefusals
         | Requirement::NoRewinds
         | Requirement::NoRepeats

@@ -27,12 +27,15 @@ use super::{
     strategy::{Proposal, RunFeedback, Strategy, StrategyKind},
     turns::Turns,
 };
+use trial_sim::{check::Violation, judge::excuse::Excused};
+
 use crate::{
     explain::LaterFailure,
     report::campaign::{RUN_CRASH, RUN_MEMORY, RUN_TIMEOUT},
     scenario::Scenario,
     search::bucket::Signature,
 };
+use crate::{explain::is_requirement, report::campaign::OF_EXCUSE};
 
 /// The settings of a campaign.
 #[derive(Clone, Debug)]
@@ -188,6 +191,15 @@ impl Failure {
     }
 }
 
+/// What stands against a pass, each with a headline: requirements by their names, and every excuse as `no_excuse NAME`.
+fn objections(against: &[Violation], excused: &[Excused]) -> Vec<(String, String)> {
+    let required = against.iter().filter(|it| it.finding != Finding::NeedsExcuse);
+    let mut seen = BTreeSet::new();
+    let excused = excused.iter().filter(|it| seen.insert(it.excuse.name));
+    let excused = excused.map(|it| (format!("{OF_EXCUSE}{}", it.excuse.name), it.first.headline.clone()));
+    required.map(|it| (it.check.to_string(), it.headline.clone())).chain(excused).collect()
+}
+
 /// A kind of failure, and the runs in which it was seen.
 #[derive(Clone, Debug)]
 pub struct FoundFailure {
@@ -285,7 +297,7 @@ impl Campaign {
     }
 
     /// Like `try_one`, and also returns what the checks have found, in the order in which they first found it.
-    pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Vec<Finding>) {
+    pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Vec<(Finding, String)>) {
         let (seed, scenario) = (proposal.seed, &proposal.scenario);
         let watcher = proposal.watched.then(|| Watcher::of(scenario));
         let began = RealTime::now();
@@ -294,9 +306,12 @@ impl Campaign {
             signature,
             headline: run.violations.first().map(|violation| violation.headline.clone()).unwrap_or_default(),
         });
-        let mut findings: Vec<Finding> = run.violations.iter().map(|violation| violation.finding).collect();
+        // The signature of a broken requirement does not have its cause.
+        let cause = |it: &Violation| if is_requirement(it.check) { it.detail.clone() } else { String::new() };
+        let mut findings: Vec<_> = run.violations.iter().map(|it| (it.finding, cause(it))).collect();
         let mut seen = BTreeSet::new();
-        findings.retain(|finding| seen.insert(*finding));
+        findings.retain(|finding| seen.insert(finding.clone()));
+        let against = objections(&run.against, &run.excused);
         let finished = FinishedRun {
             index: proposal.index,
             seed,
@@ -309,7 +324,7 @@ impl Campaign {
             digest: run.digest.hex(),
             events: run.events,
             assertions: run.assertions,
-            against: run.against.iter().map(|it| (it.check.to_string(), it.headline.clone())).collect(),
+            against,
             coverage: watcher.map(Watcher::seen),
             failure: broken.or(too_long.then_some(Failure::TooLong)),
             cause: None,

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::scenario::{
     Scenario,
-    file::{Actor, Config, Expect},
+    file::{Actor, Config},
     values::{Seed, Setting, Span},
 };
 
@@ -59,7 +59,7 @@ impl Corpus {
     /// Makes a corpus of `kept`. Leaves out scenarios with planted bugs and scenarios that are expected to
     /// fail. Drops `sometimes` properties, which hold only under the scenario's own seed.
     pub fn of(kept: impl IntoIterator<Item = Scenario>) -> Corpus {
-        let passes = |it: &Scenario| it.plant.is_empty() && it.expect == Expect::Pass;
+        let passes = |it: &Scenario| it.plant.is_empty() && it.expect.violated().is_empty();
         let kept = kept.into_iter().filter(passes).map(prepared);
         Corpus { kept: kept.map(|scenario| KeptScenario { scenario, known: false }).collect() }
     }

@@ -43,7 +43,7 @@ pub struct DrawOptions {
     pub corner: Option<Corner>,
     /// Whether every cluster has consumer groups; otherwise some have.
     pub groups: bool,
-    /// Whether every cluster has transactions; otherwise none has.
+    /// Whether every cluster has transactions; otherwise some of a campaign have.
     pub transactions: bool,
     /// Whether files are damaged in every cluster; otherwise in some.
     pub damage: bool,
@@ -62,6 +62,14 @@ pub struct DrawOptions {
 }
 
 impl DrawOptions {
+    /// The options for one seed of a campaign.
+    pub(super) fn of_seed(self, seed: u64) -> DrawOptions {
+        DrawOptions {
+            transactions: self.transactions || Dice::new(seed, "has transactions").one_in(6),
+            ..self
+        }
+    }
+
     /// Whether every cluster gets a part that brings trouble of its own.
     pub(super) fn are_troubled(self) -> bool {
         self.unlimited

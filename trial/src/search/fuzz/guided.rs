@@ -110,9 +110,9 @@ impl Strategy for Guided {
         let varied = if afresh { None } else { self.variation(seed, dice) };
         let (scenario, seed) = varied.unwrap_or_else(|| {
             let drawn = match dice.below(3) {
-                0 => pct::draw(seed, self.options),
-                1 => story::draw(seed, self.options),
-                _ => draw(seed, self.options),
+                0 => pct::draw(seed, self.options.of_seed(seed)),
+                1 => story::draw(seed, self.options.of_seed(seed)),
+                _ => draw(seed, self.options.of_seed(seed)),
             };
             (drawn, seed)
         });

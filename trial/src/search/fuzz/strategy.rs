@@ -222,6 +222,11 @@ struct SeededStrategy {
 
 impl Strategy for SeededStrategy {
     fn propose(&mut self, _nth: u64, seed: u64) -> Proposed {
-        Proposed { by: self.by.name(), seed, scenario: (self.draw)(seed, self.options), watched: false }
+        Proposed {
+            by: self.by.name(),
+            seed,
+            scenario: (self.draw)(seed, self.options.of_seed(seed)),
+            watched: false,
+        }
     }
 }

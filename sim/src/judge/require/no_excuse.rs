@@ -1,0 +1,53 @@
+//! Does the run get by without an excuse?
+
+use trial_model::event::EventNames;
+
+use super::{CheckInfo, Outcome, Requirement, info, no_kafka_bugs};
+use crate::{
+    check::Kind,
+    judge::{
+        excuse::Excused,
+        findings::Finding,
+        found::{Label, Violation},
+    },
+};
+
+pub(in crate::judge) const INFO: CheckInfo =
+    info("no_excuse", "No check needs this excuse, or with `all` any excuse (`trial list excuses`).");
+
+pub(super) fn look(required: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
+    let Requirement::NoExcuse(name) = required else { return None };
+    worst(run.excused.iter().filter(|it| name.means(it.excuse))).map(violation)
+}
+
+/// [`beside`] says what stands against a pass.
+pub(super) fn usual(_: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
+    None
+}
+
+/// What an excuse adds to the `others` that stand against a pass. These tell lost and repeated records already, but not that
+/// something never ends.
+pub(in crate::judge) fn beside(others: &[Violation], excused: &[Excused]) -> Option<Violation> {
+    let is_told = others.iter().any(|it| it.check == no_kafka_bugs::INFO.name);
+    worst(excused.iter()).filter(|it| others.is_empty() || !is_told && never_ends(it)).map(violation)
+}
+
+fn never_ends(excused: &Excused) -> bool {
+    crate::check::info(excused.first.check).is_some_and(|it| it.kind == Kind::Liveness)
+}
+
+/// The first one that never ends, or else the first that clients see, or else the first.
+fn worst<'a>(all: impl Iterator<Item = &'a Excused>) -> Option<&'a Excused> {
+    let is_seen =
+        |it: &Excused| crate::check::info(it.first.check).is_some_and(|it| it.code.starts_with("BB"));
+    all.min_by_key(|it| (!never_ends(it), !is_seen(it)))
+}
+
+fn violation(Excused { excuse, first, .. }: &Excused) -> Violation {
+    let how = if excuse.is_bug { "breaks a promise" } else { "promises nothing" };
+    let headline = format!("Kafka {how} here: {}", first.headline);
+    let (finding, detail) = (Finding::NeedsExcuse, excuse.name.into());
+    let cause = (Label::Excuse.text(), format!("{}: {}", excuse.name, excuse.happens));
+    let lines = [cause].into_iter().chain(first.lines.iter().cloned()).collect();
+    Violation { check: INFO.name, finding, headline, detail, lines, ..first.clone() }
+}

@@ -1,0 +1,110 @@
+//! What a run has excused, and what it has not judged.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use trial_sim::judge::excuse::Excused;
+
+use super::{
+    Summary,
+    summary::Broken,
+    words::{grouped, seconds},
+};
+
+/// What has become of a check that did not hold, and did not fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Leniency {
+    /// The excuse covers these violations and no others.
+    Excused,
+    /// The excuse lasts. From the first violation on, it covers all of this partition, group or client.
+    NotJudged,
+}
+
+impl Leniency {
+    /// The word that reports use.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Leniency::Excused => "excused",
+            Leniency::NotJudged => "not judged",
+        }
+    }
+}
+
+/// The violations of one check that one excuse has covered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExcusedCheck {
+    /// The name of the excuse.
+    pub excuse: String,
+    /// How far it reaches.
+    pub outcome: Leniency,
+    /// How many violations there were.
+    pub times: u64,
+    /// The first one.
+    #[serde(flatten)]
+    pub first: Broken,
+}
+
+impl From<&Excused> for ExcusedCheck {
+    fn from(it: &Excused) -> ExcusedCheck {
+        let outcome = if it.excuse.lasts { Leniency::NotJudged } else { Leniency::Excused };
+        ExcusedCheck {
+            excuse: it.excuse.name.into(),
+            outcome,
+            times: it.times,
+            first: Broken::from(&it.first),
+        }
+    }
+}
+
+impl ExcusedCheck {
+    /// `not judged from 20.0 s on, by lost_markers: a transaction in orders-0 does not end`.
+    pub fn sentence(&self) -> String {
+        let times = if self.times > 1 { format!(" ({} times)", grouped(self.times)) } else { String::new() };
+        format!("{}: {}{times}", self.opening(), self.first.headline)
+    }
+
+    fn opening(&self) -> String {
+        let at = seconds(self.first.at, 1);
+        match self.outcome {
+            Leniency::Excused => format!("excused by {}", self.excuse),
+            Leniency::NotJudged => format!("not judged from {at} s on, by {}", self.excuse),
+        }
+    }
+}
+
+impl Summary {
+    /// The checks that have needed an excuse and were not violated otherwise, each with its widest excuse.
+    pub fn excused_checks(&self) -> BTreeMap<&str, &ExcusedCheck> {
+        let (broken, mut checks) = (self.broken(), BTreeMap::<&str, &ExcusedCheck>::new());
+        for it in self.excused.iter().filter(|it| !broken.contains(&it.first.check.as_str())) {
+            let known = checks.entry(&it.first.check).or_insert(it);
+            *known = if it.outcome > known.outcome { it } else { known };
+        }
+        checks
+    }
+
+    /// What follows the number of checks that held: `, 2 excused, 1 not judged`.
+    pub fn leniencies(&self) -> String {
+        let checks = self.excused_checks();
+        let told = [Leniency::Excused, Leniency::NotJudged].map(|outcome| {
+            match checks.values().filter(|it| it.outcome == outcome).count() {
+                0 => String::new(),
+                count => format!(", {count} {}", outcome.name()),
+            }
+        });
+        told.concat()
+    }
+
+    /// A line for each excuse, with its checks: `excused by unclean_elections: no_duplicates, one_value_per_offset`.
+    pub fn excuse_lines(&self) -> Vec<String> {
+        let mut all: Vec<(&ExcusedCheck, Vec<&str>)> = Vec::new();
+        for it in &self.excused {
+            match all.iter_mut().find(|(first, _)| first.excuse == it.excuse) {
+                Some((_, checks)) => checks.push(&it.first.check),
+                None => all.push((it, vec![&it.first.check])),
+            }
+        }
+        all.iter().map(|(first, checks)| format!("{}: {}", first.opening(), checks.join(", "))).collect()
+    }
+}
