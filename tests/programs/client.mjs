@@ -44,13 +44,13 @@ if (process.argv[2] === 'kafkajs') {
 } else {
   const { Consumer, Producer } = await import('@platformatic/kafka');
   const settings = { clientId: 'numbers', bootstrapBrokers: brokers };
-  const producer = new Producer(settings);
+  const producer = new Producer({ ...settings, acks: -1 });
   // A stream ends with an error when the library gives up. Its user makes a new consumer.
   const receive = async () => {
     const consumer = new Consumer({ ...settings, groupId: 'readers' });
     consumer.on('error', (error) => console.log(error.message));
     try {
-      for await (const it of await consumer.consume({ topics: ['numbers'], mode: 'earliest', maxWaitTime: 500 })) {
+      for await (const it of await consumer.consume({ topics: ['numbers'], mode: 'committed', fallbackMode: 'earliest', maxWaitTime: 500 })) {
         read(it.partition, it.offset, it.value);
         if (missing.size === 0) break;
       }

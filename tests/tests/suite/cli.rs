@@ -255,7 +255,7 @@ fn the_exit_code_says_how_it_ended() {
         (
             r#"expect={"violates":"no_duplicates"}"#,
             1,
-            "expected a violation of no_duplicates, but no property was violated",
+            "expected a violation of no_duplicates, but no check was violated",
         ),
         (inconclusive, 3, "snapshot.load occurred 0 of 9 times"),
     ] {

@@ -15,7 +15,11 @@ fn planted(scenario: &trial::Scenario, bug: Bug) -> Run {
 fn a_bug_fails_beside_the_cause_of_an_excuse() {
     for (name, bug, check) in [
         ("retries-beside-a-forgetful-follower", "buffered-messages-unsequenced", "no_duplicates"),
-        ("transactions-beside-a-throttled-move", "prepare-not-resumed-on-failover", "no_hanging_transactions"),
+        (
+            "transactions-beside-a-throttled-move",
+            "prepare-not-resumed-on-failover",
+            "no_hanging_transactions",
+        ),
         ("transactions-after-version-1-to-0", "lso-off-by-one", "no_uncommitted_reads"),
         ("transactions-beside-a-stranded-topic", "txn-completion-never-tried", "no_hanging_transactions"),
     ] {
@@ -39,7 +43,8 @@ fn beside_a_move(scenario: &trial::Scenario, throttle: Option<&str>) -> Option<t
 
 #[test]
 fn a_throttled_move_hides_no_bug_that_keeps_another_topic_from_recovering() {
-    let is_liveness = |bug: &&Bug| trial::check::info(bug.caught_by()).is_some_and(|it| it.kind == Kind::Liveness);
+    let is_liveness =
+        |bug: &&Bug| trial::check::info(bug.caught_by()).is_some_and(|it| it.kind == Kind::Liveness);
     let mut caught = 0;
     for bug in Bug::ALL.iter().filter(is_liveness).step_by(searched(9, 1) as usize) {
         let file = root().join(format!("scenarios/museum/{}.scenario.json", BugName(*bug)));
@@ -59,21 +64,34 @@ fn reports_name_the_excuse_and_an_option_refuses_it() {
     let trial = |words: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_trial-under-test"));
         let output = command.current_dir(&out).args(words.split(' ')).output().unwrap();
-        (output.status.code().unwrap(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+        (
+            output.status.code().unwrap(),
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+        )
     };
     let run = |more: &str| trial(&format!("run operators/second-move-goes-back {more}"));
-    let (code, text) = run("--junit junit.xml");
-    assert!(code == 0 && text.contains(", 1 excused") && text.contains("excused by replaced_moves: reassignments_end"), "{text}");
+    let (code, text) = run("--report junit:junit.xml");
+    assert!(
+        code == 0
+            && text.contains(", 1 excused")
+            && text.contains("excused by replaced_moves: reassignments_end"),
+        "{text}"
+    );
     let junit = fs::read_to_string(out.join("junit.xml")).unwrap();
     assert!(junit.contains("<skipped message=\"excused by replaced_moves: the reassignment"), "{junit}");
     let result: Value = serde_json::from_str(&run("--format json").1).unwrap();
     let [excuse, check, outcome] = ["excuse", "check", "outcome"].map(|key| &result["excused"][0][key]);
     assert_eq!([excuse, check, outcome], ["replaced_moves", "reassignments_end", "excused"]);
-    assert_eq!(["replaced_moves", "all", "lost_markers"].map(|name| run(&format!("--no-excuse {name}")).0), [1, 1, 0]);
+    assert_eq!(
+        ["replaced_moves", "all", "lost_markers"].map(|name| run(&format!("--no-excuse {name}")).0),
+        [1, 1, 0]
+    );
     assert_eq!(run(r#"--set expect={"excused":"lost_markers"}"#).0, 1);
     let (code, text) = run("--no-excuse lost_marker");
     assert!(code == 2 && text.contains("lost_markers"), "{text}");
-    let fuzz = |more: &str| trial(&format!("fuzz operators/second-move-goes-back --seeds 2 --shrink-time 0s {more}"));
+    let fuzz = |more: &str| {
+        trial(&format!("fuzz operators/second-move-goes-back --seeds 2 --shrink-time 0s {more}"))
+    };
     assert!(fuzz("--no-progress").1.contains("`--no-excuse replaced_moves`"));
     assert!(fuzz("--no-excuse all").1.contains("needs-excuse-replaced-moves-in-second-move-goes-back"));
 }

@@ -44,7 +44,8 @@ fn a_loss_stands_against_a_pass_or_fails_the_run() {
     assert!(verdict.ends_with(" acknowledged records are lost"), "{said}");
     assert!(said.contains("To make this a failure: --require no_loss\n"), "{said}");
     assert!(
-        junit.contains("failures=\"0\" errors=\"0\" skipped=\"1\"")
+        junit.contains("failures=\"0\" errors=\"0\" skipped=\"6\"")
+            && junit.contains("excused by lost_replicas")
             && junit.contains("are lost; the scenario"),
         "{junit}"
     );

@@ -171,7 +171,7 @@ pub fn markdown(case: &Case<'_>) -> String {
     let (kept, all) = summary.kept();
     let but = objection.map_or(String::new(), |objection| format!(", but {}", sentence(&objection)));
     let name = sentence(&summary.scenario);
-    let mut out = format!("### {mark} {name}: {kept} of {all} properties{but}\n\n");
+    let mut out = format!("### {mark} {name}: {kept} of {all} checks{}{but}\n\n", summary.leniencies());
     if let Some(because) = &summary.because {
         let _ = writeln!(out, "{}\n", sentence(because));
     }

@@ -403,13 +403,12 @@ fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Op
                 (Verdict::Fail, Some(why))
             }
             (Some(_), None, Some(why)) => (Verdict::Inconclusive, Some(why.clone())),
-            (Some(check), None, None) if run.violations.is_empty() => (
-                Verdict::Fail,
-                Some(format!("expected a violation of {check}, but no property was violated")),
-            ),
+            (Some(check), None, None) if run.violations.is_empty() => {
+                (Verdict::Fail, Some(format!("expected a violation of {check}, but no check was violated")))
+            }
             (Some(check), ..) => (
                 Verdict::Fail,
-                Some(format!("expected a violation of {check}, but only other properties were violated")),
+                Some(format!("expected a violation of {check}, but only other checks were violated")),
             ),
         };
     }

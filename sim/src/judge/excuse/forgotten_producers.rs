@@ -82,7 +82,7 @@ mod tests {
             let (tag, partition, error) = (RecordTag(0), Some(P), ErrorCode::RequestTimedOut);
             bench.send(P1, 0).read(C1, 0, P1, 0);
             bench.say(P1, Event::RecordFailed { tag, partition, error, maybe_written }).wait(1);
-            bench.truncate(2, 9, 0).read(C1, 9, P1, 0);
+            bench.truncate(2, 9, 0).elect(2, 2, &[2]).leads(2, 2).read(C1, 9, P1, 0);
             assert_eq!(bench.fired(), fired);
         }
     }
@@ -112,8 +112,24 @@ mod tests {
                 last_epoch: None,
                 last_crc: None,
             };
-            bench.say(b(2), recovered).wait(1).ack(P1, 0, 9).read(C1, 9, P1, 0);
+            bench.say(b(2), recovered).elect(2, 2, &[2]).leads(2, 2).wait(1).ack(P1, 0, 9).read(C1, 9, P1, 0);
             assert_eq!(bench.fired(), fired, "{clean} {start}");
+        }
+    }
+
+    #[test]
+    fn only_a_record_that_was_sent_before_such_a_replica_leads_is_excused() {
+        for (leader, is_sent_before, fired) in [(2, true, 0), (3, true, 1), (2, false, 1)] {
+            let mut bench = Bench::of("no_duplicates").begun();
+            if is_sent_before {
+                bench.send(P1, 0);
+            }
+            bench.reset(2, 0, 1).elect(leader, 2, &[leader]).leads(leader, 2).send(P1, 0);
+            assert_eq!(
+                bench.read(C1, 1, P1, 0).read(C1, 2, P1, 0).fired(),
+                fired,
+                "{leader} {is_sent_before}"
+            );
         }
     }
 
@@ -122,7 +138,7 @@ mod tests {
     fn a_leader_that_never_had_the_deleted_records_accepts_them_again() {
         for (from, to, fired) in [(0, 1, 0), (2, 1, 1)] {
             let mut bench = Bench::of("sends_keep_their_order");
-            bench.send(P1, 0).send(P1, 1).reset(2, from, to).wait(1);
+            bench.send(P1, 0).send(P1, 1).reset(2, from, to).elect(2, 2, &[2]).leads(2, 2).wait(1);
             bench.ack(P1, 0, 2).read(C1, 1, P1, 1).read(C1, 2, P1, 0).finish();
             assert_eq!(bench.fired(), fired);
         }

@@ -57,14 +57,17 @@ mod tests {
     use crate::{judge::testing::*, trace::world_event::Phase};
 
     #[test]
-    fn a_group_may_wait_only_while_a_partition_waits_for_a_broker_that_is_shut_out() {
-        for (leader, unsettled) in [(None, 0), (Some(1), 1)] {
+    fn a_group_may_wait_only_while_its_log_waits_for_a_broker_that_is_shut_out() {
+        for (topic, leader, unsettled) in
+            [("__consumer_offsets", None, 0), ("__consumer_offsets", Some(1), 1), ("orders", None, 1)]
+        {
             let mut bench = Bench::of("groups_become_stable").begun();
+            bench.named(topic);
             bench.registered(2, 70).receives_broker_epoch(2).registered(2, 60);
             let (state, at) = (Box::new(bench.state(leader, 2, &[1, 2])), bench.next_record());
             bench.say(c(1), Event::PartitionChanged { partition: P, state, at, active: true });
             bench.start(C1).phase(Phase::Settle);
-            assert_eq!(bench.unsettled().len(), unsettled, "the leader is {leader:?}");
+            assert_eq!(bench.unsettled().len(), unsettled, "the leader of {topic} is {leader:?}");
         }
     }
 

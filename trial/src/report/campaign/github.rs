@@ -32,7 +32,7 @@ pub fn annotations(summary: &CampaignSummary, place: &str) -> String {
     }
     for it in summary.regressed() {
         let level = if it.verdict == Verdict::Fail { "error" } else { "warning" };
-        let text = it.because.clone().unwrap_or_else(|| "a property is violated".into());
+        let text = it.because.clone().unwrap_or_else(|| "a check is violated".into());
         let text = format!("{} fails again: {text}. trial run {}", it.name, path(&it.file));
         let at = place_in(&joined(&summary.folder, &it.file).to_string_lossy(), 1);
         let _ = writeln!(out, "::{level} {at}title=regression::{}", message(&text));
@@ -81,7 +81,7 @@ mod tests {
              50%25 is%0Agone; 2 faults, 50/50 seeds. In the campaign's directory: trial replay \
              buckets/acked_records_are_readable-3f7a\n\
              ::error file=sub/scenarios/regressions/old.scenario.json,line=1,title=regression::\
-             old fails again: a property is violated. trial run scenarios/regressions/old.scenario.json\n"
+             old fails again: a check is violated. trial run scenarios/regressions/old.scenario.json\n"
         );
         it.buckets[0].new = Some(false);
         it.regressions.clear();

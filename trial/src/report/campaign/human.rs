@@ -43,7 +43,7 @@ pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
         }
     }
     for it in summary.regressed() {
-        let because = it.because.as_deref().unwrap_or("a property is violated");
+        let because = it.because.as_deref().unwrap_or("a check is violated");
         let verdict = if it.was_fixed && it.verdict == Verdict::Fail { "BACK" } else { it.verdict.name() };
         text += &format!(
             " {verdict}  regression {}   {because}   {} run {}\n",

@@ -95,7 +95,7 @@ fn regression(it: &Regression) -> TestCase {
         Verdict::Fail => Outcome::Failed,
         Verdict::Inconclusive => Outcome::Undecided,
     };
-    let because = it.because.as_deref().unwrap_or("a property is violated");
+    let because = it.because.as_deref().unwrap_or("a check is violated");
     let back = if it.was_fixed && outcome == Outcome::Failed { "it was fixed, and is back: " } else { "" };
     let details = format!("repeat with: trial run {}", path(&it.file));
     TestCase { details, ..TestCase::of(&it.file, outcome, format!("{back}{because}")) }

@@ -32,7 +32,7 @@ pub fn page(summary: &CampaignSummary) -> String {
         let _ = writeln!(out, "{}\n", sentence(&it.advice("trial")));
     }
     for it in summary.regressed() {
-        let because = it.because.as_deref().unwrap_or("a property is violated");
+        let because = it.because.as_deref().unwrap_or("a check is violated");
         let _ = writeln!(
             out,
             "Regression: {} {}: {}, {}\n",
