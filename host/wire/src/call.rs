@@ -139,6 +139,16 @@ impl Call {
         self.learned.set(self.foreign_ids.ours);
     }
 
+    /// Takes what Metadata responses have told since the request was written.
+    pub(crate) fn catch_up(&mut self) {
+        self.foreign_ids.ours = self.learned.get().unwrap_or(self.foreign_ids.ours);
+    }
+
+    /// Whether a response has topic ids that the client can read only after its first Metadata response.
+    pub(crate) fn has_unread_ids(&self) -> bool {
+        !self.foreign_ids.foreign.is_empty() && self.learned.get().is_none()
+    }
+
     /// The name of a topic that a frame identifies by id. Fails with the id if the cluster has no such topic.
     pub(crate) fn name_topic(&mut self, id: KafkaUuid, book: &ClusterBook) -> Result<TopicName, TopicId> {
         let id = self.foreign_ids.id(id);

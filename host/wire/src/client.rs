@@ -74,5 +74,6 @@ pub fn read_response(
 ) -> Result<Response, FrameError> {
     frame::read_response_header(call, &mut frame)?;
     let api = entry::find(call.key).ok_or(FrameError::Unspeakable)?;
+    call.catch_up();
     (api.read_response)(&mut frame, call, session)
 }

@@ -153,6 +153,10 @@ impl Codec for ConsumerGroupHeartbeat {
             let of = |it: &AssignedPartitions| (call.foreign_ids.id(it.topic_id), indexes(&it.partitions));
             assignment.topic_partitions.iter().map(of).collect()
         });
+        if call.has_unread_ids() {
+            // The coordinator tells an assignment once. After this error the member asks for it again.
+            return Ok(ConsumerGroupHeartbeatResponse::refused(ErrorCode::CoordinatorLoadInProgress));
+        }
         Ok(ConsumerGroupHeartbeatResponse {
             error: error(data.error_code),
             member: text_or_null(data.member_id.as_ref()).map(MemberId),

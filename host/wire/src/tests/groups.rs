@@ -333,6 +333,23 @@ fn topic_ids_of_another_cluster_are_written_back_unchanged() {
 }
 
 #[test]
+fn a_member_reads_its_assignment_only_when_it_knows_the_cluster() {
+    use crate::topic_ids::{TopicIds, cluster_id_of};
+    let (server, client) = (ClusterBook { cluster: cluster_id_of("far"), ..book() }, book());
+    let assignment = Some(vec![(TopicId(9), vec![0])]);
+    let response = ConsumerGroupHeartbeatResponse { assignment, ..sample::<api::ConsumerGroupHeartbeat>().1 };
+    let response = Response::ConsumerGroupHeartbeat(response);
+    let frame = write_response(&Call::new(68, 1, 1).within(&server), &response, &server).expect("a frame");
+    let sent = Call::new(68, 1, 1).within(&client);
+    let read = || read_response(&mut sent.clone(), body(&frame), &mut FetchSession::default());
+    let again = ConsumerGroupHeartbeatResponse::refused(ErrorCode::CoordinatorLoadInProgress);
+    assert_eq!(read().ok(), Some(Response::ConsumerGroupHeartbeat(again)));
+    // The first Metadata response comes while the heartbeat is in flight.
+    client.learned.set(TopicIds::of_cluster(&server.cluster));
+    assert_eq!(read().ok(), Some(response));
+}
+
+#[test]
 fn the_member_type_is_described_since_version_1() {
     let group = ConsumerGroupDescription { members: vec![consumer_member()], ..consumer_group("g", None) };
     let response = Response::ConsumerGroupDescribe(ConsumerGroupDescribeResponse { groups: vec![group] });
