@@ -129,6 +129,16 @@ fn a_real_client_of_kafka_asks_the_simulated_cluster() {
 }
 
 #[test]
+fn faults_may_name_the_coordinators_of_a_program() {
+    for node in ["coordinator:readers", "leader:__consumer_offsets-0", "leader:__transaction_state-0"] {
+        let faults = json!({ "faults": [fault("5s", json!({ "crash": { "node": node } }), "1s")] });
+        let check = |programs| folder("group", programs, faults.clone()).trial("check it.scenario.json");
+        assert_eq!(check(json!([script("true")])).0, 0, "{node}");
+        assert_has(&check(json!([])).1, &["hits no node"]);
+    }
+}
+
+#[test]
 fn programs_reach_each_other_by_name_and_a_cut_delays_their_bytes() {
     let cut = fault("4s", json!({ "cut": { "sides": [["asking"], ["echoing"]] } }), "16s");
     let mut server = guest("echoing");

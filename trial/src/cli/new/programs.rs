@@ -39,7 +39,8 @@ fn name_of(command: &str, taken: &[String]) -> String {
 
 /// The text of the file, with `@NAME@` in place of the scenario's name. A producer writes to each of the `inputs`.
 pub fn text(programs: &[String], verify: Option<&str>, inputs: &[String], folder: Option<&str>) -> String {
-    const ENV: &str = r#"{ "BOOTSTRAP": "{bootstrap}", "KAFKA_BOOTSTRAP_SERVERS": "{bootstrap}" }"#;
+    // One address suits every program. Some take a list for one host name.
+    const ENV: &str = r#"{ "BOOTSTRAP": "kafka:9092", "KAFKA_BOOTSTRAP_SERVERS": "kafka:9092" }"#;
     let quoted = |text: &str| Value::from(text).to_string();
     let topics: Vec<String> = inputs
         .iter()

@@ -24,7 +24,7 @@ pub struct Index<'a> {
     pub faults: HashMap<&'a str, usize>,
     /// The consumer groups.
     pub groups: BTreeSet<&'a str>,
-    /// Whether a producer sends transactions.
+    /// Whether a client may send transactions.
     pub has_transactions: bool,
     /// The topics that processors and the mirror create.
     pub of_clients: Vec<Topic>,
@@ -43,7 +43,7 @@ impl<'a> Index<'a> {
             clients: HashMap::new(),
             faults: firsts(scenario.faults.iter().map(|fault| fault.id.as_str())),
             groups: BTreeSet::new(),
-            has_transactions: false,
+            has_transactions: scenario.starts_commands(),
             of_clients: scenario.topics_of_clients(),
         };
         let topology = &scenario.topology;

@@ -164,7 +164,8 @@ impl<'a> Checker<'a> {
             return;
         }
         // Brokers create the topic of group offsets when the first group needs it.
-        if it.topic == trial_model::group::OFFSETS_TOPIC && !self.index.groups.is_empty() {
+        let has_groups = !self.index.groups.is_empty() || self.scenario.starts_commands();
+        if it.topic == trial_model::group::OFFSETS_TOPIC && has_groups {
             return;
         }
         // In the same way, they create the topic of transactions for the first transactional producer.
@@ -307,7 +308,8 @@ impl<'a> Checker<'a> {
 
     /// Reports a consumer group that no client joins. `title` is the start of the sentence.
     fn needs_group(&mut self, group: &str, at: JsonLocation<'_>, title: &str) {
-        if !self.index.groups.contains(group) {
+        // Only a run shows the groups of programs.
+        if !self.index.groups.contains(group) && !self.scenario.starts_commands() {
             let help = self.suggest(group, self.index.groups.iter().copied());
             let title = format!("{title}there is no consumer group `{group}`");
             self.report(Problem::new(title, at.bytes(), "unknown group").with_help(help));
