@@ -14,7 +14,7 @@ BOOTSTRAP = os.environ["BOOTSTRAP"]
 NUMBERS = [str(number).encode() for number in range(100)]
 PAUSE = 0.15
 missing = set(NUMBERS)
-log = open("read", "a", buffering=1)
+log = open("read", "a", buffering=1)  # noqa: SIM115 (open as long as the process runs)
 
 
 def read(partition: int | None, offset: int | None, value: bytes | None) -> None:

@@ -126,7 +126,7 @@ impl ProgramHistory {
 
 impl Scene<'_> {
     /// Whether a topic that programs read has committed records that none of them has fetched.
-    pub(crate) fn has_records_for_programs(&self) -> bool {
+    pub fn has_records_for_programs(&self) -> bool {
         let fetches = &self.history.programs.fetches;
         let is_read = |topic| fetches.keys().any(|it| it.topic == topic);
         self.cluster.partitions.iter().filter(|it| !it.deleted && is_read(it.id.topic)).any(|partition| {

@@ -252,10 +252,10 @@ fn runs(
             if is_first {
                 save_draft(plan, executor, findings, seen, found, watch.took());
             }
-            if let Some(most) = plan.stop_after {
-                if found.keys().filter(|kind| is_new(kind, seen) != Some(false)).count() >= most {
-                    enough.store(true, Ordering::Relaxed);
-                }
+            if let Some(most) = plan.stop_after
+                && found.keys().filter(|kind| is_new(kind, seen) != Some(false)).count() >= most
+            {
+                enough.store(true, Ordering::Relaxed);
             }
         }
         if drafted.elapsed() > DRAFT_EVERY {
