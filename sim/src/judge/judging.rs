@@ -347,7 +347,7 @@ impl Judge {
         // A check that held a moment ago is not the cause of an older failure. For example, an ISR may shrink and grow often.
         let held = self.held.take();
         let is_lasting = |name| held.get(name).is_none_or(|then| at.since(*then) > MOMENT);
-        // The cluster has not settled while an admin client has steps left.
+        // During a slow move of replicas, a check that held a moment ago is excused.
         let is_passing =
             |name| self.cluster.has_slow_moves(at) && !is_lasting(name) && !self.setup.demands(name);
         for (info, violation) in missing.extract_if(.., |(info, _)| is_passing(info.name)) {
