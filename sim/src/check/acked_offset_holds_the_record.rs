@@ -6,16 +6,19 @@ use trial_model::{
 };
 
 use super::{
-    Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation,
-    acked_records_are_readable::is_binding, safety,
+    Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation,
+    acked_records_are_readable::is_binding, declare,
 };
 use crate::judge::history::SentRecord;
 
-pub(super) const INFO: CheckInfo = safety(
-    "acked_offset_holds_the_record",
-    "BB-offset-dup",
-    "A record acknowledged with acks=all is read at the offset that its producer was told, and no two records are told the same offset.",
-);
+declare! {
+    safety(acked_offset_holds_the_record, "BB-offset-dup");
+    about "A record acknowledged with acks=all is read at the offset that its producer was told, and no two records are told the same offset.";
+    leads_to [];
+    finds TwoRecordsAcked "two records were acknowledged at {partition}" ["one" "another"];
+    finds AckedElsewhere "{detail} was acknowledged at {partition} and stands at" ["record" "acked" "read"]
+        as AnsweredWrongOffset;
+}
 
 struct AckedOffsetHoldsTheRecord;
 
@@ -115,6 +118,12 @@ fn tell(
         .in_partition(id)
         .of_record(acked)
         .detailed(&value)
+        .decided(Cited::last(&[EventKind::RecordAcked]).by(sent.node).of(id).at(acked).until(sent.told))
+        .answered()
+        .told(
+            format!("told {} that {value} is at @{acked}", Name(n, sent.node)),
+            format!("the record is at @{read}"),
+        )
         .line(Label::Record, format!("{value} of {}, sent {}s", Name(n, sent.node), sent.at))
         .line(Label::Acked, format!("@{acked} at {}s", sent.told))
         .line(Label::Read, format!("@{read}"))

@@ -1,17 +1,18 @@
 //! Has some consumer read every acknowledged record by the end of the run? (`BB-unseen`)
 
 use super::{
-    Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation,
+    Check, Finding, Found, Hears, Label, Name, Scene, Violation,
     acked_records_are_readable::{is_binding, is_lost},
-    safety,
+    declare,
 };
 use crate::{judge::history::SentRecord, trace::world_event::Phase};
 
-pub(super) const INFO: CheckInfo = safety(
-    "acked_records_are_read",
-    "BB-unseen",
-    "When the final audit is over, some consumer has read every record that was acknowledged with acks=all.",
-);
+declare! {
+    safety(acked_records_are_read, "BB-unseen");
+    about "When the final audit is over, some consumer has read every record that was acknowledged with acks=all.";
+    leads_to [];
+    finds AckedRecordUnread "nobody has read an acknowledged record of {partition}" ["unseen" "acked" "read"];
+}
 
 /// Whether an acknowledged record still has to be read. It is not proven lost, and nothing excuses its loss.
 pub(super) fn is_due(scene: Scene<'_>, sent: &SentRecord) -> bool {

@@ -2,17 +2,19 @@
 
 use trial_model::{event::EventNames, protocol::produce::Acks, units::NodeId};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::{
     judge::history::{Partition, SendOutcome, SentRecord},
     trace::world_event::Phase,
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "acked_records_are_readable",
-    "BB-lost",
-    "Every consumer that reads past the offset of a record acknowledged with acks=all reads that record, unless retention, compaction or DeleteRecords removed it, or an unclean election or lost disks that Kafka permits.",
-);
+declare! {
+    safety(acked_records_are_readable, "BB-lost");
+    about "Every consumer that reads past the offset of a record acknowledged with acks=all reads that record, unless retention, compaction or DeleteRecords removed it, or an unclean election or lost disks that Kafka permits.";
+    leads_to [acked_offset_holds_the_record acked_records_are_read no_skipped_records
+        groups_process_every_record];
+    finds AckedRecordGone "an acknowledged record is gone" ["lost" "acked" "gone" "seen"];
+}
 
 struct AckedRecordsAreReadable;
 

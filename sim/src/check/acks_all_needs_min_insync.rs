@@ -2,13 +2,18 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "acks_all_needs_min_insync",
-    "WB-MinIsr",
-    "acks=all writes succeed only while min.insync.replicas replicas are in sync. With ELR the high watermark stands still otherwise (KIP-966).",
-);
+declare! {
+    safety(acks_all_needs_min_insync, "WB-MinIsr");
+    about "acks=all writes succeed only while min.insync.replicas replicas are in sync. With ELR the high watermark stands still otherwise (KIP-966).";
+    leads_to [committed_records_exist];
+    finds AcknowledgesBelowMinInsync
+        "{node} acknowledges to acks=all with in sync, fewer than, in {partition}"
+        ["leader" "in sync" "asked for"] as AcknowledgedBelowMinInsync;
+    finds CommitsBelowMinInsync "{node} moves the high watermark with in sync, fewer than, in {partition}"
+        ["leader" "in sync" "asked for"] as CommittedBelowMinInsync;
+}
 
 struct AcksAllNeedsMinInsync;
 
@@ -53,6 +58,11 @@ impl Check for AcksAllNeedsMinInsync {
             )
             .in_partition(id)
             .by(node)
+            .against(Cited::state_of(id))
+            .told(
+                format!("committed records of {} with {isr} in sync", Name(n, id)),
+                format!("min.insync.replicas is {least}"),
+            )
             .line(Label::Leader, format!("{} in epoch {epoch}", Name(n, node)))
             .line(Label::InSync, isr.to_string())
             .line(Label::AskedFor, format!("min.insync.replicas={}", partition.rules.min_insync))

@@ -1,14 +1,18 @@
 //! Is every running broker unfenced again? (`L-unfence`)
 
-use trial_model::event::BrokerState;
+use trial_model::event::{BrokerState, EventKind};
 
-use super::{Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness};
+use trial_model::protocol::ApiKey;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "brokers_are_unfenced",
-    "L-unfence",
-    "Every running broker registers and is unfenced, unless a delayed registration of its former process holds the broker id.",
-);
+use super::{Check, Cited, Finding, Hears, Label, Mistake, Scene, Violation, Wait, declare};
+
+declare! {
+    liveness(brokers_are_unfenced, "L-unfence");
+    about "Every running broker registers and is unfenced, unless a delayed registration of its former process holds the broker id.";
+    leads_to [];
+    finds BrokerNotRegistered "{node} runs and is not registered" ["broker" "controller"];
+    finds BrokerStaysFenced "{node} runs and is fenced" ["broker" "controller"];
+}
 
 struct BrokersAreUnfenced;
 
@@ -41,8 +45,28 @@ impl Check for BrokersAreUnfenced {
         let epoch = |epoch: Option<trial_model::units::BrokerEpoch>| {
             epoch.map_or("none".into(), |epoch| epoch.to_string())
         };
+        let headline = Violation::new(finding, format!("{node} is running but {what}"));
+        let registered = Cited::last(&[EventKind::BrokerEpochReceived]).by(node);
+        let violation = match (scene.setup.has_zookeeper() && broker.epoch.is_some(), finding) {
+            (true, Finding::BrokerStaysFenced) => headline
+                .decided(registered)
+                .mistaken(Mistake::KeptOldRegistration)
+                .told("took itself for registered".into(), "that registration ended with an earlier session"),
+            (true, _) => headline
+                .decided(registered)
+                .blaming(scene.controller())
+                .mistaken(Mistake::MissedRestart)
+                .told(
+                    format!("did not notice that {node} had registered"),
+                    "the controller keeps an earlier broker epoch",
+                ),
+            _ => headline.waiting(Wait {
+                withheld: Some(Mistake::LeftFenced),
+                ..Wait::of(node, scene.controller(), &[ApiKey::BrokerHeartbeat, ApiKey::BrokerRegistration])
+            }),
+        };
         Some(
-            Violation::new(finding, format!("{node} is running but {what}"))
+            violation
                 .by(node)
                 .line(
                     Label::Broker,

@@ -6,15 +6,17 @@ use trial_model::{
     units::{LeaderEpoch, NodeId},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "brokers_obey_newest_controller",
-    "WB-Zk-Obey",
-    "A broker on ZooKeeper refuses a controller's request if it has obeyed a newer controller, or if the request is meant for an earlier registration. It carries out all others.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(brokers_obey_newest_controller, "WB-Zk-Obey").only_under(Coordination::ZooKeeper);
+    about "A broker on ZooKeeper refuses a controller's request if it has obeyed a newer controller, or if the request is meant for an earlier registration. It carries out all others.";
+    leads_to [metadata_never_goes_back partitions_have_leaders];
+    finds ObeysFormerController "{node} obeys a controller that was replaced";
+    finds ObeysFormerRegistration "{node} obeys a request for its earlier registration";
+    finds RefusesNewestController "{node} refuses a request of the newest controller";
+}
 
 /// The newest controller that the process of each broker has obeyed.
 #[derive(Default)]

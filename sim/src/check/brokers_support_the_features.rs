@@ -1,13 +1,14 @@
 //! Does every registered broker support the features of the cluster? (`WB-Features`)
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "brokers_support_the_features",
-    "WB-Features",
-    "No broker is registered that does not support the level of each feature, and no level is raised past such a broker (KIP-584).",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(brokers_support_the_features, "WB-Features").only_under(Coordination::KRaft);
+    about "No broker is registered that does not support the level of each feature, and no level is raised past such a broker (KIP-584).";
+    leads_to [];
+    finds BrokerTooOld "{node} serves and does not support a feature"
+        as RegisteredOldBroker at [BrokerEpochReceived] but "the controller must refuse it";
+}
 
 struct BrokersSupportTheFeatures;
 

@@ -2,30 +2,40 @@
 
 use trial_model::{
     event::{Event, EventKind},
-    units::NodeId,
+    time::Instant,
+    units::{NodeId, NodeSet, TopicPartition},
 };
 
 use super::{
-    Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, leader_has_all_committed::moved,
-    safety,
+    Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare,
+    leader_has_all_committed::moved,
 };
-use crate::judge::mirror::Partition;
+use crate::judge::state::{Lookup, Partition};
 
-pub(super) const INFO: CheckInfo = safety(
-    "candidates_have_all_committed",
-    "WB-LCC",
-    "Every unfenced member of the ISR and of the ELR has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.",
-);
+declare! {
+    safety(candidates_have_all_committed, "WB-LCC");
+    about "Every unfenced member of the ISR and of the ELR has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.";
+    leads_to [leader_has_all_committed];
+    finds CandidateLacksRecords "{node} could be elected for {partition} without every committed record"
+        ["candidate" "committed" "in sync" "lossy"];
+}
 
-struct CandidatesHaveAllCommitted;
+#[derive(Default)]
+struct CandidatesHaveAllCommitted {
+    /// When the leader of each partition last proposed an ISR.
+    proposed: Lookup<TopicPartition, Instant>,
+    /// The candidates before the present election.
+    before: NodeSet,
+}
 
 pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CandidatesHaveAllCommitted)
+    Box::<CandidatesHaveAllCommitted>::default()
 }
 
 impl Check for CandidatesHaveAllCommitted {
     fn hears(&self) -> Hears {
         Hears {
+            before: &[EventKind::IsrProposed, EventKind::LeaderElected],
             after: &[
                 EventKind::HighWatermarkAdvanced,
                 EventKind::Truncated,
@@ -39,6 +49,14 @@ impl Check for CandidatesHaveAllCommitted {
         }
     }
 
+    fn before(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Some(partition) = event.partition().and_then(|id| scene.cluster.partition(id)) else { return };
+        match event {
+            Event::IsrProposed { .. } => drop(self.proposed.insert(partition.id, scene.at)),
+            _ => self.before = partition.candidates().collect(),
+        }
+    }
+
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         match event {
             Event::BrokerUnfenced { broker, .. } => all_of(scene, *broker, found),
@@ -47,15 +65,32 @@ impl Check for CandidatesHaveAllCommitted {
                 if let Some(partition) = scene.cluster.partition(*partition)
                     && partition.candidates().any(|candidate| candidate == scene.node)
                 {
-                    look(scene, partition, scene.node, found);
+                    look(scene, partition, (scene.node, None), found);
                 }
             }
             _ => {
                 let Some(partition) = event.partition().and_then(|id| scene.cluster.partition(id)) else {
                     return;
                 };
-                partition.candidates().for_each(|candidate| look(scene, partition, candidate, found));
+                partition
+                    .candidates()
+                    .for_each(|it| look(scene, partition, (it, self.mistake(scene, event, it)), found));
             }
+        }
+    }
+}
+
+impl CandidatesHaveAllCommitted {
+    /// The decision by which this event makes `broker` a candidate, if it does.
+    fn mistake(&self, scene: Scene<'_>, event: &Event, broker: NodeId) -> Option<Mistake> {
+        match event {
+            Event::LeaderElected { .. } if !self.before.contains(broker) => Some(Mistake::ElectedOutsideIsr),
+            // The controller must refuse a proposal from before the broker's restart. It has no reason to refuse a later one.
+            Event::IsrExpanded { partition, from, state, .. } if state.isr.minus(from).contains(broker) => {
+                let is_old = *self.proposed.get(partition)? < scene.cluster.process(broker)?.since;
+                Some(if is_old { Mistake::AddedLaggingBroker } else { Mistake::ProposedLaggingReplica })
+            }
+            _ => None,
         }
     }
 }
@@ -63,12 +98,17 @@ impl Check for CandidatesHaveAllCommitted {
 fn all_of(scene: Scene<'_>, broker: NodeId, found: &mut Found) {
     for partition in &scene.cluster.partitions {
         if partition.candidates().any(|candidate| candidate == broker) {
-            look(scene, partition, broker, found);
+            look(scene, partition, (broker, None), found);
         }
     }
 }
 
-fn look(scene: Scene<'_>, partition: &Partition, candidate: NodeId, found: &mut Found) {
+fn look(
+    scene: Scene<'_>,
+    partition: &Partition,
+    (candidate, mistake): (NodeId, Option<Mistake>),
+    found: &mut Found,
+) {
     let Some(replica) = partition.replica(candidate).filter(|replica| replica.open) else { return };
     if partition.deleted
         || replica.holds(&partition.committed_log, partition.high_watermark)
@@ -82,6 +122,14 @@ fn look(scene: Scene<'_>, partition: &Partition, candidate: NodeId, found: &mut 
     let excuse = scene
         .excuse(|scene| scene.gives_up_records(partition) || scene.excuses_replica(partition, candidate));
     found.report_unless(excuse, INFO.name, |n| {
+        let (broker, of) = (Name(n, candidate), Name(n, partition.id));
+        let what = match mistake {
+            Some(Mistake::ElectedOutsideIsr) => format!("elected {broker} for {of}"),
+            Some(Mistake::ProposedLaggingReplica) => format!("proposed {broker} for the ISR of {of}"),
+            Some(_) => format!("added {broker} to the ISR of {of}"),
+            None => String::new(),
+        };
+        let proposal = Cited::last(&[EventKind::IsrProposed]).of(partition.id);
         Violation::new(
             Finding::CandidateLacksRecords,
             format!(
@@ -92,6 +140,18 @@ fn look(scene: Scene<'_>, partition: &Partition, candidate: NodeId, found: &mut 
         )
         .in_partition(partition.id)
         .by(candidate)
+        .mistaken(mistake)
+        .decided((mistake == Some(Mistake::ProposedLaggingReplica)).then_some(proposal))
+        .against(Cited::commit_of(partition.id))
+        .told(
+            what,
+            format!(
+                "the log of {} matches up to {}, but {} is committed",
+                Name(n, candidate),
+                replica.agreed,
+                partition.high_watermark
+            ),
+        )
         .line(
             Label::Candidate,
             format!(

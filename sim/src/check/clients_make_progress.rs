@@ -10,22 +10,27 @@ use trial_model::{
 };
 
 use super::{
-    Check, CheckInfo, ClientInfo, Finding, Found, Hears, Label, Scene, Violation, WorkPlan, WorkResult,
-    liveness, writes_complete::is_healthy,
+    Check, ClientInfo, Finding, Found, Hears, Label, Scene, Violation, WorkPlan, WorkResult, declare,
+    writes_complete::is_healthy,
 };
 use crate::{
     judge::{
-        mirror::Lookup,
+        state::Lookup,
         unread::{UnreadRecord, unread_by, unread_by_group},
     },
     trace::world_event::{Phase, WorldEvent},
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "clients_make_progress",
-    "L-progress",
-    "While the cluster is healthy, applications get on with their work: a producer has records acknowledged and ends its transactions, a consumer reads new records, a group commits what it reads, and an operator gets answers.",
-);
+declare! {
+    liveness(clients_make_progress, "L-progress").waiting_for_clients();
+    about "While the cluster is healthy, applications get on with their work: a producer has records acknowledged and ends its transactions, a consumer reads new records, a group commits what it reads, and an operator gets answers.";
+    leads_to [];
+    finds ProducerStandsStill "{node} has no record acknowledged" formerly "write-unanswered";
+    finds TransactionsStandStill "{node} ends no transaction" formerly "left-transaction-open";
+    finds GroupStandsStill "{group} commits nothing";
+    finds ConsumerStandsStill "{node} reads nothing new";
+    finds OperatorUnanswered "{node} gets no answer";
+}
 
 /// How often to look.
 const EVERY: Duration = Duration::from_secs(1);
@@ -414,11 +419,19 @@ impl Application {
         };
         let last = self.last.map_or("never had a result".into(), |at| format!("{at}s, the last result"));
         let calm = disturbed.map_or("since the start".into(), |at| format!("since {at}s"));
+        let wait = match unread {
+            Some(it) => {
+                let owner = self.clients.iter().find(|node| unread_by(scene, **node).is_some());
+                owner.map(|node| scene.wait_of(*node, it.partition))
+            }
+            None => scene.wait_of_producer(node),
+        };
         let violation = Violation::new(finding, format!("{headline}, although no fault is active"))
             .of_group(self.group.as_ref())
             .by(self.group.is_none().then_some(node))
             .in_partition(unread.map(|unread| unread.partition))
             .of_record(unread.map(|unread| unread.offset))
+            .waiting(wait.unwrap_or(super::Wait::of(node, None, &[])))
             .line(Label::Last, last)
             .line(Label::Calm, calm);
         let setbacks: Vec<String> =

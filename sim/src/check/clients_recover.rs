@@ -2,18 +2,19 @@
 
 use trial_model::{event::Event, time::Instant, units::NodeId};
 
-use super::{Check, CheckInfo, ClientKind, Finding, Found, Hears, Label, Scene, Violation, liveness};
+use super::{Check, ClientKind, Finding, Found, Hears, Label, Scene, Violation, declare};
 use crate::judge::{excuse::Excuse, transactions::SentTransaction};
 use crate::{
     judge::{excuse::Refusals, history::SendOutcome},
     trace::world_event::WorldEvent,
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "clients_recover",
-    "L-client",
-    "A producer that survived the faults has records acknowledged again without a restart, unless another producer has taken over its transactional.id.",
-);
+declare! {
+    liveness(clients_recover, "L-client").waiting_for_clients();
+    about "A producer that survived the faults has records acknowledged again without a restart, unless another producer has taken over its transactional.id.";
+    leads_to [];
+    finds ProducerStuck "{node} has sent records and none was acknowledged" ["client" "timed out"];
+}
 
 #[derive(Default)]
 struct ClientsRecover {
@@ -77,6 +78,7 @@ impl Check for ClientsRecover {
                     ),
                 )
                 .by(client.node)
+                .waiting(scene.wait_of_producer(client.node))
                 .line(
                     Label::Client,
                     format!("{}: {} records since the faults ended, {first}", client.name, since.sent),

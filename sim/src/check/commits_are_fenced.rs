@@ -5,14 +5,15 @@ use trial_model::{
     units::{MemberId, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::groups::Group;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::groups::Group;
 
-pub(super) const INFO: CheckInfo = safety(
-    "commits_are_fenced",
-    "WB-CommitFence",
-    "While a group has members, its coordinator accepts offset commits of these members only, in the current generation or in their own member epoch.",
-);
+declare! {
+    safety(commits_are_fenced, "WB-CommitFence").about_groups();
+    about "While a group has members, its coordinator accepts offset commits of these members only, in the current generation or in their own member epoch.";
+    leads_to [committed_offsets_never_go_back groups_process_every_record];
+    finds CommitNotFenced "{node} takes a commit of {group} from who may not commit" ["commit" "wrong"];
+}
 
 struct CommitsAreFenced;
 

@@ -6,14 +6,15 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::{Lookup, Partition};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::{Lookup, Partition};
 
-pub(super) const INFO: CheckInfo = safety(
-    "commits_follow_processing",
-    "BB-alo",
-    "A member commits the offset of a record only after its application has processed the record, unless the application commits first on purpose.",
-);
+declare! {
+    safety(commits_follow_processing, "BB-alo").about_groups();
+    about "A member commits the offset of a record only after its application has processed the record, unless the application commits first on purpose.";
+    leads_to [groups_process_every_record];
+    finds CommitsTooEarly "{node} commits of {partition} for {group} too early" ["wrong" "commit"];
+}
 
 /// The highest offset that each consumer may commit in each partition, and since when.
 #[derive(Default)]

@@ -2,13 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "committed_metadata_is_durable",
-    "WB-Raft-Durability",
-    "Metadata that the quorum leader commits is flushed to disk by a majority of the voters, and stays there.",
-).only_under(Coordination::KRaft);
+declare! {
+    safety(committed_metadata_is_durable, "WB-Raft-Durability").only_under(Coordination::KRaft);
+    about "Metadata that the quorum leader commits is flushed to disk by a majority of the voters, and stays there.";
+    leads_to [quorum_leader_has_all_committed];
+    finds MetadataNotDurable "committed metadata is flushed by of voters" ["committed" "flushed"]
+        as CommittedUnflushed;
+}
 
 struct CommittedMetadataIsDurable {
     look: bool,
@@ -68,6 +70,15 @@ fn judge(scene: Scene<'_>, found: &mut Found) {
             format!("committed metadata is flushed to disk by only {durable} of {} voters", members.len()),
         )
         .in_partition(log.id)
+        .decided(
+            log.moved
+                .as_ref()
+                .map(|it| Cited::last(&[EventKind::QuorumHighWatermarkAdvanced]).by(it.node).until(it.at)),
+        )
+        .told(
+            format!("committed metadata up to {committed}"),
+            format!("only {durable} of {} voters had flushed it", members.len()),
+        )
         .line(Label::Committed, format!("up to {committed}"))
         .line(Label::Flushed, flushed.collect::<Vec<_>>().join(", "))
     });

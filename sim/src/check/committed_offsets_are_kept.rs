@@ -2,13 +2,16 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "committed_offsets_are_kept",
-    "WB-CommitDurable",
-    "A client that asks for a group's committed offset is told the last one that was acknowledged before it asked, or a newer one.",
-);
+declare! {
+    safety(committed_offsets_are_kept, "WB-CommitDurable").about_groups();
+    about "A client that asks for a group's committed offset is told the last one that was acknowledged before it asked, or a newer one.";
+    leads_to [committed_offsets_never_go_back groups_begin_where_they_committed];
+    finds CommittedOffsetForgotten "{node} is told that {group} has committed nothing in {partition}"
+        ["committed"];
+    finds CommittedOffsetDiffers "{node} is told that {group} is at in {partition}" ["committed"];
+}
 
 struct CommittedOffsetsAreKept;
 

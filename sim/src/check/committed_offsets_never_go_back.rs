@@ -2,14 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::groups::Commit;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::groups::Commit;
 
-pub(super) const INFO: CheckInfo = safety(
-    "committed_offsets_never_go_back",
-    "BB-commit-regress",
-    "A group's committed offset in a partition never goes back, unless the member that commits was itself moved back by a seek or a reset.",
-);
+declare! {
+    safety(committed_offsets_never_go_back, "BB-commit-regress").about_groups();
+    about "A group's committed offset in a partition never goes back, unless the member that commits was itself moved back by a seek or a reset.";
+    leads_to [];
+    finds CommittedOffsetGoesBack "{group} goes back to in {partition}" ["before" "now"];
+}
 
 struct CommittedOffsetsNeverGoBack;
 

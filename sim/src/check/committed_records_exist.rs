@@ -2,15 +2,17 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-use crate::{judge::mirror::Partition, trace::world_event::WorldEvent};
+use crate::{judge::state::Partition, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "committed_records_exist",
-    "WB-NoLoss",
-    "Some replica, running or not, has all committed records, as long as fewer than min.insync.replicas disks lost records.",
-);
+declare! {
+    safety(committed_records_exist, "WB-NoLoss");
+    about "Some replica, running or not, has all committed records, as long as fewer than min.insync.replicas disks lost records.";
+    leads_to [candidates_have_all_committed];
+    finds CommittedOnNoReplica "committed records of {partition} are on no replica"
+        ["committed" "kept" "lossy"];
+}
 
 struct CommittedRecordsExist;
 

@@ -15,14 +15,15 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
-use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent, world::disk::Disk};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
+use crate::{judge::state::Lookup, trace::world_event::WorldEvent, world::disk::Disk};
 
-pub(super) const INFO: CheckInfo = safety(
-    "compaction_keeps_newest",
-    "WB-Compaction",
-    "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records and those of aborted transactions.",
-);
+declare! {
+    safety(compaction_keeps_newest, "WB-Compaction");
+    about "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records and those of aborted transactions.";
+    leads_to [];
+    finds CleanedWrongly "{node} cleans {partition} otherwise than it may" ["wrong" "log"];
+}
 
 /// The compactions that are running.
 #[derive(Default)]

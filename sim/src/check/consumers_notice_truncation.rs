@@ -10,14 +10,15 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "consumers_notice_truncation",
-    "BB-Truncation",
-    "A consumer whose last record was lost in an election does not read on behind it in the new leader's log (KIP-320).",
-);
+declare! {
+    safety(consumers_notice_truncation, "BB-Truncation");
+    about "A consumer whose last record was lost in an election does not read on behind it in the new leader's log (KIP-320).";
+    leads_to [no_skipped_records];
+    finds MissedTruncation "{node} reads on in {partition} although its last records are lost";
+}
 
 /// The record that a consumer read last.
 #[derive(Clone, Copy)]

@@ -2,22 +2,30 @@
 
 use std::ops::Range;
 
-use trial_model::units::{Offset, TopicPartition};
+use trial_model::{
+    event::{Event, EventKind, ReadFailure},
+    units::{NodeId, Offset, TopicPartition},
+};
 
 use super::{
-    Check, CheckInfo, ClientKind, Finding, Found, Hears, Label, Scene, Violation,
-    acked_records_are_read::is_due, liveness, partitions_have_leaders::is_led,
+    Check, Cited, ClientKind, Finding, Found, Hears, Label, Scene, Violation, acked_records_are_read::is_due,
+    declare, partitions_have_leaders::is_led,
 };
 use crate::{
-    judge::{lag::Lag, mirror::Partition},
+    judge::{
+        lag::Lag,
+        state::{Lookup, Partition},
+    },
     trace::world_event::{Phase, WorldEvent},
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "consumers_reach_the_end",
-    "L-consume",
-    "Once faults are over, every running consumer reads all committed records of its partitions that its isolation level shows, and the audit reads all records from before it.",
-);
+declare! {
+    liveness(consumers_reach_the_end, "L-consume").waiting_for_clients();
+    about "Once faults are over, every running consumer reads all committed records of its partitions that its isolation level shows, and the audit reads all records from before it.";
+    leads_to [];
+    finds ReadsNothing "{node} has not begun to read {partition}";
+    finds StopsBeforeTheEnd "{node} has read {partition} to of" ["consumer" "committed"] as DidNotRead;
+}
 
 #[derive(Default)]
 struct ConsumersReachTheEnd {
@@ -25,6 +33,8 @@ struct ConsumersReachTheEnd {
     committed: Lag<Vec<Offset>>,
     /// The high watermark of each partition when the audit began.
     before_audit: Vec<Offset>,
+    /// The error of each consumer that waits for its application to seek.
+    failed: Lookup<(NodeId, TopicPartition), ReadFailure>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -33,7 +43,14 @@ pub(super) fn check() -> Box<dyn Check> {
 
 impl Check for ConsumersReachTheEnd {
     fn hears(&self) -> Hears {
-        Hears { ticks: true, ..Hears::default() }
+        Hears { after: &[EventKind::ReadFailed, EventKind::PositionMoved], ticks: true, ..Hears::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event, _found: &mut Found) {
+        match *event {
+            Event::ReadFailed { partition, error } => _ = self.failed.insert((scene.node, partition), error),
+            _ => self.failed.retain(|(node, id), _| (*node, Some(*id)) != (scene.node, event.partition())),
+        }
     }
 
     fn tick(&mut self, scene: Scene<'_>, _found: &mut Found) {
@@ -69,7 +86,8 @@ impl Check for ConsumersReachTheEnd {
                         format!("{} has not started to read {}", client.name, scene.cluster.called(unread)),
                     )
                     .by(client.node)
-                    .in_partition(unread),
+                    .in_partition(unread)
+                    .waiting(scene.wait_of(client.node, unread)),
                 );
             }
             for (partition, position) in
@@ -101,25 +119,26 @@ impl Check for ConsumersReachTheEnd {
                     continue;
                 }
                 let called = scene.cluster.called(partition.id);
+                let stops = Violation::new(
+                    Finding::StopsBeforeTheEnd,
+                    format!("{} has read {called} only up to {at} of {mark}", client.name),
+                );
                 return Some(
-                    Violation::new(
-                        Finding::StopsBeforeTheEnd,
-                        format!("{} has read {called} only up to {at} of {mark}", client.name),
-                    )
-                    .by(client.node)
-                    .in_partition(partition.id)
-                    .line(
-                        Label::Consumer,
-                        format!(
-                            "{}, next {}",
-                            client.name,
-                            position.next.map_or("unknown".into(), |next| next.to_string())
+                    self.with_cause(scene, stops, client.node, partition.id)
+                        .by(client.node)
+                        .in_partition(partition.id)
+                        .line(
+                            Label::Consumer,
+                            format!(
+                                "{}, next {}",
+                                client.name,
+                                position.next.map_or("unknown".into(), |next| next.to_string())
+                            ),
+                        )
+                        .line(
+                            Label::Committed,
+                            format!("up to {mark} for at least {:?}", scene.setup.patience.lag),
                         ),
-                    )
-                    .line(
-                        Label::Committed,
-                        format!("up to {mark} for at least {:?}", scene.setup.patience.lag),
-                    ),
                 );
             }
         }
@@ -139,6 +158,19 @@ fn next_due(scene: Scene<'_>, partition: TopicPartition, among: Range<Offset>) -
 }
 
 impl ConsumersReachTheEnd {
+    /// A consumer waits for its application, or for the leader.
+    fn with_cause(&self, scene: Scene<'_>, stops: Violation, node: NodeId, id: TopicPartition) -> Violation {
+        let called = scene.cluster.called(id);
+        let what = match self.failed.get(&(node, id)) {
+            None => return stops.waiting(scene.wait_of(node, id)),
+            Some(ReadFailure::NoOffsetForPartition) => format!("had no offset to start from in {called}"),
+            Some(ReadFailure::OffsetOutOfRange) => format!("had an offset that {called} does not have"),
+            Some(ReadFailure::LogTruncation) => format!("had read records that {called} has lost"),
+        };
+        let failure = Cited::last(&[EventKind::ReadFailed]).by(node).of(id);
+        stops.decided(failure).told(what, "`auto.offset.reset` is none, and its application did not seek")
+    }
+
     /// A readable partition that had records before the audit began.
     fn to_be_audited(&self, scene: Scene<'_>) -> Option<TopicPartition> {
         let before = self.before_audit.iter().zip(&scene.cluster.partitions);

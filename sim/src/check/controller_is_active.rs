@@ -1,14 +1,15 @@
 //! Does the quorum leader become the active controller? (`L-controller`)
 
-use super::{
-    Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness, quorum_elects_leader::can_elect,
-};
+use super::{Check, Finding, Hears, Label, Scene, Violation, declare, quorum_elects_leader::can_elect};
 
-pub(super) const INFO: CheckInfo = liveness(
-    "controller_is_active",
-    "L-controller",
-    "The quorum leader becomes the active controller. With ZooKeeper, a broker does.",
-);
+declare! {
+    liveness(controller_is_active, "L-controller");
+    about "The quorum leader becomes the active controller. With ZooKeeper, a broker does.";
+    leads_to [];
+    finds NoActiveController "no controller is active" ["quorum"]
+        as Noticed at [QuorumLeaderElected ControllerResigned ControllerActivated]
+        but "no controller became active";
+}
 
 struct ControllerIsActive;
 

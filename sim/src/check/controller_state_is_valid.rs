@@ -2,17 +2,45 @@
 
 use trial_model::{
     event::{Event, EventKind, PartitionState},
+    time::Instant,
     units::{NodeId, NodeSet, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Partition;
+use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
+use crate::judge::state::Partition;
 
-pub(super) const INFO: CheckInfo = safety(
-    "controller_state_is_valid",
-    "WB-Controller",
-    "ISR and ELR are disjoint subsets of the replicas, the leader is unfenced and in the ISR, fenced brokers are not in the ISR, and elections are clean unless the topic allows others.",
-);
+declare! {
+    safety(controller_state_is_valid, "WB-Controller");
+    about "ISR and ELR are disjoint subsets of the replicas, the leader is unfenced and in the ISR, fenced brokers are not in the ISR, and elections are clean unless the topic allows others.";
+    leads_to [];
+    finds ForbiddenUncleanElection "an unclean election for {partition}, which does not allow it" ["elected"]
+        as ElectedOutsideIsr but "the topic does not allow unclean elections";
+    finds StrangerInSync
+        "the controller's state of {partition} makes no sense: somebody is in sync who is no replica"
+        ["leader" "in sync" "wrong"];
+    finds InIsrAndElr
+        "the controller's state of {partition} makes no sense: {node} is in the ISR and in the ELR"
+        ["leader" "in sync" "wrong"];
+    finds NeedlessElr
+        "the controller's state of {partition} makes no sense: the ELR is kept although enough are in sync"
+        ["leader" "in sync" "wrong"];
+    finds EmptyIsr "the controller's state of {partition} makes no sense: nobody is in sync"
+        ["leader" "in sync" "wrong"];
+    finds LeaderNotInSync
+        "the controller's state of {partition} makes no sense: {node} leads and is not in sync"
+        ["leader" "in sync" "wrong"];
+    finds LeaderFenced "the controller's state of {partition} makes no sense: {node} leads and is fenced"
+        ["leader" "in sync" "wrong"];
+    finds FencedInSync "the controller's state of {partition} makes no sense: {node} is in sync and is fenced"
+        ["leader" "in sync" "wrong"];
+    finds LeavingInSync
+        "the controller's state of {partition} makes no sense: {node} is in sync and is leaving"
+        ["leader" "in sync" "wrong"];
+    finds LastInSyncFenced
+        "the controller's state of {partition} makes no sense: the only one in sync is fenced, and ELR is on"
+        ["leader" "in sync" "wrong"] as KeptFencedInIsr
+        but "with ELR the ISR may become empty; the broker may come back without its last records";
+}
 
 /// The partitions and brokers that changed in this instant. One decision of the controller writes several metadata
 /// records, so the state is checked only at the end of the instant.
@@ -20,6 +48,8 @@ pub(super) const INFO: CheckInfo = safety(
 struct ControllerStateIsValid {
     partitions: Vec<TopicPartition>,
     brokers: Vec<NodeId>,
+    /// When an ISR last grew.
+    expanded: Option<Instant>,
 }
 
 pub(super) fn check() -> Box<dyn Check> {
@@ -70,10 +100,12 @@ impl Check for ControllerStateIsValid {
                             ),
                         )
                         .in_partition(*partition)
+                        .against(Cited::state_of(*partition))
                         .line(Label::Elected, Name(n, state.leader).to_string())
                     });
                 }
             }
+            Event::IsrExpanded { .. } => self.expanded = Some(scene.at),
             _ => {}
         }
         self.partitions.extend(event.partition());
@@ -99,11 +131,19 @@ impl Check for ControllerStateIsValid {
             let Some(state) = &partition.truth else { continue };
             if let Some((finding, node, wrong)) = wrong(scene, partition, state) {
                 found.report(INFO.name, |n| {
+                    let is_added = self.expanded == Some(scene.at)
+                        && matches!(finding, Finding::FencedInSync | Finding::LeavingInSync);
+                    let is_kept =
+                        scene.setup.elr && matches!(finding, Finding::FencedInSync | Finding::LeaderFenced);
+                    let mistake = is_added
+                        .then_some(Mistake::AddedFencedBroker)
+                        .or(is_kept.then_some(Mistake::KeptFencedInIsr));
                     let replicas: NodeSet = state.replicas.iter().copied().collect();
                     Violation::new(finding, format!("the controller's state of {} is invalid", Name(n, id)))
                         .because(&*wrong)
                         .in_partition(id)
                         .by(node)
+                        .mistaken(mistake)
                         .line(
                             Label::Leader,
                             format!("{} in epoch {}", Name(n, state.leader), state.leader_epoch),

@@ -15,14 +15,17 @@ use trial_model::{
     units::{GroupId, ProducerId},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 use crate::judge::replayed::ReplayedLogs;
 
-pub(super) const INFO: CheckInfo = safety(
-    "coordinator_state_matches_log",
-    "WB-CoordReplay",
-    "The committed state of a group or transaction coordinator is what replaying its log from the start gives.",
-);
+declare! {
+    safety(coordinator_state_matches_log, "WB-CoordReplay").about_groups();
+    about "The committed state of a group or transaction coordinator is what replaying its log from the start gives.";
+    leads_to [committed_offsets_are_kept generations_only_grow];
+    finds CoordinatorDiffersFromLog "{node} has other groups than its log of {partition}" ["wrong" "applied"];
+    finds TransactionsDifferFromLog "{node} has other transactions than its log of {partition}"
+        as ChangedWithoutRecord;
+}
 
 #[derive(Default)]
 struct CoordinatorStateMatchesLog {

@@ -3,15 +3,18 @@
 use trial_model::transaction::TRANSACTIONS_TOPIC;
 
 use super::{
-    Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness, partitions_have_leaders::is_led,
+    Check, Finding, Hears, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
     writes_complete::is_writable,
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "coordinators_are_there",
-    "L-coord",
-    "Once faults are over, the leader of every partition of __consumer_offsets and __transaction_state has loaded the partition and coordinates its groups or transactions.",
-);
+declare! {
+    liveness(coordinators_are_there, "L-coord").about_groups();
+    about "Once faults are over, the leader of every partition of __consumer_offsets and __transaction_state has loaded the partition and coordinates its groups or transactions.";
+    leads_to [];
+    finds NoCoordinator "nobody looks after the groups of {partition}" ["leader"]
+        as DidNotCoordinate at [LeaderStarted CoordinatorUnloaded TransactionsUnloaded]
+        but "it leads the partition, and must load it";
+}
 
 struct CoordinatorsAreThere;
 
@@ -44,8 +47,10 @@ impl Check for CoordinatorsAreThere {
                 let of_transactions = cluster.topic_name(partition.id.topic) == Some(TRANSACTIONS_TOPIC);
                 let those = if of_transactions { "transactions" } else { "groups" };
                 let what = format!("no broker coordinates the {those} of {}", cluster.called(partition.id));
-                let unsettled =
-                    Violation::new(Finding::NoCoordinator, what).naming([leader]).in_partition(partition.id);
+                let unsettled = Violation::new(Finding::NoCoordinator, what)
+                    .naming([leader])
+                    .blaming(leader)
+                    .in_partition(partition.id);
                 return Some(unsettled.line(Label::Leader, format!("{leader}, epoch {epoch}")));
             }
         }

@@ -8,14 +8,16 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::trace::world_event::{Stop, WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "deleted_records_stay_deleted",
-    "WB-LogStart",
-    "After an orderly shutdown, a log starts where it did before: records that DeleteRecords has removed do not come back (KIP-107).",
-);
+declare! {
+    safety(deleted_records_stay_deleted, "WB-LogStart");
+    about "After an orderly shutdown, a log starts where it did before: records that DeleteRecords has removed do not come back (KIP-107).";
+    leads_to [];
+    finds LogStartGoesBack "{node} has deleted records of {partition} again after a shutdown"
+        as RestoredDeletedRecords at [Recovered] but "the log start must be saved";
+}
 
 #[derive(Default)]
 struct DeletedRecordsStayDeleted {

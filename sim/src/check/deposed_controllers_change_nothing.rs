@@ -7,14 +7,14 @@ use trial_model::{
     zookeeper::{ZnodeEvent, Zxid},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "deposed_controllers_change_nothing",
-    "WB-Zk-Fence",
-    "Once another broker has become the controller in ZooKeeper, the former controller changes no topic and no partition there.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(deposed_controllers_change_nothing, "WB-Zk-Fence").only_under(Coordination::ZooKeeper);
+    about "Once another broker has become the controller in ZooKeeper, the former controller changes no topic and no partition there.";
+    leads_to [epochs_increase single_leader_per_epoch partitions_have_leaders];
+    finds DeposedControllerWrites "{node} changes metadata although it is no longer the controller";
+}
 
 /// The broker that has last created `/controller`, and when.
 #[derive(Default)]

@@ -2,14 +2,16 @@
 
 use trial_model::{config::BrokerConfig, event::EventKind, node::Node, protocol::configs::ConfigOwner};
 
-use super::{CheckInfo, Coordination, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Coordination, Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "dynamic_settings_apply",
-    "WB-Settings",
-    "A broker uses its own dynamic setting, or else that for all brokers, or else the one with which it was started (KIP-226).",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(dynamic_settings_apply, "WB-Settings").only_under(Coordination::KRaft);
+    about "A broker uses its own dynamic setting, or else that for all brokers, or else the one with which it was started (KIP-226).";
+    leads_to [];
+    finds SettingIgnored "{node} ignores a setting" as IgnoredSetting but "the metadata has another value";
+    finds RemovedSettingStays "{node} keeps a setting that was removed" as KeptRemovedSetting
+        but "the setting was removed";
+}
 
 struct DynamicSettingsApply;
 

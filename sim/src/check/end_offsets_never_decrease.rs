@@ -5,14 +5,16 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "end_offsets_never_decrease",
-    "BB-endoffset",
-    "A client is never told a lower end offset of a partition than it knew when it asked (KIP-207).",
-);
+declare! {
+    safety(end_offsets_never_decrease, "BB-endoffset");
+    about "A client is never told a lower end offset of a partition than it knew when it asked (KIP-207).";
+    leads_to [];
+    finds EndOffsetDecreases "{node} is told that {partition} ends earlier than before" ["before" "then"]
+        as ToldLowerEnd;
+}
 
 /// The end offsets that each client was told.
 #[derive(Default)]
@@ -85,6 +87,11 @@ impl Check for EndOffsetsNeverDecrease {
             )
             .in_partition(id)
             .by(node)
+            .answered()
+            .told(
+                format!("told {} that {} ends at {offset}", Name(n, node), Name(n, id)),
+                format!("the client already knew {before}"),
+            )
             .line(Label::Before, before.to_string())
             .line(Label::Then, offset.to_string())
         });

@@ -2,14 +2,14 @@
 
 use trial_model::{event::EventKind, node::Node, printable::printable};
 
-use super::{CheckInfo, Coordination, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Coordination, Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "ephemerals_end_with_sessions",
-    "WB-Zk-Ephemeral",
-    "The ephemeral znodes of a session go in the transaction that closes it, and none is created afterwards.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(ephemerals_end_with_sessions, "WB-Zk-Ephemeral").only_under(Coordination::ZooKeeper);
+    about "The ephemeral znodes of a session go in the transaction that closes it, and none is created afterwards.";
+    leads_to [controller_is_active];
+    finds EphemeralOutlivesSession "{node} keeps an ephemeral znode of a closed session";
+}
 
 struct EphemeralsEndWithSessions;
 

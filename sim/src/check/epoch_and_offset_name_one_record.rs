@@ -6,14 +6,15 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::{CommittedLog, Lookup};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::{CommittedLog, Lookup};
 
-pub(super) const INFO: CheckInfo = safety(
-    "epoch_and_offset_name_one_record",
-    "WB-UniqueEO",
-    "A leader epoch and an offset identify at most one record, on all replicas and at all times.",
-);
+declare! {
+    safety(epoch_and_offset_name_one_record, "WB-UniqueEO");
+    about "A leader epoch and an offset identify at most one record, on all replicas and at all times.";
+    leads_to [replicas_agree isr_members_agree];
+    finds TwoRecordsInOneEpoch "epoch offset of {partition} names two records" ["first" "second"];
+}
 
 /// The end, the CRC and one broker of each batch, sorted by leader epoch and base offset. New batches mostly come last.
 type KnownBatches = Vec<((LeaderEpoch, Offset), (Offset, u32, NodeId))>;
@@ -97,7 +98,7 @@ fn clash(
     Some((*known_crc, Some(*node)))
 }
 
-/// Forgets committed batches, which the mirror's committed log has, and the oldest of the others if there are more than 16,384.
+/// Forgets committed batches, which the committed log of the judge has, and the oldest of the others if there are more than 16,384.
 fn prune(names: &mut KnownBatches, committed_log: &CommittedLog) {
     names.retain(|((epoch, base), (_, crc, _))| committed_log.at(*base) != Some((*epoch, *crc)));
     names.drain(..names.len().saturating_sub(16_384));

@@ -8,14 +8,29 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
-use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
+use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "epoch_cache_matches_log",
-    "WB-EpochCache",
-    "A replica's leader epoch cache has the start offset of every epoch in its log, and no other epoch except the one the replica was just elected for (KIP-101).",
-);
+declare! {
+    safety(epoch_cache_matches_log, "WB-EpochCache");
+    about "A replica's leader epoch cache has the start offset of every epoch in its log, and no other epoch except the one the replica was just elected for (KIP-101).";
+    leads_to [replicas_agree];
+    finds EpochCachedElsewhere "the epoch cache of {partition} on {node} is wrong: epoch starts at, not at"
+        ["cache" "log" "reaches"];
+    finds EpochNotCached
+        "the epoch cache of {partition} on {node} is wrong: epoch starts at, and it does not know"
+        ["cache" "log" "reaches"];
+    finds EpochCachedAtLogEnd
+        "the epoch cache of {partition} on {node} is wrong: epoch is said to start at, where the log ends"
+        ["cache" "log" "reaches"];
+    finds EpochCachedWithoutRecords
+        "the epoch cache of {partition} on {node} is wrong: epoch is said to start at, and has no record"
+        ["cache" "log" "reaches"];
+    finds OwnEpochNotCached
+        "the epoch cache of {partition} on {node} is wrong: it was elected for and did not note it"
+        ["cache" "log" "reaches"] as EpochStartNotRecorded
+        but "its leader epoch cache does not have the new epoch";
+}
 
 /// Where each epoch starts in a replica's log, according to the events of its broker.
 #[derive(Clone, Default)]

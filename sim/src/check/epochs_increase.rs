@@ -5,13 +5,22 @@ use trial_model::{
     units::{BrokerEpoch, Incarnation, NodeId, Offset},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "epochs_increase",
-    "WB-EpochMono",
-    "The controller never reuses a leader epoch, partition epoch or broker epoch. A process that registers again keeps its broker epoch.",
-);
+declare! {
+    safety(epochs_increase, "WB-EpochMono");
+    about "The controller never reuses a leader epoch, partition epoch or broker epoch. A process that registers again keeps its broker epoch.";
+    leads_to [];
+    finds RegisteredProcessAgain "{node} gets a second broker epoch for one process" as RegisteredTwice
+        but "the same process was registered already";
+    finds ControllerLowersLeaderEpoch "the controller goes back in {partition}: leader epoch after"
+        ["before" "after" "record"];
+    finds ControllerRepeatsPartitionEpoch "the controller goes back in {partition}: partition epoch after"
+        ["before" "after" "record"];
+    finds ControllerRepeatsLeaderEpoch
+        "the controller goes back in {partition}: another leader in leader epoch" ["before" "after" "record"];
+    finds ControllerRepeatsBrokerEpoch "{node} gets broker epoch after" ["before" "after" "record"];
+}
 
 struct EpochsIncrease;
 

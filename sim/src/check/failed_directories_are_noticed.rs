@@ -1,14 +1,17 @@
 //! Do the controllers learn of a log directory that has failed? (`L-dir`)
 
-use super::{Check, CheckInfo, Coordination, Finding, Hears, Scene, Unsettled, Violation, liveness};
-use crate::judge::mirror::DirectoryTrouble;
+use super::{Check, Coordination, Finding, Hears, Scene, Unsettled, Violation, declare};
+use crate::judge::state::DirectoryTrouble;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "failed_directories_are_noticed",
-    "L-dir",
-    "The controllers learn of every log directory that has failed, and its replicas do not lead (KIP-858).",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(failed_directories_are_noticed, "L-dir").only_under(Coordination::KRaft);
+    about "The controllers learn of every log directory that has failed, and its replicas do not lead (KIP-858).";
+    leads_to [];
+    finds FailedDirectoryUnknown "the controllers do not know of a failed directory"
+        as IgnoredFailedDirectory at [LogDirFailed] but "the metadata must lose it";
+    finds OfflineReplicaInService "an offline replica of {partition} is its leader"
+        as IgnoredFailedDirectory at [LogDirFailed] but "the metadata must lose it";
+}
 
 struct FailedDirectoriesAreNoticed;
 

@@ -2,14 +2,16 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "failed_directory_takes_only_its_replicas",
-    "WB-Dir",
-    "Only the replicas in a log directory that has failed go offline. They stay offline, and no empty log takes their place (KIP-112).",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(failed_directory_takes_only_its_replicas, "WB-Dir").only_under(Coordination::KRaft);
+    about "Only the replicas in a log directory that has failed go offline. They stay offline, and no empty log takes their place (KIP-112).";
+    leads_to [log_offsets_increase candidates_have_all_committed];
+    finds HealthyReplicaOffline "{node} takes a replica offline whose directory works";
+    finds OfflineReplicaCreatedAgain "{node} creates an offline replica again"
+        as CreatedOfflineReplica at [LogPlaced] but "the replica is offline";
+}
 
 struct FailedDirectoryTakesOnlyItsReplicas;
 

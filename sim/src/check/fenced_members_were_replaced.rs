@@ -2,13 +2,14 @@
 
 use trial_model::event::{Event, EventKind, MembershipEnd};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "fenced_members_were_replaced",
-    "WB-Static",
-    "A static member is told FENCED_INSTANCE_ID only if another process joined with its group.instance.id (KIP-345).",
-);
+declare! {
+    safety(fenced_members_were_replaced, "WB-Static").about_groups();
+    about "A static member is told FENCED_INSTANCE_ID only if another process joined with its group.instance.id (KIP-345).";
+    leads_to [];
+    finds FencedByItself "{node} is fenced by its own former process" ["member" "wrong"];
+}
 
 struct FencedMembersWereReplaced;
 

@@ -2,13 +2,16 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "follower_high_watermark_is_shared",
-    "WB-HWLM",
-    "A follower's high watermark covers only records that it shares with the leader, and is never higher than a leader's.",
-);
+declare! {
+    safety(follower_high_watermark_is_shared, "WB-HWLM");
+    about "A follower's high watermark covers only records that it shares with the leader, and is never higher than a leader's.";
+    leads_to [];
+    finds FollowerCommitsUnshared
+        "{node} takes for committed in {partition} what it does not share with its leader"
+        ["adopted" "announced" "shared"];
+}
 
 struct FollowerHighWatermarkIsShared;
 

@@ -5,14 +5,16 @@ use trial_model::{
     units::{GroupId, MemberId},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "generations_only_grow",
-    "WB-GenMono",
-    "A group's generation never goes back at one coordinator. A new coordinator never goes back behind an assigned generation, and no member gets partitions in an older one.",
-);
+declare! {
+    safety(generations_only_grow, "WB-GenMono").about_groups();
+    about "A group's generation never goes back at one coordinator. A new coordinator never goes back behind an assigned generation, and no member gets partitions in an older one.";
+    leads_to [];
+    finds GroupGenerationGoesBack "{node} has {group} in generation" ["before"];
+    finds MemberGenerationGoesBack "{detail} of {group} is given a share in generation" ["before"];
+}
 
 #[derive(Default)]
 struct GenerationsOnlyGrow {

@@ -4,17 +4,34 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::GroupState,
+    protocol::ApiKey,
     units::{GroupId, NodeId},
 };
 
-use super::{Check, CheckInfo, ClientInfo, Finding, Hears, Label, Scene, Violation, liveness};
-use crate::judge::mirror::groups::Group;
+use super::{Check, ClientInfo, Finding, Hears, Label, Scene, Violation, Wait, declare};
+use crate::judge::state::groups::Group;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "groups_become_stable",
-    "L-group",
-    "Once faults are over, a group's generation has all running members and no others, and every partition that they read has an owner.",
-);
+declare! {
+    liveness(groups_become_stable, "L-group").about_groups().waiting_for_clients();
+    about "Once faults are over, a group's generation has all running members and no others, and every partition that they read has an owner.";
+    leads_to [];
+    finds GroupUnknown "{group} has no coordinator";
+    finds GroupUnstable "{group} stays in {detail}" ["group" "members"]
+        as LeftGroupUnstable at [GroupStateChanged] but "the group never became stable";
+    finds MemberLeftOut "{node} is not in {group}'s generation" ["group" "members"] as LeftGroupUnstable;
+    finds DeadMemberKept "{group} has members that do not run" ["group" "members"]
+        as LeftGroupUnstable at [GroupStateChanged] but "a member that does not run must be removed";
+    finds PartitionWithoutOwner "nobody in {group} owns {partition}" ["group" "members"]
+        as LeftGroupUnstable at [GroupStateChanged PartitionsOwned] but "a partition has no owner";
+}
+
+const MEMBERSHIP: &[ApiKey] = &[
+    ApiKey::JoinGroup,
+    ApiKey::SyncGroup,
+    ApiKey::Heartbeat,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::FindCoordinator,
+];
 
 struct GroupsBecomeStable;
 
@@ -91,7 +108,8 @@ fn look(
     if group.state != GroupState::Stable {
         return Some(told(
             Violation::new(Finding::GroupUnstable, format!("group {id} stays in state {}", group.state))
-                .detailed(group.state),
+                .detailed(group.state)
+                .waiting(Wait::of(running[0].node, None, MEMBERSHIP)),
         ));
     }
     let members: BTreeSet<NodeId> = group.members.iter().filter_map(|it| group.node_of(it)).collect();
@@ -103,7 +121,8 @@ fn look(
                     Finding::MemberLeftOut,
                     format!("{} is not in the current generation of group {id}", client.name),
                 )
-                .by(client.node),
+                .by(client.node)
+                .waiting(Wait::of(client.node, None, MEMBERSHIP)),
             ));
         }
     }

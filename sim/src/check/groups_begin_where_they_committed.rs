@@ -5,14 +5,17 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "groups_begin_where_they_committed",
-    "BB-dup-processing",
-    "A member starts to read a partition at the group's committed offset, and elsewhere only if there is none. An eager member reads nothing more between its last commit and the rebalance.",
-);
+declare! {
+    safety(groups_begin_where_they_committed, "BB-dup-processing").about_groups();
+    about "A member starts to read a partition at the group's committed offset, and elsewhere only if there is none. An eager member reads nothing more between its last commit and the rebalance.";
+    leads_to [];
+    finds ReadsAfterLastCommit "{node} reads on in {partition}, which it gives up" ["wrong" "read"];
+    finds ReadsWithoutAsking "{node} reads {partition} from anywhere" ["wrong" "read"];
+    finds BeginsElsewhere "{node} begins at of {partition}" ["told"];
+}
 
 /// The committed offset that each consumer was told last.
 #[derive(Default)]

@@ -2,14 +2,15 @@
 
 use trial_model::units::{GroupId, Offset};
 
-use super::{Check, CheckInfo, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::groups::{Commit, Group, GroupProgress};
+use super::{Check, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::groups::{Commit, Group, GroupProgress};
 
-pub(super) const INFO: CheckInfo = safety(
-    "groups_process_every_record",
-    "BB-alo-end",
-    "Some member of a group has processed every record before the group's committed offset, unless the application skipped it by a seek.",
-);
+declare! {
+    safety(groups_process_every_record, "BB-alo-end");
+    about "Some member of a group has processed every record before the group's committed offset, unless the application skipped it by a seek.";
+    leads_to [];
+    finds RecordNeverProcessed "{group} has lost a record of {partition}" ["lost" "committed"];
+}
 
 struct GroupsProcessEveryRecord;
 

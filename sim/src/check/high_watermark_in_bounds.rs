@@ -5,13 +5,18 @@ use trial_model::{
     units::{Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "high_watermark_in_bounds",
-    "WB-HW",
-    "Log start ≤ high watermark ≤ log end, and a leader's high watermark never moves back in its epoch.",
-);
+declare! {
+    safety(high_watermark_in_bounds, "WB-HW");
+    about "Log start ≤ high watermark ≤ log end, and a leader's high watermark never moves back in its epoch.";
+    leads_to [isr_members_agree candidates_have_all_committed];
+    finds HighWatermarkMovesBack "the high watermark of {partition} on {node} moves back" ["replica" "wrong"];
+    finds HighWatermarkBeforeLogStart "the high watermark of {partition} on {node} falls before the log start"
+        ["replica" "wrong"];
+    finds HighWatermarkBeyondLogEnd "the high watermark of {partition} on {node} lies beyond the log end"
+        ["replica" "wrong"];
+}
 
 struct HighWatermarkInBounds;
 

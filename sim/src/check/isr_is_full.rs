@@ -4,21 +4,23 @@ use std::collections::BTreeMap;
 
 use trial_model::{
     event::{Event, EventKind},
+    protocol::ApiKey,
     protocol::ErrorCode,
     units::{NodeId, NodeSet, TopicPartition},
 };
 
 use super::{
-    Check, CheckInfo, Finding, Found, Hears, Label, Scene, Violation, liveness,
+    Check, Finding, Found, Hears, Label, Mistake, Scene, Violation, Wait, declare,
     partitions_have_leaders::is_led,
 };
 use crate::judge::excuse::OldBrokerLists;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "isr_is_full",
-    "L-isr",
-    "Every unfenced replica of a partition with a leader returns to the ISR.",
-);
+declare! {
+    liveness(isr_is_full, "L-isr");
+    about "Every unfenced replica of a partition with a leader returns to the ISR.";
+    leads_to [];
+    finds ReplicaStaysOutOfSync "of {partition} serve and are not in its ISR" ["outside" "leader" "since"];
+}
 
 #[derive(Default)]
 struct IsrIsFull {
@@ -80,6 +82,22 @@ impl Check for IsrIsFull {
             });
             let leader =
                 state.leader.and_then(|leader| partition.replica(leader)).map_or(0, |leader| leader.end.0);
+            let (first, head) = (out.iter().next()?, state.leader?);
+            // A follower that has caught up waits for its leader, and the leader for the controller.
+            let wait = match partition
+                .replica(first)
+                .is_some_and(|it| it.epoch == state.leader_epoch && it.end >= partition.high_watermark)
+            {
+                true => Wait {
+                    silent: Some(Mistake::NeverProposedAgain),
+                    ..Wait::of(head, scene.controller(), &[ApiKey::AlterPartition])
+                },
+                false => Wait {
+                    silent: Some(Mistake::StoppedFetching),
+                    unused: Some(Mistake::DroppedFetchedBatch),
+                    ..Wait::of(first, Some(head), &[ApiKey::Fetch])
+                },
+            };
             Some(
                 Violation::new(
                     Finding::ReplicaStaysOutOfSync,
@@ -91,6 +109,7 @@ impl Check for IsrIsFull {
                 )
                 .naming(out.iter())
                 .in_partition(partition.id)
+                .waiting(wait.about(partition.id))
                 .line(Label::Outside, views.collect::<Vec<_>>().join(", "))
                 .line(Label::Leader, format!("epoch {}, log ends at {leader}", state.leader_epoch))
                 .line(

@@ -2,13 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "isr_members_agree",
-    "WB-StrongIsr",
-    "Records that a leader commits are present and equal on every running replica that it counted as in sync.",
-);
+declare! {
+    safety(isr_members_agree, "WB-StrongIsr");
+    about "Records that a leader commits are present and equal on every running replica that it counted as in sync.";
+    leads_to [candidates_have_all_committed];
+    finds IsrMemberLacksRecords "{node} commits records of {partition} that does not have"
+        ["committed" "counted" "content"] as CommittedWithoutWaiting;
+}
 
 struct IsrMembersAgree;
 
@@ -22,7 +24,7 @@ impl Check for IsrMembersAgree {
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
-        let Event::HighWatermarkAdvanced { partition: id, epoch, to, isr, .. } = event else { return };
+        let Event::HighWatermarkAdvanced { partition: id, epoch, from, to, isr, .. } = event else { return };
         let Some(partition) = scene.cluster.partition(*id).filter(|partition| !partition.deleted) else {
             return;
         };
@@ -42,6 +44,20 @@ impl Check for IsrMembersAgree {
             });
             found.report_unless(excuse, INFO.name, |n| {
                 let parts = replica.parts(&partition.committed_log);
+                let (what, but) = match parts {
+                    true => (
+                        format!("followed in epoch {} without truncating its log", replica.epoch),
+                        format!("from @{} on, its records differ from those of the leader", replica.agreed),
+                    ),
+                    false => (
+                        format!(
+                            "moved the high watermark {from} → {to} without waiting for {}",
+                            Name(n, member)
+                        ),
+                        format!("{} may be in the ISR, and its log ends at {}", Name(n, member), replica.end),
+                    ),
+                };
+                let followed = Cited::last(&[EventKind::FollowerStarted]).by(member).of(*id);
                 Violation::new(
                     Finding::IsrMemberLacksRecords,
                     format!(
@@ -53,6 +69,10 @@ impl Check for IsrMembersAgree {
                 )
                 .in_partition(*id)
                 .by(node)
+                .decided(parts.then_some(followed))
+                .mistaken(parts.then_some(Mistake::KeptOtherRecords))
+                .against(Cited::last(&[EventKind::IsrProposed, EventKind::LeaderElected]).of(*id))
+                .told(what, but)
                 .line(Label::Committed, format!("up to {to} by {} in epoch {epoch} on {isr}", Name(n, node)))
                 .line(
                     Label::Missing,

@@ -5,13 +5,16 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "joining_replicas_have_caught_up",
-    "WB-IsrJoin",
-    "A leader proposes a follower for the ISR only if its log reaches the start of the leader's epoch (KAFKA-7128).",
-);
+declare! {
+    safety(joining_replicas_have_caught_up, "WB-IsrJoin");
+    about "A leader proposes a follower for the ISR only if its log reaches the start of the leader's epoch (KAFKA-7128).";
+    leads_to [candidates_have_all_committed];
+    finds ProposedLaggingReplica
+        "{node} proposes a follower for the ISR of {partition} before it has caught up"
+        as ProposedLaggingReplica;
+}
 
 struct JoiningReplicasHaveCaughtUp;
 
@@ -43,6 +46,10 @@ impl Check for JoiningReplicasHaveCaughtUp {
                 )
                 .in_partition(*id)
                 .by(scene.node)
+                .told(
+                    format!("proposed {follower} for the ISR of {of}"),
+                    format!("its log ends at {}, but epoch {epoch} starts at {}", replica.end, led.log_end),
+                )
                 .line(Label::Leader, format!("its epoch {epoch} starts at {}", led.log_end))
                 .line(Label::Replica, format!("the log of {follower} ends at {}", replica.end))
             });

@@ -2,13 +2,19 @@
 
 use trial_model::event::{Event, EventKind, ReplicaRole};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "leader_has_all_committed",
-    "WB-LC",
-    "The newest leader of a partition has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.",
-);
+declare! {
+    safety(leader_has_all_committed, "WB-LC");
+    about "The newest leader of a partition has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.";
+    leads_to [replicas_agree one_value_per_offset acked_records_are_readable end_offsets_never_decrease];
+    finds LeaderHasOtherRecords "{node} leads {partition} with other records than the committed ones"
+        ["leader" "committed" "agrees" "lossy"];
+    finds LeaderLacksRecords "{node} leads {partition} with not all of the committed ones"
+        ["leader" "committed" "agrees" "lossy"];
+    finds NewerLeaderLacksRecords "{node} leads {partition} without records that an earlier leader commits"
+        ["leader" "committed"];
+}
 
 struct LeaderHasAllCommitted;
 
@@ -55,6 +61,7 @@ impl Check for LeaderHasAllCommitted {
             )
             .in_partition(id)
             .by(node)
+            .against(Cited::commit_of(id))
             .line(Label::Leader, format!("{} in epoch {epoch}, its log ends at {log_end}", Name(n, node)))
             .line(Label::Committed, format!("up to {committed}{}", moved(partition, n)))
             .line(Label::Agrees, format!("up to {}", replica.map_or(0, |replica| replica.agreed.0)))
@@ -113,7 +120,7 @@ impl Check for LeaderHasAllCommitted {
 
 /// The last commit, for a report: `: broker-1 in epoch 4 at 3.066s on {1,2}`.
 pub(super) fn moved(
-    partition: &crate::judge::mirror::Partition,
+    partition: &crate::judge::state::Partition,
     n: &dyn trial_model::event::EventNames,
 ) -> String {
     partition.moved.as_ref().map_or(String::new(), |moved| {

@@ -8,14 +8,16 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "leaders_fence_followers",
-    "WB-Fencing",
-    "A leader sends records only to a broker that has followed in its leader epoch (KIP-320).",
-);
+declare! {
+    safety(leaders_fence_followers, "WB-Fencing");
+    about "A leader sends records only to a broker that has followed in its leader epoch (KIP-320).";
+    leads_to [no_truncation_below_high_watermark isr_members_agree];
+    finds ServedOtherEpoch "{node} sends records of {partition} to a follower of another leader epoch"
+        as ServedOtherEpoch;
+}
 
 #[derive(Default)]
 struct LeadersFenceFollowers {
@@ -52,6 +54,11 @@ impl Check for LeadersFenceFollowers {
             )
             .in_partition(id)
             .by(scene.node)
+            .against(Cited::state_of(id))
+            .told(
+                format!("answered a fetch of {follower} as leader of epoch {epoch}"),
+                format!("{follower} follows in epoch {last}"),
+            )
             .line(Label::Leader, format!("{leader} in epoch {epoch}"))
             .line(
                 Label::Replica,

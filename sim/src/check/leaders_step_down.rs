@@ -6,13 +6,15 @@ use trial_model::{
     units::{LeaderEpoch, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Cited, Finding, Found, Inside, Inspect, Label, Mistake, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "leaders_step_down",
-    "WB-StepDown",
-    "A broker that has applied a newer leader epoch of a partition appends nothing more as leader of an older one, not even during its shutdown.",
-);
+declare! {
+    safety(leaders_step_down, "WB-StepDown");
+    about "A broker that has applied a newer leader epoch of a partition appends nothing more as leader of an older one, not even during its shutdown.";
+    leads_to [];
+    finds AppendsInOldEpoch "{node} appends to {partition} in epoch, which is over" ["it leads" "it applied"]
+        as AppendedWhenDeposed;
+}
 
 struct LeadersStepDown;
 
@@ -29,6 +31,7 @@ impl Inspect for LeadersStepDown {
         let Inside { node, state, events, .. } = inside;
         let Node::Broker(broker) = state else { return };
         let Some((id, epoch, newer)) = late(events, |id| broker.epoch_applied(id)) else { return };
+        let is_moved = broker.image().partition(id).is_some_and(|it| !it.replicas.contains(&node));
         found.report(INFO.name, |n| {
             Violation::new(
                 Finding::AppendsInOldEpoch,
@@ -40,6 +43,12 @@ impl Inspect for LeadersStepDown {
             )
             .in_partition(id)
             .by(node)
+            .mistaken(is_moved.then_some(Mistake::KeptMovedReplica))
+            .against(Cited::state_of(id))
+            .told(
+                format!("appended to {} as leader of epoch {epoch}", Name(n, id)),
+                format!("it had applied epoch {newer}"),
+            )
             .line(Label::Leader, format!("epoch {epoch}"))
             .line(Label::Applied, format!("epoch {newer}"))
         });

@@ -1,14 +1,17 @@
 //! Does every move between log directories end? (`L-log-move`)
 
-use super::{Check, CheckInfo, Coordination, Finding, Hears, Scene, Unsettled, Violation, liveness};
-use crate::judge::mirror::DirectoryTrouble;
+use super::{Check, Coordination, Finding, Hears, Scene, Unsettled, Violation, declare};
+use crate::judge::state::DirectoryTrouble;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "log_moves_end",
-    "L-log-move",
-    "A move between the log directories of a broker ends or is given up, and the controllers learn the directory of each replica (KIP-113, KIP-858).",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(log_moves_end, "L-log-move").only_under(Coordination::KRaft);
+    about "A move between the log directories of a broker ends or is given up, and the controllers learn the directory of each replica (KIP-113, KIP-858).";
+    leads_to [];
+    finds LogMoveNeverEnds "{node} never ends the copy of a log" as LeftLogMove at [LogMoving]
+        but "the copy never ends";
+    finds ReplicaInOtherDirectory "the controllers have a replica in another directory"
+        as KeptDirectoryUntold at [LogMoving LogPlaced] but "the metadata has the other disk";
+}
 
 struct LogMovesEnd;
 

@@ -5,14 +5,24 @@ use trial_model::{
     machine::HaltReason,
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::trace::world_event::Stop;
 
-pub(super) const INFO: CheckInfo = safety(
-    "log_offsets_increase",
-    "WB-LogShape",
-    "Records are appended at the log end only, by a leader without gaps, and a clean restart does not move the log end.",
-);
+declare! {
+    safety(log_offsets_increase, "WB-LogShape");
+    about "Records are appended at the log end only, by a leader without gaps, and a clean restart does not move the log end.";
+    leads_to [epoch_and_offset_name_one_record isr_members_agree no_duplicates];
+    finds EmptyBatch "the log of {partition} on {node} is out of order: a batch has no records"
+        ["log" "wrong"];
+    finds AppendsBeforeLogEnd
+        "the log of {partition} on {node} is out of order: a batch goes in at, but the log ends at"
+        ["log" "wrong"];
+    finds LeaderSkipsOffsets "the log of {partition} on {node} is out of order: the leader skips from to"
+        ["log" "wrong"];
+    finds CleanRestartMovesLogEnd
+        "the log of {partition} on {node} is out of order: a clean restart moves the log's end from to"
+        ["log" "wrong"];
+}
 
 struct LogOffsetsIncrease;
 

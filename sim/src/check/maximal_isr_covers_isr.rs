@@ -2,13 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "maximal_isr_covers_isr",
-    "WB-RQS",
-    "A leader moves its high watermark only to what all members of the controller's committed ISR have (KIP-497).",
-);
+declare! {
+    safety(maximal_isr_covers_isr, "WB-RQS");
+    about "A leader moves its high watermark only to what all members of the controller's committed ISR have (KIP-497).";
+    leads_to [isr_members_agree candidates_have_all_committed];
+    finds CommitsWithoutIsr "{node} moves the high watermark of {partition} without asking all of the ISR"
+        ["moved" "in sync" "missing"] as CommittedWithoutWaiting;
+}
 
 struct MaximalIsrCoversIsr;
 
@@ -42,6 +44,11 @@ impl Check for MaximalIsrCoversIsr {
             )
             .in_partition(*id)
             .by(node)
+            .against(Cited::state_of(*id))
+            .told(
+                format!("moved the high watermark {from} → {to} on {isr}"),
+                format!("the controller had committed {} at {}s", truth.isr, partition.truth_since),
+            )
             .line(Label::Moved, format!("{} moved the high watermark {from} → {to} on {isr}", Name(n, node)))
             .line(
                 Label::InSync,

@@ -8,14 +8,16 @@ use trial_model::{
     units::{MemberId, NodeId},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "members_leave_for_a_reason",
-    "WB-Session",
-    "The session of a member that runs and polls does not expire in a cluster without trouble: neither during a long rebalance, nor when its coordinator moves on purpose.",
-);
+declare! {
+    safety(members_leave_for_a_reason, "WB-Session").about_groups();
+    about "The session of a member that runs and polls does not expire in a cluster without trouble: neither during a long rebalance, nor when its coordinator moves on purpose.";
+    leads_to [];
+    finds SessionExpiresWithoutReason "the session of {node} in {group} expires without a reason"
+        as ExpiredHealthyMember at [MemberRemoved] but "the member was not silent";
+}
 
 #[derive(Default)]
 struct MembersLeaveForAReason {

@@ -2,15 +2,17 @@
 
 use trial_model::units::{NodeId, Offset};
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Violation, liveness};
+use trial_model::protocol::ApiKey;
+
+use super::{Check, Coordination, Finding, Found, Hears, Label, Scene, Violation, Wait, declare};
 use crate::judge::lag::Lag;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "metadata_converges",
-    "L-meta",
-    "Every running broker applies all committed metadata in the end.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(metadata_converges, "L-meta").only_under(Coordination::KRaft);
+    about "Every running broker applies all committed metadata in the end.";
+    leads_to [];
+    finds BrokersBehind "brokers are behind with the metadata: {node} at" ["behind" "since"];
+}
 
 /// The offset of the newest metadata record as it was `patience.lag` ago.
 #[derive(Default)]
@@ -52,6 +54,10 @@ impl Check for MetadataConverges {
             .by(first)
             .of_record(mark)
             .naming(late.iter().map(|(node, _)| *node))
+            .waiting(
+                Wait::of(first, scene.controller(), &[ApiKey::Fetch, ApiKey::FetchSnapshot])
+                    .about(scene.cluster.quorum.log.id),
+            )
             .line(Label::Behind, told)
             .line(Label::Since, format!("{}s, when the newest record was committed", scene.cluster.truth_at)),
         )

@@ -7,13 +7,14 @@ use trial_model::{
     units::{NodeId, Offset},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "metadata_images_agree",
-    "WB-MetaImage",
-    "The metadata image at an offset is the same on every node, whether built from the log or from a snapshot.",
-).only_under(Coordination::KRaft);
+declare! {
+    safety(metadata_images_agree, "WB-MetaImage").only_under(Coordination::KRaft);
+    about "The metadata image at an offset is the same on every node, whether built from the log or from a snapshot.";
+    leads_to [];
+    finds MetadataImagesDiffer "{detail} and {node} disagree about the metadata up to" ["one" "another"];
+}
 
 /// The fingerprint of the image at each offset, the first node that reported it, and whether it came from a snapshot.
 #[derive(Default)]

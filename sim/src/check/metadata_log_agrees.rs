@@ -2,14 +2,14 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "metadata_log_agrees",
-    "WB-Raft-LM",
-    "Any two copies of the metadata log have the same records below both their high watermarks.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(metadata_log_agrees, "WB-Raft-LM").only_under(Coordination::KRaft);
+    about "Any two copies of the metadata log have the same records below both their high watermarks.";
+    leads_to [metadata_images_agree];
+    finds MetadataLogDiffers "{node} holds other metadata than was committed" ["own" "committed" "below"];
+}
 
 struct MetadataLogAgrees;
 

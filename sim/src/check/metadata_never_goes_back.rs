@@ -5,14 +5,16 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, TopicId},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::{Lookup, PerNodePartition};
+use super::{Check, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
+use crate::judge::state::{Lookup, PerNodePartition};
 
-pub(super) const INFO: CheckInfo = safety(
-    "metadata_never_goes_back",
-    "WB-MetaMono",
-    "Between restarts, the metadata offset of a node and the leader epochs that a broker or client uses never go back.",
-);
+declare! {
+    safety(metadata_never_goes_back, "WB-MetaMono");
+    about "Between restarts, the metadata offset of a node and the leader epochs that a broker or client uses never go back.";
+    leads_to [];
+    finds MetadataOffsetGoesBack "{node} goes back to older metadata: offset, then offset" ["knew" "then"];
+    finds LeaderEpochGoesBack "{node} goes back to older metadata: epoch, then epoch" ["knew" "then"];
+}
 
 /// What a client learned last about a partition.
 #[derive(Clone, Copy)]
@@ -95,6 +97,10 @@ impl Check for MetadataNeverGoesBack {
                 .in_partition(event.partition())
                 .because(format!("{known}, then {now}"))
                 .by(node)
+                .mistaken(
+                    matches!(event, Event::MetadataLearned { .. }).then_some(Mistake::AcceptedOlderEpoch),
+                )
+                .told(String::new(), format!("it already knew {known}"))
                 .line(Label::Knew, known)
                 .line(Label::Then, now)
         });

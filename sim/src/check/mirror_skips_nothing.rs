@@ -8,14 +8,16 @@ use trial_model::{
     units::Offset,
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Scene, Violation, declare};
 use crate::{trace::names::MIRROR, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "mirror_skips_nothing",
-    "WB-MirrorGap",
-    "A mirror never goes on behind a record whose copy is not acknowledged, and a translated offset never takes a group past a record that it has not committed.",
-);
+declare! {
+    safety(mirror_skips_nothing, "WB-MirrorGap");
+    about "A mirror never goes on behind a record whose copy is not acknowledged, and a translated offset never takes a group past a record that it has not committed.";
+    leads_to [];
+    finds MirrorSkipsRecords "the mirror goes on behind records that it has not copied";
+    finds TranslationSkipsRecords "the mirror translates an offset too far";
+}
 
 /// A partition of the source.
 type Source = (TopicName, u32);

@@ -1,7 +1,7 @@
 //! The checks: promises that every run must keep. Each file has one check, and this file lists them all.
 //!
 //! The engine passes the judge every event of the nodes and of the simulated world. The judge keeps the state of the
-//! cluster (`mirror`) and of the clients (`history`) and asks the checks that listen to the event. Events of different
+//! cluster (`state`) and of the clients (`history`) and asks the checks that listen to the event. Events of different
 //! nodes come in a fixed order, `(at, node, nth)`, so that a verdict does not depend on the order in which nodes ran.
 //!
 //! To add a check, write its file in this folder, declare it, and add its name to the list below. "Adding a check" in
@@ -124,14 +124,23 @@ mod failed_directories_are_noticed;
 mod log_moves_end;
 mod reassignments_end;
 mod operators_finish;
+mod controllers_replay_first;
+mod leaders_adopt_committed_isr;
+mod only_retries_are_duplicates;
+mod coordinators_decide_once;
+mod leaders_guard_transactions;
+mod broken_transactions_abort;
+mod pending_offsets_are_fenced;
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
 pub use crate::judge::{
     Judge,
+    evidence::{Cited, Evidence, Wait},
     findings::Finding,
     found::{Found, Label, Name, Violation},
     inspector::Inspector,
+    mistake::Mistake,
     promise::{Check, CheckInfo, Hears, Inside, Inspect, Kind, Scene, Unsettled},
     setup::{
         ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, RackInfo, TopicRules, TransactionInfo,
@@ -140,8 +149,9 @@ pub use crate::judge::{
 };
 use crate::{
     judge::{
-        promise::{Watch, liveness, safety},
-        require::REQUIREMENTS,
+        findings::declare,
+        promise::{Declared, Watch},
+        require::{self, REQUIREMENTS},
     },
     scenario::file::Coordination,
 };
@@ -182,10 +192,33 @@ pub fn look_inside() -> Vec<&'static str> {
     looking.map(|(info, _)| info.name).collect()
 }
 
+impl Finding {
+    /// Every finding, check by check.
+    pub const ALL: &[Finding] = &findings::<{ findings::<0>().1 }>().0;
+}
+
+/// The first `N` findings, and the number of all.
+const fn findings<const N: usize>() -> ([Finding; N], usize) {
+    let (mut all, mut count, mut check) = ([Finding::RunPanicked; N], 0, 0);
+    while check < CHECKS.len() + require::DECLARED.len() {
+        let of = if check < CHECKS.len() { CHECKS[check] } else { require::DECLARED[check - CHECKS.len()] };
+        let mut rest = of.findings;
+        while let [first, others @ ..] = rest {
+            if count < N {
+                all[count] = *first;
+            }
+            (rest, count) = (others, count + 1);
+        }
+        check += 1;
+    }
+    (all, count)
+}
+
 macro_rules! checks {
     ($($module:ident)*) => {
         /// Every check. The liveness checks are in causal order: a failed one may explain those after it.
         pub const CATALOGUE: &[CheckInfo] = &[$($module::INFO,)*];
+        pub(crate) const CHECKS: &[Declared] = &[$($module::DECLARED,)*];
 
         fn all() -> Vec<(CheckInfo, Watch)> {
             vec![$(($module::INFO, $module::check().into()),)*]
@@ -212,6 +245,7 @@ checks! {
     no_truncation_below_high_watermark
     unclean_replica_is_excluded
     one_isr_proposal_in_flight
+    leaders_adopt_committed_isr
     epoch_cache_matches_log
     controller_state_is_valid
     recovery_keeps_flushed
@@ -223,10 +257,12 @@ checks! {
     reads_stay_in_bound
     producer_state_matches_log
     producers_are_remembered
+    only_retries_are_duplicates
     producer_ids_are_unique
     metadata_never_goes_back
     metadata_images_agree
     epochs_increase
+    controllers_replay_first
     single_controller_per_epoch
     metadata_log_agrees
     quorum_leader_has_all_committed
@@ -258,6 +294,9 @@ checks! {
     no_aborted_reads
     no_torn_transactions
     transactions_end_one_way
+    coordinators_decide_once
+    leaders_guard_transactions
+    broken_transactions_abort
     producer_epochs_only_grow
     producers_fail_for_a_reason
     one_coordinator_per_group
@@ -268,6 +307,7 @@ checks! {
     partition_epochs_are_valid
     stable_groups_are_reconciled
     commits_are_fenced
+    pending_offsets_are_fenced
     committed_offsets_are_kept
     only_unused_offsets_expire
     committed_offsets_never_go_back

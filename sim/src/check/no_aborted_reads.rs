@@ -6,14 +6,15 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::{mirror::Lookup, transactions::TransactionOutcome};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::{state::Lookup, transactions::TransactionOutcome};
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_aborted_reads",
-    "BB-G1a",
-    "A consumer with isolation.level=read_committed never reads a record of a transaction that was aborted (KIP-98).",
-);
+declare! {
+    safety(no_aborted_reads, "BB-G1a");
+    about "A consumer with isolation.level=read_committed never reads a record of a transaction that was aborted (KIP-98).";
+    leads_to [];
+    finds ReadsAbortedRecord "{node} reads a record of {partition} whose transaction was aborted";
+}
 
 /// The first read of each transaction whose outcome is not known yet.
 #[derive(Default)]

@@ -1,16 +1,23 @@
 //! Does every transaction end? (`L-txn`)
 
-use trial_model::{protocol::transactions::TransactionState, units::TopicPartition};
-
-use super::{
-    Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness, partitions_have_leaders::is_led,
+use trial_model::{
+    event::EventKind, protocol::ApiKey, protocol::transactions::TransactionState, units::TopicPartition,
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "no_hanging_transactions",
-    "L-txn",
-    "Once faults are over, every transaction ends in all its partitions, at the latest after transaction.timeout.ms, and its coordinator knows that it is complete. Until then, consumers with isolation.level=read_committed wait, and the producer cannot begin its next transaction.",
-);
+use super::{
+    Check, Cited, Finding, Hears, Label, Mistake, Scene, Violation, Wait, declare,
+    partitions_have_leaders::is_led,
+};
+use crate::judge::state::CoordinatedTransaction;
+
+declare! {
+    liveness(no_hanging_transactions, "L-txn").waiting_for_clients();
+    about "Once faults are over, every transaction ends in all its partitions, at the latest after transaction.timeout.ms, and its coordinator knows that it is complete. Until then, consumers with isolation.level=read_committed wait, and the producer cannot begin its next transaction.";
+    leads_to [];
+    finds TransactionHangs "a transaction in {partition} does not end" as LeftTransactionOpen;
+    finds TransactionIncomplete "a transactional id of {partition} is never complete"
+        as LeftTransactionUnfinished;
+}
 
 struct NoHangingTransactions;
 
@@ -61,7 +68,7 @@ impl Check for NoHangingTransactions {
             let hangs =
                 Violation::new(Finding::TransactionHangs, format!("a transaction in {called} does not end"));
             return Some(
-                hangs
+                left_by(scene, hangs, known)
                     .in_partition(partition.id)
                     .of_record(first)
                     .naming(known.map(|known| known.node))
@@ -74,6 +81,32 @@ impl Check for NoHangingTransactions {
         }
         incomplete(scene)
     }
+}
+
+/// Points to the last thing that a coordinator did about a transaction. One that loads a decision has to go on with it.
+fn left_by(scene: Scene<'_>, hangs: Violation, known: Option<&CoordinatedTransaction>) -> Violation {
+    let Some(it) = known
+        .filter(|it| !matches!(it.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort))
+    else {
+        return hangs;
+    };
+    let log = scene.cluster.partition(it.by).and_then(|log| log.truth.as_ref());
+    let (decided, what) = match log.is_some_and(|log| log.leader_epoch > it.coordinator) {
+        true => (
+            Cited::last(&[EventKind::TransactionsLoaded]),
+            format!("became coordinator of {}, which was {}", it.id, it.state),
+        ),
+        false => (
+            Cited::last(&[EventKind::TransactionStateChanged]).until(it.at),
+            format!("moved {} to {}", it.id, it.state),
+        ),
+    };
+    let coordinator = log.and_then(|log| log.leader).filter(|_| it.state.is_prepared());
+    hangs
+        .decided(decided.of(it.by))
+        .told(what, "the transaction never ended")
+        .mistaken(coordinator.map(|_| Mistake::LeftTransactionUnfinished))
+        .waiting(coordinator.map(|node| Wait::of(node, None, &[ApiKey::WriteTxnMarkers])))
 }
 
 /// A transaction whose outcome is decided, and whose coordinator does not complete it.
@@ -104,7 +137,12 @@ fn incomplete(scene: Scene<'_>) -> Option<Violation> {
             format!("{} does not complete the transaction of {}", cluster.called(known.by), known.id);
         let hangs = Violation::new(Finding::TransactionIncomplete, headline);
         let state = format!("{} is {} since {}s", known.id, known.state, known.at);
-        Some(hangs.in_partition(known.by).naming([known.node]).line(Label::Told, state))
+        Some(
+            left_by(scene, hangs, Some(known))
+                .in_partition(known.by)
+                .naming([known.node])
+                .line(Label::Told, state),
+        )
     })
 }
 

@@ -2,13 +2,15 @@
 
 use trial_model::units::NodeId;
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_panics",
-    "no_panics",
-    "No node panics. A failed assertion in a node is a bug in Trial, or a planted one.",
-);
+declare! {
+    safety(no_panics, "no_panics");
+    about "No node panics. A failed assertion in a node is a bug in Trial, or a planted one.";
+    leads_to [];
+    finds RunPanicked "a node panicked: {detail}" ["panic" "where"];
+    finds NodePanicked "{node} panicked: {detail}" ["message" "where"];
+}
 
 struct NoPanics;
 

@@ -2,14 +2,19 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::history::SendOutcome;
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_phantom_records",
-    "BB-phantom",
-    "Every record that is read was sent to this partition, and its producer was not told that it had failed.",
-);
+declare! {
+    safety(no_phantom_records, "BB-phantom");
+    about "Every record that is read was sent to this partition, and its producer was not told that it had failed.";
+    leads_to [acked_records_are_readable];
+    finds ReadsRecordNeverSent "{node} reads a record of {partition} that nobody sent" ["read" "wrong"];
+    finds ReadsRecordOfOtherPartition
+        "{node} reads a record of {partition} that was sent to another partition" ["read" "wrong"];
+    finds ReadsFailedRecord "{node} reads a record of {partition} that was reported not to be written"
+        ["read" "wrong"];
+}
 
 struct NoPhantomRecords;
 

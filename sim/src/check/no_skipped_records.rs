@@ -6,14 +6,15 @@ use trial_model::{
     units::{NodeId, Offset},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::history::SentRecord;
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_skipped_records",
-    "BB-poll-skip",
-    "A consumer never skips a record that is in the log, unless its position was moved. With isolation.level=read_committed it skips only records of transactions that were not committed.",
-);
+declare! {
+    safety(no_skipped_records, "BB-poll-skip");
+    about "A consumer never skips a record that is in the log, unless its position was moved. With isolation.level=read_committed it skips only records of transactions that were not committed.";
+    leads_to [acked_records_are_read groups_process_every_record];
+    finds ConsumerSkipsRecord "{node} jumps over a record of {partition}" ["jumped" "over"] as SkippedRecords;
+}
 
 struct Gap {
     node: NodeId,
@@ -88,6 +89,17 @@ impl Check for NoSkippedRecords {
                 .by(gap.node)
                 .of_record(gap.from)
                 .naming([sent.node])
+                .decided(
+                    Cited::last(&[EventKind::Delivered])
+                        .by(gap.node)
+                        .of(partition.id)
+                        .at(gap.to)
+                        .until(gap.at),
+                )
+                .told(
+                    format!("read @{} of {}", gap.to, Name(n, partition.id)),
+                    format!("its next offset was @{}", gap.from),
+                )
                 .line(
                     Label::Jumped,
                     format!("{}s  {} from @{} to @{}", gap.at, Name(n, gap.node), gap.from, gap.to),

@@ -1,16 +1,17 @@
 //! Are the records of a transaction visible together or not at all? (`BB-torn`)
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::{
     history::{SendOutcome, SentRecord},
     transactions::{SentTransaction, TransactionOutcome},
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_torn_transactions",
-    "BB-torn",
-    "If one record of a transaction is visible to consumers with isolation.level=read_committed, all its records are, in every partition (KIP-98).",
-);
+declare! {
+    safety(no_torn_transactions, "BB-torn");
+    about "If one record of a transaction is visible to consumers with isolation.level=read_committed, all its records are, in every partition (KIP-98).";
+    leads_to [no_skipped_records];
+    finds TransactionTorn "a part of a transaction of {node} is missing in {partition}";
+}
 
 struct NoTornTransactions;
 

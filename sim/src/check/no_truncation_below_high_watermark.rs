@@ -1,18 +1,22 @@
 //! Do replicas keep committed records when they truncate? (`WB-NoTruncBelowHW`)
 
 use trial_model::{
-    event::{Event, EventKind, TruncateReason},
+    event::{Event, EventKind, ReplicaRole, TruncateReason},
     units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_truncation_below_high_watermark",
-    "WB-NoTruncBelowHW",
-    "No replica truncates a committed record, nor a record below its own high watermark while elections are clean.",
-);
+declare! {
+    safety(no_truncation_below_high_watermark, "WB-NoTruncBelowHW");
+    about "No replica truncates a committed record, nor a record below its own high watermark while elections are clean.";
+    leads_to [isr_members_agree committed_records_exist];
+    finds TruncatesCommitted "{node} cuts committed records off {partition}"
+        ["cut" "committed" "gone" "own mark"] as TruncatedCommitted;
+    finds TruncatesBelowOwnHighWatermark "{node} cuts records below its own high watermark off {partition}"
+        ["cut" "committed" "gone" "own mark"];
+}
 
 #[derive(Default)]
 struct NoTruncationBelowHighWatermark {
@@ -144,10 +148,17 @@ impl Check for NoTruncationBelowHighWatermark {
                 let what = "records below its own high watermark";
                 (Finding::TruncatesBelowOwnHighWatermark, what, high_watermark)
             };
+            let leads = replica.role == Some(ReplicaRole::Leader);
+            let own = if to == high_watermark { ", its own high watermark" } else { "" };
+            let how = if leads { " while it led the partition" } else { own };
+            let but = format!("its records were committed up to {until}");
             Violation::new(finding, format!("{} truncates {} and loses {what}", Name(n, node), Name(n, id)))
                 .in_partition(id)
                 .by(node)
                 .of_record(first_gone)
+                .mistaken(leads.then_some(Mistake::TruncatedAsLeader))
+                .against(Cited::commit_of(id))
+                .told(format!("truncated its log of {} {from} → {to}{how}", Name(n, id)), but)
                 .line(Label::Cut, format!("{} {from} → {to} ({why}, as it believes)", Name(n, node)))
                 .line(
                     Label::Committed,

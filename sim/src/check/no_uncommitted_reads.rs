@@ -2,14 +2,16 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::transactions::TransactionOutcome;
 
-pub(super) const INFO: CheckInfo = safety(
-    "no_uncommitted_reads",
-    "BB-precommitted",
-    "A consumer with isolation.level=read_committed never reads a record of an open transaction: the application has asked for the commit before (KIP-98).",
-);
+declare! {
+    safety(no_uncommitted_reads, "BB-precommitted");
+    about "A consumer with isolation.level=read_committed never reads a record of an open transaction: the application has asked for the commit before (KIP-98).";
+    leads_to [no_aborted_reads no_torn_transactions];
+    finds ReadsUncommittedRecord "{node} reads a record of {partition} before its commit"
+        as ServedOpenTransaction;
+}
 
 struct NoUncommittedReads;
 
@@ -41,6 +43,15 @@ impl Check for NoUncommittedReads {
             .in_partition(partition)
             .by(node)
             .of_record(offset)
+            .decided(Cited::last(&[EventKind::ReadServed]).of(partition).at(offset))
+            .told(
+                format!(
+                    "returned @{offset} of {} to {}, which reads committed records only",
+                    Name(n, partition),
+                    Name(n, node)
+                ),
+                format!("its transaction was open since {}s", transaction.began),
+            )
             .line(Label::Read, format!("@{offset} = {}", scene.history.show(sent.value)))
             .line(
                 Label::Transaction,

@@ -9,13 +9,15 @@ use trial_model::{
     units::NodeId,
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Scene, Unsettled, Violation, liveness};
+use super::{Check, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare};
 
-pub(super) const INFO: CheckInfo = liveness(
-    "nodes_stay_up",
-    "L-up",
-    "Once faults are over, no broker or controller ends itself again and again because its disk fails or is full.",
-);
+declare! {
+    liveness(nodes_stay_up, "L-up");
+    about "Once faults are over, no broker or controller ends itself again and again because its disk fails or is full.";
+    leads_to [];
+    finds DiskFailsAfterEachStart "{node} ends itself after each start" as Noticed at [DiskFailed]
+        but "its disk fails again and again";
+}
 
 /// A node counts as healthy when it has run for this long after its last disk error.
 const HEALTHY: Duration = Duration::from_secs(5);

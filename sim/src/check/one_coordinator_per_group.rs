@@ -2,13 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "one_coordinator_per_group",
-    "WB-OneCoord",
-    "In a leader epoch only one broker coordinates the groups of a partition, and only after it has loaded their log.",
-);
+declare! {
+    safety(one_coordinator_per_group, "WB-OneCoord").about_groups();
+    about "In a leader epoch only one broker coordinates the groups of a partition, and only after it has loaded their log.";
+    leads_to [coordinator_state_matches_log one_owner_per_partition];
+    finds TwoCoordinators "two brokers look after the groups of {partition} in epoch" ["first" "second"];
+    finds CommitAtForeignCoordinator "{node} takes a commit of {group}, which it does not look after" ["log"];
+}
 
 struct OneCoordinatorPerGroup;
 
@@ -44,7 +46,7 @@ impl Check for OneCoordinatorPerGroup {
                 });
             }
             Event::OffsetAccepted { group, by, coordinator, .. } => {
-                let serves = |it: &&crate::judge::mirror::groups::CoordinatorState| {
+                let serves = |it: &&crate::judge::state::groups::CoordinatorState| {
                     it.partition == *by && it.epoch == *coordinator && it.node == node && it.until.is_none()
                 };
                 if hosted.iter().any(|it| serves(&it)) {

@@ -5,14 +5,16 @@ use trial_model::{
     units::{NodeId, NodeSet, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::trace::world_event::WorldEvent;
 
-pub(super) const INFO: CheckInfo = safety(
-    "one_isr_proposal_in_flight",
-    "WB-PendingAP",
-    "A leader has at most one unanswered AlterPartition request for a partition.",
-);
+declare! {
+    safety(one_isr_proposal_in_flight, "WB-PendingAP");
+    about "A leader has at most one unanswered AlterPartition request for a partition.";
+    leads_to [];
+    finds TwoIsrProposals "{node} proposes another ISR of {partition} before the first is answered"
+        ["first" "second"];
+}
 
 /// The ISR proposals without an answer.
 #[derive(Default)]

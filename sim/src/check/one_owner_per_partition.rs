@@ -7,14 +7,15 @@ use trial_model::{
     units::{NodeId, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::{excuse::RepeatedReleases, mirror::groups::OwnedPartitions};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::{excuse::RepeatedReleases, state::groups::OwnedPartitions};
 
-pub(super) const INFO: CheckInfo = safety(
-    "one_owner_per_partition",
-    "WB-TwoOwners",
-    "No two members of one generation of a group own a partition at the same time. In a group in ZooKeeper, no two members whose sessions live.",
-);
+declare! {
+    safety(one_owner_per_partition, "WB-TwoOwners").about_groups();
+    about "No two members of one generation of a group own a partition at the same time. In a group in ZooKeeper, no two members whose sessions live.";
+    leads_to [];
+    finds TwoOwners "{partition} has two owners in {group}" ["first" "second"];
+}
 
 #[derive(Default)]
 struct OneOwnerPerPartition {

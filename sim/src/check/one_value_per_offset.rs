@@ -2,13 +2,14 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "one_value_per_offset",
-    "BB-inconsistent",
-    "All reads of an offset return the same record, whoever reads and whenever.",
-);
+declare! {
+    safety(one_value_per_offset, "BB-inconsistent");
+    about "All reads of an offset return the same record, whoever reads and whenever.";
+    leads_to [];
+    finds TwoRecordsRead "two records were read at {partition}" ["first" "then" "losses"];
+}
 
 struct OneValuePerOffset;
 

@@ -6,14 +6,17 @@ use trial_model::{
     units::NodeRole,
 };
 
-use super::{CheckInfo, Coordination, Finding, Found, Inside, Inspect, Name, Violation, safety};
+use super::{Coordination, Finding, Found, Inside, Inspect, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "only_lagging_replicas_are_throttled",
-    "WB-Throttle",
-    "The quota of replication holds back only followers that the leader does not have in its ISR (KIP-73).",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(only_lagging_replicas_are_throttled, "WB-Throttle").only_under(Coordination::KRaft);
+    about "The quota of replication holds back only followers that the leader does not have in its ISR (KIP-73).";
+    leads_to [];
+    finds ConsumerThrottledAsReplica "{node} throttles a consumer like a replica" as ThrottledConsumer
+        but "the quota is for followers";
+    finds InSyncReplicaThrottled "{node} throttles a replica that is in sync" as ThrottledInSync
+        but "the ISR never waits for the quota";
+}
 
 struct OnlyLaggingReplicasAreThrottled;
 

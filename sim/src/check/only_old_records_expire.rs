@@ -12,14 +12,16 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "only_old_records_expire",
-    "WB-Retention",
-    "Without retention.bytes, retention deletes no record that is younger than retention.ms by the broker's clock.",
-);
+declare! {
+    safety(only_old_records_expire, "WB-Retention");
+    about "Without retention.bytes, retention deletes no record that is younger than retention.ms by the broker's clock.";
+    leads_to [];
+    finds YoungRecordsExpire "{node} deletes records of {partition} before their retention is over"
+        as ExpiredYoungRecords at [LogStartMoved] but "the newest record counts";
+}
 
 /// Logs with a longer retention are not followed. That would need memory for every batch of most runs.
 const LONGEST: Duration = Duration::from_secs(3_600);

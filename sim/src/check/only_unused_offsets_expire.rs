@@ -8,13 +8,17 @@ use std::time::Duration;
 
 use trial_model::event::{Event, EventKind, ForgetReason, GroupState};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "only_unused_offsets_expire",
-    "WB-OffsetExpiry",
-    "A committed offset does not expire while its group reads the partition, nor before offsets.retention.minutes have passed since a member committed it (KIP-211).",
-);
+declare! {
+    safety(only_unused_offsets_expire, "WB-OffsetExpiry").about_groups();
+    about "A committed offset does not expire while its group reads the partition, nor before offsets.retention.minutes have passed since a member committed it (KIP-211).";
+    leads_to [];
+    finds UsedOffsetExpires "the offset of {group} in {partition} expires while the group reads there"
+        as ExpiredUsedOffset but "only old, unused offsets expire";
+    finds YoungOffsetExpires "the offset of {group} in {partition} expires before its retention is over"
+        as ExpiredUsedOffset but "only old, unused offsets expire";
+}
 
 /// Wall clocks count whole milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);

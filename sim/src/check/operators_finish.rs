@@ -7,17 +7,17 @@ use trial_model::{
 };
 
 use super::{
-    Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, liveness,
+    Check, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare,
     reassignments_end::can_end,
 };
 use crate::trace::world_event::WorldEvent;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "operators_finish",
-    "L-operator",
-    "Work that takes an operator several requests, such as moving everything off a broker, succeeds or fails in the end.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(operators_finish, "L-operator").only_under(Coordination::KRaft).waiting_for_clients();
+    about "Work that takes an operator several requests, such as moving everything off a broker, succeeds or fails in the end.";
+    leads_to [];
+    finds WorkNeverEnds "{node} never finishes its work";
+}
 
 /// The work that has not ended: the operator, what it wants, and when it began.
 #[derive(Default)]

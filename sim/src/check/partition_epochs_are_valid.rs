@@ -10,13 +10,15 @@ use trial_model::{
     units::{GroupId, MemberId, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "partition_epochs_are_valid",
-    "WB-PartEpoch",
-    "In a KIP-848 group a partition is assigned to one member, which is subscribed to its topic. No member is ahead of the target assignment, and the target assignment is not ahead of the group.",
-);
+declare! {
+    safety(partition_epochs_are_valid, "WB-PartEpoch").about_groups();
+    about "In a KIP-848 group a partition is assigned to one member, which is subscribed to its topic. No member is ahead of the target assignment, and the target assignment is not ahead of the group.";
+    leads_to [one_owner_per_partition];
+    finds AssignedWrongly "{node} has given out partitions of {partition} of {group} wrongly"
+        ["wrong" "group"] as AssignedWrongly;
+}
 
 struct PartitionEpochsAreValid;
 

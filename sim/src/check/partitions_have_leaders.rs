@@ -1,14 +1,19 @@
 //! Does every partition get a leader again? (`L-leader`)
 
-use super::{Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness};
-use crate::judge::mirror::Partition;
+use super::{Check, Cited, Finding, Hears, Label, Scene, Violation, declare};
 pub(super) use crate::judge::promise::is_led;
+use crate::judge::state::Partition;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "partitions_have_leaders",
-    "L-leader",
-    "Every partition with an unfenced replica that may lead gets a leader, and that broker starts to lead.",
-);
+declare! {
+    liveness(partitions_have_leaders, "L-leader");
+    about "Every partition with an unfenced replica that may lead gets a leader, and that broker starts to lead.";
+    leads_to [];
+    finds NoLeaderElected "{partition} is led by nobody, which does not lead it"
+        ["controller" "replicas" "since"] as Noticed at [BrokerUnfenced LeaderElected]
+        but "a replica that may lead is running";
+    finds LeaderDoesNotLead "{partition} is led by {node}, which does not lead it"
+        ["controller" "replicas" "since"];
+}
 
 struct PartitionsHaveLeaders;
 
@@ -61,6 +66,8 @@ impl Check for PartitionsHaveLeaders {
             .by(state.leader)
             .naming(state.replicas.iter().copied())
             .in_partition(partition.id)
+            .decided(state.leader.map(|_| Cited::state_of(partition.id)))
+            .blaming(state.leader)
             .line(
                 Label::Controller,
                 format!("leader {leader} epoch {} isr {} elr {}", state.leader_epoch, state.isr, state.elr),

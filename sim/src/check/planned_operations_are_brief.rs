@@ -4,17 +4,17 @@
 //! replicas prior to shutting down. This will make the leadership transfer faster and minimize the time each partition is
 //! unavailable to a few milliseconds."
 
-use trial_model::{time::Instant, units::NodeSet};
+use trial_model::{event::EventKind, time::Instant, units::NodeSet};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, liveness};
+use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
 use crate::scenario::file::Coordination;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "planned_operations_are_brief",
-    "L-planned",
-    "In a cluster without other trouble, a controlled shutdown, a rolling restart, a preferred election or a change of settings holds writes up for no longer than clients and followers back off. Nothing waits for a timeout.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(planned_operations_are_brief, "L-planned").only_under(Coordination::KRaft);
+    about "In a cluster without other trouble, a controlled shutdown, a rolling restart, a preferred election or a change of settings holds writes up for no longer than clients and followers back off. Nothing waits for a timeout.";
+    leads_to [];
+    finds HandoverStallsWrites "writes to {partition} wait during a planned operation" as Noticed but "a broker must leave the ISR first";
+}
 
 #[derive(Default)]
 struct PlannedOperationsAreBrief {
@@ -61,6 +61,8 @@ impl Check for PlannedOperationsAreBrief {
                 let during = calm.leaving.map_or(format!("an election or a change at {planned}s"), |node| {
                     format!("the shutdown of {}", Name(n, node))
                 });
+                let state = scene.cluster.partition(partition.id).and_then(|it| it.truth.as_ref());
+                let stays = calm.leaving.filter(|node| state.is_some_and(|it| it.isr.contains(*node)));
                 Violation::new(
                     Finding::HandoverStallsWrites,
                     format!(
@@ -71,6 +73,9 @@ impl Check for PlannedOperationsAreBrief {
                 )
                 .in_partition(partition.id)
                 .by(calm.leaving)
+                .waiting(scene.wait_of(sent.node, partition.id))
+                .decided(stays.map(|node| Cited::last(&[EventKind::BrokerStateChanged]).by(node)))
+                .mistaken(stays.map(|_| Mistake::StoppedWithoutHandover))
                 .line(
                     Label::Waits,
                     format!(

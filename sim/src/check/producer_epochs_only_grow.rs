@@ -5,14 +5,16 @@ use trial_model::{
     units::{NodeId, ProducerEpoch, ProducerId, TransactionalId},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "producer_epochs_only_grow",
-    "WB-ProducerEpoch",
-    "The producer epoch of a transactional id never goes back, and no two producers have the same epoch. So a new producer always fences the one before it (KIP-98).",
-);
+declare! {
+    safety(producer_epochs_only_grow, "WB-ProducerEpoch");
+    about "The producer epoch of a transactional id never goes back, and no two producers have the same epoch. So a new producer always fences the one before it (KIP-98).";
+    leads_to [transactions_end_one_way producer_state_matches_log producers_fail_for_a_reason];
+    finds ProducerEpochGoesBack "{node} goes back to an older producer epoch";
+    finds ProducerEpochShared "{node} has the producer epoch of another producer";
+}
 
 #[derive(Default)]
 struct ProducerEpochsOnlyGrow {

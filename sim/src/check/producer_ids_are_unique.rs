@@ -7,13 +7,16 @@ use trial_model::{
     units::{NodeId, Offset, ProducerEpoch, ProducerId},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "producer_ids_are_unique",
-    "WB-PidUnique",
-    "No producer id is given out twice, and no two blocks of producer ids overlap.",
-);
+declare! {
+    safety(producer_ids_are_unique, "WB-PidUnique");
+    about "No producer id is given out twice, and no two blocks of producer ids overlap.";
+    leads_to [producer_state_matches_log no_duplicates acked_records_are_readable];
+    finds ProducerIdGivenTwice "producer id is given twice" ["first" "second"];
+    finds ProducerIdBlocksOverlap "producer ids from on are allocated twice" ["first" "second"]
+        as GaveProducerIdsTwice;
+}
 
 /// The ids that were given out, and the blocks with the metadata record that allocated each.
 #[derive(Default)]
@@ -59,6 +62,7 @@ impl Check for ProducerIdsAreUnique {
                             Finding::ProducerIdBlocksOverlap,
                             format!("producer ids from {first} on are allocated twice"),
                         )
+                        .against(Cited::last(&[EventKind::ProducerIdsAllocated]))
                         .line(Label::First, format!("{base}..{end} to {}", Name(n, owner)))
                         .line(Label::Second, format!("{first}..+{len} to {}", Name(n, broker)))
                     });

@@ -9,15 +9,22 @@ use trial_model::{
     units::{NodeId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::{LoggedBatch, Lookup, Partition};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::{LoggedBatch, Lookup, Partition};
 use crate::world::clock::EPOCH;
 
-pub(super) const INFO: CheckInfo = safety(
-    "producer_state_matches_log",
-    "WB-Producer",
-    "In the committed log the sequence numbers of a producer epoch have no gaps and no repetitions (KIP-98).",
-);
+declare! {
+    safety(producer_state_matches_log, "WB-Producer");
+    about "In the committed log the sequence numbers of a producer epoch have no gaps and no repetitions (KIP-98).";
+    leads_to [no_duplicates acked_records_are_readable producers_fail_for_a_reason];
+    finds BatchOfOldProducerEpoch "producer sequence comes from an epoch that is over in {partition}"
+        ["batch" "producer" "before it"];
+    finds ProducerEpochBeginsInMiddle "producer sequence begins a new epoch in the middle in {partition}"
+        ["batch" "producer" "before it"];
+    finds SequenceRepeated "producer sequence stands there twice in {partition}"
+        ["batch" "producer" "before it"] as AppendedTwice;
+    finds SequenceSkipped "producer sequence leaves a gap in {partition}" ["batch" "producer" "before it"];
+}
 
 /// Kafka's default of `producer.id.expiration.ms`.
 const NEVER: Duration = Duration::from_secs(86_400);
@@ -152,6 +159,8 @@ impl ProducerStateMatchesLog {
             )
             .in_partition(partition.id)
             .of_record(entry.base)
+            .decided(Cited::append_of(partition.id, entry.base))
+            .against(Cited::append_of(partition.id, last.end.before().unwrap_or_default()))
             .line(Label::Batch, format!("@{}..{} epoch {}", entry.base, entry.end, entry.epoch))
             .line(
                 Label::Producer,

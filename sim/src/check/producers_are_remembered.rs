@@ -17,14 +17,16 @@ use trial_model::{
     units::{NodeId, NodeSet, Offset, ProducerId, Sequence, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
-use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
+use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "producers_are_remembered",
-    "WB-ProducerMemory",
-    "After a restart, and after records were deleted, a replica knows the last batch of each producer that has not expired (KIP-360).",
-);
+declare! {
+    safety(producers_are_remembered, "WB-ProducerMemory");
+    about "After a restart, and after records were deleted, a replica knows the last batch of each producer that has not expired (KIP-360).";
+    leads_to [producer_state_matches_log no_duplicates];
+    finds MisrememberedProducer "{node} does not know the last batch of a producer in {partition}"
+        as MisrememberedProducer at [Recovered LogStartMoved] but "it must keep what it knew of its producers";
+}
 
 /// How many batches of each log are followed.
 const FOLLOWED: usize = 256;

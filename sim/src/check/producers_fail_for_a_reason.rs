@@ -9,21 +9,23 @@ use trial_model::{
     units::{ProducerEpoch, ProducerId, TransactionalId},
 };
 
-use super::{Check, CheckInfo, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::{
     judge::{
         excuse::{Identity, Refusals, TransactionCoordinators},
-        mirror::{CoordinatedTransaction, Lookup},
+        state::{CoordinatedTransaction, Lookup},
         transactions::{SentTransaction, TransactionOutcome},
     },
     trace::world_event::WorldEvent,
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "producers_fail_for_a_reason",
-    "WB-ProducerFails",
-    "A producer is told that it is fenced, or that its id, epoch or sequence is wrong, only if another producer has taken over its transactional.id, if its transaction has timed out, or if the cluster has lost what it knew of the producer (KIP-98, KIP-360, KIP-890).",
-);
+declare! {
+    safety(producers_fail_for_a_reason, "WB-ProducerFails");
+    about "A producer is told that it is fenced, or that its id, epoch or sequence is wrong, only if another producer has taken over its transactional.id, if its transaction has timed out, or if the cluster has lost what it knew of the producer (KIP-98, KIP-360, KIP-890).";
+    leads_to [];
+    finds TransactionFailsWithoutReason "{node} gets a fatal error without a reason" as RefusedCurrentProducer;
+    finds RecordFailsWithoutReason "a record of {node} fails without a reason";
+}
 
 #[derive(Default)]
 struct ProducersFailForAReason {
@@ -80,7 +82,12 @@ impl Check for ProducersFailForAReason {
                     let headline = format!("{} gets {error} without a reason", Name(n, node));
                     let wrong = Violation::new(Finding::TransactionFailsWithoutReason, headline)
                         .by(node)
-                        .naming(known.map(|known| known.node));
+                        .naming(known.map(|known| known.node))
+                        .answered()
+                        .told(
+                            format!("told {} {error} about {transactional_id}", Name(n, node)),
+                            "no other producer had taken its place, and its transaction had not timed out",
+                        );
                     with_identities(wrong, held, known)
                 });
             }

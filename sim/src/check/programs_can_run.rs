@@ -1,13 +1,13 @@
 //! Can the simulation run the user's programs? (`P-run`)
 
-use super::{Check, CheckInfo, Hears, safety};
+use super::{Check, Hears, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "programs_can_run",
-    "P-run",
-    "Every program starts, and stays within the simulation's limits of memory, output and processor time.",
-)
-.only_with_programs();
+declare! {
+    safety(programs_can_run, "P-run").only_with_programs();
+    about "Every program starts, and stays within the simulation's limits of memory, output and processor time.";
+    leads_to [];
+    finds ProgramCannotRun "a program cannot run";
+}
 
 /// The world reports the violation, because it ends the run.
 struct ProgramsCanRun;

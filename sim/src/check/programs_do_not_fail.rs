@@ -2,18 +2,20 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::{
     judge::programs::{failure_in, gist, how_it_ends},
     trace::names::VERIFY,
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "programs_do_not_fail",
-    "P-fail",
-    "No program ends with an error, prints a line that begins with `FAIL`, or breaks an assertion.",
-)
-.only_with_programs();
+declare! {
+    safety(programs_do_not_fail, "P-fail").only_with_programs();
+    about "No program ends with an error, prints a line that begins with `FAIL`, or breaks an assertion.";
+    leads_to [];
+    finds ProgramEndsWithError "{node} ends with the status {detail}";
+    finds ProgramPrintsFailure "{node} prints the failure {detail}";
+    finds ProgramBreaksAssertion "{node} breaks the assertion {detail}";
+}
 
 struct ProgramsDoNotFail;
 

@@ -1,13 +1,15 @@
 //! Do the voters agree on a leader again? (`L-raft-leader`)
 
-use super::{Check, CheckInfo, Coordination, Finding, Hears, Label, Scene, Violation, liveness};
+use trial_model::protocol::ApiKey;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "quorum_elects_leader",
-    "L-raft-leader",
-    "While a majority of the voters is running, they elect a leader that a majority follows.",
-)
-.only_under(Coordination::KRaft);
+use super::{Check, Coordination, Finding, Hears, Label, Scene, Violation, Wait, declare};
+
+declare! {
+    liveness(quorum_elects_leader, "L-raft-leader").only_under(Coordination::KRaft);
+    about "While a majority of the voters is running, they elect a leader that a majority follows.";
+    leads_to [];
+    finds NoQuorumLeader "no voter leads with a majority" ["voters" "since"];
+}
 
 struct QuorumElectsLeader;
 
@@ -38,6 +40,13 @@ impl Check for QuorumElectsLeader {
         Some(
             Violation::new(Finding::NoQuorumLeader, "the quorum has no leader that a majority follows")
                 .naming(quorum.voters.iter().map(|voter| voter.node))
+                .waiting(
+                    quorum
+                        .voters
+                        .iter()
+                        .find(|it| it.process.is_running())
+                        .map(|it| Wait::of(it.node, None, &[ApiKey::Vote])),
+                )
                 .line(Label::Voters, views.collect::<Vec<_>>().join(", "))
                 .line(Label::Since, format!("{}s, the last disturbance", scene.cluster.disturbed)),
         )

@@ -2,13 +2,24 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "quorum_high_watermark_is_monotone",
-    "WB-Raft-HW",
-    "A member's high watermark never goes back. A leader commits nothing before it commits a record of its own epoch, and never less than former leaders.",
-).only_under(Coordination::KRaft);
+declare! {
+    safety(quorum_high_watermark_is_monotone, "WB-Raft-HW").only_under(Coordination::KRaft);
+    about "A member's high watermark never goes back. A leader commits nothing before it commits a record of its own epoch, and never less than former leaders.";
+    leads_to [metadata_log_agrees metadata_images_agree];
+    finds QuorumHighWatermarkGoesBack "the quorum's high watermark on {node} is wrong: goes back from to"
+        ["moved" "wrong" "committed"];
+    finds QuorumHighWatermarkBeyondLogEnd
+        "the quorum's high watermark on {node} is wrong: lies beyond the log end"
+        ["moved" "wrong" "committed"];
+    finds QuorumCommitsOldEpoch
+        "the quorum's high watermark on {node} is wrong: is committed, but epoch begins at"
+        ["moved" "wrong" "committed"] as CommittedEarlierEpochs;
+    finds QuorumCommitsLessThanBefore
+        "the quorum's high watermark on {node} is wrong: is less than, which was committed before"
+        ["moved" "wrong" "committed"];
+}
 
 struct QuorumHighWatermarkIsMonotone;
 

@@ -5,15 +5,18 @@ use trial_model::{
     units::{NodeId, NodeRole, Offset},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::trace::world_event::WorldEvent;
 
-pub(super) const INFO: CheckInfo = safety(
-    "quorum_leader_has_all_committed",
-    "WB-Raft-LC",
-    "A newly elected quorum leader has all committed metadata records. With fixed voters, one lost disk can break this, in Kafka, too.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(quorum_leader_has_all_committed, "WB-Raft-LC").only_under(Coordination::KRaft);
+    about "A newly elected quorum leader has all committed metadata records. With fixed voters, one lost disk can break this, in Kafka, too.";
+    leads_to [quorum_high_watermark_is_monotone metadata_log_agrees metadata_images_agree
+        controller_state_is_valid committed_records_exist partitions_have_leaders producer_ids_are_unique];
+    finds QuorumLeaderLacksRecords "{node} leads the quorum without all committed metadata"
+        ["elected" "committed" "agrees"];
+    finds MetadataForgotten "the controllers forget committed metadata with a lost disk";
+}
 
 #[derive(Default)]
 struct QuorumLeaderHasAllCommitted {

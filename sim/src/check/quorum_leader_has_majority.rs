@@ -6,14 +6,18 @@ use trial_model::{
     units::{LeaderEpoch, NodeId},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "quorum_leader_has_majority",
-    "WB-Raft-Lease",
-    "A quorum leader steps down when no majority has fetched from it for the check-quorum time. The only voter never does.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(quorum_leader_has_majority, "WB-Raft-Lease").only_under(Coordination::KRaft);
+    about "A quorum leader steps down when no majority has fetched from it for the check-quorum time. The only voter never does.";
+    leads_to [];
+    finds QuorumLeaderAlone "{node} leads the quorum although no majority follows it"
+        ["leader" "alone" "voters"] as Noticed at [QuorumLeaderElected]
+        but "it must resign without a majority";
+    finds OnlyVoterResigns "{node} resigns although it is the only voter" as ResignedAlone at [QuorumResigned]
+        but "it is a majority by itself";
+}
 
 /// The leaders without a majority, and since when.
 #[derive(Default)]

@@ -5,13 +5,28 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, NodeRole},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "quorum_roles_are_valid",
-    "WB-Raft-Roles",
-    "Only voters become candidates, only candidates with a majority of votes become leader, no member goes back to an older epoch, and a restarted leader knows that it has led.",
-).only_under(Coordination::KRaft);
+declare! {
+    safety(quorum_roles_are_valid, "WB-Raft-Roles").only_under(Coordination::KRaft);
+    about "Only voters become candidates, only candidates with a majority of votes become leader, no member goes back to an older epoch, and a restarted leader knows that it has led.";
+    leads_to [single_controller_per_epoch committed_metadata_is_durable quorum_leader_has_majority];
+    finds LeaderForgetsItsEpoch "{node} has forgotten that it led its epoch";
+    finds ObserverStands "{node} plays a part in the quorum that it may not: an observer becomes {detail}"
+        ["before" "event" "wrong"] as CampaignedAsObserver but "it is no voter";
+    finds QuorumEpochGoesBack "{node} plays a part in the quorum that it may not: it goes back to epoch"
+        ["before" "event" "wrong"];
+    finds LeaderKnowsOtherLeader
+        "{node} plays a part in the quorum that it may not: it leads and knows another leader"
+        ["before" "event" "wrong"];
+    finds FollowsNoLeader "{node} plays a part in the quorum that it may not: it follows nobody, or itself"
+        ["before" "event" "wrong"];
+    finds LeaderWasNoCandidate
+        "{node} plays a part in the quorum that it may not: it leads and was no candidate"
+        ["before" "event" "wrong"] as LedWithoutElection but "it was not elected since its restart";
+    finds ElectedByMinority "{node} plays a part in the quorum that it may not: it is elected by"
+        ["before" "event" "wrong"];
+}
 
 #[derive(Default)]
 struct QuorumRolesAreValid {

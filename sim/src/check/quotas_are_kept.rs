@@ -12,13 +12,16 @@ use trial_model::{
     units::NodeId,
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "quotas_are_kept",
-    "WB-Quota",
-    "A broker throttles a client only if it is above a quota that was set. A client that is above one by more than a window is throttled, and the broker serves nothing on its connection meanwhile.",
-);
+declare! {
+    safety(quotas_are_kept, "WB-Quota");
+    about "A broker throttles a client only if it is above a quota that was set. A client that is above one by more than a window is throttled, and the broker serves nothing on its connection meanwhile.";
+    leads_to [];
+    finds ThrottledBelowQuota "{node} throttles a client more than its quota asks for";
+    finds NotThrottledAboveQuota "{node} does not hold a client to its quota";
+    finds ServedWhileThrottled "{node} serves a connection that it has throttled";
+}
 
 #[derive(Default)]
 struct QuotasAreKept {

@@ -2,14 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::excuse::MovesByName;
 
-pub(super) const INFO: CheckInfo = safety(
-    "reads_never_go_back",
-    "BB-nonmono",
-    "A consumer reads a partition in ascending order, each offset once, unless its position was moved.",
-);
+declare! {
+    safety(reads_never_go_back, "BB-nonmono");
+    about "A consumer reads a partition in ascending order, each offset once, unless its position was moved.";
+    leads_to [];
+    finds ConsumerGoesBack "{node} goes back in {partition}" ["position" "read"];
+}
 
 #[derive(Default)]
 struct ReadsNeverGoBack {

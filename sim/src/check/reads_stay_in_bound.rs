@@ -2,13 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "reads_stay_in_bound",
-    "WB-ReadBound",
-    "A fetch returns no records beyond its upper bound, and for a consumer that bound is never above the high watermark.",
-);
+declare! {
+    safety(reads_stay_in_bound, "WB-ReadBound");
+    about "A fetch returns no records beyond its upper bound, and for a consumer that bound is never above the high watermark.";
+    leads_to [];
+    finds ServesBeyondBound "{node} serves {partition} beyond what {detail} may read"
+        ["read" "bound" "committed"] as ServedUncommitted;
+}
 
 struct ReadsStayInBound;
 
@@ -58,6 +60,11 @@ impl Check for ReadsStayInBound {
             .by(node)
             .of_record(from)
             .detailed(Name(n, reader))
+            .against(Cited::commit_of(id))
+            .told(
+                format!("returned @{from}..{end} of {} to {}", Name(n, id), Name(n, reader)),
+                format!("only records up to {} may be read", committed.min(bound.0)),
+            )
             .line(Label::Read, format!("@{from}..{end} in epoch {epoch}"))
             .line(Label::Bound, bound.to_string())
             .line(Label::Committed, format!("up to {committed}"))

@@ -2,17 +2,19 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{
-    Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, liveness,
-};
-use crate::judge::mirror::Partition;
+use super::{Check, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare};
+use crate::judge::state::Partition;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "reassignments_end",
-    "L-move",
-    "A reassignment ends as soon as its new replicas are in sync, and the brokers that it removes give their replicas up. One to fewer replicas waits for all that stay.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(reassignments_end, "L-move").only_under(Coordination::KRaft);
+    about "A reassignment ends as soon as its new replicas are in sync, and the brokers that it removes give their replicas up. One to fewer replicas waits for all that stay.";
+    leads_to [];
+    finds MoveWaitsNeedlessly "a reassignment waits for a replica that it does not add"
+        as KeptMoveOpen at [IsrExpanded] but "only added replicas must be in sync";
+    finds MoveNeverEnds "a reassignment never ends";
+    finds MovedReplicaStays "{node} keeps a replica that was moved away"
+        as KeptMovedReplica at [ReplicasMoved] but "a removed replica must stop";
+}
 
 /// The partitions whose ISR has grown in this instant while they move.
 #[derive(Default)]
@@ -85,7 +87,12 @@ impl Check for ReassignmentsEnd {
                 replica.node,
                 scene.cluster.called(partition.id)
             );
-            Some(Violation::new(Finding::MovedReplicaStays, what).in_partition(partition.id).by(replica.node))
+            Some(
+                Violation::new(Finding::MovedReplicaStays, what)
+                    .in_partition(partition.id)
+                    .by(replica.node)
+                    .blaming(replica.node),
+            )
         })
     }
 }

@@ -2,14 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "reassignments_keep_min_insync",
-    "WB-Move",
-    "The end of a reassignment never takes the ISR below min.insync.replicas, unless it was that small before or fewer replicas are wanted.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    safety(reassignments_keep_min_insync, "WB-Move").only_under(Coordination::KRaft);
+    about "The end of a reassignment never takes the ISR below min.insync.replicas, unless it was that small before or fewer replicas are wanted.";
+    leads_to [];
+    finds MoveShrinksIsr "a reassignment takes the ISR of {partition} below min.insync.replicas"
+        as EndedMoveEarly at [ReplicasMoved] but "replicas that stay are not in sync";
+}
 
 struct ReassignmentsKeepMinInsync;
 

@@ -10,13 +10,15 @@ use trial_model::{
     units::{GroupId, MemberId, NodeId, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "rebalances_are_bounded",
-    "WB-SyncTime",
-    "Once all members of a classic group have joined, the coordinator waits for SyncGroup requests no longer than the group's rebalance timeout, whatever the session timeout is (KAFKA-12890).",
-);
+declare! {
+    safety(rebalances_are_bounded, "WB-SyncTime").about_groups();
+    about "Once all members of a classic group have joined, the coordinator waits for SyncGroup requests no longer than the group's rebalance timeout, whatever the session timeout is (KAFKA-12890).";
+    leads_to [];
+    finds RebalanceTooLong "{node} waited too long for a member of {group}" ["waited" "allowed"]
+        as WaitedTooLong;
+}
 
 /// How late a coordinator's timer may fire.
 const SLACK: Duration = Duration::from_millis(500);

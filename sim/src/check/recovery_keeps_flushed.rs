@@ -7,20 +7,34 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
 use crate::{
     judge::{
         excuse::FormerLogStarts,
-        mirror::{Partition, Replica},
+        state::{Lookup, Partition, Replica},
     },
     trace::world_event::{Stop, WorldEvent},
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "recovery_keeps_flushed",
-    "WB-Recovery",
-    "After a restart a log is a prefix of the log before, ends with a whole batch, and has all flushed records, or all written records if only the process crashed. Only an orderly shutdown spares it the recovery.",
-);
+declare! {
+    safety(recovery_keeps_flushed, "WB-Recovery");
+    about "After a restart a log is a prefix of the log before, ends with a whole batch, and has all flushed records, or all written records if only the process crashed. Only an orderly shutdown spares it the recovery.";
+    leads_to [candidates_have_all_committed];
+    finds TrustedUncleanLog "{node} trusts its log of {partition} after an unclean end" as TrustedUncleanLog
+        but "it had not shut down";
+    finds FlushedRecordsGone "{node} comes back with another log of {partition}: it ends at, but was flushed"
+        ["before" "after" "ended by"];
+    finds WrittenRecordsGone "{node} comes back with another log of {partition}: it ends at, but was written"
+        ["before" "after" "ended by"];
+    finds RecoversMoreThanAppended
+        "{node} comes back with another log of {partition}: it ends at, but only was appended"
+        ["before" "after" "ended by"];
+    finds RecoversPartOfBatch "{node} comes back with another log of {partition}: it ends at, inside a batch"
+        ["before" "after" "ended by"];
+    finds RecoversOtherBatch
+        "{node} comes back with another log of {partition}: its last batch before is another one"
+        ["before" "after" "ended by"];
+}
 
 #[derive(Default)]
 struct RecoveryKeepsFlushed {
@@ -28,6 +42,8 @@ struct RecoveryKeepsFlushed {
     damaged: NodeSet,
     /// The logs that were opened, and whose broker has not begun to shut down since.
     opened: BTreeSet<(NodeId, TopicPartition)>,
+    /// Where each log ended after its last recovery.
+    recovered: Lookup<(NodeId, TopicPartition), Offset>,
     former_starts: FormerLogStarts,
 }
 
@@ -55,6 +71,7 @@ impl Check for RecoveryKeepsFlushed {
         self.trusts(scene, event, found);
         self.former_starts.hear(scene, event);
         let Event::Recovered { partition: id, start, end, last_epoch, last_crc, .. } = *event else { return };
+        let recovered = self.recovered.insert((scene.node, id), end);
         let is_former_start = self.former_starts.recovers(scene.node, id, start);
         let Some(partition) = scene.cluster.partition(id).filter(|partition| !partition.deleted) else {
             return;
@@ -87,6 +104,15 @@ impl Check for RecoveryKeepsFlushed {
         let node = scene.node;
         let excuse = scene
             .excuse(|scene| scene.excuses_log_start(start == end && end > replica.end && is_former_start));
+        let (mistake, safe): (_, &[EventKind]) = match finding {
+            Finding::FlushedRecordsGone if recovered >= Some(floor) => {
+                (Some(Mistake::RecoveredAsFlushed), &[EventKind::Recovered])
+            }
+            Finding::FlushedRecordsGone => (Some(Mistake::ReportedAsDurable), &[EventKind::Flushed]),
+            Finding::WrittenRecordsGone => (Some(Mistake::ReportedAsDurable), &[EventKind::Written]),
+            _ => (None, &[]),
+        };
+        let started = scene.cluster.process(node).map_or(scene.at, |it| it.since);
         found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 finding,
@@ -95,6 +121,9 @@ impl Check for RecoveryKeepsFlushed {
             .in_partition(id)
             .because(wrong)
             .by(node)
+            .mistaken(mistake)
+            .decided(mistake.map(|_| Cited::last(safe).by(node).of(id).until(started)))
+            .told(String::new(), format!("after {}, its log ended at {end}", how(ended)))
             .line(
                 Label::Before,
                 format!(

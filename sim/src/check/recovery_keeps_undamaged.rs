@@ -7,18 +7,19 @@ use trial_model::{
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation, safety};
+use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 use crate::{
-    judge::mirror::Lookup,
+    judge::state::Lookup,
     trace::world_event::WorldEvent,
     world::disk::{Disk, whole_batches},
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "recovery_keeps_undamaged",
-    "WB-Damage",
-    "After a restart with a damaged file, a log lacks only the damaged batches. After a crash it also lacks what follows them, if that is not below the recovery point.",
-);
+declare! {
+    safety(recovery_keeps_undamaged, "WB-Damage");
+    about "After a restart with a damaged file, a log lacks only the damaged batches. After a crash it also lacks what follows them, if that is not below the recovery point.";
+    leads_to [log_offsets_increase unclean_replica_is_excluded candidates_have_all_committed];
+    finds UndamagedRecordsGone "{node} removes undamaged records of {partition} after a restart";
+}
 
 /// Compares the disk of a starting broker with the disk after its recovery. Both are read here batch by batch, so the
 /// check does not depend on what the broker reports.

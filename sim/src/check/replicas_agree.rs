@@ -2,13 +2,15 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "replicas_agree",
-    "WB-LM",
-    "Any two replicas have the same records below both their high watermarks.",
-);
+declare! {
+    safety(replicas_agree, "WB-LM");
+    about "Any two replicas have the same records below both their high watermarks.";
+    leads_to [one_value_per_offset acked_records_are_readable];
+    finds ReplicaHasOtherRecord "{node} holds another record of {partition} than was committed"
+        ["own" "committed" "below"];
+}
 
 struct ReplicasAgree;
 
@@ -65,6 +67,7 @@ impl Check for ReplicasAgree {
             .in_partition(id)
             .by(node)
             .of_record(own.base)
+            .against(Cited::commit_of(id))
             .line(Label::Own, format!("@{}..{} epoch {} crc {:08x}", own.base, own.end, own.epoch, own.crc))
             .line(
                 Label::Committed,

@@ -11,14 +11,22 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::{Lookup, Partition};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::{Lookup, Partition};
 
-pub(super) const INFO: CheckInfo = safety(
-    "resets_follow_the_policy",
-    "BB-reset",
-    "A consumer without a valid position goes on where auto.offset.reset says: at the log start, or at the end, or nowhere. With isolation.level=read_committed the end is the first record of an open transaction.",
-);
+declare! {
+    safety(resets_follow_the_policy, "BB-reset");
+    about "A consumer without a valid position goes on where auto.offset.reset says: at the log start, or at the end, or nowhere. With isolation.level=read_committed the end is the first record of an open transaction.";
+    leads_to [];
+    finds ResetSkipsRecords "{node} is reset behind the start of {partition}" as ResetElsewhere
+        but "its settings say otherwise";
+    finds ResetBeforeTheEnd "{node} is reset before the end of {partition}" as ResetElsewhere
+        but "its settings say otherwise";
+    finds ResetIntoTransaction "{node} is reset into an open transaction in {partition}" as ResetElsewhere
+        but "its settings say otherwise";
+    finds ResetWithoutPolicy "{node} is reset in {partition} although it must not be" as ResetElsewhere
+        but "its settings say otherwise";
+}
 
 #[derive(Default)]
 struct ResetsFollowThePolicy {

@@ -7,14 +7,16 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::history::SentRecord;
 
-pub(super) const INFO: CheckInfo = safety(
-    "results_count_once",
-    "BB-eos",
-    "A processor with exactly once writes one result for each record that its group has committed: the results of all attempts but one are aborted.",
-);
+declare! {
+    safety(results_count_once, "BB-eos");
+    about "A processor with exactly once writes one result for each record that its group has committed: the results of all attempts but one are aborted.";
+    leads_to [stores_count_once];
+    finds NoResult "a record of {partition} has no result of {group}";
+    finds TwoResults "a record of {partition} has several results of {group}" as ProcessedAgain;
+}
 
 /// A record that the processors of a group read.
 type ReadRecord = (GroupId, TopicPartition, Offset);
@@ -77,7 +79,14 @@ impl Check for ResultsCountOnce {
                     .naming(results.iter().map(|sent| sent.node));
                 match shown.as_slice() {
                     [one, .., another] => {
-                        violation.line(Label::One, one.clone()).line(Label::Another, another.clone())
+                        let forwarded = Cited::last(&[EventKind::RecordForwarded]).of(partition).at(offset);
+                        let what = format!("processed {} @{offset} again", Name(n, partition));
+                        violation
+                            .decided(forwarded.until(counted[1].at))
+                            .against(forwarded)
+                            .told(what, format!("it has had a result since {}s", counted[0].at))
+                            .line(Label::One, one.clone())
+                            .line(Label::Another, another.clone())
                     }
                     _ => violation.line(Label::Missing, format!("{} attempts were aborted", results.len())),
                 }

@@ -2,10 +2,16 @@
 
 use trial_model::event::BrokerState;
 
-use super::{Check, CheckInfo, Finding, Hears, Label, Scene, Violation, liveness};
+use trial_model::protocol::ApiKey;
 
-pub(super) const INFO: CheckInfo =
-    liveness("shutdown_completes", "L-shutdown", "A broker in controlled shutdown ends its process.");
+use super::{Check, Finding, Hears, Label, Mistake, Scene, Violation, Wait, declare};
+
+declare! {
+    liveness(shutdown_completes, "L-shutdown");
+    about "A broker in controlled shutdown ends its process.";
+    leads_to [];
+    finds StillShuttingDown "{node} is still shutting down" ["broker" "leads"];
+}
 
 struct ShutdownCompletes;
 
@@ -30,9 +36,12 @@ impl Check for ShutdownCompletes {
             .partitions
             .iter()
             .filter(|partition| partition.truth.as_ref().is_some_and(|state| state.leader == Some(node)));
+        let withheld = leads.clone().next().is_none().then_some(Mistake::HeldUpShutdown);
+        let wait = Wait::of(node, scene.controller(), &[ApiKey::BrokerHeartbeat, ApiKey::ControlledShutdown]);
         Some(
             Violation::new(Finding::StillShuttingDown, format!("{node} is still shutting down"))
                 .by(node)
+                .waiting(Wait { withheld, ..wait })
                 .line(Label::Broker, state)
                 .line(Label::Leads, format!("{} partitions, according to the controller", leads.count())),
         )

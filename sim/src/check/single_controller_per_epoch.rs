@@ -7,14 +7,17 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, NodeSet},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::trace::world_event::WorldEvent;
 
-pub(super) const INFO: CheckInfo = safety(
-    "single_controller_per_epoch",
-    "WB-Raft-ES",
-    "A quorum epoch has at most one leader, and no voter votes twice in an epoch.",
-);
+declare! {
+    safety(single_controller_per_epoch, "WB-Raft-ES");
+    about "A quorum epoch has at most one leader, and no voter votes twice in an epoch.";
+    leads_to [epoch_and_offset_name_one_record committed_metadata_is_durable controller_state_is_valid];
+    finds TwoQuorumLeaders "quorum epoch has two leaders" ["epoch" "one" "another" "voted twice"];
+    finds VotesTwice "{node} votes twice in quorum epoch" ["epoch" "one" "another" "voted twice"]
+        as VotedTwice but "it had voted for another candidate";
+}
 
 /// The leader of each epoch with the first node that named it, every vote, and the voters that lost their disk.
 #[derive(Default)]
@@ -113,6 +116,7 @@ impl SingleControllerPerEpoch {
                 format!("{} votes twice in quorum epoch {epoch}", Name(n, node)),
             )
             .by(node)
+            .against(Cited::last(&[EventKind::QuorumVoted]).by(node))
             .line(Label::Epoch, epoch.to_string())
             .line(Label::One, Name(n, first).to_string())
             .line(Label::Another, Name(n, candidate).to_string())

@@ -5,14 +5,16 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "single_leader_per_epoch",
-    "WB-OneLeader",
-    "At most one broker leads a partition in an epoch: the one that the controller elected for it.",
-);
+declare! {
+    safety(single_leader_per_epoch, "WB-OneLeader");
+    about "At most one broker leads a partition in an epoch: the one that the controller elected for it.";
+    leads_to [];
+    finds LeadsForeignEpoch "{node} leads {partition} in epoch, which is not its own"
+        ["epoch" "one" "another" "elected"];
+}
 
 /// The leaders seen in the newest epochs of each partition.
 #[derive(Default)]

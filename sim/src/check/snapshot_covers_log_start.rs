@@ -9,19 +9,25 @@ use trial_model::{
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{
+    Check, Cited, Coordination, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare,
+};
 use crate::trace::world_event::WorldEvent;
 
 /// The directory of the metadata log.
 const METADATA: Dir = Dir::Log(TopicPartition::METADATA);
+const WRITTEN: Cited = Cited::last(&[EventKind::SnapshotWritten]);
 /// How long a node may take to load a snapshot once it knows that the metadata after its log start is committed.
 const BEGIN_WITHIN: Duration = Duration::from_secs(1);
 
-pub(super) const INFO: CheckInfo = safety(
-    "snapshot_covers_log_start",
-    "WB-RaftSnapshot",
-    "A node whose metadata log does not start at 0 has a readable snapshot that reaches at least to the log start.",
-).only_under(Coordination::KRaft);
+declare! {
+    safety(snapshot_covers_log_start, "WB-RaftSnapshot").only_under(Coordination::KRaft);
+    about "A node whose metadata log does not start at 0 has a readable snapshot that reaches at least to the log start.";
+    leads_to [];
+    finds SnapshotUnreadable "the metadata snapshot of {node} to cannot be read" ["snapshot" "file"];
+    finds SnapshotMissing "the metadata log of {node} begins at and no snapshot reaches there"
+        ["log start" "snapshot"];
+}
 
 #[derive(Default)]
 struct SnapshotCoversLogStart {
@@ -114,7 +120,7 @@ impl Check for SnapshotCoversLogStart {
         };
         let snapshot = scene.cluster.quorum.snapshot(node);
         if start.0 > 0 && snapshot.is_none_or(|end| end < start) {
-            tell(node, start, snapshot, found);
+            tell(node, start, snapshot, matches!(event, Event::LogStartMoved { .. }), found);
         }
     }
 
@@ -123,7 +129,7 @@ impl Check for SnapshotCoversLogStart {
         let due = self.back.iter().position(|(node, _, since)| late(since) && scene.cluster.alive(*node));
         if let Some(at) = due {
             let (node, start, _) = self.back.swap_remove(at);
-            tell(node, start, None, found);
+            tell(node, start, None, false, found);
         }
     }
 }
@@ -144,13 +150,16 @@ impl SnapshotCoversLogStart {
             )
             .in_partition(TopicPartition::METADATA)
             .by(node)
+            .mistaken(Mistake::SnapshotNotDurable)
+            .decided(WRITTEN.by(node))
+            .told(String::new(), "after its restart, the snapshot was not on its disk")
             .line(Label::Snapshot, format!("to {end}"))
             .line(Label::File, file.to_string())
         });
     }
 }
 
-fn tell(node: NodeId, start: Offset, snapshot: Option<Offset>, found: &mut Found) {
+fn tell(node: NodeId, start: Offset, snapshot: Option<Offset>, deletes: bool, found: &mut Found) {
     found.report(INFO.name, |n| {
         Violation::new(
             Finding::SnapshotMissing,
@@ -161,6 +170,9 @@ fn tell(node: NodeId, start: Offset, snapshot: Option<Offset>, found: &mut Found
         )
         .in_partition(TopicPartition::METADATA)
         .by(node)
+        .mistaken(if deletes { Mistake::DeletedMetadataWithoutSnapshot } else { Mistake::SnapshotNotDurable })
+        .decided((!deletes).then(|| WRITTEN.by(node)))
+        .told(String::new(), format!("no snapshot on its disk reaches {start}"))
         .line(Label::LogStart, start.to_string())
         .line(Label::Snapshot, snapshot.map_or("none".into(), |end| format!("to {end}")))
     });

@@ -8,16 +8,16 @@ use trial_model::{
 };
 
 use super::{
-    CheckInfo, Finding, Found, Inside, Inspect, Label, Name, Violation,
+    Finding, Found, Inside, Inspect, Label, Name, Violation, declare,
     partition_epochs_are_valid::{describe_group, groups},
-    safety,
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "stable_groups_are_reconciled",
-    "WB-Group848",
-    "In a stable KIP-848 group every member is in the group's epoch and owns its target assignment. An empty group has no assignment pending.",
-);
+declare! {
+    safety(stable_groups_are_reconciled, "WB-Group848").about_groups();
+    about "In a stable KIP-848 group every member is in the group's epoch and owns its target assignment. An empty group has no assignment pending.";
+    leads_to [groups_become_stable];
+    finds NotReconciled "{node} calls {group} {detail} and it is not" ["wrong" "group"] as AssignedWrongly;
+}
 
 struct StableGroupsAreReconciled;
 

@@ -2,17 +2,19 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::{
     counts::{CountsOfKey, StoredKey, by_key, records_up_to},
     excuse::OldChangelogEnds,
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "stores_count_once",
-    "BB-store",
-    "The store of a processor with exactly once counts each record once: a restored store neither lacks a record nor counts it again.",
-);
+declare! {
+    safety(stores_count_once, "BB-store");
+    about "The store of a processor with exactly once counts each record once: a restored store neither lacks a record nor counts it again.";
+    leads_to [];
+    finds CountTooHigh "a store of {group} counts a record of {partition} again";
+    finds CountTooLow "a store of {group} lacks a record of {partition}";
+}
 
 #[derive(Default)]
 struct StoresCountOnce {

@@ -7,17 +7,20 @@ use trial_model::{
     units::{LeaderEpoch, ProducerEpoch, ProducerId, TopicPartition},
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::{
-    mirror::{Lookup, TransactionalBatch},
+    state::{Lookup, TransactionalBatch},
     transactions::{TransactionOutcome, decision},
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "transactions_end_one_way",
-    "WB-TxnLog",
-    "A transaction ends in all its partitions as its coordinator has decided, and as its application was told (KIP-98).",
-);
+declare! {
+    safety(transactions_end_one_way, "WB-TxnLog");
+    about "A transaction ends in all its partitions as its coordinator has decided, and as its application was told (KIP-98).";
+    leads_to [no_torn_transactions no_aborted_reads no_hanging_transactions];
+    finds MarkerContradictsDecision "{node} appends a marker to {partition} that contradicts the coordinator";
+    finds MarkerWithoutDecision "{node} appends a marker to {partition} before the coordinator has decided";
+    finds TransactionEndsOtherwise "a transaction of {node} ends in {partition} otherwise than it was told";
+}
 
 #[derive(Default)]
 struct TransactionsEndOneWay {

@@ -5,14 +5,20 @@ use trial_model::{
     units::NodeId,
 };
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Partition;
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Partition;
 
-pub(super) const INFO: CheckInfo = safety(
-    "unclean_replica_is_excluded",
-    "WB-UncleanExcl",
-    "With ELR, a replica that lost committed records in a restart is in neither ISR nor ELR and does not lead until it has caught up (KIP-966).",
-);
+declare! {
+    safety(unclean_replica_is_excluded, "WB-UncleanExcl");
+    about "With ELR, a replica that lost committed records in a restart is in neither ISR nor ELR and does not lead until it has caught up (KIP-966).";
+    leads_to [candidates_have_all_committed];
+    finds LossyReplicaUnfenced "{node} is let in again for {partition} although it lost records in a restart"
+        ["replica" "committed"];
+    finds LossyReplicaElected "{node} is elected for {partition} although it lost records in a restart"
+        ["replica" "committed"];
+    finds LossyReplicaJoinsIsr "{node} joins the ISR for {partition} although it lost records in a restart"
+        ["replica" "committed"];
+}
 
 struct UncleanReplicaIsExcluded;
 

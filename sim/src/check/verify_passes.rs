@@ -2,19 +2,20 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, CheckInfo, Finding, Found, Hears, Scene, Violation, safety};
+use super::{Check, Finding, Found, Hears, Scene, Violation, declare};
 use crate::{
     judge::programs::{failure_in, gist, how_it_ends},
     scenario::{file::Verify, values::Span},
     trace::names::VERIFY,
 };
 
-pub(super) const INFO: CheckInfo = safety(
-    "verify_passes",
-    "P-verify",
-    "The command `verify` ends with exit code 0, and prints no line that begins with `FAIL`.",
-)
-.only_with_programs();
+declare! {
+    safety(verify_passes, "P-verify").only_with_programs();
+    about "The command `verify` ends with exit code 0, and prints no line that begins with `FAIL`.";
+    leads_to [];
+    finds VerifyFails "verify fails: {detail}";
+    finds VerifyNeverEnds "verify does not end";
+}
 
 #[derive(Default)]
 struct VerifyPasses {

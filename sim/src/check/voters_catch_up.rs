@@ -2,18 +2,20 @@
 
 use trial_model::units::Offset;
 
+use trial_model::protocol::ApiKey;
+
 use super::{
-    Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Scene, Violation, liveness,
+    Check, Coordination, Finding, Found, Hears, Label, Scene, Violation, Wait, declare,
     quorum_elects_leader::can_elect,
 };
 use crate::judge::lag::Lag;
 
-pub(super) const INFO: CheckInfo = liveness(
-    "voters_catch_up",
-    "L-raft-voter",
-    "Every running voter gets all committed metadata and learns that it is committed.",
-)
-.only_under(Coordination::KRaft);
+declare! {
+    liveness(voters_catch_up, "L-raft-voter").only_under(Coordination::KRaft);
+    about "Every running voter gets all committed metadata and learns that it is committed.";
+    leads_to [];
+    finds VoterBehind "{node} is behind with the metadata log: of" ["knows"];
+}
 
 /// The high watermark of the metadata log a while ago.
 #[derive(Default)]
@@ -51,6 +53,10 @@ impl Check for VotersCatchUp {
             Violation::new(Finding::VoterBehind, what)
                 .because(format!("it ends at {end}, {mark} is committed"))
                 .by(voter.node)
+                .waiting(
+                    Wait::of(voter.node, scene.controller(), &[ApiKey::Fetch, ApiKey::FetchSnapshot])
+                        .about(scene.cluster.quorum.log.id),
+                )
                 .line(Label::Voter, knows),
         )
     }

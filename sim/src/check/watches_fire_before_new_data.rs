@@ -9,15 +9,15 @@ use trial_model::{
     zookeeper::{WatchKind, ZnodeEvent, Zxid},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::{judge::mirror::Lookup, trace::world_event::WorldEvent};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
-pub(super) const INFO: CheckInfo = safety(
-    "watches_fire_before_new_data",
-    "BB-Zk-Watch",
-    "A client of ZooKeeper gets the event of a watch before any answer that includes the change, also if it has changed its server.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(watches_fire_before_new_data, "BB-Zk-Watch").only_under(Coordination::ZooKeeper);
+    about "A client of ZooKeeper gets the event of a watch before any answer that includes the change, also if it has changed its server.";
+    leads_to [controller_is_active];
+    finds WatchMissed "{node} misses a change that it watches";
+}
 
 #[derive(Default)]
 struct WatchesFireBeforeNewData {

@@ -5,15 +5,17 @@ use std::{collections::BTreeMap, time::Duration};
 use trial_model::{time::Instant, units::TopicPartition};
 
 use super::{
-    Check, CheckInfo, Finding, Found, Hears, Label, Name, Scene, Violation, liveness,
-    quorum_elects_leader::can_elect, writes_complete::is_writable,
+    Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare, quorum_elects_leader::can_elect,
+    writes_complete::is_writable,
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "writes_are_available",
-    "L-avail",
-    "While a majority of the voters and min.insync.replicas replicas of a partition are healthy, no write waits longer than failure detection and an election take.",
-);
+declare! {
+    liveness(writes_are_available, "L-avail").waiting_for_clients();
+    about "While a majority of the voters and min.insync.replicas replicas of a partition are healthy, no write waits longer than failure detection and an election take.";
+    leads_to [];
+    finds HealthyPartitionUnwritable "{partition} cannot be written although it is healthy"
+        ["waits" "last" "leader" "calm"];
+}
 
 /// The time for the records behind an overtaken one, once that has timed out.
 const DRAINS: Duration = Duration::from_secs(5);
@@ -83,6 +85,7 @@ impl Check for WritesAreAvailable {
                     ),
                 )
                 .in_partition(partition.id)
+                .waiting(scene.wait_of(sent.node, partition.id))
                 .line(
                     Label::Waits,
                     format!(

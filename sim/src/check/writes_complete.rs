@@ -1,16 +1,19 @@
 //! Is every write answered, and does every partition accept writes? (`L-write`)
 
 use super::{
-    Check, CheckInfo, ClientKind, Finding, Hears, Label, Scene, Violation, liveness,
-    partitions_have_leaders::is_led, quorum_elects_leader::can_elect,
+    Check, ClientKind, Finding, Hears, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
+    quorum_elects_leader::can_elect,
 };
-use crate::{judge::mirror::Partition, trace::world_event::Phase};
+use crate::{judge::state::Partition, trace::world_event::Phase};
 
-pub(super) const INFO: CheckInfo = liveness(
-    "writes_complete",
-    "L-write",
-    "Once faults are over, no write waits for long, and the audit can write to every partition.",
-);
+declare! {
+    liveness(writes_complete, "L-write").waiting_for_clients();
+    about "Once faults are over, no write waits for long, and the audit can write to every partition.";
+    leads_to [];
+    finds WriteUnanswered "{detail} of {partition} waits for its answer since" ["waits" "leader" "log"];
+    finds AuditCannotWrite "{partition} has not been written by the audit; it is led" ["log"];
+    finds AuditFindsNoLeader "{partition} has not been written by the audit; nobody leads it" ["log"];
+}
 
 struct WritesComplete;
 
@@ -62,6 +65,7 @@ impl Check for WritesComplete {
                     .detailed(&value)
                     .naming([Some(sent.node), leader].into_iter().flatten())
                     .in_partition(partition.id)
+                    .waiting(scene.wait_of(sent.node, partition.id))
                     .line(Label::Waits, format!("{value} of {}, sent {}s", sent.node, sent.at))
                     .line(Label::Leader, leader.map_or("none".into(), |leader| leader.to_string()))
                     .line(Label::Log, format!("committed up to {}", known.high_watermark)),
@@ -90,6 +94,14 @@ impl Check for WritesComplete {
                 format!("the audit could not write to {}, {led}", scene.cluster.called(unwritten.id)),
             )
             .in_partition(unwritten.id)
+            .waiting(
+                scene
+                    .setup
+                    .clients
+                    .iter()
+                    .find(|it| prober(it))
+                    .map(|it| scene.wait_of(it.node, unwritten.id)),
+            )
             .line(Label::Log, format!("committed up to {}", unwritten.high_watermark)),
         )
     }

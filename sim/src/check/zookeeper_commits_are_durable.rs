@@ -9,14 +9,16 @@ use trial_model::{
     zookeeper::Zxid,
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "zookeeper_commits_are_durable",
-    "WB-Zab-Durable",
-    "A majority of ZooKeeper's servers has flushed a transaction before it counts. A server that stores an epoch has all transactions that earlier leaders have committed.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(zookeeper_commits_are_durable, "WB-Zab-Durable").only_under(Coordination::ZooKeeper);
+    about "A majority of ZooKeeper's servers has flushed a transaction before it counts. A server that stores an epoch has all transactions that earlier leaders have committed.";
+    leads_to [zookeeper_has_one_history nodes_stay_up];
+    finds ZooKeeperCommitsUnflushed "{node} commits before a majority has flushed";
+    finds ZooKeeperEpochWithoutHistory "{node} has an epoch without committed transactions";
+    finds ZooKeeperFileIncomplete "{node} cannot read what it has acknowledged";
+}
 
 /// The last transaction that the leader of each epoch has committed.
 #[derive(Default)]

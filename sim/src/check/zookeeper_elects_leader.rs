@@ -1,16 +1,16 @@
 //! Does ZooKeeper serve its clients again? (`L-zab-leader`)
 
 use super::{
-    Check, CheckInfo, Coordination, Finding, Hears, Label, Scene, Violation, liveness,
-    quorum_elects_leader::can_elect,
+    Check, Coordination, Finding, Hears, Label, Scene, Violation, declare, quorum_elects_leader::can_elect,
 };
 
-pub(super) const INFO: CheckInfo = liveness(
-    "zookeeper_elects_leader",
-    "L-zab-leader",
-    "While a majority of ZooKeeper's servers is running, they elect a leader, and every running server follows it.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    liveness(zookeeper_elects_leader, "L-zab-leader").only_under(Coordination::ZooKeeper);
+    about "While a majority of ZooKeeper's servers is running, they elect a leader, and every running server follows it.";
+    leads_to [];
+    finds NoZooKeeperLeader "ZooKeeper has no leader that a majority follows";
+    finds ZooKeeperServerOutside "{node} does not follow ZooKeeper's leader";
+}
 
 struct ZooKeeperElectsLeader;
 

@@ -11,14 +11,16 @@ use trial_model::{
     zookeeper::Zxid,
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-pub(super) const INFO: CheckInfo = safety(
-    "zookeeper_has_one_history",
-    "WB-Zab-Order",
-    "An epoch of ZooKeeper has at most one leader, and all servers apply the same transactions in the same order, with the same results. So writes are linearisable.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(zookeeper_has_one_history, "WB-Zab-Order").only_under(Coordination::ZooKeeper);
+    about "An epoch of ZooKeeper has at most one leader, and all servers apply the same transactions in the same order, with the same results. So writes are linearisable.";
+    leads_to [zookeeper_keeps_client_order watches_fire_before_new_data deposed_controllers_change_nothing];
+    finds TwoZooKeeperLeaders "an epoch of ZooKeeper begins twice";
+    finds ZooKeeperHistoryForks "{node} applies another transaction than others";
+    finds ZooKeeperTreesDiffer "{node} has other znodes than others";
+}
 
 /// How many transactions are remembered.
 const KEPT: usize = 65_536;

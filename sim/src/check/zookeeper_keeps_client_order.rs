@@ -5,15 +5,16 @@ use trial_model::{
     zookeeper::{KeeperError, SessionId, Zxid},
 };
 
-use super::{Check, CheckInfo, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, safety};
-use crate::judge::mirror::Lookup;
+use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
 
-pub(super) const INFO: CheckInfo = safety(
-    "zookeeper_keeps_client_order",
-    "BB-Zk-Order",
-    "The writes of a ZooKeeper session take effect in the order in which it has sent them, and it never reads older data than it has seen.",
-)
-.only_under(Coordination::ZooKeeper);
+declare! {
+    safety(zookeeper_keeps_client_order, "BB-Zk-Order").only_under(Coordination::ZooKeeper);
+    about "The writes of a ZooKeeper session take effect in the order in which it has sent them, and it never reads older data than it has seen.";
+    leads_to [watches_fire_before_new_data controller_state_is_valid];
+    finds ZooKeeperReadGoesBack "{node} reads older data than it has seen";
+    finds ZooKeeperWriteOvertaken "a write of {node} takes effect after a later one";
+}
 
 /// For each session, the newest transaction that it has seen, and its last write that was tried.
 #[derive(Default)]

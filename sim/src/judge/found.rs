@@ -9,6 +9,7 @@ use trial_model::{
 };
 
 use super::{
+    evidence::Evidence,
     excuse::{Excuse, Excused, TRUSTED_RESTARTS},
     findings::Finding,
 };
@@ -42,6 +43,8 @@ pub struct Violation {
     pub offset: Option<Offset>,
     /// Distinguishes failures with the same finding: a role, a state, a record's value, the message of a panic.
     pub detail: String,
+    /// The events that show which node has decided wrongly.
+    pub evidence: Box<Evidence>,
 }
 
 impl Violation {
@@ -60,6 +63,7 @@ impl Violation {
             group: None,
             offset: None,
             detail: String::new(),
+            evidence: Box::default(),
         }
     }
 
@@ -121,6 +125,11 @@ impl Violation {
     pub fn line(mut self, label: Label, text: String) -> Violation {
         self.lines.push((label.text(), text));
         self
+    }
+
+    /// Whether its check is an early one: see [`CheckInfo::is_early`](super::promise::CheckInfo::is_early).
+    pub fn is_early(&self) -> bool {
+        crate::check::info(self.check).is_some_and(|it| it.is_early)
     }
 
     /// The text of the first line with this label.
@@ -259,6 +268,8 @@ pub struct Found {
     keep: usize,
     at: Instant,
     violations: Vec<Violation>,
+    /// The number of the event that the checks are hearing.
+    pub(super) heard: Option<usize>,
     counts: Vec<(&'static str, u64)>,
     aside: Option<NodeId>,
     asides: Vec<EarlyViolation>,
@@ -278,6 +289,7 @@ impl Found {
             keep: if keep == 0 { 4 } else { keep },
             at: Instant::ZERO,
             violations: Vec::new(),
+            heard: None,
             counts: Vec::new(),
             aside: None,
             asides: Vec::new(),
@@ -290,6 +302,7 @@ impl Found {
     pub(super) fn now(&mut self, at: Instant) {
         self.at = at;
         self.aside = None;
+        self.heard = None;
     }
 
     /// Kafka promises nothing more about the records of these partitions. The checks in `demanded` go on.
@@ -373,6 +386,11 @@ impl Found {
         *count <= self.keep as u64
     }
 
+    /// Moves the violations of early checks behind the others, so that a report is about the effect.
+    pub(super) fn put_effects_first(&mut self) {
+        self.violations.sort_by_key(Violation::is_early);
+    }
+
     pub(super) fn violations(&self) -> &[Violation] {
         &self.violations
     }
@@ -438,6 +456,7 @@ impl Found {
     /// A violation with the present time, and with all nodes that its text has named.
     fn completed(&self, violation: Violation) -> Violation {
         let mut violation = Violation { at: self.at, ..violation };
+        violation.evidence.noticed = self.heard;
         let texts = violation.lines.iter_mut().map(|(_, text)| text);
         texts.chain([&mut violation.headline, &mut violation.reason]).for_each(|text| self.name_topics(text));
         violation.naming(self.names.named.take().iter())

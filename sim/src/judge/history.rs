@@ -17,7 +17,7 @@ use crate::{
         counts::CountedRecord,
         excuse::{LateEnds, LateMetadata, Renumberings, SharedEpochs},
         losses::{GivenUp, SilentRefusals},
-        mirror::Lookup,
+        state::Lookup,
         transactions::{SentTransaction, SentTransactions, TransactionOutcome},
     },
     trace::world_event::{Phase, WorldEvent},

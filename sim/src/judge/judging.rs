@@ -1,4 +1,4 @@
-//! Passes events to the checks, keeps the mirror and the history up to date, and collects violations.
+//! Passes events to the checks, keeps the state of the cluster and the history up to date, and collects violations.
 
 use std::{cell::RefCell, time::Duration};
 
@@ -16,10 +16,10 @@ use super::{
     group_lag::{GroupLag, group_lags},
     history::History,
     losses::{LostRecords, UnconfirmedLoss, lost_in, lost_records, unconfirmed_losses},
-    mirror::{Cluster, Lookup},
     promise::{Check, CheckInfo, Kind, Scene, Unsettled, Watch},
     require::{Outcome, USUAL, no_excuse},
     setup::JudgeSetup,
+    state::{Cluster, Lookup},
     totals::{Accounts, Books, ClientTotals},
 };
 use crate::trace::{
@@ -30,18 +30,6 @@ use crate::trace::{
 const TICK: Duration = Duration::from_millis(100);
 /// A liveness check that held so shortly before the end of a run is not reported before one that did not.
 const MOMENT: Duration = Duration::from_secs(3);
-
-/// The liveness checks that wait for clients, whose timeouts can be longer than the settle phase.
-const HELD_UP_BY_CLIENTS: [&str; 8] = [
-    "clients_make_progress",
-    "clients_recover",
-    "consumers_reach_the_end",
-    "groups_become_stable",
-    "no_hanging_transactions",
-    "operators_finish",
-    "writes_are_available",
-    "writes_complete",
-];
 
 /// Whether the cluster has recovered from the faults, as the checks see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +67,8 @@ pub struct Judge {
     /// When the faults ended.
     calm_since: Instant,
     now: Instant,
+    /// How many events it has taken.
+    events: usize,
 }
 
 impl Judge {
@@ -130,6 +120,7 @@ impl Judge {
             next_tick: Instant::ZERO,
             calm_since: Instant::ZERO,
             now: Instant::ZERO,
+            events: 0,
             setup,
         }
     }
@@ -156,19 +147,14 @@ impl Judge {
 
     fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
         let kind = event.kind() as usize;
+        self.found.heard = Some(self.events);
+        self.events += 1;
         self.history.look_for_late_ends(&self.cluster.transactions, event);
         self.history.shared_epochs.hear(node, &self.cluster.transactions, event);
         self.history.look_for_new_numbers(&self.cluster, at, node, event);
         self.history.has_removed_replicas |= keeps_removed_replica(event);
         for check in &self.before[kind] {
-            let scene = Scene {
-                at,
-                node,
-                cluster: &self.cluster,
-                history: &self.history,
-                setup: &self.setup,
-                hearing: None,
-            };
+            let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
         self.history.without_last_leader.extend(self.cluster.loses_last_candidate(event));
@@ -189,14 +175,7 @@ impl Judge {
             *self.history.refusals.entry((*partition, *error)).or_default() += 1;
         }
         for check in &self.after[kind] {
-            let scene = Scene {
-                at,
-                node,
-                cluster: &self.cluster,
-                history: &self.history,
-                setup: &self.setup,
-                hearing: None,
-            };
+            let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
             self.checks[usize::from(*check)].1.after(scene, event, &mut self.found);
         }
     }
@@ -205,6 +184,7 @@ impl Judge {
     pub fn world(&mut self, at: Instant, event: &WorldEvent) {
         self.now = at;
         self.found.now(at);
+        self.events += 1;
         if let WorldEvent::PhaseBegan(Phase::Settle) = event {
             self.calm_since = at;
         }
@@ -226,56 +206,28 @@ impl Judge {
         }
         if at >= self.next_tick {
             self.next_tick = at + TICK;
-            let (node, cluster) = (NodeId(0), &self.cluster);
-            self.accounts.tick(Scene {
-                at,
-                node,
-                cluster,
-                history: &self.history,
-                setup: &self.setup,
-                hearing: None,
-            });
+            let node = NodeId(0);
+            self.accounts.tick(Scene::new(at, node, &self.cluster, &self.history, &self.setup));
             self.ask_some(true, |check, scene, found| check.tick(scene, found));
         }
     }
 
     fn settle_aside(&mut self) {
         let (at, node) = (self.now, NodeId(0));
-        let scene = Scene {
-            at,
-            node,
-            cluster: &self.cluster,
-            history: &self.history,
-            setup: &self.setup,
-            hearing: None,
-        };
+        let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
         self.found.settle_aside(|violation| scene.excuse(|it| it.excuses_state_of_group(violation)));
     }
 
     fn ask_some(&mut self, ticks: bool, mut ask: impl FnMut(&mut dyn Check, Scene<'_>, &mut Found)) {
         for at in if ticks { &self.ticks } else { &self.truths } {
-            let scene = Scene {
-                at: self.now,
-                node: NodeId(0),
-                cluster: &self.cluster,
-                history: &self.history,
-                setup: &self.setup,
-                hearing: None,
-            };
+            let scene = Scene::new(self.now, NodeId(0), &self.cluster, &self.history, &self.setup);
             ask(self.checks[usize::from(*at)].1.as_mut(), scene, &mut self.found);
         }
     }
 
     fn ask(&mut self, mut ask: impl FnMut(&mut dyn Check, Scene<'_>, &mut Found)) {
         for (_, check) in &mut self.checks {
-            let scene = Scene {
-                at: self.now,
-                node: NodeId(0),
-                cluster: &self.cluster,
-                history: &self.history,
-                setup: &self.setup,
-                hearing: None,
-            };
+            let scene = Scene::new(self.now, NodeId(0), &self.cluster, &self.history, &self.setup);
             ask(check.as_mut(), scene, &mut self.found);
         }
     }
@@ -306,8 +258,8 @@ impl Judge {
             let held = self.liveness().filter(|(info, check)| unsettled(scene, info, &**check).is_none());
             self.held.borrow_mut().extend(held.map(|(info, _)| (info.name, at)));
         }
-        let mut missing = self.missing(at).map(|(info, _)| info.name);
-        let first = missing.next();
+        let mut missing = self.missing(at).map(|(info, _)| info).peekable();
+        let first = missing.peek().map(|info| info.name);
         let liveness = self.checks.iter().filter(|(info, _)| info.kind == Kind::Liveness);
         let held = liveness.map(|(info, _)| info.name).take_while(|name| Some(*name) != first);
         self.held.borrow_mut().extend(held.map(|name| (name, at)));
@@ -325,10 +277,7 @@ impl Judge {
             Some("brokers_are_unfenced" | "zookeeper_elects_leader") => Recovery::WaitsForSessions,
             // The session of the last controller has to expire first.
             Some("controller_is_active") if self.setup.has_zookeeper() => Recovery::WaitsForSessions,
-            Some(first) if HELD_UP_BY_CLIENTS.contains(&first) => {
-                let all = missing.all(|name| HELD_UP_BY_CLIENTS.contains(&name));
-                if all { Recovery::WaitsForClients } else { Recovery::Unsettled }
-            }
+            Some(_) if missing.all(|info| info.waits_for_clients) => Recovery::WaitsForClients,
             Some(_) => Recovery::Unsettled,
         }
     }
@@ -363,6 +312,7 @@ impl Judge {
             self.found.report(info.name, |_| first);
         }
         self.compare_with_requirements();
+        self.found.put_effects_first();
     }
 
     /// Notes the liveness checks that hold only because of excuses.
@@ -380,14 +330,7 @@ impl Judge {
     /// Reports the requirements of the scenario that are broken. Keeps what else stands against a pass.
     fn compare_with_requirements(&mut self) {
         let (at, node) = (self.now, NodeId(0));
-        let scene = Scene {
-            at,
-            node,
-            cluster: &self.cluster,
-            history: &self.history,
-            setup: &self.setup,
-            hearing: None,
-        };
+        let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
         let lost = lost_in(scene);
         let (clients, examples) = self.accounts.totals(scene, &lost);
         let (accounts, excused) = (&self.accounts, &self.found.excused().to_vec());
@@ -419,7 +362,7 @@ impl Judge {
     /// What a check would see now, outside of any node's step.
     pub fn scene(&self) -> Scene<'_> {
         let (at, node) = (self.now, NodeId(0));
-        Scene { at, node, cluster: &self.cluster, history: &self.history, setup: &self.setup, hearing: None }
+        Scene::new(at, node, &self.cluster, &self.history, &self.setup)
     }
 
     /// All that is known of the cluster, to compare it with another one.
@@ -497,7 +440,7 @@ impl Judge {
 
 /// What a liveness check still waits for. A broker with old metadata may hold up any client until the run ends.
 fn unsettled(scene: Scene<'_>, info: &CheckInfo, check: &dyn Check) -> Option<Unsettled> {
-    let is_held_up = HELD_UP_BY_CLIENTS.contains(&info.name) && !scene.setup.demands(info.name);
+    let is_held_up = info.waits_for_clients && !scene.setup.demands(info.name);
     if is_held_up && scene.ends_with_late_metadata() { None } else { check.unsettled(scene) }
 }
 

@@ -13,12 +13,12 @@ use trial_model::{
     units::{Offset, TopicPartition},
 };
 
-use super::mirror::Partition;
+use super::state::Partition;
 use super::{
     found::Name,
     history::{SendOutcome, SentRecord},
-    mirror::{CommittedLoss, DiskLoss, TransactionalBatch},
     promise::Scene,
+    state::{CommittedLoss, DiskLoss, TransactionalBatch},
     transactions::{SentTransaction, TransactionOutcome},
 };
 

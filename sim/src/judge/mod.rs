@@ -2,10 +2,11 @@
 //!
 //! - `promise`: what a check is and what it sees. The checks themselves are in [`crate::check`].
 //! - `judging`, `inspector`: pass events and the memory of nodes to the checks.
-//! - `mirror`, `history`, `transactions`: the state of the cluster, and what clients did and learned.
+//! - `state`, `history`, `transactions`: the state of the cluster, and what clients did and learned.
 //! - `excuse`: what Kafka does not promise, one file for each thing that can happen.
-//! - `found`, `findings`: a broken promise, and all ways in which promises can be broken.
-//! - `consequences`: which promises break because of another one.
+//! - `found`, `findings`: a violation, and the ways in which a check can fail.
+//! - `evidence`, `mistake`: the wrong decision that a violation points to.
+//! - `consequences`: which checks fail because of another one.
 //! - `replayed`: compares a transaction coordinator with its log.
 //! - `totals`: what the clients got. `require`: what a scenario requires of it.
 //! - `losses`, `counts`, `group_lag`, `unshown`: results that are no violation but that users want to know.
@@ -17,7 +18,9 @@ pub mod excuse;
 pub mod history;
 pub mod programs;
 pub mod transactions;
-pub mod mirror;
+pub mod state;
+pub(crate) mod evidence;
+pub(crate) mod mistake;
 pub(crate) mod findings;
 pub(crate) mod found;
 pub(crate) mod inspector;
@@ -36,6 +39,8 @@ pub mod require;
 #[cfg(test)]
 pub mod testing;
 
+/// The former name of [`state`].
+pub use self::state as mirror;
 pub use self::{
     found::{Found, Name, Violation},
     inspector::Inspector,

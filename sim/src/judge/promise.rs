@@ -3,16 +3,20 @@
 use trial_model::{
     event::{Event, EventKind, ReplicaRole},
     node::Node,
+    protocol::ApiKey,
     time::{Instant, Now},
     units::{NodeId, TopicPartition},
 };
 
 use super::{
+    evidence::{Cited, Wait},
     excuse::Hearing,
+    findings::Finding,
     found::{Found, Violation},
     history::{History, SentRecord},
-    mirror::{Cluster, Partition},
-    setup::JudgeSetup,
+    mistake::Mistake,
+    setup::{ClientKind, JudgeSetup},
+    state::{Cluster, Partition},
 };
 use crate::{scenario::file::Coordination, trace::world_event::WorldEvent, world::disk::Disk};
 
@@ -41,11 +45,30 @@ pub struct CheckInfo {
     pub under: Option<Coordination>,
     /// Whether it judges the user's programs. It is on exactly if the scenario has some.
     pub of_programs: bool,
+    /// Whether only a cluster with a consumer group can fail it.
+    pub of_groups: bool,
+    /// Whether it waits for clients, whose timeouts can be longer than the settle phase.
+    pub waits_for_clients: bool,
+    /// Whether it finds a wrong decision before other checks see its effects. If they do, a report is about the effect, and
+    /// names this decision. A scenario that expects the effect also expects this check to fail.
+    pub is_early: bool,
 }
 
 impl CheckInfo {
     pub(crate) const fn only_with_programs(self) -> CheckInfo {
         CheckInfo { of_programs: true, ..self }
+    }
+
+    pub(crate) const fn about_groups(self) -> CheckInfo {
+        CheckInfo { of_groups: true, ..self }
+    }
+
+    pub(crate) const fn waiting_for_clients(self) -> CheckInfo {
+        CheckInfo { waits_for_clients: true, ..self }
+    }
+
+    pub(crate) const fn early(self) -> CheckInfo {
+        CheckInfo { is_early: true, ..self }
     }
 
     /// The same promise, made only under one way of coordination.
@@ -59,12 +82,21 @@ impl CheckInfo {
     }
 }
 
+/// All that the file of a check or a requirement declares.
+#[derive(Clone, Copy)]
+pub(crate) struct Declared {
+    pub(crate) info: CheckInfo,
+    /// The checks that can fail as a direct consequence.
+    pub(crate) leads_to: &'static [&'static str],
+    pub(crate) findings: &'static [Finding],
+}
+
 /// What a check listens to.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Hears {
-    /// Events before the mirror applies them.
+    /// Events before the judge applies them to its state.
     pub before: &'static [EventKind],
-    /// Events after the mirror has applied them.
+    /// Events after the judge has applied them.
     pub after: &'static [EventKind],
     /// Events right after a node's step, with the node's memory.
     pub inspects: &'static [EventKind],
@@ -127,7 +159,50 @@ impl<'a> Inside<'a> {
     }
 }
 
+impl<'a> Scene<'a> {
+    pub(super) fn new(
+        at: Instant,
+        node: NodeId,
+        cluster: &'a Cluster,
+        history: &'a History,
+        setup: &'a JudgeSetup,
+    ) -> Self {
+        Scene { at, node, cluster, history, setup, hearing: None }
+    }
+}
+
 impl Scene<'_> {
+    /// The leader of the quorum, or the controller on ZooKeeper.
+    pub(crate) fn controller(&self) -> Option<NodeId> {
+        let on_zookeeper = self.cluster.ensemble.controller.map(|(node, _)| node);
+        on_zookeeper.or_else(|| Some(self.cluster.quorum.leader()?.node))
+    }
+
+    /// A client waits for the leader of a partition.
+    pub(crate) fn wait_of(&self, client: NodeId, id: TopicPartition) -> Wait {
+        use ApiKey::*;
+        let leader = self.cluster.partition(id).and_then(|it| it.truth.as_ref()?.leader);
+        let apis: &[ApiKey] = match self.setup.client(client).map(|it| it.kind) {
+            Some(ClientKind::Producer) => &[Produce, InitProducerId, AddPartitionsToTxn, EndTxn],
+            _ => &[Fetch, ListOffsets, OffsetForLeaderEpoch, OffsetFetch],
+        };
+        let is_new = |it: &&Partition| {
+            !it.deleted && it.id.partition == id.partition && self.history.are_namesakes(it.id, id)
+        };
+        let new = self.cluster.partitions.iter().find(is_new).map_or(id, |it| it.id);
+        if self.cluster.has_namesake(id.topic) && self.cluster.groups.heard.get(client, new).is_none() {
+            let unused = Some(Mistake::IgnoredRecreatedTopic);
+            return Wait { unused, silent: unused, ..Wait::of(client, None, &[Metadata]).about(new) };
+        }
+        Wait::of(client, leader, apis).about(id)
+    }
+
+    /// A producer waits for the leader of its last record.
+    pub(crate) fn wait_of_producer(&self, client: NodeId) -> Option<Wait> {
+        let sent = self.history.records.iter().rev().find(|it| it.node == client)?;
+        Some(self.wait_of(client, self.history.partitions[sent.place as usize].id))
+    }
+
     /// Whether the consumer of the current event is promised only committed records: it has
     /// `isolation.level=read_committed`, or the scenario expects `check` to fail.
     pub(crate) fn promises_committed_reads(&self, check: &str) -> bool {
@@ -146,11 +221,11 @@ impl Scene<'_> {
 pub trait Check: Send {
     /// What it listens to.
     fn hears(&self) -> Hears;
-    /// An event, before the mirror applies it.
+    /// An event, before the judge applies it.
     fn before(&mut self, _scene: Scene<'_>, _event: &Event, _found: &mut Found) {}
-    /// An event, after the mirror has applied it.
+    /// An event, after the judge has applied it.
     fn after(&mut self, _scene: Scene<'_>, _event: &Event, _found: &mut Found) {}
-    /// An event of the simulated world, after the mirror has applied it.
+    /// An event of the simulated world, after the judge has applied it.
     fn world(&mut self, _scene: Scene<'_>, _event: &WorldEvent, _found: &mut Found) {}
     /// The end of an instant with a newly committed metadata record.
     fn truth(&mut self, _scene: Scene<'_>, _found: &mut Found) {}
@@ -207,9 +282,31 @@ impl Watch {
 pub type Unsettled = Violation;
 
 pub(crate) const fn safety(name: &'static str, code: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code, kind: Kind::Safety, about, under: None, of_programs: false }
+    let [of_programs, of_groups, waits_for_clients, is_early] = [false; 4];
+    CheckInfo {
+        name,
+        code,
+        kind: Kind::Safety,
+        about,
+        under: None,
+        of_programs,
+        of_groups,
+        waits_for_clients,
+        is_early,
+    }
 }
 
 pub(crate) const fn liveness(name: &'static str, code: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code, kind: Kind::Liveness, about, under: None, of_programs: false }
+    CheckInfo { kind: Kind::Liveness, ..safety(name, code, about) }
+}
+
+pub(crate) const fn requirement(name: &'static str, about: &'static str) -> CheckInfo {
+    safety(name, "REQ", about)
+}
+
+impl Cited {
+    /// The event in which an application has handed a record to its producer.
+    pub(crate) fn sending_of(sent: &SentRecord, partition: TopicPartition) -> Cited {
+        Cited::last(&[EventKind::RecordSent]).by(sent.node).of(partition).until(sent.at)
+    }
 }

@@ -6,8 +6,8 @@ use trial_model::{
 };
 
 use super::{
-    mirror::{Partition, groups::GroupProgress},
     promise::Scene,
+    state::{Partition, groups::GroupProgress},
 };
 
 /// A committed record that somebody has not read yet.

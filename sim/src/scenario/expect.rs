@@ -7,8 +7,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::values::{CheckName, ExcuseName};
 use crate::{
-    check::{CATALOGUE, Kind},
-    judge::{consequences::consequences_of, excuse::Excused},
+    check::{CATALOGUE, Kind, info},
+    judge::{
+        consequences::{consequences_of, leads_to},
+        excuse::Excused,
+    },
 };
 
 /// The expected result of a scenario.
@@ -45,11 +48,15 @@ impl Expect {
     }
 
     /// The first of the failed checks that was not expected to fail. The checks that are named here are expected to
-    /// fail, and so are checks that can fail as their consequence.
+    /// fail, and so are checks that can fail as their consequence, and early checks that lead to them.
     pub fn first_unexpected<'a>(&self, failed: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
         let named: Vec<&str> = self.violated().iter().map(|check| check.0).collect();
         let consequences = consequences_of(&named, CATALOGUE);
-        failed.into_iter().find(|check| !named.contains(check) && !consequences.contains(check))
+        let is_early = |check: &str| info(check).is_some_and(|it| it.is_early);
+        let precedes = |check: &str| is_early(check) && named.iter().any(|it| leads_to(check, it));
+        failed
+            .into_iter()
+            .find(|check| !named.contains(check) && !consequences.contains(check) && !precedes(check))
     }
 
     /// The failed check that a report is about: the first unexpected one, or else the first that is named here, or else
@@ -65,7 +72,7 @@ impl Expect {
                 self.first_unexpected([**check]).is_some()
                     && is_liveness(check)
                     && !is_liveness(first)
-                    && consequences_of(&[**check], CATALOGUE).contains(first)
+                    && leads_to(check, first)
             };
             failed.iter().find(leads_there).copied()
         });

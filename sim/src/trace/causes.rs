@@ -9,7 +9,7 @@ use std::ops::Index;
 
 use trial_model::{
     event::Event,
-    protocol::ApiKey,
+    protocol::{ApiKey, ErrorCode},
     record::batch::ProducerStamp,
     time::Instant,
     units::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition},
@@ -126,6 +126,15 @@ pub enum MessageContent {
         /// The partition.
         partition: TopicPartition,
     },
+    /// A response, or its part about one partition.
+    Answered {
+        /// The partition, if the response has parts.
+        partition: Option<TopicPartition>,
+        /// The error.
+        error: Option<ErrorCode>,
+        /// Whether it has records.
+        has_records: bool,
+    },
     /// An ISR that a leader proposes to the controller.
     Proposal {
         /// The partition.
@@ -142,6 +151,21 @@ pub enum MessageContent {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
+}
+
+impl MessageContent {
+    /// The partition that it is about.
+    pub fn partition(&self) -> Option<TopicPartition> {
+        use MessageContent::*;
+        match self {
+            Answered { partition, .. } => *partition,
+            Batch { partition, .. }
+            | Fetch { partition, .. }
+            | Produced { partition }
+            | Proposal { partition, .. }
+            | Leads { partition, .. } => Some(*partition),
+        }
+    }
 }
 
 /// The steps of a run, in the order in which they were taken. Of a long run, only some are kept.

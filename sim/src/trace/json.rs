@@ -14,7 +14,7 @@ use trial_model::{
 use self::spelling::{Called, Spelled, number, quote_display, spell};
 use super::{InputKind, Reader, Step, golden::world_line};
 use crate::{
-    judge::mirror::Lookup,
+    judge::state::Lookup,
     scenario::Scenario,
     trace::{names::RunNames, world_event::WorldEvent},
 };

@@ -528,7 +528,7 @@ impl World {
             self.show_batch();
         }
         if stops_at_first {
-            let has_found = |judge: &Judge| !judge.violations().is_empty();
+            let has_found = |judge: &Judge| judge.violations().iter().any(|it| !it.is_early());
             self.ended |= self.observing.ask(move |it| it.judge.as_ref().is_some_and(has_found));
         }
     }

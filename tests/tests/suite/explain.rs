@@ -501,7 +501,10 @@ fn a_long_run_keeps_the_refusal_that_a_producer_is_stuck_with() {
     assert!(case.is_long(), "{} events", case.record.events);
     assert_eq!(case.wrong.as_ref().map(|wrong| wrong.mistake), Some(Mistake::RefusedRecords));
     let (decision, _) = case.decision().expect("there is one");
-    assert!(decision.ends_with("refused the records of late for t-0 with INVALID_TIMESTAMP"), "{decision}");
+    assert!(
+        decision.ends_with("refused the PRODUCE request of late for t-0 with INVALID_TIMESTAMP"),
+        "{decision}"
+    );
 }
 
 /// The response with the committed offset was right: there was none.

@@ -10,7 +10,7 @@ use trial_model::{
 };
 use trial_sim::{
     Scenario,
-    judge::mirror::Cluster,
+    judge::state::Cluster,
     trace::{is_chatter, names::RunNames},
 };
 

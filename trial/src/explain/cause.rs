@@ -7,25 +7,8 @@ use std::fmt::Debug;
 
 use trial_sim::check::{Finding, Label, Violation};
 
-use super::{Case, CausalTrace, Mistake, Wrong, is_only_noticed};
+use super::{Case, CausalTrace, Mistake, Wrong, is_only_noticed, is_requirement};
 use crate::search::bucket::first_home;
-
-/// Causes of which chance decides whether the decision itself is seen, or only what came of it.
-const SAME: &[(&str, &str)] = &[
-    ("consumer-skips-record", "skipped-records"),
-    ("left-transaction-unfinished", "left-transaction-open"),
-    ("transaction-hangs", "left-transaction-open"),
-    ("transaction-incomplete", "left-transaction-open"),
-    ("group-unstable", "left-group-unstable"),
-    ("partition-without-owner", "left-group-unstable"),
-    ("stops-before-the-end", "did-not-read"),
-    ("transactions-stand-still", "left-transaction-open"),
-    ("producer-stands-still", "write-unanswered"),
-    ("began-ended-transaction", "joined-ended-transaction"),
-    ("acknowledged-below-min-insync", "committed-below-min-insync"),
-    ("acknowledges-below-min-insync", "committed-below-min-insync"),
-    ("commits-below-min-insync", "committed-below-min-insync"),
-];
 
 /// So many words of a program, of at most so many letters, are part of a name. The name is also that of a directory.
 const OWN_WORDS: usize = 6;
@@ -34,42 +17,41 @@ const OWN_WORD: usize = 32;
 impl Case {
     /// The name of the wrong decision. If none is known, what the check has found.
     pub fn cause(&self) -> String {
-        name(&self.record, &self.violation, self.wrong.as_ref())
+        name(&self.record, (&self.violation, &self.blamed), self.wrong.as_ref())
     }
 }
 
 /// The name of the wrong decision behind a violation. If none is known, what the check has found.
-pub(super) fn name(record: &CausalTrace, violation: &Violation, wrong: Option<&Wrong>) -> String {
-    let own = own_name(record, violation, wrong);
-    SAME.iter().find(|(other, _)| *other == own).map_or(own, |(_, known)| (*known).into())
-}
-
-fn own_name(record: &CausalTrace, violation: &Violation, wrong: Option<&Wrong>) -> String {
+pub(super) fn name(
+    record: &CausalTrace,
+    (violation, blamed): (&Violation, &Violation),
+    wrong: Option<&Wrong>,
+) -> String {
     match wrong {
         _ if violation.finding == Finding::NeedsExcuse => of_violation(violation),
         // Kafka's rules permit the step that cost a system its records, so what counts is what was lost.
         Some(Wrong { mistake: Mistake::Noticed | Mistake::LostRecords, .. }) => of_violation(violation),
-        Some(wrong) if !is_only_noticed(record, violation, wrong) => of_mistake(wrong.mistake),
+        Some(wrong) if !is_only_noticed(record, blamed, wrong) => of_mistake(wrong.mistake),
+        None if let Some(usual) = violation.finding.mistake().filter(|it| *it != Mistake::Noticed) => of_mistake(usual),
         _ => of_violation(violation),
     }
 }
 
-/// Mistakes that say what an application got, or what never happened. Many bugs can lead there.
-const EFFECTS: &[Mistake] = &[
-    Mistake::RefusedRecords,
-    Mistake::RefusedCurrentProducer,
-    Mistake::LeftGroupUnstable,
-    Mistake::DidNotRead,
-    Mistake::SkippedRecords,
-    Mistake::ProcessedAgain,
-    Mistake::LeftTransactionOpen,
-    Mistake::LostRecords,
-    Mistake::Noticed,
-];
-
 /// Whether a cause is named after a wrong decision. Otherwise only the effect is known.
 pub fn is_decision(cause: &str) -> bool {
-    Mistake::ALL.iter().any(|mistake| !EFFECTS.contains(mistake) && of_mistake(*mistake) == cause)
+    Mistake::ALL.iter().any(|mistake| mistake.is_decision() && of_mistake(*mistake) == cause)
+}
+
+/// The names that a cause has in lists of known failures from earlier versions.
+pub fn former_names(cause: &str) -> Vec<String> {
+    let of_mistakes =
+        Mistake::ALL.iter().filter(|it| of_mistake(**it) == cause).flat_map(|it| it.former_names());
+    let of_findings =
+        Finding::ALL.iter().filter(|it| of_finding(**it) == cause).flat_map(|it| it.former_names());
+    // A finding had its own name whenever its decision was not found.
+    let shows_it = |it: &&Finding| it.mistake().is_some_and(|it| of_mistake(it) == cause);
+    let own = Finding::ALL.iter().filter(shows_it).map(|it| of_finding(*it));
+    of_mistakes.chain(of_findings).map(ToString::to_string).chain(own).collect()
 }
 
 /// The name of a violation without a known wrong decision. A panic is named after its source file, the failure of a
@@ -87,11 +69,6 @@ fn of_violation(violation: &Violation) -> String {
     let path = first_home(place.split(':').next().unwrap_or_default());
     let words = path.trim_end_matches(".rs").split(['/', '_']).filter(|word| !["src", "mod"].contains(word));
     words.fold(name, |name, word| format!("{name}-{word}"))
-}
-
-/// Whether this is the name of a requirement, and not of a check.
-pub fn is_requirement(name: &str) -> bool {
-    trial_sim::require::REQUIREMENTS.iter().any(|it| it.name == name)
 }
 
 fn of_mistake(mistake: Mistake) -> String {
@@ -154,7 +131,7 @@ mod tests {
             let text: String = all.iter().map(|name| format!("{name}\n")).collect();
             std::fs::write(&path, text).expect("the list of causes can be written");
         }
-        assert!(SAME.iter().all(|(one, other)| all.contains(*one) && all.contains(*other)));
+        assert!(all.iter().flat_map(|it| former_names(it)).all(|it| all.contains(&it)));
         let known = std::fs::read_to_string(&path).expect("the list of causes can be read");
         assert_eq!(all.len(), known.lines().count(), "INSTA_UPDATE=always adds new causes");
     }

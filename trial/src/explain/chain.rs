@@ -20,10 +20,10 @@ use trial_sim::{
 };
 
 use super::{
-    Case,
+    Case, Mistake,
+    blame::{Place, Wrong, committed_at},
     focus::Focus,
     record::{CausalTrace, EventSource, MessageContent, StepId, TracedStep, message},
-    wrong::{Mistake, Place, Wrong, committed_at},
 };
 use crate::report::words::seconds;
 
@@ -271,7 +271,7 @@ fn best(case: &Case, fixed: &BTreeSet<usize>, room: usize) -> Vec<usize> {
     let pivot = wrong.as_ref().map_or(violation.at, |wrong| wrong.at);
     let from = [
         focus.anchor.and_then(|entry| record.entries[entry].step()),
-        wrong.as_ref().map(|wrong| step_of(case, wrong)),
+        wrong.as_ref().map(|wrong| wrong.step(&case.record)),
     ];
     let from: Vec<StepId> = from.into_iter().flatten().collect();
     let past = (!from.is_empty()).then(|| record.past_of(&from));
@@ -325,17 +325,20 @@ fn best(case: &Case, fixed: &BTreeSet<usize>, room: usize) -> Vec<usize> {
 fn news(record: &CausalTrace) -> Vec<bool> {
     let mut newest: Option<(Offset, NodeId)> = None;
     let told = record.entries.iter().map(|entry| {
-        let Some((node, at)) = entry.event().and_then(|(node, event)| Some((node, committed_at(event)?)))
-        else {
-            return true;
-        };
-        let news = newest.is_none_or(|(known, by)| at > known || (at == known && node == by));
-        if news {
-            newest = Some((at, node));
-        }
-        news
+        entry
+            .event()
+            .is_none_or(|(node, event)| committed_at(event).is_none_or(|at| is_news(&mut newest, at, node)))
     });
     told.collect()
+}
+
+/// Whether `node` is the first to report the metadata record `at`. `newest` is the last such report.
+pub(super) fn is_news(newest: &mut Option<(Offset, NodeId)>, at: Offset, node: NodeId) -> bool {
+    let is_news = newest.is_none_or(|(known, by)| at > known || (at == known && node == by));
+    if is_news {
+        *newest = Some((at, node));
+    }
+    is_news
 }
 
 fn of_world(at: Instant, event: &WorldEvent, nodes: &NodeSet) -> (i32, &'static str, Option<NodeId>) {
@@ -354,14 +357,6 @@ fn of_world(at: Instant, event: &WorldEvent, nodes: &NodeSet) -> (i32, &'static 
         WorldEvent::Resumed { node } => (if nodes.contains(*node) { 38 } else { 0 }, "resumed", Some(*node)),
         WorldEvent::DiskDamaged { .. } => (46, "damaged", None),
         _ => (0, "", None),
-    }
-}
-
-/// The step in which a wrong decision was made.
-pub fn step_of(case: &Case, wrong: &Wrong) -> StepId {
-    match wrong.place {
-        Place::Entry(entry) => case.record.entries[entry].step().unwrap_or(0),
-        Place::Step(step) => step,
     }
 }
 
@@ -422,7 +417,7 @@ fn knows(event: &Event, truth: &Event) -> bool {
 
 /// The message that triggered the wrong decision.
 fn trigger(case: &Case, wrong: &Wrong) -> Option<Line> {
-    of_message(case, step_of(case, wrong))
+    of_message(case, wrong.step(&case.record))
 }
 
 /// The line of a message, at its arrival.

@@ -4,9 +4,9 @@ use trial_model::{
     event::Event,
     units::{GroupId, NodeSet, Offset, TopicPartition},
 };
-use trial_sim::check::{Finding, Violation, hears};
+use trial_sim::check::{Finding, Violation};
 
-use super::{record::CausalTrace, wrong::outcome};
+use super::{blame, record::CausalTrace};
 
 /// The subject of a violation. An explanation looks for events about the same subject.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,10 +25,9 @@ pub struct Focus {
 }
 
 impl Focus {
-    /// What `violation` is about. `seen` lists the violations that checks found in the record, each with the position
-    /// of its event.
-    pub(super) fn of(record: &CausalTrace, seen: &[(usize, Violation)], violation: &Violation) -> Focus {
-        let anchor = seen_at(record, seen, violation).or_else(|| outcome::place(record, violation));
+    /// What `violation` is about.
+    pub(super) fn of(record: &CausalTrace, violation: &Violation) -> Focus {
+        let anchor = blame::noticed(record, violation).or_else(|| blame::shown(record, violation));
         let offset = violation.offset;
         let offset = offset.or_else(|| anchor.and_then(|entry| offset_of(record.entries[entry].event()?.1)));
         let mut nodes = violation.named.clone();
@@ -43,29 +42,6 @@ impl Focus {
         let anchor = anchor.or_else(|| missed_at(record, partition, offset).filter(|_| !is_late));
         Focus { partition, offset, group, nodes, anchor }
     }
-}
-
-/// The event at which the check reported a violation.
-fn seen_at(record: &CausalTrace, seen: &[(usize, Violation)], violation: &Violation) -> Option<usize> {
-    let seen = seen.iter().find(|(_, other)| is_same(other, violation)).map(|(entry, _)| *entry);
-    // Checks that look into a node's memory run right after one of the events that they listen to.
-    seen.or_else(|| {
-        let inspects = hears(violation.check).inspects;
-        record.entries.iter().position(|entry| {
-            entry.at == violation.at
-                && entry.event().is_some_and(|(node, event)| {
-                    inspects.contains(&event.kind())
-                        && (violation.partition.is_none() || event.partition() == violation.partition)
-                        && violation.node.is_none_or(|of| of == node)
-                })
-        })
-    })
-}
-
-/// Whether two violations, reported by two passes of the checks over the same run, are the same.
-fn is_same(one: &Violation, other: &Violation) -> bool {
-    let identity = |it: &Violation| (it.finding, it.at, it.partition, it.node, it.offset, it.group.clone());
-    identity(one) == identity(other)
 }
 
 /// For an acknowledged record that was lost: the event at which a consumer first read that offset or a later one. Of

@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 use trial_sim::{
     Scenario,
     check::{Finding, Violation},
+    judge::consequences::leads_to,
 };
 
-use super::{Case, Focus, cause, reach::can_follow, recording, reported, setup_of, wrong::WrongSearch};
+use super::{Case, blame::blame, cause, recording, reported};
 use crate::search::bucket::Signature;
 
 /// A violation beside the one that a report is about.
@@ -39,28 +40,35 @@ impl Case {
         let (run, record) = recording::recorded_if_short(scenario, seed);
         let violation = reported(scenario, &run)?;
         let events = record.events;
-        let search =
-            (events <= recording::WHOLE).then(|| WrongSearch::over(&record, &setup_of(scenario), &run.names));
-        let case = match &search {
-            Some(search) => Case::build(&run, record, search, violation),
-            None => Case::of_long(scenario, seed, &run, events, violation),
+        let case = match events <= recording::WHOLE {
+            true => Case::build(&run, record, violation),
+            false => Case::of_long(scenario, seed, &run, events, violation),
         };
-        let explain = |other: &Violation| match &search {
+        let explain = |other: &Violation| match case.is_long() {
             _ if other.check == case.violation.check => case.cause(),
-            Some(search) => {
-                let anchor = Focus::of(&case.record, &search.violations, other).anchor;
-                cause::name(&case.record, other, search.decision(&case.record, other, anchor).as_ref())
+            true => Case::of_long(scenario, seed, &run, events, other.clone()).cause(),
+            false => {
+                let (blamed, wrong) = blame(&case.record, &run, other);
+                cause::name(&case.record, (other, blamed), wrong.as_ref())
             }
-            None => Case::of_long(scenario, seed, &run, events, other.clone()).cause(),
         };
+        let judged = trial_sim::simulate::looked_at(scenario, &BTreeSet::new());
         let mut all: Vec<LaterFailure> = Vec::new();
-        for other in in_order(&run.violations, &case.violation) {
-            let earlier = all.iter().find(|it| can_follow(it.signature.check(), other.check));
+        for other in
+            in_order(&run.violations, &case.violation).into_iter().filter(|it| judged.contains(&it.check))
+        {
+            let is_other = other.check != case.violation.check;
+            let is_blamed = is_other && other.check == case.blamed.check;
+            let earlier = all.iter().find(|it| {
+                is_blamed
+                    || leads_to(it.signature.check(), other.check)
+                    || is_other && leads_to(case.blamed.check, other.check)
+            });
             all.push(LaterFailure {
                 signature: Signature::of_violation(other, &run.names),
                 headline: other.headline.clone(),
                 cause: earlier.map_or_else(|| explain(other), |it| it.cause.clone()),
-                related: are_related(&case.violation, other),
+                related: is_blamed || are_related(&case.violation, other),
                 follows: earlier.is_some(),
             });
         }
@@ -76,7 +84,7 @@ fn in_order<'a>(all: &'a [Violation], reported: &'a Violation) -> Vec<&'a Violat
     let mut checks = BTreeSet::from([reported.check]);
     let mut order: Vec<&Violation> = all.iter().filter(|it| checks.insert(it.check)).collect();
     // The audit is judged before the liveness checks, but it cannot read from a cluster that does not recover.
-    order.sort_by_key(|it| it.check == "acked_records_are_read");
+    order.sort_by_key(|it| it.finding == Finding::AckedRecordUnread);
     let is_panic = matches!(reported.finding, Finding::RunPanicked | Finding::NodePanicked);
     order.insert(if is_panic { order.len() } else { 0 }, reported);
     order
@@ -85,6 +93,6 @@ fn in_order<'a>(all: &'a [Violation], reported: &'a Violation) -> Vec<&'a Violat
 fn are_related(one: &Violation, other: &Violation) -> bool {
     one.partition.is_some() && one.partition == other.partition
         || one.group.is_some() && one.group == other.group
-        || can_follow(one.check, other.check)
-        || can_follow(other.check, one.check)
+        || leads_to(one.check, other.check)
+        || leads_to(other.check, one.check)
 }

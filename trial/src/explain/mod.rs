@@ -12,8 +12,9 @@ mod cause;
 #[cfg(not(target_family = "wasm"))]
 mod later;
 mod focus;
-pub(crate) mod reach;
-mod wrong;
+mod blame;
+mod stuck;
+mod costs;
 mod chain;
 mod lifeline;
 mod needed;
@@ -34,21 +35,23 @@ pub use record::{
     TracedSteps,
 };
 
-use self::wrong::WrongSearch;
-#[cfg(not(target_family = "wasm"))]
+pub use trial_sim::check::Mistake;
+
 pub use self::{
-    cause::{is_decision, is_requirement},
-    later::LaterFailure,
-};
-pub use self::{
+    blame::{Place, Wrong, suspects},
     chain::{Line, event_text, first_registration},
     focus::Focus,
     needed::{Effort, Limits, Need, Needed, needed, needed_with},
     parts::{Parts, parts, parts_with},
     recording::{WHOLE, recorded},
     show::{Look, Told, document, show, show_chain, show_rest},
+    stuck::Stuck,
     turned::{Turned, fork_seed, turned, turned_with},
-    wrong::{Mistake, Place, Wrong, suspects},
+};
+#[cfg(not(target_family = "wasm"))]
+pub use self::{
+    cause::{former_names, is_decision},
+    later::LaterFailure,
 };
 use crate::report::words::seconds;
 
@@ -67,6 +70,10 @@ pub struct Case {
     pub focus: Focus,
     /// The wrong decision, if this run alone shows it.
     pub wrong: Option<Wrong>,
+    /// The violation that shows that decision: this one, or one that has led to it.
+    pub blamed: Violation,
+    /// The node that waits, if something does not happen.
+    pub stuck: Option<Stuck>,
 }
 
 impl Case {
@@ -84,11 +91,9 @@ impl Case {
 
     /// Explains a violation of a run with too many events to be recorded as a whole.
     fn of_long(scenario: &Scenario, seed: u64, run: &Run, events: usize, violation: Violation) -> Case {
-        let setup = setup_of(scenario);
         let part = |whole| {
-            let (record, search) =
-                recording::recorded_in_part(scenario, seed, &setup, &run.names, &violation, whole);
-            Case::build(run, CausalTrace { events, ..record }, &search, violation.clone())
+            let record = recording::recorded_in_part(scenario, seed, run, &violation, whole);
+            Case::build(run, CausalTrace { events, ..record }, violation.clone())
         };
         let end = recording::around(violation.at, run, events, 100);
         let from = end.start;
@@ -106,14 +111,15 @@ impl Case {
     /// Explains a recorded run.
     pub fn from(scenario: &Scenario, run: Run, record: CausalTrace) -> Option<Case> {
         let violation = reported(scenario, &run)?;
-        let search = WrongSearch::over(&record, &setup_of(scenario), &run.names);
-        Some(Case::build(&run, record, &search, violation))
+        Some(Case::build(&run, record, violation))
     }
 
-    fn build(run: &Run, record: CausalTrace, search: &WrongSearch, violation: Violation) -> Case {
+    fn build(run: &Run, record: CausalTrace, violation: Violation) -> Case {
         let (names, faults) = (run.names.clone(), run.faults.clone());
-        let mut focus = Focus::of(&record, &search.violations, &violation);
-        let wrong = search.decision(&record, &violation, focus.anchor);
+        let mut focus = Focus::of(&record, &violation);
+        let (blamed, wrong) = blame::blame(&record, run, &violation);
+        let stuck = Stuck::of(&record, blamed).or_else(|| Stuck::of(&record, &violation));
+        let blamed = blamed.clone();
         if let Some(wrong) = &wrong {
             focus.nodes.insert(wrong.node);
             focus.partition = focus.partition.or(wrong.partition);
@@ -123,7 +129,7 @@ impl Case {
                 focus.offset = record.entries[entry].event().and_then(|(_, event)| focus::offset_of(event));
             }
         }
-        Case { record, names, violation, faults, focus, wrong }
+        Case { record, names, violation, faults, focus, wrong, blamed, stuck }
     }
 
     /// The events that led to the failure, in at most `depth` lines.
@@ -142,22 +148,8 @@ impl Case {
             }
             None => String::new(),
         };
-        // If the decision only repeats the headline, the event says more.
-        let stated = match wrong.place {
-            Place::Entry(entry) if wrong.what == self.violation.headline => {
-                self.record.entries[entry].event()
-            }
-            _ => None,
-        };
-        let what = match stated {
-            Some((node, event)) => {
-                let kind = event.kind().name();
-                format!("{} reported {kind} {}", self.names.node_name(node), event.show(&self.names))
-            }
-            None => wrong.what.clone(),
-        };
         let but = (!self.is_only_noticed()).then(|| format!("{}{why}", wrong.but));
-        Some((format!("{}s  {what}", seconds(wrong.at.0, 3)), but))
+        Some((format!("{}s  {}", seconds(wrong.at.0, 3), wrong.what), but))
     }
 
     /// Whether a user's program has failed. Its wrong decision lies in its own code, which reports no events.
@@ -173,7 +165,7 @@ impl Case {
     /// Whether [`wrong`](Case::wrong) is only the event at which the failure was noticed, not a decision known to be
     /// wrong.
     pub fn is_only_noticed(&self) -> bool {
-        self.wrong.as_ref().is_none_or(|wrong| is_only_noticed(&self.record, &self.violation, wrong))
+        self.wrong.as_ref().is_none_or(|wrong| is_only_noticed(&self.record, &self.blamed, wrong))
     }
 }
 
@@ -187,28 +179,24 @@ fn is_only_noticed(record: &CausalTrace, violation: &Violation, wrong: &Wrong) -
         (Mistake::RefusedRecords, _) => true,
         // Reading or recovering a log is no decision.
         (Mistake::Noticed, Some(Event::Recovered { .. })) => true,
-        (Mistake::Noticed, Some(Event::Delivered { .. })) => OF_LOGS.contains(&violation.check),
+        (Mistake::Noticed, Some(Event::Delivered { .. })) => violation.node != Some(wrong.node),
         _ => false,
     }
 }
 
 /// The violation that a report is about.
 fn reported(scenario: &Scenario, run: &Run) -> Option<Violation> {
-    let failed: Vec<&str> = run.violations.iter().map(|violation| violation.check).collect();
+    let judged = trial_sim::simulate::looked_at(scenario, &Default::default());
+    let failed: Vec<&str> =
+        run.violations.iter().map(|it| it.check).filter(|it| judged.contains(it)).collect();
     let reported = scenario.expect.reported(&failed)?;
     run.violations.iter().find(|violation| violation.check == reported).cloned()
 }
 
-/// Checks of the content of a log. A consumer notices the violation but has not caused it.
-const OF_LOGS: [&str; 7] = [
-    "acked_offset_holds_the_record",
-    "no_aborted_reads",
-    "no_duplicates",
-    "no_phantom_records",
-    "no_uncommitted_reads",
-    "one_value_per_offset",
-    "sends_keep_their_order",
-];
+/// Whether this is the name of a requirement, and not of a check.
+pub fn is_requirement(name: &str) -> bool {
+    trial_sim::require::REQUIREMENTS.iter().any(|it| it.name == name)
+}
 
 /// What the checks know about a scenario before its run.
 pub fn setup_of(scenario: &Scenario) -> JudgeSetup {

@@ -1,31 +1,27 @@
 //! Records runs for explanations: a short run as a whole, a long run only around the failure.
 //!
-//! Outside of that time, only rare events stay in the record: elections, faults, changes of groups. The search for
-//! wrong decisions sees every event while the run goes on.
+//! Outside of that time, only rare events stay in the record: elections, faults, changes of groups. So do
+//! the events that violations point to.
 
-use std::{
-    ops::Range,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use std::{ops::Range, time::Duration};
 
 use trial_model::{
     event::{Event, EventKind},
     protocol::ApiKey,
     time::Instant,
-    units::NodeRole,
+    units::{NodeId, NodeRole, Offset},
 };
 use trial_sim::{
     Engine, Options, Run, Scenario,
-    check::{JudgeSetup, Violation},
+    check::{CATALOGUE, Kind, Violation},
     judge::totals::queued::NOTABLE,
+    scenario::{file::Property, values::CheckName},
     simulate,
-    trace::names::RunNames,
 };
 
 use super::{
+    blame::{committed_at, findings},
     record::{CausalTrace, CauseRecorder, EventSource, Selection, TraceEntry},
-    wrong::{WrongSearch, committed_at},
 };
 
 /// A run with at most this many events is recorded as a whole.
@@ -40,7 +36,20 @@ pub fn recorded(scenario: &Scenario, seed: u64, until: Option<Instant>) -> (Run,
 
 /// Runs a scenario. If the run has more than [`WHOLE`] events, the record has only their number.
 pub(super) fn recorded_if_short(scenario: &Scenario, seed: u64) -> (Run, CausalTrace) {
-    run(scenario, seed, None, &CauseRecorder::up_to(WHOLE))
+    let mut judged = scenario.clone();
+    // A check that the scenario leaves out may know the cause. Only liveness checks change a run.
+    if scenario.properties.iter().any(|it| it.check != CheckName::SOMETIMES) {
+        let safety = CATALOGUE.iter().filter(|it| it.kind == Kind::Safety && !it.of_programs);
+        judged.properties.extend(safety.map(|it| Property {
+            check: CheckName(it.name),
+            topic: None,
+            event: None,
+            at_least: None,
+            when: None,
+            within: None,
+        }));
+    }
+    run(&judged, seed, None, &CauseRecorder::up_to(WHOLE))
 }
 
 fn run(
@@ -65,40 +74,44 @@ pub(super) fn around(at: Instant, run: &Run, events: usize, percent: u32) -> Ran
 }
 
 /// Runs a long scenario again. Records every event within the time `whole`, and outside of it only events that may
-/// explain `violation`. Returns the record up to the violation, and what the search found.
+/// explain `violation`. Returns the record up to the violation.
 pub(super) fn recorded_in_part(
     scenario: &Scenario,
     seed: u64,
-    setup: &JudgeSetup,
-    names: &RunNames,
+    first: &Run,
     violation: &Violation,
     whole: Range<Instant>,
-) -> (CausalTrace, WrongSearch) {
-    let search = Arc::new(Mutex::new(Some(WrongSearch::new(setup, names))));
-    let (here, within, about) = (search.clone(), whole.clone(), violation.clone());
-    let keep = move |record: &CausalTrace, entry: &TraceEntry| {
-        let mut search = here.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(search) = search.as_mut() else { return false };
-        let recorded = within.contains(&entry.at) || is_rare(search, entry) || is_about(&about, entry);
-        search.event(record, record.entries.len(), recorded, entry) || recorded
+) -> CausalTrace {
+    let (all, about, mut newest) = (findings(first).cloned().collect::<Vec<_>>(), violation.clone(), None);
+    let keep = move |_: &CausalTrace, entry: &TraceEntry| {
+        is_rare(&mut newest, entry) || is_about(&about, entry) || all.iter().any(|it| is_evidence(it, entry))
     };
     let recorder = CauseRecorder::selecting(Selection { whole, keep: Box::new(keep) });
     // The run ends just after the violation, so that the record has all events of that instant.
-    let until = violation.at + Duration::from_micros(1);
-    let (_, record) = run(scenario, seed, Some(until), &recorder);
-    let search = search.lock().unwrap_or_else(PoisonError::into_inner).take();
-    (record, search.expect("only this takes it"))
+    run(scenario, seed, Some(violation.at + Duration::from_micros(1)), &recorder).1
+}
+
+/// Whether a violation may point to an event. Of frequent events, only those of the last seconds before can be meant.
+fn is_evidence(violation: &Violation, entry: &TraceEntry) -> bool {
+    let Some((node, event)) = entry.event() else { return false };
+    let mut cited = violation.decision().into_iter().chain(violation.evidence.against);
+    entry.at == violation.at
+        || cited.any(|it| {
+            let is_near =
+                it.offset.is_some() || entry.at + Duration::from_secs(10) >= it.until.unwrap_or(violation.at);
+            is_near && it.fits(node, event)
+        })
 }
 
 /// If a leader waited so long for its followers, their fetches may have been in its request queue.
 const LONG_FOR_FOLLOWERS: Duration = Duration::from_millis(50);
 
 /// Whether an event is of a kind that happens rarely, and so stays in the record of a long run.
-fn is_rare(search: &WrongSearch, entry: &TraceEntry) -> bool {
+fn is_rare(newest: &mut Option<(Offset, NodeId)>, entry: &TraceEntry) -> bool {
     let EventSource::Stated { node, event, .. } = &entry.what else { return true };
     // All controllers and brokers report committed metadata. The first report is enough.
-    if committed_at(event).is_some() {
-        return search.is_news(*node, event);
+    if let Some(at) = committed_at(event) {
+        return super::chain::is_news(newest, at, *node);
     }
     if let Event::RequestDone { api, times, .. } = event {
         return times.request_queue.max(times.local) >= NOTABLE

@@ -7,7 +7,7 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId, TopicPartition},
 };
-use trial_sim::{check::JudgeSetup, judge::mirror::Cluster, trace::names::RunNames};
+use trial_sim::{check::JudgeSetup, judge::state::Cluster, trace::names::RunNames};
 
 use super::{
     CausalTrace, EventSource,

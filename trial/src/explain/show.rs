@@ -137,6 +137,14 @@ pub fn show_chain(case: &Case, lines: &[Line]) -> String {
         };
         out.push_str(&chain_line(&head, &line.what, &mark, line.wrong || line.broken));
     }
+    if let Some(stuck) = &case.stuck {
+        let peer = stuck.peer().map_or("an answer".into(), |it| case.names.node_name(it));
+        out += &format!(
+            "\n{}",
+            labelled("WAITS", &format!("{} for {peer}", case.names.node_name(stuck.node())), "")
+        );
+        out.extend(stuck.exchange(&case.names).map(|line| labelled("", &line, "")));
+    }
     out
 }
 
@@ -233,6 +241,11 @@ pub fn document(told: &Told<'_>) -> Value {
         "headline": case.violation.headline,
         "events": case.record.events,
         "wrong_decision": wrong,
+        "waits": case.stuck.map(|it| json!({
+            "node": case.names.node_name(it.node()),
+            "for": it.peer().map(|peer| case.names.node_name(peer)),
+            "exchange": it.exchange(&case.names),
+        })),
         "chain": chain,
         "parts": told.parts.as_ref().map(|parts| json!({
             "nearest": parts.how,

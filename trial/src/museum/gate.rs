@@ -17,104 +17,15 @@ use trial_sim::{
 
 use crate::scenario::{
     file::Expect,
+    shipped,
     values::{CheckName, Seed},
 };
 
-/// The bugs that witnesses plant. Each bug is planted by the witness of the check that catches it.
-const WITNESSED: &[Bug] = &[
-    Bug::TruncateToLocalHw,
-    Bug::ListoffsetsStaleHw,
-    Bug::HwIgnoresPendingIsr,
-    Bug::FencedBrokerJoinsIsr,
-    Bug::AlterpartitionRetryLost,
-    Bug::AcksAllWithoutMinIsr,
-    Bug::ReadLimitComputedTwice,
-    Bug::MetadataAcceptsOlderEpoch,
-    Bug::TopicRecreateEpochCompare,
-    Bug::UnfenceNeedsLogEnd,
-    Bug::ProducerIdBlockServedTwice,
-    Bug::RaftAckBeforeFlush,
-    Bug::NoCheckQuorum,
-    Bug::ObserverBecomesCandidate,
-    Bug::SnapshotFileNotSynced,
-    Bug::EpochStartNotRecordedOnElection,
-    Bug::ControlledShutdownOffsetMoves,
-    Bug::ControllerRenouncesRaftKeeps,
-    Bug::SnapshotIdOffByOne,
-    Bug::AlterpartitionInflightCleared,
-    Bug::DuplicateOffsetAfterIndexFailure,
-    Bug::SpuriousZeroOffset,
-    Bug::BufferReusedWhileInFlight,
-    Bug::ResumeAtStaleFetchPosition,
-    Bug::LogTruncationNotAllowed,
-    Bug::LeaderServesThroughShutdown,
-    Bug::OffsetCommitGenerationUnchecked,
-    Bug::StaticRejoinNotPersisted,
-    Bug::PendingMemberBlocksRebalance,
-    Bug::CoordinatorLoadInstallsPerBuffer,
-    Bug::ResourceManagerReloadOnIsrChange,
-    Bug::AutocommitIncludesCurrentPoll,
-    Bug::CompactionPastHw,
-    Bug::NoSyncTimeout,
-    Bug::PartitionEpochLost,
-    Bug::LeadsWhileNobodyDoes,
-    Bug::BrokerEpochGoesBack,
-    Bug::FollowerHwIsLogEnd,
-    Bug::HwGoesBack,
-    Bug::FetchLostWithConnection,
-    Bug::TruncationRefusedAtHw,
-    Bug::UnfenceElectsNobody,
-    Bug::FirstPartitionOnly,
-    Bug::MinIsrOffByOne,
-    Bug::UncleanRestartCountsAsClean,
-    Bug::MetadataEpochNotCompared,
-    Bug::RetryAppendedAgain,
-    Bug::ReadEndTakenForTorn,
-    Bug::PollDropsTheRest,
-    Bug::IsrProposalForgotten,
-    Bug::GenerationForgottenOnLoad,
-    Bug::GroupsReadForgotten,
-    Bug::FollowerLooksAfterGroups,
-    Bug::EagerKeepsItsPartitions,
-    Bug::AsyncCommitRetried,
-    Bug::StalePositionAfterRebalance,
-    Bug::VoteNeedsLongerLog,
-    Bug::WaitingCountsAsStable,
-    Bug::ProducerCheckedBeforeCompletion,
-    Bug::RecoveryCutsAtOddSegment,
-    Bug::TxnCompletionNeverTried,
-    Bug::ThrottledChannelNotMuted,
-    Bug::MirrorGuessesOffsets,
-    Bug::DiffWithoutTrunc,
-    Bug::SyncAckedBeforeFlush,
-    Bug::StrayRequestOrdered,
-    Bug::EphemeralCreatedAfterClose,
-    Bug::WatchMissedByStalePzxid,
-    Bug::DeposedControllerWrites,
-    Bug::StaleControllerObeyed,
-    Bug::MoveEndsBelowMinIsr,
-    Bug::MoveWaitsForUnmovedReplica,
-    Bug::InSyncReplicaThrottled,
-    Bug::RemovedSettingStays,
-    Bug::DirFailureNotReplayed,
-    Bug::OfflineReplicaCreatedAgain,
-    Bug::LogMoveFencedByEpoch,
-    Bug::UnlistedFeatureNotChecked,
-    Bug::ShutdownSkipsHandover,
-    Bug::LoadedSessionsExpire,
-    Bug::OutOfRangeResetsToLatest,
-    Bug::RetentionByFirstTimestamp,
-    Bug::OffsetsExpireInActiveGroup,
-    Bug::LogStartNotSavedAtShutdown,
-    Bug::FetchEpochNotFenced,
-    Bug::IsrExpandBeforeEpochStart,
-    Bug::ProducerSnapshotNotSynced,
-    Bug::NoTruncationCheckAfterLeaderChange,
-];
-
 /// The path of the witness that shows a planted bug, if there is one.
 pub fn witness_of(bug: Bug) -> Option<String> {
-    WITNESSED.contains(&bug).then(|| format!("scenarios/gate/{}.scenario.json", bug.caught_by()))
+    let name = format!("gate/{}", bug.caught_by());
+    let witness = crate::scenario::load(shipped().iter().find(|it| it.name == name)?.text, &[]).ok()?;
+    witness.plant.iter().any(|it| it.0 == bug).then(|| format!("scenarios/{name}.scenario.json"))
 }
 
 /// The result of running a witness.
@@ -216,19 +127,12 @@ pub fn without_witness(seen: &BTreeSet<&'static str>) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use std::{fs, path::Path};
-
     use super::*;
 
     #[test]
     fn a_bug_names_the_witness_that_plants_it() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        for bug in Bug::ALL {
-            let file = format!("scenarios/gate/{}.scenario.json", bug.caught_by());
-            let text = fs::read_to_string(root.join(&file)).expect("every check has a witness");
-            let scenario = crate::scenario::load(&text, &[]).expect("it is valid");
-            let planted = scenario.plant.iter().any(|planted| planted.0 == *bug);
-            assert_eq!(witness_of(*bug), planted.then_some(file), "{}", bug.slug());
-        }
+        let witness = "scenarios/gate/high_watermark_in_bounds.scenario.json";
+        assert_eq!(witness_of(Bug::HwGoesBack).as_deref(), Some(witness));
+        assert_eq!(witness_of(Bug::MinIsrPerNode), None, "the witness of its check plants another bug");
     }
 }

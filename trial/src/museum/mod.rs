@@ -94,7 +94,9 @@ pub fn need_zookeeper(bugs: Museum) -> bool {
 /// Whether only consumer groups show one of these bugs, according to their area. A mutant has no area, so its check decides.
 pub fn need_groups(bugs: Museum) -> bool {
     bugs != Museum::CLOSED
-        && (bugs.bugs().any(|bug| is_mutant(bug) && crate::explain::reach::is_about_groups(bug.caught_by()))
+        && (bugs
+            .bugs()
+            .any(|bug| is_mutant(bug) && check::info(bug.caught_by()).is_some_and(|it| it.of_groups))
             || stories().iter().any(|it| it.area == "consumer groups" && bugs.has(it.bug.0)))
 }
 

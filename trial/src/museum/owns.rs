@@ -3,11 +3,11 @@
 //! A planted bug also shifts the timing of a run. So a run may pass without the bug, and yet fail with it for another reason.
 
 use trial_model::museum::Bug;
-use trial_sim::Scenario;
+use trial_sim::{Scenario, judge::consequences::leads_to};
 
 use super::story;
 use crate::{
-    explain::{Case, Mistake, is_decision, reach::can_follow},
+    explain::{Case, Mistake, is_decision},
     scenario::values::BugName,
 };
 
@@ -30,7 +30,7 @@ fn is_own(bug: Bug, check: &str, decision: Option<Mistake>) -> bool {
     match (decision, story(BugName(bug)).and_then(|it| it.decision)) {
         (Some(found), Some(own)) => found == own,
         (Some(_), None) => check == bug.caught_by(),
-        (None, _) => can_follow(bug.caught_by(), check),
+        (None, _) => leads_to(bug.caught_by(), check),
     }
 }
 

@@ -122,7 +122,7 @@ const MOVED: &[(&str, &str)] = &[
     ("model/src/group/classic/", "model/src/group/"),
     ("model/src/group/modern/", "model/src/group/consumer/"),
     ("model/src/record/", "model/src/log/"),
-    ("sim/src/judge/mirror/", "sim/src/mirror/"),
+    ("sim/src/judge/state/", "sim/src/mirror/"),
     ("sim/src/judge/history.rs", "sim/src/history.rs"),
     ("sim/src/judge/", "sim/src/check/"),
     ("sim/src/world/director/", "sim/src/director/"),

@@ -14,7 +14,7 @@ use trial_model::{
 };
 use trial_sim::{
     Scenario,
-    judge::mirror::Cluster,
+    judge::state::Cluster,
     trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
     world::director::workload::BuiltInClients,
 };

@@ -9,7 +9,7 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 use trial_sim::{
-    judge::mirror::Lookup,
+    judge::state::Lookup,
     trace::{
         causes::{CausalTrace, EventSource},
         world_event::{Phase, WorldEvent},

@@ -17,7 +17,7 @@ use trial_model::{
 };
 use trial_sim::{
     check::JudgeSetup,
-    judge::mirror::{Cluster, Lookup},
+    judge::state::{Cluster, Lookup},
     trace::{
         causes::{EventSource, TraceEntry},
         names::RunNames,

@@ -3,8 +3,8 @@
 use trial_model::event::PartitionState;
 
 use super::Excuse;
-use crate::judge::mirror::Partition;
 use crate::judge::promise::Scene;
+use crate::judge::state::Partition;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "cancelled_moves",

@@ -3,8 +3,8 @@
 use trial_model::units::{LeaderEpoch, Offset};
 
 use super::Excuse;
-use crate::judge::mirror::{LeaderElection, Partition};
 use crate::judge::promise::Scene;
+use crate::judge::state::{LeaderElection, Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "close_elections",

@@ -8,8 +8,8 @@ use trial_model::{
 use super::Excuse;
 use crate::judge::{
     history::SentRecord,
-    mirror::{Partition, Replica},
     promise::Scene,
+    state::{Partition, Replica},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -3,8 +3,8 @@
 use super::Excuse;
 use crate::judge::{
     history::{SendOutcome, SentRecord},
-    mirror::Partition,
     promise::Scene,
+    state::Partition,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -5,8 +5,8 @@ use trial_model::{time::Instant, units::NodeId};
 use super::Excuse;
 use crate::judge::{
     history::{SendOutcome, SentRecord},
-    mirror::Partition,
     promise::Scene,
+    state::Partition,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -3,8 +3,8 @@
 use trial_model::units::{NodeId, TopicPartition};
 
 use super::Excuse;
-use crate::judge::mirror::Partition;
 use crate::judge::promise::Scene;
+use crate::judge::state::Partition;
 use trial_model::units::LeaderEpoch;
 
 pub(super) const EXCUSE: Excuse = Excuse {

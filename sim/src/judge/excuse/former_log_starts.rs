@@ -8,7 +8,7 @@ use trial_model::{
 
 use super::Excuse;
 use crate::{
-    judge::{mirror::Lookup, promise::Scene},
+    judge::{promise::Scene, state::Lookup},
     scenario::damage::Damage,
     trace::world_event::WorldEvent,
 };
@@ -41,7 +41,7 @@ impl FormerLogStarts {
         }
     }
 
-    /// Takes an event before the mirror does. Kafka's `LogManager.truncateTo` saves only the recovery points.
+    /// Takes an event before the judge applies it. Kafka's `LogManager.truncateTo` saves only the recovery points.
     pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
         if let Event::BrokerStateChanged { state: BrokerState::Starting } = event {
             self.flipped.remove(scene.node);

@@ -5,8 +5,8 @@ use trial_model::{event::Event, units::TopicPartition};
 use super::{Excuse, KafkaBug};
 use crate::judge::{
     findings::Finding,
-    mirror::{Cluster, Partition},
     promise::Scene,
+    state::{Cluster, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

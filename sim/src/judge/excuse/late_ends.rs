@@ -16,7 +16,7 @@ use trial_model::{
 use super::Excuse;
 use crate::judge::{
     history::{History, SendOutcome},
-    mirror::{CoordinatedTransactions, Lookup},
+    state::{CoordinatedTransactions, Lookup},
     transactions::{TransactionOutcome, decision},
 };
 
@@ -71,7 +71,7 @@ impl History {
         is_repeated && self.wants_otherwise(id, result) || self.is_unfinished(id)
     }
 
-    /// Processes an event of a coordinator or a leader, before the mirror does.
+    /// Processes an event of a coordinator or a leader, before the judge applies it.
     pub(in crate::judge) fn look_for_late_ends(&mut self, known: &CoordinatedTransactions, event: &Event) {
         match event {
             Event::TransactionStateChanged { transactional_id, state, epoch, .. } => {

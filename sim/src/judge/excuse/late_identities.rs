@@ -7,8 +7,8 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::{
-    mirror::{CoordinatedTransaction, Partition},
     promise::Scene,
+    state::{CoordinatedTransaction, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -3,8 +3,8 @@
 use super::Excuse;
 use crate::judge::{
     JudgeSetup,
-    mirror::{LossyReplicas, Partition},
     promise::Scene,
+    state::{LossyReplicas, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

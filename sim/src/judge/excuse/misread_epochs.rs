@@ -3,8 +3,8 @@
 use trial_model::{protocol::ErrorCode, units::NodeId};
 
 use super::Excuse;
-use crate::judge::mirror::Partition;
 use crate::judge::promise::Scene;
+use crate::judge::state::Partition;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "misread_epochs",

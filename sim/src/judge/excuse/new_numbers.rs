@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     record::batch::ProducerStamp,
     time::Instant,
@@ -13,10 +13,11 @@ use trial_model::{
 use super::{Excuse, KafkaBug};
 use crate::{
     judge::{
+        evidence::Cited,
         findings::Finding,
         history::{History, SentRecord},
-        mirror::Cluster,
         promise::Scene,
+        state::Cluster,
     },
     words::grouped,
 };
@@ -94,6 +95,13 @@ impl Renumbering {
 }
 
 impl Scene<'_> {
+    /// The event in which a record last got a new sequence number, if it ever did.
+    pub(crate) fn renumbering_of(&self, sent: &SentRecord) -> Option<Cited> {
+        let mut all = self.history.renumberings.0.iter().rev();
+        let it = all.find(|it| it.producer == sent.node && it.records.contains(&sent.nth))?;
+        Some(Cited::last(&[EventKind::RecordsRenumbered]).by(it.producer).of(it.partition).until(it.at))
+    }
+
     /// Whether a record may have a copy behind `earlier`, where it is already, or where a later record of its producer is.
     /// That takes new numbers for this very record, and `earlier` must have been written with old ones.
     pub(crate) fn excuses_copy_behind(&self, check: &str, sent: &SentRecord, earlier: Offset) -> bool {

@@ -6,8 +6,8 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::mirror::{HighWatermarkAdvance, Partition};
 use crate::judge::promise::Scene;
+use crate::judge::state::{HighWatermarkAdvance, Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "old_positions",

@@ -10,8 +10,8 @@ use trial_model::{
 use super::Excuse;
 use crate::judge::{
     history::{History, SendOutcome, SentRecord},
-    mirror::Lookup,
     promise::Scene,
+    state::Lookup,
     transactions::SentTransaction,
 };
 

@@ -13,8 +13,8 @@ use super::{
 };
 use crate::judge::{
     history::SentRecord,
-    mirror::{CommittedLoss, CoordinatedTransaction, Partition},
     promise::Scene,
+    state::{CommittedLoss, CoordinatedTransaction, Partition},
 };
 
 /// Records that may be lost.

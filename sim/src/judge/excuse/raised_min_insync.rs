@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::Excuse;
-use crate::judge::mirror::{HighWatermarkAdvance, Partition};
+use crate::judge::state::{HighWatermarkAdvance, Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "raised_min_insync",

@@ -13,7 +13,7 @@ use super::{
     overtaken_batches::RefusedBatches,
 };
 use crate::{
-    judge::{mirror::Lookup, promise::Scene, transactions::SentTransaction},
+    judge::{promise::Scene, state::Lookup, transactions::SentTransaction},
     trace::world_event::WorldEvent,
 };
 
@@ -55,7 +55,7 @@ impl Refusals {
         EventKind::RecordFailed,
     ];
 
-    /// Processes an event, before the mirror does.
+    /// Processes an event, before the judge applies it.
     pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
         match event {
             Event::ProducerEpochRaised { id, epoch } => {

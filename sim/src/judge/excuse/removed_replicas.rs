@@ -9,8 +9,8 @@ use trial_model::{
 use super::{Excuse, KafkaBug};
 use crate::judge::{
     findings::Finding,
-    mirror::{Cluster, Partition},
     promise::Scene,
+    state::{Cluster, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -35,7 +35,7 @@ struct OwnerZnode {
 }
 
 impl RepeatedReleases {
-    /// Processes an event, before the mirror does.
+    /// Processes an event, before the judge applies it.
     ///
     /// Kafka 0.8: `ZookeeperConsumerConnector.deletePartitionOwnershipFromZK` does not look whose znode it is.
     pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {

@@ -9,8 +9,8 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::{
-    mirror::groups::{Group, GroupProgress, Groups, Instance},
     promise::Scene,
+    state::groups::{Group, GroupProgress, Groups, Instance},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

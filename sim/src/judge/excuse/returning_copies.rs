@@ -4,8 +4,8 @@ use trial_model::{time::Instant, units::Offset};
 
 use super::Excuse;
 use crate::judge::{
-    mirror::{CommittedLoss, Partition},
     promise::Scene,
+    state::{CommittedLoss, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

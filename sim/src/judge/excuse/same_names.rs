@@ -5,8 +5,8 @@ use trial_model::units::{NodeId, TopicId, TopicPartition};
 use super::Excuse;
 use crate::judge::{
     history::SentRecord,
-    mirror::{Cluster, Partition},
     promise::Scene,
+    state::{Cluster, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

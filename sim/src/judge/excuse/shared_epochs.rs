@@ -10,7 +10,7 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::{
-    mirror::{CoordinatedTransactions, Lookup},
+    state::{CoordinatedTransactions, Lookup},
     transactions::decision,
 };
 
@@ -37,7 +37,7 @@ pub struct SharedEpochs {
 }
 
 impl SharedEpochs {
-    /// Processes an event, before the mirror does.
+    /// Processes an event, before the judge applies it.
     pub(in crate::judge) fn hear(&mut self, node: NodeId, known: &CoordinatedTransactions, event: &Event) {
         match event {
             Event::TransactionStateChanged { transactional_id, state, producer, epoch, .. } => {

@@ -8,9 +8,9 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::mirror::Cluster;
-use crate::judge::mirror::Lookup;
 use crate::judge::promise::Scene;
+use crate::judge::state::Cluster;
+use crate::judge::state::Lookup;
 
 pub(in crate::judge) const EXCUSE: Excuse = Excuse {
     name: "throttled_replicas",

@@ -7,8 +7,8 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::{
-    mirror::{Cluster, Partition},
     promise::Scene,
+    state::{Cluster, Partition},
 };
 
 pub(in crate::judge) const EXCUSE: Excuse = Excuse {

@@ -5,8 +5,8 @@ use trial_model::units::{NodeId, Offset, TopicPartition};
 use super::Excuse;
 use crate::judge::{
     history::SentRecord,
-    mirror::{CommittedLoss, Partition},
     promise::Scene,
+    state::{CommittedLoss, Partition},
 };
 use trial_model::time::Instant;
 

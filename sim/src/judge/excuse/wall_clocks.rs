@@ -4,8 +4,8 @@ use trial_model::{event::GroupState, protocol::transactions::TransactionState};
 
 use super::Excuse;
 use crate::judge::{
-    mirror::{CoordinatedTransaction, groups::Group},
     promise::Scene,
+    state::{CoordinatedTransaction, groups::Group},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {

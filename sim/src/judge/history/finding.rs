@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{History, SendOutcome, SentRecord};
-use crate::judge::mirror::Lookup;
+use crate::judge::state::Lookup;
 
 /// The value of a record, such as `p1/000042`: the text before the slash, and the number behind it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -5,7 +5,7 @@
 use trial_model::units::Offset;
 
 use super::{History, SendOutcome, Value};
-use crate::judge::mirror::Lookup;
+use crate::judge::state::Lookup;
 
 /// The records of programs, by their indexes in the history.
 #[derive(Default)]

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, info};
+use super::{Outcome, Requirement, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -16,10 +16,12 @@ use crate::{
     words::brief,
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "controller_gap",
-    "The cluster is never without a controller for longer than the scenario allows. Without one, no leader is elected and no topic changes.",
-);
+declare! {
+    requirement(controller_gap);
+    about "The cluster is never without a controller for longer than the scenario allows. Without one, no leader is elected and no topic changes.";
+    leads_to [];
+    finds LongWithoutController "the cluster is without a controller for too long";
+}
 
 /// A longer gap stands against a pass. With Kafka's timeouts, a controller on ZooKeeper is replaced within 20 seconds.
 const LONG: Duration = Duration::from_secs(30);

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, SLOW, about, info};
+use super::{Outcome, Requirement, SLOW, about, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -15,10 +15,12 @@ use crate::{
     words::{brief, grouped, records},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "lag",
-    "Groups keep up with the producers: at the end of the run few records are left, and no record had to wait for longer than the scenario allows.",
-);
+declare! {
+    requirement(lag);
+    about "Groups keep up with the producers: at the end of the run few records are left, and no record had to wait for longer than the scenario allows.";
+    leads_to [];
+    finds GroupLags "a group is behind";
+}
 
 /// How far groups may be behind. At least one limit is needed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -4,8 +4,8 @@
 //! judge looks at the others, too, with limits that suit most systems. What it finds there fails no run, but the report
 //! tells it.
 //!
-//! To add a requirement, write its file in this folder, declare it, add a row to the list below, and add its finding to
-//! `sim/src/judge/findings.rs`. Its witness in `scenarios/gate/` shows that it can fail.
+//! To add a requirement, write its file in this folder, declare it, and add a row to the list below.
+//! Its witness in `scenarios/gate/` shows that it can fail.
 
 mod across;
 mod controller_gap;
@@ -30,8 +30,9 @@ pub(crate) use self::{across::across_clusters, no_failed_steps::FailedCall};
 pub use self::{controller_gap::GapLimit, lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
     excuse::Excused,
+    findings::declare,
     found::Violation,
-    promise::{CheckInfo, Kind, Scene},
+    promise::{CheckInfo, Declared, Scene},
     totals::{Accounts, ClientTotals, Examples},
 };
 use crate::scenario::{Scenario, values::ExcuseName};
@@ -54,10 +55,6 @@ pub(crate) struct Outcome<'a> {
 }
 
 /// A requirement, as lists show it.
-const fn info(name: &'static str, about: &'static str) -> CheckInfo {
-    CheckInfo { name, code: "REQ", kind: Kind::Safety, about, under: None, of_programs: false }
-}
-
 macro_rules! requirements {
     ($($(#[$about:meta])* $module:ident $name:ident $(($limits:ident))?;)*) => {
         /// Something that the user's system needs, whatever Kafka promises.
@@ -69,6 +66,7 @@ macro_rules! requirements {
 
         /// Every requirement.
         pub const REQUIREMENTS: &[CheckInfo] = &[$($module::INFO,)*];
+        pub(crate) const DECLARED: &[Declared] = &[$($module::DECLARED,)*];
 
         impl Requirement {
             /// Its name and what it demands.

@@ -2,7 +2,7 @@
 
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, info, no_kafka_bugs};
+use super::{Outcome, Requirement, declare, no_kafka_bugs};
 use crate::{
     check::Kind,
     judge::{
@@ -12,8 +12,12 @@ use crate::{
     },
 };
 
-pub(in crate::judge) const INFO: CheckInfo =
-    info("no_excuse", "No check needs this excuse, or with `all` any excuse (`trial list excuses`).");
+declare! {
+    requirement(no_excuse);
+    about "No check needs this excuse, or with `all` any excuse (`trial list excuses`).";
+    leads_to [];
+    finds NeedsExcuse "a check needs the excuse {detail}";
+}
 
 pub(super) fn look(required: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let Requirement::NoExcuse(name) = required else { return None };

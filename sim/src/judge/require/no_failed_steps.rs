@@ -2,7 +2,7 @@
 
 use trial_model::{event::EventNames, protocol::ErrorCode, time::Instant, units::NodeId};
 
-use super::{CheckInfo, Outcome, Requirement, info};
+use super::{Outcome, Requirement, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -13,10 +13,12 @@ use crate::{
     world::director::workload::{BuiltInClients, MIRROR},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "no_failed_steps",
-    "Every step of an operator succeeds: the cluster refuses none, and none is given up without an answer.",
-);
+declare! {
+    requirement(no_failed_steps);
+    about "Every step of an operator succeeds: the cluster refuses none, and none is given up without an answer.";
+    leads_to [];
+    finds OperatorStepFails "a step of {node} fails";
+}
 
 /// So many failed steps are listed.
 const LISTED: usize = 3;

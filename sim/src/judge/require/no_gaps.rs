@@ -2,7 +2,7 @@
 
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, info, listed};
+use super::{Outcome, Requirement, declare, listed};
 use crate::{
     judge::{
         findings::Finding,
@@ -11,10 +11,13 @@ use crate::{
     words::{are, grouped},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "no_gaps",
-    "Every group processes each record of its topics: none is deleted before the group has read it, and the group passes none over.",
-);
+declare! {
+    requirement(no_gaps);
+    about "Every group processes each record of its topics: none is deleted before the group has read it, and the group passes none over.";
+    leads_to [];
+    finds RecordsNeverProcessed "records are never processed";
+    finds RecordsNeverProcessedAnywhere "records are processed in neither cluster";
+}
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     usual(run, names)

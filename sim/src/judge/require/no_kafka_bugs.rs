@@ -2,13 +2,20 @@
 
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, info};
+use super::{Outcome, Requirement, declare};
 use crate::judge::found::{Label, Violation};
 
-pub(super) const INFO: CheckInfo = info(
-    "no_kafka_bugs",
-    "None of these bugs of Kafka 4.3.1 does harm: an idempotent producer writes records twice or out of order, a partition never gets a leader again or an empty one, a move never ends or ends with other replicas.",
-);
+declare! {
+    requirement(no_kafka_bugs);
+    about "None of these bugs of Kafka 4.3.1 does harm: an idempotent producer writes records twice or out of order, a partition never gets a leader again or an empty one, a move never ends or ends with other replicas.";
+    leads_to [];
+    finds KafkaElectsEmptyReplica "Kafka elects a replica that it has deleted";
+    finds KafkaElectsNoLeader "Kafka never elects a leader again";
+    finds KafkaWritesAgain "Kafka writes renumbered records twice or out of order"
+        as RenumberedAppended at [RecordsRenumbered] but "the log had some of these records already";
+    finds KafkaMovesElsewhere "Kafka ends a move with other replicas than were asked for";
+    finds KafkaNeverEndsMove "Kafka never ends a move";
+}
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     usual(run, names)

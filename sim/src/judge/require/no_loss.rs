@@ -2,22 +2,25 @@
 
 use trial_model::{event::EventNames, units::TopicPartition};
 
-use super::{CheckInfo, Outcome, Requirement, info, listed};
+use super::{Outcome, Requirement, declare, listed};
 use crate::{
     judge::{
         findings::Finding,
         found::{Label, Name, Violation},
         losses::{LostRecords, kind_of_cause, loss_of, lost_records, unconfirmed_losses},
-        mirror::DiskLoss,
         promise::Scene,
+        state::DiskLoss,
     },
     words::{are, grouped},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "no_loss",
-    "No acknowledged record is lost, also where Kafka permits it: by an unclean election, or when more disks lose data than the settings protect from.",
-);
+declare! {
+    requirement(no_loss);
+    about "No acknowledged record is lost, also where Kafka permits it: by an unclean election, or when more disks lose data than the settings protect from.";
+    leads_to [];
+    finds RecordsNotMirrored "acknowledged records are missing in a second cluster";
+    finds AcknowledgedRecordsLost "acknowledged records are lost";
+}
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     usual(run, names)

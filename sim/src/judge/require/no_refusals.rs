@@ -2,16 +2,18 @@
 
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, info};
+use super::{Outcome, Requirement, declare};
 use crate::judge::{
     findings::Finding,
     found::{Label, Name, Violation},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "no_refusals",
-    "The simulation refuses a program nothing: no address, no change of a file and no system call.",
-);
+declare! {
+    requirement(no_refusals);
+    about "The simulation refuses a program nothing: no address, no change of a file and no system call.";
+    leads_to [];
+    finds ProgramIsRefused "{node} is refused something";
+}
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     usual(run, names)

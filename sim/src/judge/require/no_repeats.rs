@@ -2,7 +2,7 @@
 
 use trial_model::{event::EventNames, units::GroupId};
 
-use super::{CheckInfo, Outcome, Requirement, info, listed};
+use super::{Outcome, Requirement, declare, listed};
 use crate::judge::setup::ClientInfo;
 use crate::{
     judge::{
@@ -12,10 +12,13 @@ use crate::{
     words::{are, grouped},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "no_repeats",
-    "No group processes a record twice, or one of an aborted transaction. Two results of the same record are the same.",
-);
+declare! {
+    requirement(no_repeats);
+    about "No group processes a record twice, or one of an aborted transaction. Two results of the same record are the same.";
+    leads_to [];
+    finds RecordsProcessedAgain "records are processed again";
+    finds RecordsProcessedInBothClusters "records are processed again in a second cluster";
+}
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     usual(run, names)

@@ -2,7 +2,7 @@
 
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, info};
+use super::{Outcome, Requirement, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -12,10 +12,12 @@ use crate::{
     words::brief,
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "no_rewinds",
-    "No program commits a smaller offset than its group has. Kafka accepts such a commit.",
-);
+declare! {
+    requirement(no_rewinds);
+    about "No program commits a smaller offset than its group has. Kafka accepts such a commit.";
+    leads_to [];
+    finds ProgramRewinds "{node} moves a committed offset back";
+}
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     usual(run, names)

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-use super::{CheckInfo, Outcome, Requirement, SLOW, about, info};
+use super::{Outcome, Requirement, SLOW, about, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -15,10 +15,12 @@ use crate::{
     words::{brief, grouped},
 };
 
-pub(super) const INFO: CheckInfo = info(
-    "wait",
-    "Acknowledgements take no longer than the scenario allows. A record that is refused is never acknowledged, so it breaks every limit.",
-);
+declare! {
+    requirement(wait);
+    about "Acknowledgements take no longer than the scenario allows. A record that is refused is never acknowledged, so it breaks every limit.";
+    leads_to [];
+    finds AcknowledgementsTooLate "acknowledgements come too late";
+}
 
 /// How long acknowledgements may take, over the whole run. At least one limit is needed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

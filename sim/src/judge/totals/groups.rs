@@ -17,9 +17,9 @@ use super::{producers::is_zero, queued::QueuedPart, waits::Waits};
 use crate::judge::{
     group_lag::commit_time,
     history::{History, SendOutcome, SentRecord},
-    mirror::{Lookup, TransactionalBatch},
     promise::Scene,
     setup::{ClientInfo, ClientKind, JudgeSetup},
+    state::{Lookup, TransactionalBatch},
     unread::{GroupPosition, positions_of_group},
 };
 use crate::trace::names::MIRROR;

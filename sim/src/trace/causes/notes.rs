@@ -95,7 +95,10 @@ impl Notes {
         let before = content.len();
         match input {
             Input::Request { request, .. } => of_request(request, content),
-            Input::Response { response, .. } => of_response(response.throttle_and_rest().1, content),
+            Input::Response { response, .. } => {
+                of_response(response.throttle_and_rest().1, content);
+                answers(response.throttle_and_rest().1, content);
+            }
             _ => {}
         }
         let (message, got) = (in_flight_to(node, input), content.len() - before);
@@ -203,6 +206,59 @@ fn of_response(response: &Response, content: &mut VecDeque<MessageContent>) {
         })),
         _ => {}
     }
+}
+
+/// Appends what a response says to a node that waits for it. Most responses without an error need no note.
+fn answers(response: &Response, content: &mut VecDeque<MessageContent>) {
+    let mut note = |partition, error, has_records| {
+        content.push_back(MessageContent::Answered { partition, error, has_records })
+    };
+    let error = match response {
+        Response::Fetch(all) => {
+            return all
+                .partitions
+                .iter()
+                .for_each(|it| note(partition(&it.partition), it.error, !it.batches.is_empty()));
+        }
+        Response::Produce(all) => {
+            return all
+                .partitions
+                .iter()
+                .for_each(|it| note(partition(&it.partition), it.result.as_ref().err().copied(), false));
+        }
+        Response::AlterPartition(all) if all.error.is_none() => {
+            return all
+                .partitions
+                .iter()
+                .for_each(|(id, it)| note(Some(*id), it.as_ref().err().copied(), false));
+        }
+        Response::AlterPartition(it) => it.error,
+        Response::JoinGroup(it) => it.error,
+        Response::SyncGroup(it) => it.error,
+        Response::Heartbeat(it) => it.error,
+        Response::ConsumerGroupHeartbeat(it) => it.error,
+        Response::Vote(it) => it.error,
+        Response::FetchSnapshot(it) => it.error,
+        Response::BrokerHeartbeat(it) => it.result.as_ref().err().copied(),
+        Response::BrokerRegistration(it) => it.result.err(),
+        Response::InitProducerId(it) => it.result.err(),
+        Response::EndTxn(it) => it.result.err(),
+        Response::ListOffsets(all) => all.partitions.iter().find_map(|it| it.result.as_ref().err().copied()),
+        Response::OffsetForLeaderEpoch(all) => {
+            all.partitions.iter().find_map(|it| it.result.as_ref().err().copied())
+        }
+        Response::FindCoordinator(all) => all.coordinators.iter().find_map(|it| it.1.err()),
+        Response::OffsetCommit(all) => all.partitions.iter().find_map(|it| it.1),
+        Response::OffsetFetch(all) => all.groups.iter().find_map(|it| {
+            it.error.or_else(|| it.partitions.iter().find_map(|it| it.1.as_ref().err().copied()))
+        }),
+        Response::AddPartitionsToTxn(all) => {
+            all.transactions.iter().flat_map(|it| &it.partitions).find_map(|it| it.1)
+        }
+        Response::WriteTxnMarkers(all) => all.markers.iter().flat_map(|it| &it.1).find_map(|it| it.1),
+        _ => None,
+    };
+    error.into_iter().for_each(|error| note(None, Some(error), false));
 }
 
 /// The partition, if the request names its topic by id.

@@ -11,7 +11,7 @@ use trial_model::{
     machine::{Input, Outgoing},
     protocol::ApiKey,
     time::Instant,
-    units::NodeId,
+    units::{NodeId, TopicPartition},
 };
 
 use super::{
@@ -19,7 +19,7 @@ use super::{
     notes::{InFlight, Note, Notes, Unread},
 };
 use crate::{
-    judge::mirror::Lookup,
+    judge::state::Lookup,
     trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
 };
 
@@ -76,6 +76,8 @@ struct GrowingRecord {
     most: Option<usize>,
     /// The latest steps outside of the selected time.
     recent: VecDeque<StepId>,
+    /// Of the older steps, the last one with each kind of input stays, for each partition. It may be a last answer.
+    last: Lookup<(NodeId, InputKind, Option<TopicPartition>), StepId>,
     /// The step that caused each message and disk operation.
     in_flight: Lookup<InFlight, Sent>,
     nodes: BTreeMap<NodeId, Stepping>,
@@ -181,7 +183,11 @@ impl GrowingRecord {
             if self.recent.len() > RECENT
                 && let Some(old) = self.recent.pop_front()
             {
-                self.record.steps.forget(old);
+                let taken = &self.record.steps[old];
+                let about = taken.got.first().and_then(MessageContent::partition);
+                if let Some(older) = self.last.insert((taken.node, taken.input, about), old) {
+                    self.record.steps.forget(older);
+                }
             }
         }
     }

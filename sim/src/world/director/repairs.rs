@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Control, view::ClusterView};
-use crate::judge::mirror::{Directories, Versions};
+use crate::judge::state::{Directories, Versions};
 
 /// What the operator knows, and has done.
 #[derive(Default)]

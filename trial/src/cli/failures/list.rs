@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     cli::{Exit, Output, input},
-    explain::is_requirement,
+    explain::{former_names, is_requirement},
     json,
     report::campaign::CampaignSummary,
     scenario::{Scenario, file::Origin},
@@ -57,7 +57,9 @@ pub struct KeptFailure {
 impl KeptFailure {
     /// Whether a kind of failure of a campaign is this one. `noticed` is what the checks have reported about it.
     fn is(&self, kind: &str, noticed: &BTreeSet<String>) -> bool {
-        if self.is_of_requirement(kind) {
+        if self.is_of_requirement(kind)
+            || former_names(kind).contains(self.cause.as_ref().unwrap_or(&self.name))
+        {
             return true;
         }
         match &self.cause {

@@ -13,7 +13,7 @@ use trial_model::{
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeRole, Offset, TopicPartition},
 };
-use trial_sim::judge::mirror::Lookup;
+use trial_sim::judge::state::Lookup;
 use trial_sim::trace::{
     Reader, Step, is_chatter, is_echo,
     names::RunNames,

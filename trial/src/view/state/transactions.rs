@@ -8,7 +8,7 @@ use trial_model::{
     protocol::transactions::TransactionResult,
     units::{GroupId, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition, TransactionalId},
 };
-use trial_sim::judge::mirror::{CoordinatedTransaction, Lookup};
+use trial_sim::judge::state::{CoordinatedTransaction, Lookup};
 
 use super::{Numbered, Series, States};
 

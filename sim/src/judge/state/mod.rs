@@ -1,6 +1,6 @@
 //! The state of the cluster, as its nodes' events describe it. Checks compare their rules with it.
 //!
-//! Only the judge changes this mirror, once for every event. The mirror contains no rules. If two nodes contradict each
+//! Only the judge changes this state, once for every event. The state contains no rules. If two nodes contradict each
 //! other, it keeps what a check needs to notice the contradiction.
 //!
 //! - `nodes`: processes, and the registrations of brokers.

@@ -27,7 +27,11 @@ struct Reached<'a> {
 }
 
 /// The longest wait of the record that the violation is about.
-pub(super) fn longest(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Option<Wrong> {
+pub(in crate::explain) fn longest(
+    record: &CausalTrace,
+    names: &RunNames,
+    violation: &Violation,
+) -> Option<Wrong> {
     if violation.offset.is_none() {
         return refused(record, names, violation);
     }

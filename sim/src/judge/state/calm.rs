@@ -32,7 +32,7 @@ impl Calm {
 }
 
 impl Cluster {
-    /// Processes an event that the rest of the mirror has seen.
+    /// Processes an event that the rest of the state has seen.
     pub(super) fn calm_after(&mut self, now: Instant, node: NodeId, event: &Event) {
         if self.calm.is_over {
             return;
@@ -69,7 +69,7 @@ impl Cluster {
         }
     }
 
-    /// Processes an event of the world that the rest of the mirror has not seen yet.
+    /// Processes an event of the world that the rest of the state has not seen yet.
     pub(super) fn calm_before(&mut self, now: Instant, event: &WorldEvent) {
         let is_client = |node: NodeId| node.role() == NodeRole::Client;
         match event {

@@ -356,7 +356,7 @@ impl Groups {
     }
 
     /// ZooKeeper has committed the offset that the member `by` has written.
-    pub(in crate::judge::mirror) fn stored_in_zookeeper(
+    pub(in crate::judge::state) fn stored_in_zookeeper(
         &mut self,
         at: Instant,
         by: NodeId,

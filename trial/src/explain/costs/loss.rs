@@ -18,7 +18,11 @@ use super::{Mistake, Place, Wrong, committed_at};
 use crate::{explain::record::CausalTrace, report::words::seconds};
 
 /// The loss of the record that the violation is about.
-pub(super) fn lost(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Option<Wrong> {
+pub(in crate::explain) fn lost(
+    record: &CausalTrace,
+    names: &RunNames,
+    violation: &Violation,
+) -> Option<Wrong> {
     let of = || {
         let (partition, offset) = (violation.partition?, violation.offset?);
         Some(LostRecord { record, names, partition, offset })
@@ -34,7 +38,11 @@ pub(super) fn lost(record: &CausalTrace, names: &RunNames, violation: &Violation
 }
 
 /// The loss of an acknowledged record that Kafka's rules permit, if no decision before it was wrong.
-pub(super) fn permitted(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Option<Wrong> {
+pub(in crate::explain) fn permitted(
+    record: &CausalTrace,
+    names: &RunNames,
+    violation: &Violation,
+) -> Option<Wrong> {
     let (partition, offset) = (violation.partition?, violation.offset?);
     let lost = LostRecord { record, names, partition, offset };
     (violation.finding == Finding::AckedRecordGone).then(|| lost.by_election()).flatten()

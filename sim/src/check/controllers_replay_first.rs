@@ -1,0 +1,41 @@
+//! Does a controller replay its whole log before it becomes active? (`WB-Replay`)
+
+use trial_model::event::{Event, EventKind};
+
+use super::{Check, Coordination, Finding, Found, Hears, Scene, Violation, declare};
+
+declare! {
+    safety(controllers_replay_first, "WB-Replay").only_under(Coordination::KRaft).early();
+    about "A controller becomes active only when it has replayed all records of its metadata log.";
+    leads_to [controller_state_is_valid epochs_increase producer_ids_are_unique brokers_are_unfenced];
+    finds ActiveBeforeReplay "{node} becomes active before it has replayed its log" as ActiveBeforeReplay;
+}
+
+struct ControllersReplayFirst;
+
+pub(super) fn check() -> Box<dyn Check> {
+    Box::new(ControllersReplayFirst)
+}
+
+impl Check for ControllersReplayFirst {
+    fn hears(&self) -> Hears {
+        Hears { before: &[EventKind::ControllerActivated], ..Hears::default() }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        let Event::ControllerActivated { end, .. } = *event else { return };
+        let Some(log) = scene.cluster.quorum.log.replica(scene.node).filter(|log| end < log.end) else {
+            return;
+        };
+        let what = format!("became active having replayed metadata up to {end}");
+        found.report(INFO.name, |n| {
+            Violation::of(
+                Finding::ActiveBeforeReplay,
+                n,
+                scene.node,
+                what,
+                format!("its own log ends at {}", log.end),
+            )
+        });
+    }
+}

@@ -1,0 +1,115 @@
+//! Do the offsets of a transaction stay with the owner of their partition? (`WB-TxnOffsets`)
+
+use trial_model::{
+    event::{Event, EventKind},
+    time::Instant,
+    units::{GroupId, NodeId, ProducerId, TopicPartition},
+};
+
+use super::{Check, Cited, Finding, Found, Hears, Name, Scene, Violation, declare};
+use crate::judge::state::Lookup;
+
+declare! {
+    safety(pending_offsets_are_fenced, "WB-TxnOffsets").about_groups().early();
+    about "A coordinator takes no offsets of a transaction from a member whose partition has another owner, and tells no offset that a transaction is about to replace (KIP-447).";
+    leads_to [results_count_once groups_process_every_record committed_offsets_never_go_back];
+    finds AcceptedFormerMember "{node} takes offsets of {partition} from a former owner" as AcceptedFormerMember;
+    finds ToldUnstableOffset "{node} is told an offset of {partition} that is not stable" as ToldUnstableOffset;
+}
+
+#[derive(Default)]
+struct PendingOffsetsAreFenced {
+    clients: Lookup<ProducerId, NodeId>,
+    /// The transaction that has committed each offset last, and when. A new coordinator may lack it.
+    pending: Lookup<(GroupId, TopicPartition), (ProducerId, Instant)>,
+    /// When each client last asked for committed offsets.
+    asked: Lookup<(NodeId, TopicPartition), Instant>,
+}
+
+pub(super) fn check() -> Box<dyn Check> {
+    Box::<PendingOffsetsAreFenced>::default()
+}
+
+impl Check for PendingOffsetsAreFenced {
+    fn hears(&self) -> Hears {
+        use EventKind::*;
+        let before = &[
+            ProducerEpochRaised,
+            OffsetPending,
+            PendingOffsetsEnded,
+            CoordinatorLoaded,
+            CommittedAsked,
+            CommittedTold,
+        ];
+        Hears { before, ..Hears::default() }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
+        let (node, groups) = (scene.node, &scene.cluster.groups);
+        match event {
+            Event::ProducerEpochRaised { id, .. } => drop(self.clients.insert(*id, node)),
+            Event::CoordinatorLoaded { .. } => self.pending.clear(),
+            Event::PendingOffsetsEnded { group, producer, .. } => {
+                self.pending.retain(|of, it| of.0 != *group || it.0 != *producer)
+            }
+            Event::CommittedAsked { partitions, .. } => {
+                self.asked.extend(partitions.iter().map(|id| ((node, *id), scene.at)))
+            }
+            Event::OffsetPending { group, partition: id, offset, producer, .. } => {
+                // What a former coordinator accepts is never committed.
+                let log = groups.group(group).and_then(|it| scene.cluster.partition(it.coordinator.0));
+                if log.and_then(|it| it.truth.as_ref()?.leader) != Some(node) {
+                    return;
+                }
+                self.pending.insert((group.clone(), *id), (*producer, scene.at));
+                let Some(client) = self.clients.get(producer) else { return };
+                let since = groups.owner(*client).map(|it| it.since);
+                let Some(now) =
+                    groups.holders(group, *id).find(|it| it.node != *client && Some(it.since) > since)
+                else {
+                    return;
+                };
+                let excuse =
+                    scene.excuse(|it| it.excuses_count_of(INFO.name, group, (*id, *offset), [].into_iter()));
+                found.report_unless(excuse, INFO.name, |n| {
+                    let what = format!(
+                        "accepted @{offset} of {} for {group} from {}",
+                        Name(n, *id),
+                        Name(n, *client)
+                    );
+                    let but = format!("{} owns the partition since {}s", Name(n, now.node), now.since);
+                    Violation::of(Finding::AcceptedFormerMember, n, node, what, but)
+                        .in_partition(*id)
+                        .of_group(group)
+                });
+            }
+            Event::CommittedTold { group, partition: id, offset } => {
+                let asked = self.asked.remove(&(node, *id));
+                let Some((_, at)) = self.pending.get(&(group.clone(), *id)).filter(|it| Some(it.1) < asked)
+                else {
+                    return;
+                };
+                let excuse = scene.excuse(|it| {
+                    it.excuses_count_of(INFO.name, group, (*id, offset.unwrap_or_default()), [].into_iter())
+                });
+                found.report_unless(excuse, INFO.name, |n| {
+                    let headline = format!(
+                        "{} is told an offset of {} that a transaction is about to replace",
+                        Name(n, node),
+                        Name(n, *id)
+                    );
+                    let what =
+                        format!("told {} the committed offset of {group} in {}", Name(n, node), Name(n, *id));
+                    Violation::new(Finding::ToldUnstableOffset, headline)
+                        .by(node)
+                        .in_partition(*id)
+                        .of_group(group)
+                        .answered()
+                        .against(Cited::last(&[EventKind::OffsetPending]).of(*id))
+                        .told(what, format!("a transaction had sent another offset at {at}s"))
+                });
+            }
+            _ => {}
+        }
+    }
+}
