@@ -1,12 +1,12 @@
 //! The engine of the studio for browsers: changes scenarios and runs them.
 //!
 //! A page writes a request as JSON to the memory that `input` returns, calls `run`, and reads the answer at the address
-//! that `output` returns. `trial::studio` describes requests and answers; only `run` is answered here. The digest of a run is the one that
+//! that `output` returns. `trial_pages::studio` describes requests and answers; only `run` is answered here. The digest of a run is the one that
 //! `trial run` prints.
 
 use std::cell::RefCell;
 
-use trial::studio::{Limits, answer};
+use trial_pages::studio::{Limits, answer_run};
 
 thread_local! {
     static INPUT: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
@@ -26,7 +26,7 @@ pub extern "C" fn input(length: usize) -> *mut u8 {
 /// Answers the request. Returns the length of the answer.
 #[unsafe(no_mangle)]
 pub extern "C" fn run() -> usize {
-    let answer = INPUT.with_borrow(|input| answer(&String::from_utf8_lossy(input), Limits::default()));
+    let answer = INPUT.with_borrow(|input| answer_run(&String::from_utf8_lossy(input), Limits::default()));
     OUTPUT.with_borrow_mut(|output| {
         *output = answer.into_bytes();
         output.len()

@@ -100,7 +100,12 @@ impl Check for MetadataNeverGoesBack {
                 .mistaken(
                     matches!(event, Event::MetadataLearned { .. }).then_some(Mistake::AcceptedOlderEpoch),
                 )
-                .told(String::new(), format!("it already knew {known}"))
+                .told(
+                    event
+                        .partition()
+                        .map_or(String::new(), |id| format!("took {now} for the newest of {}", Name(n, id))),
+                    format!("it already knew {known}"),
+                )
                 .line(Label::Knew, known)
                 .line(Label::Then, now)
         });

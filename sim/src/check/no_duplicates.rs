@@ -65,14 +65,19 @@ None if is_idempotent && is_unnumbered => (Mistake::SentWithoutSequence, Cited::
 None if is_idempotent => (Mistake::RenumberedAppended, Cited::sending_of(sent, id), format!("the record is at @{first}, and got another sequence number")),
 None => (Mistake::AppendedTwice, Cited::append_of(id, offset), format!("it is already @{first}: the producer sent it again, and without idempotence the leader cannot know")),
 };
-            Violation::new(
+            let did = match mistake {
+Mistake::AppendedTwice => "appended a second copy of",
+Mistake::SentWithoutSequence => "sent",
+_ => "sent a second copy of",
+};
+Violation::new(
                 Finding::RecordReadTwice,
                 format!("{} is in {} twice", scene.history.show(sent.value), Name(n, id)),
             )
             .in_partition(id)
             .of_record(first)
             .detailed(scene.history.show(sent.value))
-            .mistaken(mistake).decided(decided).against(Cited::append_of(id, first)).told(String::new(), but)
+            .mistaken(mistake).decided(decided).against(Cited::append_of(id, first)).told(format!("{did} {}", scene.history.show(sent.value)), but)
 .line(
                 Label::Record,
                 format!("{} of {}, sent {}s", scene.history.show(sent.value), Name(n, sent.node), sent.at),

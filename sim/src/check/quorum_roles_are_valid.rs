@@ -57,6 +57,10 @@ impl Check for QuorumRolesAreValid {
             Violation::new(finding, format!("{} has an invalid role in the quorum", Name(n, node)))
                 .because(&*wrong)
                 .by(node)
+                .told(
+                    if role.is_empty() { String::new() } else { format!("became {role} in the quorum") },
+                    "",
+                )
                 .detailed(role)
                 .line(
                     Label::Before,

@@ -6,12 +6,10 @@ use std::{collections::BTreeMap, path::Path};
 use trial_model::printable::printable;
 use trial_serve::existing::{ClusterSettings, ExistingCluster};
 
-use super::{
-    Exit, Output,
-    new::{
-        clients,
-        plan::{self, FIRST_VOTERS, RACK},
-    },
+use super::{Exit, Output};
+use crate::starter::{
+    clients,
+    plan::{self, FIRST_VOTERS, RACK},
 };
 use crate::{
     scenario::{

@@ -9,7 +9,6 @@ mod exit;
 mod output;
 mod reports;
 mod planted;
-mod names;
 mod input;
 mod kafka_settings;
 mod subject;
@@ -24,17 +23,11 @@ mod launch;
 mod nemesis;
 mod require;
 mod event_filter;
-mod world_line;
 mod verbose;
-mod trace_file;
-mod rundir;
-mod results;
 mod limit;
 mod run;
-mod compare;
 mod replay;
 mod trace;
-mod look;
 mod explain;
 mod story;
 mod lesson;
@@ -48,7 +41,6 @@ mod determinism;
 mod clean;
 
 // Fuzzing campaigns.
-mod findings;
 mod failures;
 mod campaign_reports;
 mod fuzz;
@@ -76,6 +68,10 @@ use clap::{Args, FromArgMatches, Parser, Subcommand, ValueEnum, error::ErrorKind
 use trial_model::printable::printable;
 
 use crate::report::Build;
+use crate::{
+    inspect::{compare, look, names, world_line},
+    saved::{findings, results, rundir, trace_file},
+};
 use command_line::{command_line, drop_useless_options};
 pub use exit::Exit;
 use output::Output;

@@ -1,10 +1,5 @@
 //! `trial new`: creates a scenario file from a template, from another scenario, or from a cluster that exists.
 
-pub(super) mod clients;
-mod existing;
-mod programs;
-pub(super) mod plan;
-
 use std::{
     fs::{OpenOptions, create_dir_all},
     io::{ErrorKind, Write},
@@ -19,6 +14,7 @@ use trial_serve::existing::{self as clusters, Addresses, ExistingCluster};
 
 use super::{Common, Exit, Format, Output, input, named};
 use crate::shown::ShowPath;
+use crate::starter::{existing, programs};
 
 /// The file name extension of scenarios.
 const ENDING: &str = ".scenario.json";

@@ -5,9 +5,7 @@
 pub mod results;
 pub mod page;
 mod sooner;
-#[cfg(not(target_family = "wasm"))]
 pub mod gate;
-#[cfg(not(target_family = "wasm"))]
 pub mod owns;
 
 use serde::Deserialize;

@@ -2,6 +2,7 @@
 
 pub mod fuzz;
 pub mod shrink;
-pub mod bucket;
 pub mod one_bug;
 pub mod hidden;
+
+pub use trial_library::bucket;

@@ -1,0 +1,293 @@
+//! Sorts failures into kinds, so that a bug found a hundred times is reported once.
+
+use std::{collections::BTreeSet, fmt, str::FromStr};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
+use trial_sim::{
+    check::{self, Label, Violation},
+    run::Run,
+    trace::names::RunNames,
+};
+
+/// A kind of failure: which promise was broken, and in which way.
+///
+/// The same failure on another partition, node or client, in another epoch or at another offset is of the
+/// same kind. Written `acked_records_are_readable/3f7a`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Signature {
+    check: &'static str,
+    shape: u16,
+}
+
+impl Signature {
+    /// The kind of a run's first violation; `None` if it has none.
+    pub fn of(run: &Run) -> Option<Signature> {
+        run.violations.first().map(|violation| Signature::of_violation(violation, &run.names))
+    }
+
+    /// The kind of one violation of a run whose nodes and topics have these names.
+    pub fn of_violation(violation: &Violation, names: &RunNames) -> Signature {
+        let hash = blake3::hash(shape(violation, names).as_bytes());
+        let shape = u16::from_be_bytes([hash.as_bytes()[0], hash.as_bytes()[1]]);
+        Signature { check: violation.check, shape }
+    }
+
+    /// The name of the check that was violated.
+    pub const fn check(self) -> &'static str {
+        self.check
+    }
+
+    /// The kind as the name of a file or directory: `acked_records_are_readable-3f7a`.
+    pub fn file_name(self) -> String {
+        format!("{}-{:04x}", self.check, self.shape)
+    }
+}
+
+impl fmt::Display for Signature {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{:04x}", self.check, self.shape)
+    }
+}
+
+impl FromStr for Signature {
+    type Err = String;
+    fn from_str(text: &str) -> Result<Signature, String> {
+        let wrong = || format!("`{text}` is no kind of failure: write CHECK/3f7a");
+        let (check, shape) = text.split_once('/').ok_or_else(wrong)?;
+        let check = check::info(check);
+        let check = check.ok_or_else(|| format!("`{text}` names no check: see `trial list properties`"))?;
+        let hex = shape.len() == 4 && shape.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let shape = u16::from_str_radix(shape, 16).ok().filter(|_| hex).ok_or_else(wrong)?;
+        Ok(Signature { check: check.name, shape })
+    }
+}
+
+impl Serialize for Signature {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Signature {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Signature, D::Error> {
+        String::deserialize(from)?.parse().map_err(D::Error::custom)
+    }
+}
+
+/// The text whose hash gives the digits of a kind: the words of the finding's pattern, its labels, and the source file
+/// of a panic.
+///
+/// The text of the report is left out, so that it can be reworded. So are the values in it, such as offsets and epochs,
+/// because they differ between runs that hit the same bug.
+fn shape(violation: &Violation, names: &RunNames) -> String {
+    let pattern = filled(violation, names);
+    let mut shape = words(&pattern, &names.all()).join(" ");
+    let labels: BTreeSet<&str> = violation.finding.labels().iter().copied().collect();
+    for label in labels {
+        shape.push('\n');
+        shape.push_str(label);
+    }
+    if let Some(place) = violation.said(Label::Where) {
+        // Without line and column: they move with every edit.
+        shape.push('\n');
+        shape.push_str(&first_home(place.split(':').next().unwrap_or_default()));
+    }
+    shape
+}
+
+/// The finding's pattern. `{node}`, `{partition}`, `{group}` and `{detail}` are replaced by the violation's values.
+fn filled(violation: &Violation, names: &RunNames) -> String {
+    let node = violation.node.map_or(String::new(), |node| names.node_name(node));
+    let partition = violation.partition.map_or(String::new(), |id| names.partition_name(id));
+    let group = violation.group.as_ref().map_or("", |group| group.as_str());
+    let mut filled = String::new();
+    for (nth, part) in violation.finding.pattern().split(['{', '}']).enumerate() {
+        filled.push_str(match part {
+            _ if nth % 2 == 0 => part,
+            "node" => &node,
+            "partition" => &partition,
+            "group" => group,
+            _ => &violation.detail,
+        });
+    }
+    filled
+}
+
+/// Source files that have moved since the first release: the present path, and the path in that release. So a panic
+/// keeps its kind when its file moves. The first row that matches applies.
+const MOVED: &[(&str, &str)] = &[
+    ("host/", "model/host/"),
+    ("model/src/consumer/classic/assignor/", "model/src/consumer/assignor/"),
+    ("model/src/consumer/classic/", "model/src/consumer/"),
+    ("model/src/group/classic/", "model/src/group/"),
+    ("model/src/group/modern/", "model/src/group/consumer/"),
+    ("model/src/record/", "model/src/log/"),
+    ("sim/src/judge/state/", "sim/src/mirror/"),
+    ("sim/src/judge/history.rs", "sim/src/history.rs"),
+    ("sim/src/judge/", "sim/src/check/"),
+    ("sim/src/world/director/", "sim/src/director/"),
+    ("sim/src/world/disk/", "sim/src/disk/"),
+    ("sim/src/world/engine/", "sim/src/engine/"),
+    ("sim/src/world/network/", "sim/src/network/"),
+    ("sim/src/world/clock.rs", "sim/src/clock.rs"),
+    ("sim/src/world/latency.rs", "sim/src/latency.rs"),
+    ("sim/src/trace/digest.rs", "sim/src/digest.rs"),
+    ("sim/src/trace/names.rs", "sim/src/names.rs"),
+    ("sim/src/trace/world_event.rs", "sim/src/world_event.rs"),
+];
+
+/// The path that a source file had in the first release.
+pub(crate) fn first_home(path: &str) -> String {
+    let moved = MOVED.iter().find_map(|(now, then)| Some(format!("{then}{}", path.strip_prefix(now)?)));
+    moved.unwrap_or_else(|| path.to_string())
+}
+
+/// The words of a text in order, each once. Names of nodes, topics and partitions are left out, and words with a digit.
+fn words<'a>(text: &'a str, names: &BTreeSet<&str>) -> Vec<&'a str> {
+    let mut seen = BTreeSet::new();
+    let outer = |c: char| !(c.is_alphanumeric() || "_-./".contains(c));
+    let tokens = text.split(outer).map(|token| token.trim_matches(|c| "-./".contains(c)));
+    let unnamed = tokens.filter(|token| !named(token, names));
+    let words = unnamed.flat_map(|token| token.split(['-', '.', '/']));
+    let plain = words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_numeric()));
+    plain.filter(|word| seen.insert(*word)).collect()
+}
+
+/// Whether a token names a node, a topic or a partition, or is the value of a record: `broker-2`, `orders-0`,
+/// `p1/001226`.
+fn named(token: &str, names: &BTreeSet<&str>) -> bool {
+    let numbered = |(name, rest): (&str, &str)| {
+        names.contains(name) && rest.bytes().all(|byte| byte.is_ascii_digit() || byte == b'/')
+    };
+    names.contains(token)
+        || token.rsplit_once('-').is_some_and(numbered)
+        || token.split_once('/').is_some_and(numbered)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeMap, path::Path};
+
+    use trial_model::{
+        event::Event,
+        protocol::TopicName,
+        units::{GroupId, NodeId, Offset, TopicId, TopicPartition},
+    };
+    use trial_sim::check::Finding;
+
+    use super::*;
+
+    fn names(client: &str, topic: &str) -> RunNames {
+        let mut names = RunNames::default();
+        names.call(NodeId::client(1), client);
+        let name = TopicName::from(topic);
+        names.learn(&Event::TopicCreated { topic: TopicId(7), name, at: Offset(1), active: true });
+        names
+    }
+
+    fn lacks_records(node: NodeId, partition: u32) -> Violation {
+        let partition = TopicPartition::new(TopicId(7), partition);
+        Violation::new(Finding::LeaderLacksRecords, "it leads").by(node).in_partition(partition)
+    }
+
+    fn kind(violation: &Violation) -> Signature {
+        Signature::of_violation(violation, &names("writer", "orders"))
+    }
+
+    #[test]
+    fn the_kind_does_not_depend_on_the_node_partition_or_record() {
+        let one = lacks_records(NodeId::broker(1), 0);
+        let other = lacks_records(NodeId::broker(3), 2).of_record(Offset(7));
+        assert_eq!(kind(&one), kind(&other));
+        assert_eq!(kind(&one), Signature::of_violation(&other, &names("p", "clicks")));
+    }
+
+    #[test]
+    fn the_kind_does_not_depend_on_the_text_of_the_report() {
+        let short = lacks_records(NodeId::broker(1), 0);
+        let long = Violation { headline: "broker-1 lost records".into(), ..short.clone() };
+        let long = long.line(Label::Leader, "epoch 3".into()).line(Label::AfterIt, "isr_is_full".into());
+        assert_eq!(kind(&short), kind(&long));
+    }
+
+    #[test]
+    fn the_kind_does_not_depend_on_a_clients_name_or_number_in_a_value() {
+        let twice = |value| kind(&Violation::new(Finding::RecordReadTwice, "").detailed(value));
+        assert_eq!(twice("\"writer/000017\""), twice("\"writer/000202\""));
+        assert_ne!(twice("\"writer/000017\""), twice("\"hello\""));
+    }
+
+    #[test]
+    fn the_kind_of_a_panic_depends_on_its_file_but_not_on_its_line() {
+        let panic = |place: &str| {
+            kind(
+                &Violation::new(Finding::RunPanicked, "")
+                    .detailed("no leader")
+                    .line(Label::Where, place.into()),
+            )
+        };
+        assert_eq!(panic("model/src/broker/isr.rs:12:3"), panic("model/src/broker/isr.rs:13:9"));
+        assert_ne!(panic("model/src/broker/isr.rs:12:3"), panic("model/src/broker/fetch.rs:12:3"));
+        // `batch.rs` was in another folder in the first release.
+        assert_eq!(panic("model/src/log/batch.rs:12:3"), panic("model/src/record/batch.rs:12:3"));
+    }
+
+    #[test]
+    fn every_row_of_the_table_of_moved_files_has_a_path_that_exists() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        for (now, then) in MOVED {
+            assert!(root.join(now).exists() || root.join(then).exists(), "neither {now} nor {then} exists");
+        }
+    }
+
+    /// Users keep the names of kinds in `known-buckets.txt` and in repros, so these names must not change.
+    ///
+    /// Each line of the list has a check, a finding, and the digits of three kinds: for a violation by a broker, by a
+    /// controller and by a client.
+    #[test]
+    fn every_kind_keeps_its_name() {
+        let billing = GroupId::from("billing");
+        let mut seen = BTreeMap::new();
+        let mut list = Vec::new();
+        for finding in Finding::ALL {
+            let mut line = format!("{} {finding:?}", finding.check());
+            for node in [NodeId::broker(1), NodeId::controller(1), NodeId::client(1)] {
+                let partition = TopicPartition::new(TopicId(7), 0);
+                let violation = Violation::new(*finding, "").by(node).in_partition(partition);
+                let kind = kind(&violation.of_group(&billing));
+                let other = seen.insert(kind, finding).unwrap_or(finding);
+                assert_eq!(other, finding, "two findings are of one kind: {kind}");
+                line += &format!(" {:04x}", kind.shape);
+            }
+            list.push(line);
+        }
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../snapshots/kinds.txt");
+        let known = std::fs::read_to_string(&path).expect("the list of kinds can be read");
+        let kept = known.lines().filter(|line| !list.iter().any(|now| now == line));
+        assert_eq!(kept.collect::<Vec<_>>(), [""; 0], "the names of these kinds of failures have changed");
+        if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
+            std::fs::write(&path, list.join("\n") + "\n").expect("the list of kinds can be written");
+        }
+        let known = std::fs::read_to_string(&path).expect("the list of kinds can be read");
+        assert_eq!(
+            list.len(),
+            known.lines().count(),
+            "INSTA_UPDATE=always adds new findings to {}",
+            path.to_string_lossy()
+        );
+    }
+
+    #[test]
+    fn a_kind_can_be_written_and_read_back() {
+        let kind = kind(&Violation::new(Finding::ReplicaHasOtherRecord, ""));
+        let text = serde_json::to_string(&kind).expect("the kind can be written");
+        assert_eq!(serde_json::from_str::<Signature>(&text).expect("the kind can be read"), kind);
+        assert!(
+            kind.to_string().starts_with("replicas_agree/") && kind.to_string().len() == 19,
+            "unexpected output: {kind}"
+        );
+        for text in ["", "replicas_agree", "replicas_agree/3f7", "no_such/3f7a", "replicas_agree/+f7a"] {
+            assert!(text.parse::<Signature>().is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! The name of a failure's cause: `truncated-committed`.
+//!
+//! Many checks can notice the same bug, and which of them is first depends on chance. The wrong decision behind a failure
+//! is the same each time, so its name says which bug it is.
+
+use std::fmt::Debug;
+
+use trial_sim::check::{Finding, Label, Violation};
+
+use super::{Case, CausalTrace, Mistake, Wrong, is_only_noticed, is_requirement};
+use crate::bucket::first_home;
+
+/// So many words of a program, of at most so many letters, are part of a name. The name is also that of a directory.
+const OWN_WORDS: usize = 6;
+const OWN_WORD: usize = 32;
+
+impl Case {
+    /// The name of the wrong decision. If none is known, what the check has found.
+    pub fn cause(&self) -> String {
+        name(&self.record, (&self.violation, &self.blamed), self.wrong.as_ref())
+    }
+}
+
+/// The name of the wrong decision behind a violation. If none is known, what the check has found.
+pub(super) fn name(
+    record: &CausalTrace,
+    (violation, blamed): (&Violation, &Violation),
+    wrong: Option<&Wrong>,
+) -> String {
+    match wrong {
+        _ if violation.finding == Finding::NeedsExcuse => of_violation(violation),
+        // Kafka's rules permit the step that cost a system its records, so what counts is what was lost.
+        Some(Wrong { mistake: Mistake::Noticed | Mistake::LostRecords, .. }) => of_violation(violation),
+        Some(wrong) if !is_only_noticed(record, blamed, wrong) => of_mistake(wrong.mistake),
+        None if let Some(usual) = violation.finding.mistake().filter(|it| *it != Mistake::Noticed) => {
+            of_mistake(usual)
+        }
+        _ => of_violation(violation),
+    }
+}
+
+/// Whether a cause is named after a wrong decision. Otherwise only the effect is known.
+pub fn is_decision(cause: &str) -> bool {
+    Mistake::ALL.iter().any(|mistake| mistake.is_decision() && of_mistake(*mistake) == cause)
+}
+
+/// The names that a cause has in lists of known failures from earlier versions.
+pub fn former_names(cause: &str) -> Vec<String> {
+    let of_mistakes =
+        Mistake::ALL.iter().filter(|it| of_mistake(**it) == cause).flat_map(|it| it.former_names());
+    let of_findings =
+        Finding::ALL.iter().filter(|it| of_finding(**it) == cause).flat_map(|it| it.former_names());
+    // A finding had its own name whenever its decision was not found.
+    let shows_it = |it: &&Finding| it.mistake().is_some_and(|it| of_mistake(it) == cause);
+    let own = Finding::ALL.iter().filter(shows_it).map(|it| of_finding(*it));
+    of_mistakes.chain(of_findings).map(ToString::to_string).chain(own).collect()
+}
+
+/// The name of a violation without a known wrong decision. A panic is named after its source file, the failure of a
+/// program after its own words, and a broken requirement after its cause.
+fn of_violation(violation: &Violation) -> String {
+    let name = of_finding(violation.finding);
+    if is_requirement(violation.check)
+        || trial_sim::check::info(violation.check).is_some_and(|it| it.of_programs)
+    {
+        let words = violation.detail.split(|it: char| !it.is_ascii_alphabetic());
+        let words = words.filter(|word| (1..=OWN_WORD).contains(&word.len())).take(OWN_WORDS);
+        return words.fold(name, |name, word| format!("{name}-{}", word.to_ascii_lowercase()));
+    }
+    let Some(place) = violation.said(Label::Where) else { return name };
+    let path = first_home(place.split(':').next().unwrap_or_default());
+    let words = path.trim_end_matches(".rs").split(['/', '_']).filter(|word| !["src", "mod"].contains(word));
+    words.fold(name, |name, word| format!("{name}-{word}"))
+}
+
+fn of_mistake(mistake: Mistake) -> String {
+    kebab(&mistake)
+}
+
+fn of_finding(finding: Finding) -> String {
+    kebab(&finding)
+}
+
+/// The name of a variant: `TruncatedCommitted` becomes `truncated-committed`.
+fn kebab(variant: &impl Debug) -> String {
+    let mut name = String::new();
+    for letter in format!("{variant:?}").replace("ZooKeeper", "Zookeeper").chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('-');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeSet, path::Path};
+
+    use super::*;
+
+    #[test]
+    fn a_panic_is_named_after_its_file() {
+        let panic = |place: &str| {
+            of_violation(&Violation::new(Finding::RunPanicked, "").line(Label::Where, place.into()))
+        };
+        assert_eq!(panic("model/src/partition/isr.rs:12:3"), "run-panicked-model-partition-isr");
+        // The file has moved since the first release.
+        assert_eq!(panic("model/src/record/batch.rs:1:1"), panic("model/src/log/batch.rs:9:9"));
+    }
+
+    #[test]
+    fn the_failure_of_a_program_is_named_after_its_words_and_not_its_values() {
+        let broken = |message: &str, details: &str| {
+            let violation = Violation::new(Finding::ProgramBreaksAssertion, "").detailed(message);
+            of_violation(&violation.line(Label::Where, details.into()))
+        };
+        assert_eq!(broken("Sums agree", "{\"sum\": 7}"), "program-breaks-assertion-sums-agree");
+        assert_eq!(broken("../ü\n$(a) b c d e f g", ""), "program-breaks-assertion-a-b-c-d-e-f");
+    }
+
+    /// Users keep these names in lists of known failures.
+    #[test]
+    fn every_cause_keeps_its_name() {
+        let mistakes = Mistake::ALL.iter().map(|it| of_mistake(*it));
+        // A check may notice just what a node did wrong: both are one cause.
+        let all: BTreeSet<String> = mistakes.chain(Finding::ALL.iter().map(|it| of_finding(*it))).collect();
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../snapshots/causes.txt");
+        let known = std::fs::read_to_string(&path).unwrap_or_default();
+        let gone: Vec<&str> = known.lines().filter(|line| !all.iter().any(|now| now == line)).collect();
+        assert_eq!(gone, [""; 0], "the names of these causes have changed");
+        if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
+            let text: String = all.iter().map(|name| format!("{name}\n")).collect();
+            std::fs::write(&path, text).expect("the list of causes can be written");
+        }
+        assert!(all.iter().flat_map(|it| former_names(it)).all(|it| all.contains(&it)));
+        let known = std::fs::read_to_string(&path).expect("the list of causes can be read");
+        assert_eq!(all.len(), known.lines().count(), "INSTA_UPDATE=always adds new causes");
+    }
+}

@@ -1,0 +1,19 @@
+//! Loads the scenarios of Trial, and tells and explains its runs. It runs in browsers, too. The crate `trial` exports all
+//! of this.
+//!
+//! - `scenario` loads scenario files and reports their mistakes.
+//! - `report` sums a run up.
+//! - `bucket` sorts failures into kinds.
+//! - `explain` finds the wrong decision behind a failure, and compares runs.
+//! - `story` tells a run in plain sentences.
+//! - `export` writes runs in the formats of other tools.
+//! - `escape` puts users' text into other languages, such as XML. `shown` does so for paths.
+
+pub mod scenario;
+pub mod report;
+pub mod bucket;
+pub mod explain;
+pub mod story;
+pub mod export;
+pub mod escape;
+pub mod shown;

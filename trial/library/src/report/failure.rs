@@ -1,0 +1,192 @@
+//! The failure report: at most 20 lines of at most 100 columns.
+//!
+//! It names the violated property, the affected record, the wrong decision, the faults that led there, and the commands
+//! to continue with. It contains no log lines and no backtrace. The first line can be the title of an issue.
+
+use std::path::Path;
+
+use super::{
+    Summary,
+    commands::{self, NextSteps},
+    summary::{Broken, Decision, Done},
+    words::{counted, grouped, seconds, shortened, trigger, wrapped},
+};
+use crate::scenario::Scenario;
+
+/// The maximum width of a report.
+pub const COLUMNS: usize = 100;
+/// The maximum number of lines, including the line of the trace below the report.
+pub const LINES: usize = 20;
+
+/// The maximum number of faults that are listed.
+const FAULTS: usize = 5;
+/// The width of the column of labels.
+const LABEL: usize = 10;
+
+/// The checks that a sound cluster fails if its clients have the wrong settings, such as a group that polls too late.
+const OF_SETTINGS: [&str; 3] = ["clients_make_progress", "consumers_reach_the_end", "groups_become_stable"];
+
+/// The report; empty if no property was violated. `place` is the run directory. `again` is the command that repeats
+/// the run without that directory.
+pub fn report(summary: &Summary, scenario: &Scenario, place: Option<&Path>, again: &str) -> String {
+    report_with(summary, scenario, &NextSteps::after_run(commands::program(), place, again))
+}
+
+/// The report with other commands at its end.
+pub fn report_with(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> String {
+    let Some(first) = summary.main_violation(&scenario.expect) else { return String::new() };
+    let mut lines = title(summary, first);
+    let title = lines.len();
+    lines.push(String::new());
+    let decision = decision(summary);
+    let is_of_settings = OF_SETTINGS.contains(&first.check.as_str()) && scenario.plant.is_empty();
+    // `remedy` needs a requirement that the run breaks.
+    let has_remedy = is_of_settings && !summary.against.is_empty();
+    let next = &if has_remedy { next.with_remedy() } else { next.after_violation_of(&first.check) };
+    let mut commands = next.lines();
+    let others: Vec<&str> = summary.broken().into_iter().filter(|check| *check != first.check).collect();
+    let others = if others.is_empty() { Vec::new() } else { paragraph("also", &others.join(", "), 2) };
+    // Lines that are always needed: the title and a blank line, one after the check's details, the schedule and one
+    // after it, and the line of the trace.
+    let fixed = title + 5 + others.len() + decision.len() + usize::from(!decision.is_empty());
+    let least = first.lines.len().clamp(1, 4);
+    // Faults after the violation cannot be its cause.
+    let begun: Vec<&Done> = summary.faults.iter().filter(|done| done.at <= first.at).collect();
+    let room = |commands: usize| faults_shown(begun.len(), LINES.saturating_sub(fixed + commands + least));
+    let too_wide = commands.last().is_some_and(|last| last.chars().count() > COLUMNS);
+    if next.can_be_shorter() && (too_wide || room(commands.len()) < begun.len().min(3)) {
+        // The other commands are enough to continue.
+        commands.pop();
+    }
+    let fixed = fixed + commands.len();
+    let faults = room(commands.len());
+    let more = usize::from(begun.len() > faults);
+    let details = details(first, LINES.saturating_sub(fixed + faults + more));
+    if !details.is_empty() {
+        lines.extend(details);
+        lines.push(String::new());
+    }
+    if !decision.is_empty() {
+        lines.extend(decision);
+        lines.push(String::new());
+    }
+    lines.extend(others);
+    // The number of faults comes before them; a blank line, the commands and the trace follow.
+    let room = LINES.saturating_sub(lines.len() + 3 + commands.len());
+    lines.extend(schedule(&begun, summary.faults.len() - begun.len(), scenario, faults, room));
+    lines.push(String::new());
+    lines.extend(commands);
+    lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
+}
+
+/// How many faults fit into `room` lines. If not all do, one line is needed for the number of the others.
+fn faults_shown(faults: usize, room: usize) -> usize {
+    let room = room.min(FAULTS + 1);
+    if faults <= room.min(FAULTS) { faults } else { room.saturating_sub(1) }
+}
+
+/// The wrong decision and the fact that contradicts it, or the event at which the failure was noticed.
+fn decision(summary: &Summary) -> Vec<String> {
+    let Some(Decision { what, but }) = &summary.decision else { return Vec::new() };
+    match but {
+        Some(but) => [paragraph("wrong", what, 2), paragraph("because", but, 2)].concat(),
+        None => paragraph("noticed", what, 2),
+    }
+}
+
+fn title(summary: &Summary, first: &Broken) -> Vec<String> {
+    let left = format!("FAIL  {}", first.check);
+    let right = format!("{}  seed {}", summary.scenario, summary.seed);
+    let gap = 50usize.saturating_sub(left.chars().count()).max(2);
+    let line = format!("{left}{}{right}", " ".repeat(gap));
+    let line = if line.chars().count() <= COLUMNS {
+        line
+    } else {
+        // A long name is cut, never the seed.
+        let seed = format!("  seed {}", summary.seed);
+        let name = format!("{left}  {}", summary.scenario);
+        shortened(&name, COLUMNS - seed.chars().count()) + &seed
+    };
+    let headline = wrapped(&first.headline, COLUMNS - 6, 2);
+    [line].into_iter().chain(headline.into_iter().map(|text| format!("      {text}"))).collect()
+}
+
+/// The details of the check, each with its label. Without details, the time of the violation.
+pub fn details(first: &Broken, room: usize) -> Vec<String> {
+    let when = [("at".to_string(), format!("{} s", seconds(first.at, 3)))];
+    let lines = if first.lines.is_empty() { &when[..] } else { &first.lines[..] };
+    // `result.json` contains all of them.
+    let lines = &lines[..lines.len().min(room)];
+    let mut out = Vec::new();
+    for (i, (label, text)) in lines.iter().enumerate() {
+        // Reserve one line for each detail that follows.
+        let left = room.saturating_sub(out.len() + lines.len() - i - 1);
+        if left == 0 {
+            break;
+        }
+        out.extend(paragraph(label, text, left.min(2)));
+    }
+    out.truncate(room);
+    out
+}
+
+/// The last `shown` of the faults that had `begun` before the violation, and how many came `later`. `room` is the number of
+/// lines for the faults.
+fn schedule(begun: &[&Done], later: usize, scenario: &Scenario, shown: usize, room: usize) -> Vec<String> {
+    let later = match later {
+        0 => String::new(),
+        later => format!("; {} came later", grouped(later as u64)),
+    };
+    if begun.is_empty() {
+        return vec![labelled("schedule", &format!("no fault was needed{later}"))];
+    }
+    let mut lines = vec![labelled("schedule", &format!("{}{later}", counted(begun.len(), "fault")))];
+    let before = begun.len() - shown;
+    // A long trigger leaves few columns for the fault, which then needs two lines.
+    let widest = if room > 2 * shown { 60 } else { 44 };
+    let line = |done: &&Done| {
+        let at = format!("{}s", seconds(done.at, 3));
+        // A fault that waits for an event or another fault is shown with its trigger and its time: `(3.066s)`. For the
+        // other faults, the time is the trigger.
+        let triggered = scenario.faults.iter().find(|fault| fault.id == done.id && fault.when.at.is_none());
+        match triggered {
+            Some(fault) => (shortened(&trigger(fault), widest), format!("{}  ({at})", done.what)),
+            None => (format!("at {at}"), done.what.clone()),
+        }
+    };
+    let faults: Vec<(String, String)> = begun[before..].iter().map(line).collect();
+    let width = faults.iter().map(|(when, _)| when.chars().count()).max().unwrap_or_default();
+    if before > 0 {
+        lines.push(format!(
+            "      … {} earlier {}",
+            grouped(before as u64),
+            if before == 1 { "one" } else { "ones" }
+        ));
+    }
+    let columns = COLUMNS - 6 - 2 - width;
+    // The last faults matter most, so they get the lines that are left.
+    let mut left = room.saturating_sub(shown + usize::from(before > 0));
+    let mut told: Vec<Vec<String>> = Vec::new();
+    for (when, what) in faults.iter().rev() {
+        let texts = match what.chars().count() <= columns {
+            true => vec![what.clone()],
+            false => wrapped(what, columns, 1 + left.min(2)),
+        };
+        left -= texts.len() - 1;
+        let label = |nth| if nth == 0 { when.as_str() } else { "" };
+        let line = |(nth, text)| format!("      {:<width$}  {text}", label(nth));
+        told.push(texts.iter().enumerate().map(line).collect());
+    }
+    lines.extend(told.into_iter().rev().flatten());
+    lines
+}
+
+/// A label and its text, wrapped to at most `lines` lines.
+fn paragraph(label: &str, text: &str, lines: usize) -> Vec<String> {
+    let texts = wrapped(text, COLUMNS - LABEL - 2, lines);
+    texts.iter().enumerate().map(|(nth, text)| labelled(if nth == 0 { label } else { "" }, text)).collect()
+}
+
+fn labelled(label: &str, text: &str) -> String {
+    format!("  {:<width$}{text}", shortened(label, LABEL - 1), width = LABEL)
+}

@@ -1,0 +1,17 @@
+//! Reports about a run, for people and for programs.
+
+pub mod build;
+pub mod origin;
+pub mod summary;
+pub mod commands;
+pub mod human;
+pub mod clients;
+mod mirror;
+pub mod failure;
+pub mod excused;
+pub mod files;
+mod goals;
+pub mod words;
+
+pub use build::Build;
+pub use summary::{Summary, Verdict};

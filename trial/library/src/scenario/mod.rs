@@ -1,0 +1,23 @@
+//! Reads scenario files, and reports every mistake with its position.
+
+pub mod load;
+mod shipped;
+mod open;
+mod text;
+pub mod json;
+mod types;
+mod meaning;
+mod notes;
+pub mod settings;
+mod schema;
+pub mod diagnostic;
+
+pub use load::requirement;
+pub use load::{Change, Source, load, plain};
+pub use meaning::check_nemesis;
+pub use notes::notes;
+pub use open::{UnusableScenario, open};
+pub use schema::schema;
+pub use shipped::{Shipped, shipped};
+pub use text::JsonLocation;
+pub use trial_sim::scenario::{Scenario, file, min_insync, values};

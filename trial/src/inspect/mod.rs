@@ -1,0 +1,6 @@
+//! Looks into a run: its names, its events, the state of its nodes, and where it differs from a saved trace.
+
+pub mod names;
+pub mod world_line;
+pub mod look;
+pub mod compare;

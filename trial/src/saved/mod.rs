@@ -1,0 +1,6 @@
+//! What runs and campaigns leave on the disk.
+
+pub mod rundir;
+pub mod trace_file;
+pub mod results;
+pub mod findings;

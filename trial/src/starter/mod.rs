@@ -1,0 +1,6 @@
+//! Writes a first scenario: from a template, or from the settings of an existing cluster.
+
+pub mod plan;
+pub mod clients;
+pub mod existing;
+pub mod programs;
