@@ -141,7 +141,7 @@ pub use crate::judge::{
     found::{Found, Label, Name, Violation},
     inspector::Inspector,
     mistake::Mistake,
-    promise::{Check, CheckInfo, Hears, Inside, Inspect, Kind, Scene, Unsettled},
+    scene::{Check, CheckInfo, Hears, Inside, Inspect, Kind, Scene, Unsettled},
     setup::{
         ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, RackInfo, TopicRules, TransactionInfo,
         WorkPlan, WorkResult,
@@ -150,8 +150,8 @@ pub use crate::judge::{
 use crate::{
     judge::{
         findings::declare,
-        promise::{Declared, Watch},
         require::{self, REQUIREMENTS},
+        scene::{Declared, Watch},
     },
     scenario::file::Coordination,
 };

@@ -1,7 +1,7 @@
 //! Does every partition get a leader again? (`L-leader`)
 
 use super::{Check, Cited, Finding, Hears, Label, Scene, Violation, declare};
-pub(super) use crate::judge::promise::is_led;
+pub(super) use crate::judge::scene::is_led;
 use crate::judge::state::Partition;
 
 declare! {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::promise::{CheckInfo, Kind};
+use super::scene::{CheckInfo, Kind};
 use crate::check::{CATALOGUE, CHECKS, Finding};
 
 /// The checks of `catalogue` that may fail because those in `broken` do, without `broken` itself.

@@ -14,7 +14,7 @@ use trial_model::{
 
 use super::{
     history::{History, SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     transactions::TransactionOutcome,
 };
 

@@ -84,9 +84,9 @@ macro_rules! declare {
             $(as $mistake:ident $(at [$($event:ident)*])? $(but $rule:literal)?)? $(formerly $($former:literal)*)?;)*
     ) => {
         pub(crate) const INFO: $crate::check::CheckInfo =
-            $crate::judge::promise::$kind(stringify!($name), $($code,)? $about)$(.$with($($argument)?))*;
+            $crate::judge::scene::$kind(stringify!($name), $($code,)? $about)$(.$with($($argument)?))*;
 
-        pub(super) const DECLARED: $crate::judge::promise::Declared = $crate::judge::promise::Declared {
+        pub(super) const DECLARED: $crate::judge::scene::Declared = $crate::judge::scene::Declared {
             info: INFO,
             leads_to: &[$(super::$effect::INFO.name),*],
             findings: &[$($crate::check::Finding::$finding),*],

@@ -127,7 +127,7 @@ impl Violation {
         self
     }
 
-    /// Whether its check is an early one: see [`CheckInfo::is_early`](super::promise::CheckInfo::is_early).
+    /// Whether its check is an early one: see [`CheckInfo::is_early`](super::scene::CheckInfo::is_early).
     pub fn is_early(&self) -> bool {
         crate::check::info(self.check).is_some_and(|it| it.is_early)
     }
@@ -417,7 +417,7 @@ impl Found {
         }
     }
 
-    /// Reports a violation of `check`, or notes it as excused. [`Scene::excuse`](super::promise::Scene::excuse) finds the excuse.
+    /// Reports a violation of `check`, or notes it as excused. [`Scene::excuse`](super::scene::Scene::excuse) finds the excuse.
     pub(crate) fn report_unless(
         &mut self,
         excuse: Option<&'static Excuse>,

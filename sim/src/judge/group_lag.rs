@@ -12,7 +12,7 @@ use trial_model::units::{GroupId, TopicPartition};
 
 use super::{
     history::{SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     setup::{WorkPlan, WorkResult},
     unread::positions_of_group,
 };

@@ -7,7 +7,7 @@ use trial_model::{
 
 use super::{
     found::{EarlyViolation, Found},
-    promise::{CheckInfo, Inside, Inspect, Watch},
+    scene::{CheckInfo, Inside, Inspect, Watch},
     setup::JudgeSetup,
 };
 use crate::trace::world_event::WorldEvent;

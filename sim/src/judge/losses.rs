@@ -17,7 +17,7 @@ use super::state::Partition;
 use super::{
     found::Name,
     history::{SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     state::{CommittedLoss, DiskLoss, TransactionalBatch},
     transactions::{SentTransaction, TransactionOutcome},
 };

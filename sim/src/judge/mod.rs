@@ -1,6 +1,6 @@
 //! Judges a run: follows the state of the cluster and what clients sent and read, and finds broken promises.
 //!
-//! - `promise`: what a check is and what it sees. The checks themselves are in [`crate::check`].
+//! - `scene`: what a check is and what it sees. The checks themselves are in [`crate::check`].
 //! - `judging`, `inspector`: pass events and the memory of nodes to the checks.
 //! - `state`, `history`, `transactions`: the state of the cluster, and what clients did and learned.
 //! - `excuse`: what Kafka does not promise, one file for each thing that can happen.
@@ -25,7 +25,7 @@ pub(crate) mod findings;
 pub(crate) mod found;
 pub(crate) mod inspector;
 mod judging;
-pub(crate) mod promise;
+pub(crate) mod scene;
 pub(crate) mod lag;
 pub mod losses;
 pub mod counts;

@@ -10,7 +10,7 @@ use trial_model::{
 
 use super::{
     found::{Label, Violation},
-    promise::Scene,
+    scene::Scene,
 };
 
 /// A report shows so many of a program's last lines, and of its refusals.

@@ -12,7 +12,7 @@ use trial_model::{
     units::{NodeId, TopicPartition, TransactionalId},
 };
 
-use super::promise::Scene;
+use super::scene::Scene;
 
 /// What an application knows about the end of its transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

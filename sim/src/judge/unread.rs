@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{
-    promise::Scene,
+    scene::Scene,
     state::{Partition, groups::GroupProgress},
 };
 

@@ -3,7 +3,7 @@
 use trial_model::event::PartitionState;
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 use crate::judge::state::Partition;
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -3,7 +3,7 @@
 use trial_model::units::{LeaderEpoch, Offset};
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 use crate::judge::state::{LeaderElection, Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -8,7 +8,7 @@ use trial_model::{
 use super::Excuse;
 use crate::judge::{
     history::SentRecord,
-    promise::Scene,
+    scene::Scene,
     state::{Partition, Replica},
 };
 

@@ -3,7 +3,7 @@
 use trial_model::{protocol::transactions::TransactionState, units::NodeId};
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::CoordinatedTransaction};
+use crate::judge::{scene::Scene, state::CoordinatedTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "expired_ids",

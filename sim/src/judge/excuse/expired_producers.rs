@@ -3,7 +3,7 @@
 use super::Excuse;
 use crate::judge::{
     history::{SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     state::Partition,
 };
 

@@ -5,7 +5,7 @@ use trial_model::{time::Instant, units::NodeId};
 use super::Excuse;
 use crate::judge::{
     history::{SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     state::Partition,
 };
 

@@ -3,7 +3,7 @@
 use trial_model::units::{NodeId, TopicPartition};
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 use crate::judge::state::Partition;
 use trial_model::units::LeaderEpoch;
 

@@ -8,7 +8,7 @@ use trial_model::{
 
 use super::Excuse;
 use crate::{
-    judge::{promise::Scene, state::Lookup},
+    judge::{scene::Scene, state::Lookup},
     scenario::damage::Damage,
     trace::world_event::WorldEvent,
 };

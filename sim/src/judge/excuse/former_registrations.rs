@@ -3,7 +3,7 @@
 use trial_model::units::{BrokerEpoch, TopicPartition};
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Broker};
+use crate::judge::{scene::Scene, state::Broker};
 use trial_model::units::NodeId;
 
 pub(super) const EXCUSE: Excuse = Excuse {

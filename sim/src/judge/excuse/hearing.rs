@@ -6,7 +6,7 @@
 use std::cell::Cell;
 
 use super::{EXCUSES, Excuse};
-use crate::judge::{found::Violation, promise::Scene};
+use crate::judge::{found::Violation, scene::Scene};
 
 /// One question of the judge.
 #[derive(Default)]

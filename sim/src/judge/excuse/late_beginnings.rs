@@ -4,7 +4,7 @@ use trial_model::units::NodeId;
 
 use super::Excuse;
 use crate::judge::{
-    promise::Scene,
+    scene::Scene,
     transactions::{SentTransaction, TransactionOutcome},
 };
 

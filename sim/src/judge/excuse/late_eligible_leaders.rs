@@ -5,7 +5,7 @@ use trial_model::{event::Event, units::TopicPartition};
 use super::{Excuse, KafkaBug};
 use crate::judge::{
     findings::Finding,
-    promise::Scene,
+    scene::Scene,
     state::{Cluster, Partition},
 };
 

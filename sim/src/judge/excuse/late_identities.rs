@@ -7,7 +7,7 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::{
-    promise::Scene,
+    scene::Scene,
     state::{CoordinatedTransaction, Partition},
 };
 

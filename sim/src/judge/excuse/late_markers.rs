@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Lookup, transactions::SentTransaction};
+use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_markers",

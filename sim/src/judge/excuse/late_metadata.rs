@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 use trial_model::{time::Instant, units::LeaderEpoch};
 
 pub(super) const EXCUSE: Excuse = Excuse {

@@ -1,7 +1,7 @@
 //! The log of a group coordinator loses the epoch of a KIP-848 group.
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::groups::Group};
+use crate::judge::{scene::Scene, state::groups::Group};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_group_epochs",

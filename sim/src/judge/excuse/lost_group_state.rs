@@ -3,7 +3,7 @@
 use trial_model::units::GroupId;
 
 use super::Excuse;
-use crate::judge::{findings::Finding, found::Violation, promise::Scene};
+use crate::judge::{findings::Finding, found::Violation, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_group_state",

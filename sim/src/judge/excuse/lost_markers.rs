@@ -1,7 +1,7 @@
 //! A partition loses the marker of a transaction.
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Partition};
+use crate::judge::{scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_markers",

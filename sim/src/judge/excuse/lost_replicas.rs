@@ -3,7 +3,7 @@
 use super::Excuse;
 use crate::judge::{
     JudgeSetup,
-    promise::Scene,
+    scene::Scene,
     state::{LossyReplicas, Partition},
 };
 

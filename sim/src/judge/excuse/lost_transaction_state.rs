@@ -3,7 +3,7 @@
 use trial_model::transaction::TRANSACTIONS_TOPIC;
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Partition};
+use crate::judge::{scene::Scene, state::Partition};
 use trial_model::units::TransactionalId;
 
 pub(super) const EXCUSE: Excuse = Excuse {

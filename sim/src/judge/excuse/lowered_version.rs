@@ -3,7 +3,7 @@
 use trial_model::{event::Event, time::Instant, units::NodeId};
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Lookup, transactions::SentTransaction};
+use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lowered_version",

@@ -16,7 +16,7 @@ use crate::{
         evidence::Cited,
         findings::Finding,
         history::{History, SentRecord},
-        promise::Scene,
+        scene::Scene,
         state::Cluster,
     },
     words::grouped,

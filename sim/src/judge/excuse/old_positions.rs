@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 use crate::judge::state::{HighWatermarkAdvance, Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {

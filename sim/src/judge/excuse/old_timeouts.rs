@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "old_timeouts",

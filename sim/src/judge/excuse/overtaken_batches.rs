@@ -10,7 +10,7 @@ use trial_model::{
 use super::Excuse;
 use crate::judge::{
     history::{History, SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     state::Lookup,
     transactions::SentTransaction,
 };

@@ -1,7 +1,7 @@
 //! The log of a group coordinator loses the marker of a transaction.
 
 use super::Excuse;
-use crate::judge::{MemberInfo, promise::Scene};
+use crate::judge::{MemberInfo, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "pending_offsets",

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::judge::{
     history::SentRecord,
-    promise::Scene,
+    scene::Scene,
     state::{CommittedLoss, CoordinatedTransaction, Partition},
 };
 

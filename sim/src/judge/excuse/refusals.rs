@@ -13,7 +13,7 @@ use super::{
     overtaken_batches::RefusedBatches,
 };
 use crate::{
-    judge::{promise::Scene, state::Lookup, transactions::SentTransaction},
+    judge::{scene::Scene, state::Lookup, transactions::SentTransaction},
     trace::world_event::WorldEvent,
 };
 

@@ -9,7 +9,7 @@ use trial_model::{
 use super::{Excuse, KafkaBug};
 use crate::judge::{
     findings::Finding,
-    promise::Scene,
+    scene::Scene,
     state::{Cluster, Partition},
 };
 

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::{history::SentRecord, promise::Scene};
+use crate::judge::{history::SentRecord, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "renumbered_batches",

@@ -1,7 +1,7 @@
 //! A transaction coordinator gives a producer an epoch that it has had before.
 
 use super::Excuse;
-use crate::judge::{history::SentRecord, promise::Scene};
+use crate::judge::{history::SentRecord, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_epochs",

@@ -3,7 +3,7 @@
 use trial_model::{time::Instant, units::NodeId};
 
 use super::Excuse;
-use crate::judge::{promise::Scene, transactions::TransactionOutcome};
+use crate::judge::{scene::Scene, transactions::TransactionOutcome};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_requests",

@@ -9,7 +9,7 @@ use trial_model::{
 
 use super::Excuse;
 use crate::judge::{
-    promise::Scene,
+    scene::Scene,
     state::groups::{Group, GroupProgress, Groups, Instance},
 };
 

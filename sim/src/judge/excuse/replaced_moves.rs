@@ -3,7 +3,7 @@
 use trial_model::units::{NodeId, NodeSet};
 
 use super::{Excuse, KafkaBug};
-use crate::judge::{findings::Finding, promise::Scene, state::Partition};
+use crate::judge::{findings::Finding, scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "replaced_moves",

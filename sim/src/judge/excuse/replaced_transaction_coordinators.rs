@@ -8,7 +8,7 @@ use trial_model::{
 
 use super::Excuse;
 use crate::{
-    judge::{promise::Scene, state::CoordinatedTransaction},
+    judge::{scene::Scene, state::CoordinatedTransaction},
     trace::world_event::WorldEvent,
 };
 

@@ -4,7 +4,7 @@ use trial_model::{time::Instant, units::Offset};
 
 use super::Excuse;
 use crate::judge::{
-    promise::Scene,
+    scene::Scene,
     state::{CommittedLoss, Partition},
 };
 

@@ -5,7 +5,7 @@ use trial_model::units::{NodeId, TopicId, TopicPartition};
 use super::Excuse;
 use crate::judge::{
     history::SentRecord,
-    promise::Scene,
+    scene::Scene,
     state::{Cluster, Partition},
 };
 

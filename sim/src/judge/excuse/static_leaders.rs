@@ -3,7 +3,7 @@
 use trial_model::{time::Instant, units::NodeId};
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::groups::Group};
+use crate::judge::{scene::Scene, state::groups::Group};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "static_leaders",

@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{late_eligible_leaders, removed_replicas, trusted_restarts};
-use crate::judge::{history::SendOutcome, promise::Scene, state::Partition};
+use crate::judge::{history::SendOutcome, scene::Scene, state::Partition};
 
 impl Scene<'_> {
     /// Whether a partition takes no records with `acks=all`, and Kafka will not mend that before the run ends.

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::{promise::Scene, setup::ClientInfo, state::Lookup};
+use crate::judge::{scene::Scene, setup::ClientInfo, state::Lookup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "throttled_clients",

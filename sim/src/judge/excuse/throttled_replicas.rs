@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::Excuse;
-use crate::judge::promise::Scene;
+use crate::judge::scene::Scene;
 use crate::judge::state::Cluster;
 use crate::judge::state::Lookup;
 

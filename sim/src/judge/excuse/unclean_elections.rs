@@ -5,7 +5,7 @@ use trial_model::units::{NodeId, Offset, TopicPartition};
 use super::Excuse;
 use crate::judge::{
     history::SentRecord,
-    promise::Scene,
+    scene::Scene,
     state::{CommittedLoss, Partition},
 };
 use trial_model::time::Instant;

@@ -1,7 +1,7 @@
 //! A changelog loses the marker of a transaction, or has a damaged batch.
 
 use super::Excuse;
-use crate::judge::{MemberInfo, promise::Scene};
+use crate::judge::{MemberInfo, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unrestored_stores",

@@ -3,7 +3,7 @@
 use trial_model::units::{LeaderEpoch, Offset};
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Partition};
+use crate::judge::{scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "untruncated_followers",

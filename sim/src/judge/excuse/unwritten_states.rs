@@ -1,7 +1,7 @@
 //! A coordinator with `transaction.version` 0 meets a producer that follows version 2.
 
 use super::Excuse;
-use crate::judge::{promise::Scene, state::Cluster};
+use crate::judge::{scene::Scene, state::Cluster};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unwritten_states",

@@ -4,7 +4,7 @@ use trial_model::{event::GroupState, protocol::transactions::TransactionState};
 
 use super::Excuse;
 use crate::judge::{
-    promise::Scene,
+    scene::Scene,
     state::{CoordinatedTransaction, groups::Group},
 };
 

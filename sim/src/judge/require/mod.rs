@@ -32,7 +32,7 @@ use crate::judge::{
     excuse::Excused,
     findings::declare,
     found::Violation,
-    promise::{CheckInfo, Declared, Scene},
+    scene::{CheckInfo, Declared, Scene},
     totals::{Accounts, ClientTotals, Examples},
 };
 use crate::scenario::{Scenario, values::ExcuseName};

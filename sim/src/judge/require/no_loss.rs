@@ -8,7 +8,7 @@ use crate::{
         findings::Finding,
         found::{Label, Name, Violation},
         losses::{LostRecords, kind_of_cause, loss_of, lost_records, unconfirmed_losses},
-        promise::Scene,
+        scene::Scene,
         state::DiskLoss,
     },
     words::{are, grouped},

@@ -8,7 +8,7 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 
-use crate::{judge::promise::Scene, trace::world_event::WorldEvent};
+use crate::{judge::scene::Scene, trace::world_event::WorldEvent};
 
 /// The times without a controller.
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@
 use trial_model::time::Instant;
 
 use crate::{
-    judge::promise::{Scene, is_led},
+    judge::scene::{Scene, is_led},
     trace::world_event::{Phase, WorldEvent},
 };
 

@@ -17,7 +17,7 @@ use super::{producers::is_zero, queued::QueuedPart, waits::Waits};
 use crate::judge::{
     group_lag::commit_time,
     history::{History, SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     setup::{ClientInfo, ClientKind, JudgeSetup},
     state::{Lookup, TransactionalBatch},
     unread::{GroupPosition, positions_of_group},

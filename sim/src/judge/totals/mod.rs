@@ -49,7 +49,7 @@ pub use self::{
     groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, throttles::ThrottleTotal, waits::Waits,
 };
 use super::{history::History, require::FailedCall, setup::JudgeSetup};
-use crate::{judge::promise::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
+use crate::{judge::scene::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
 
 /// What the clients of a run got.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

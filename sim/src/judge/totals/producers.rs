@@ -16,7 +16,7 @@ use super::{
 };
 use crate::judge::{
     history::{History, SendOutcome, SentRecord},
-    promise::Scene,
+    scene::Scene,
     setup::{ClientInfo, ClientKind},
 };
 use crate::trace::names::MIRROR;

@@ -15,7 +15,7 @@ use crate::{
     judge::{
         history::SendOutcome,
         programs::{Fetch, ProgramGroup},
-        promise::Scene,
+        scene::Scene,
     },
     trace::names::VERIFY,
 };

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_model::{event::Event, protocol::ApiKey, time::Instant, units::NodeId};
 
-use crate::judge::{promise::Scene, totals::Waits};
+use crate::judge::{scene::Scene, totals::Waits};
 
 /// The queue of a broker or controller with simulated threads.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
