@@ -91,7 +91,7 @@ pub struct Progress {
     pub phase_ends: Instant,
 }
 
-/// The result of a `sometimes` property: an event that must occur.
+/// The result of a `sometimes` goal: an event that must occur.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Goal {
     /// The kind of event.

@@ -671,7 +671,7 @@ fn report(
 /// The names of the checks that judge a run: those that the scenario names, or all, and its requirements, but not those in
 /// `without`. `no_panics` is always among them unless `without` names it.
 pub fn looked_at(scenario: &Scenario, without: &BTreeSet<&'static str>) -> Vec<&'static str> {
-    let named = scenario.properties.iter().map(|property| property.check);
+    let named = scenario.properties.iter().map(|it| it.check);
     let mut names: Vec<&str> = named.filter(|check| *check != CheckName::SOMETIMES).map(|it| it.0).collect();
     names.dedup();
     if names.is_empty() {

@@ -37,7 +37,7 @@ impl Check for AckedRecordsAreReadable {
     }
 }
 
-/// Whether a record must not be lost: it was acknowledged with acks=all, or the scenario demands this promise of every
+/// Whether a record must not be lost: it was acknowledged with acks=all, or the scenario demands this check of every
 /// producer.
 pub(super) fn is_binding(scene: Scene<'_>, sent: &SentRecord) -> bool {
     let lesson = scene.setup.demands(INFO.name);

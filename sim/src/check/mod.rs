@@ -1,4 +1,4 @@
-//! The checks: promises that every run must keep. Each file has one check, and this file lists them all.
+//! The checks: what must hold in every run. Each file has one check, and this file lists them all.
 //!
 //! The engine passes the judge every event of the nodes and of the simulated world. The judge keeps the state of the
 //! cluster (`state`) and of the clients (`history`) and asks the checks that listen to the event. Events of different

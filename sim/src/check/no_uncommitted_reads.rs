@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn other_consumers_may_read_it_unless_the_scenario_demands_the_promise() {
+    fn other_consumers_may_read_it_unless_the_scenario_demands_the_check() {
         for (demanded, fired) in [(None, 0), (Some(INFO.name), 1)] {
             let mut bench = Bench::with(INFO.name, |setup| {
                 setup.demanded = demanded.map(Into::into).into_iter().collect();

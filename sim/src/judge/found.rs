@@ -1,4 +1,4 @@
-//! A broken promise: the text that people read, and the fields that programs use.
+//! A violation: the text that people read, and the fields that programs use.
 
 use std::{cell::RefCell, fmt};
 
@@ -14,12 +14,12 @@ use super::{
     findings::Finding,
 };
 
-/// A broken promise.
+/// One case in which a check fails.
 ///
 /// People read `headline` and `lines`. Programs use the other fields, so they need not parse a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The name of the check whose promise was broken.
+    /// The name of the check that failed.
     pub check: &'static str,
     /// When it was noticed.
     pub at: Instant,
@@ -29,11 +29,11 @@ pub struct Violation {
     pub headline: String,
     /// Details that are particular to the check: a label and a text for each line. Mostly up to four.
     pub lines: Vec<(&'static str, String)>,
-    /// In which way the promise was broken.
+    /// In which way the check failed.
     pub finding: Finding,
     /// The end of the headline that says what is wrong; empty if a line says it.
     pub reason: String,
-    /// The node that broke the promise, or that suffered from it. `None` if there is no single such node.
+    /// The node that caused the violation, or that suffered from it. `None` if there is no single such node.
     pub node: Option<NodeId>,
     /// Every node that the headline or a line names.
     pub named: NodeSet,
@@ -48,7 +48,7 @@ pub struct Violation {
 }
 
 impl Violation {
-    /// A broken promise with nothing but a headline. Its time is set when it is reported.
+    /// A violation with nothing but a headline. Its time is set when it is reported.
     pub fn new(finding: Finding, headline: impl Into<String>) -> Violation {
         Violation {
             check: finding.check(),

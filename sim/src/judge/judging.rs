@@ -44,7 +44,7 @@ pub enum Recovery {
     Unsettled,
 }
 
-/// Judges a run: which promises does it break?
+/// Judges a run: which checks fail?
 pub struct Judge {
     found: Found,
     setup: JudgeSetup,
@@ -250,7 +250,7 @@ impl Judge {
     }
 
     /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for. A violation changes nothing:
-    /// a run that ended early would break promises only for lack of time.
+    /// a run that ended early would fail checks only for lack of time.
     pub fn recovery(&self, at: Instant) -> Recovery {
         if self.cluster.has_slow_moves(at) {
             let hearing = Hearing::at_end();

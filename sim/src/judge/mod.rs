@@ -1,4 +1,4 @@
-//! Judges a run: follows the state of the cluster and what clients sent and read, and finds broken promises.
+//! Judges a run: follows the state of the cluster and what clients sent and read, and finds violations.
 //!
 //! - `scene`: what a check is and what it sees. The checks themselves are in [`crate::check`].
 //! - `judging`, `inspector`: pass events and the memory of nodes to the checks.

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{scenario::file::Coordination, trace::world_event::WorldEvent, world::disk::Disk};
 
-/// Whether a check promises that something bad never happens, or that something good happens in time.
+/// Whether a check demands that something bad never happens, or that something good happens in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// Something bad never happens.
@@ -39,9 +39,9 @@ pub struct CheckInfo {
     pub code: &'static str,
     /// Safety or liveness.
     pub kind: Kind,
-    /// The promise, in a sentence or two.
+    /// What the check demands, in a sentence or two.
     pub about: &'static str,
-    /// The way of coordination that the promise is about. `None` if it holds under both.
+    /// The way of coordination that the check is about. `None` if it applies under both.
     pub under: Option<Coordination>,
     /// Whether it judges the user's programs. It is on exactly if the scenario has some.
     pub of_programs: bool,
@@ -71,12 +71,12 @@ impl CheckInfo {
         CheckInfo { is_early: true, ..self }
     }
 
-    /// The same promise, made only under one way of coordination.
+    /// The same check, applied only under one way of coordination.
     pub(crate) const fn only_under(self, coordination: Coordination) -> CheckInfo {
         CheckInfo { under: Some(coordination), ..self }
     }
 
-    /// Whether a cluster with this way of coordination makes the promise.
+    /// Whether the check applies to a cluster with this way of coordination.
     pub fn applies_under(&self, coordination: Coordination) -> bool {
         self.under.is_none_or(|own| own == coordination)
     }
@@ -217,7 +217,7 @@ impl Scene<'_> {
     }
 }
 
-/// A promise that is judged by the events of nodes.
+/// A check that judges the events of nodes.
 pub trait Check: Send {
     /// What it listens to.
     fn hears(&self) -> Hears;
@@ -239,7 +239,7 @@ pub trait Check: Send {
     fn finish(&mut self, _scene: Scene<'_>, _found: &mut Found) {}
 }
 
-/// A promise that is judged by a node's memory, right after its steps.
+/// A check that judges a node's memory, right after its steps.
 pub trait Inspect: Send {
     /// The events after which to look into the node.
     fn inspects(&self) -> &'static [EventKind];
@@ -249,11 +249,11 @@ pub trait Inspect: Send {
     fn inspect(&mut self, inside: Inside<'_>, found: &mut Found);
 }
 
-/// How a promise is judged.
+/// What a check looks at.
 pub(crate) enum Watch {
-    /// By the events of nodes.
+    /// The events of nodes.
     Stated(Box<dyn Check>),
-    /// By the memory of nodes.
+    /// The memory of nodes.
     Inside(Box<dyn Inspect>),
 }
 

@@ -353,7 +353,7 @@ pub enum ClusterStart {
 #[serde(deny_unknown_fields)]
 pub struct Property {
     /// Name of the check, such as `"replicas_agree"`, or `"sometimes"` for an event that must occur.
-    /// `trial list properties` shows all.
+    /// `trial list checks` shows all.
     pub check: CheckName,
     /// The topic that the check is about. A note for readers only: checks cover all topics.
     #[serde(default, skip_serializing_if = "Option::is_none")]

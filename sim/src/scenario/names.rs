@@ -378,7 +378,7 @@ impl WorldKind {
     }
 }
 
-/// The kind of an event that a fault or a `sometimes` property waits for.
+/// The kind of an event that a fault or a `sometimes` goal waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TriggerKind {
     /// An event that a node reports.

@@ -1,6 +1,6 @@
 //! Every check and requirement can fail, and the gate notices one that no longer works.
 //!
-//! Each has a witness in `scenarios/gate/`, a scenario that breaks its promise. Both engines must
+//! Each has a witness in `scenarios/gate/`, a scenario in which it fails. Both engines must
 //! report the same violation. With that one check switched off, the gate must fail.
 
 use std::{collections::BTreeSet, fs, path::Path, process::Command};

@@ -209,7 +209,7 @@ fn a_run_can_be_named_in_many_ways() {
     for command in ["explain", "shrink"] {
         let passes = trial(&dir, &[command]);
         assert_eq!(code(&passes), 2);
-        let says = " violates no property with seed 0x7";
+        let says = " fails no check with seed 0x7";
         assert!(both(&passes).contains(says), "{command}: {}", both(&passes));
     }
 }

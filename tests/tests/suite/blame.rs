@@ -14,7 +14,7 @@ fn kept(name: &str) -> Scenario {
     load(&root().join(format!("tests/blame/{name}.scenario.json")))
 }
 
-/// The first wrong decision that is found in a run. The run must break no promise.
+/// The first wrong decision that is found in a run. The run must fail no check.
 fn blame(scenario: &Scenario, seed: u64, until: Option<Instant>) -> Option<String> {
     let (run, record) = recorded(scenario, seed, until);
     let broken: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
@@ -60,7 +60,7 @@ fn a_failure_is_named_after_the_decision_that_caused_it() {
         ("snapshot-survives-restart", "snapshot_covers_log_start", "deleted-metadata-without-snapshot"),
     ] {
         let scenario = kept(name);
-        let case = Case::of(&scenario, seed_of(&scenario)).expect("the run breaks a promise");
+        let case = Case::of(&scenario, seed_of(&scenario)).expect("the run fails a check");
         assert_eq!((case.violation.check, case.cause().as_str()), (check, cause));
     }
 }
@@ -68,12 +68,12 @@ fn a_failure_is_named_after_the_decision_that_caused_it() {
 /// The later failures of a run that no earlier one explains. A campaign may take each for another bug.
 fn own_failures(name: &str) -> Vec<String> {
     let scenario = kept(name);
-    let (_, later) = Case::with_later(&scenario, seed_of(&scenario)).expect("the run breaks a promise");
+    let (_, later) = Case::with_later(&scenario, seed_of(&scenario)).expect("the run fails a check");
     later.iter().filter(|it| !it.follows).map(|it| it.signature.check().into()).collect()
 }
 
 #[test]
-fn a_run_that_has_failed_breaks_no_promise_for_lack_of_time() {
+fn a_run_that_has_failed_fails_no_check_for_lack_of_time() {
     assert_eq!(own_failures("failed-run-has-overtime"), [""; 0]);
 }
 

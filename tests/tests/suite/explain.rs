@@ -63,7 +63,7 @@ fn another_run_with_the_same_bug_has_the_same_decision() {
         let scenario = load(&path);
         let [bug] = scenario.plant[..] else { continue };
         let Some(decision) = story(bug).and_then(|story| story.decision) else { continue };
-        let case = Case::of(&scenario, seed_of(&scenario)).expect("the run breaks a promise");
+        let case = Case::of(&scenario, seed_of(&scenario)).expect("the run fails a check");
         if case.wrong.as_ref().is_none_or(|wrong| wrong.mistake != decision) {
             failed.push(format!("{}: {decision:?}, but explained as {:?}", path.display(), case.decision()));
         }

@@ -232,7 +232,7 @@ fn shells_complete_the_words_of_options_and_arguments() {
     }
     // Fish is told the words of arguments by hand.
     let (_, script, _) = trial(&dir, &["completions", "fish"]);
-    for command in ["using_subcommand list\" -f -a \"properties", "seen_subcommand_from show\" -f -a \""] {
+    for command in ["using_subcommand list\" -f -a \"checks", "seen_subcommand_from show\" -f -a \""] {
         assert!(script.contains(command), "{command}");
     }
 }

@@ -24,7 +24,7 @@ fn the_page_shows_the_test_above() {
 }
 
 #[test]
-fn an_added_fault_happens_and_can_break_a_promise() {
+fn an_added_fault_happens_and_can_fail_a_check() {
     let mut scenario = scenario::open("replication/leader-power-loss-with-acks-1").expect("is valid");
     scenario.faults.clear();
     let calm = simulate(&scenario, 1, Options::default());

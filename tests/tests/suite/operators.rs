@@ -115,7 +115,7 @@ impl Reader for Events {
 }
 
 impl Events {
-    /// Those of a scenario that breaks no promise and loses no record.
+    /// Those of a scenario that fails no check and loses no record.
     fn of(name: &str, set: &[(&str, &str)]) -> Events {
         let (scenario, events) = (load_named(name, set).expect("the changes fit"), Events::default());
         let run =

@@ -313,9 +313,9 @@ fn bad_input_gives_one_clear_error() {
         (
             &["sound.json"],
             2,
-            "sound.json violates no property with seed 0x3ad3ba9437ebeeaf, so there is nothing to shrink",
+            "sound.json fails no check with seed 0x3ad3ba9437ebeeaf, so there is nothing to shrink",
         ),
-        (&["unpinned.json"], 2, "unpinned.json violates no property with seed 0x1, so there is nothing"),
+        (&["unpinned.json"], 2, "unpinned.json fails no check with seed 0x1, so there is nothing"),
         (&["newer.json"], 5, "this is format 2; this trial reads format 1"),
         (&["none.json"], 2, "none.json cannot be read"),
         (&["."], 2, ". is not a run"),

@@ -178,7 +178,7 @@ fn lists_are_filtered_by_words() {
     assert_eq!(list(&["bugs", "nothing-like-it", "--format", "json"]), "[]\n");
     assert!(refused(&["list", "config", "replica.lagg.time.max.ms"]).contains("`replica.lag.time.max.ms`"));
     let kinds = refused(&["list"]);
-    for kind in ["properties", "events", "selectors", "bugs", "scenarios", "config"] {
+    for kind in ["checks", "events", "selectors", "bugs", "scenarios", "config"] {
         assert!(kinds.contains(kind), "{kinds}");
     }
 }

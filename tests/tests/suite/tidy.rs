@@ -170,16 +170,16 @@ fn the_page_of_excuses_has_every_excuse_with_its_scenario() {
         files.iter().map(|it| (trial_tests::load(it).expect, trial_tests::name_of(it))).collect();
     for it in EXCUSES {
         let ticket = if it.ticket.is_empty() { String::new() } else { format!(" ({})", it.ticket) };
-        let kind = if it.is_bug { "A broken promise" } else { "No promise" };
-        let lasts = if it.lasts { ", and it lasts" } else { "" };
+        let kind = if it.is_bug { "Kafka breaks a promise" } else { "Kafka promises nothing" };
+        let lasts = if it.lasts { " The excuse lasts." } else { "" };
         text += &format!(
-            "\n### {}\n\n{kind}{lasts}{ticket}. **If** {}, **then** {}.\n\n",
+            "\n### {}\n\n{kind}{ticket}.{lasts} **If** {}, **then** {}.\n\n",
             it.name, it.happens, it.then
         );
         text += &match expected.iter().find(|(expect, _)| *expect == Expect::Excused(ExcuseName(it.name))) {
             Some((_, scenario)) => format!("`trial run {scenario}`\n"),
             None => {
-                format!("No kept scenario needs it. `trial fuzz --no-excuse {}` looks for one.\n", it.name)
+                format!("No scenario shows it. `trial fuzz --no-excuse {}` looks for one.\n", it.name)
             }
         };
     }

@@ -9,7 +9,7 @@ use trial_sim::{
     trace::names::RunNames,
 };
 
-/// A kind of failure: which promise was broken, and in which way.
+/// A kind of failure: which check failed, and in which way.
 ///
 /// The same failure on another partition, node or client, in another epoch or at another offset is of the
 /// same kind. Written `acked_records_are_readable/3f7a`.
@@ -55,7 +55,7 @@ impl FromStr for Signature {
         let wrong = || format!("`{text}` is no kind of failure: write CHECK/3f7a");
         let (check, shape) = text.split_once('/').ok_or_else(wrong)?;
         let check = check::info(check);
-        let check = check.ok_or_else(|| format!("`{text}` names no check: see `trial list properties`"))?;
+        let check = check.ok_or_else(|| format!("`{text}` names no check: see `trial list checks`"))?;
         let hex = shape.len() == 4 && shape.bytes().all(|byte| byte.is_ascii_hexdigit());
         let shape = u16::from_str_radix(shape, 16).ok().filter(|_| hex).ok_or_else(wrong)?;
         Ok(Signature { check: check.name, shape })

@@ -128,10 +128,10 @@ fn check_files(
 
 /// The line about a valid scenario.
 fn valid(scenario: &Scenario) -> String {
-    let properties = match scenario.properties.len() {
-        0 => "all properties".into(),
-        1 => "1 property".into(),
-        many => format!("{many} properties"),
+    let checks = match scenario.properties.len() {
+        0 => "all checks".into(),
+        1 => "1 check or goal".into(),
+        many => format!("{many} checks or goals"),
     };
     let verify = scenario.verify.as_ref().map(Verify::program);
     let command = |it: &Program| {
@@ -141,11 +141,7 @@ fn valid(scenario: &Scenario) -> String {
         format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
     };
     let commands: String = scenario.programs().chain(&verify).map(command).collect();
-    format!(
-        "ok    {:<40} {}, {properties}\n{commands}",
-        scenario.name,
-        counted(scenario.faults.len(), "fault")
-    )
+    format!("ok    {:<40} {}, {checks}\n{commands}", scenario.name, counted(scenario.faults.len(), "fault"))
 }
 
 /// The test case of an invalid scenario, with a note at the line of each mistake.

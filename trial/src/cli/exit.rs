@@ -9,11 +9,11 @@ use crate::report::Verdict;
 pub enum Exit {
     /// The result is what the scenario expects.
     Ok,
-    /// A property was violated, or an expected violation did not happen.
+    /// A check failed, or an expected violation did not happen.
     Failed,
     /// Invalid arguments or an invalid scenario. `clap` exits with the same code.
     Usage,
-    /// No property was violated, but the run did not reach its goals or was cut short.
+    /// No check failed, but the run did not reach its goals or was cut short.
     Inconclusive,
     /// The same seed produced a different trace.
     NotDeterministic,
@@ -32,7 +32,7 @@ pub enum Exit {
 /// What the exit codes mean, for the help and the manual pages.
 pub const MEANINGS: [(Exit, &str); 8] = [
     (Exit::Ok, "result as expected"),
-    (Exit::Failed, "a property was violated"),
+    (Exit::Failed, "a check failed"),
     (Exit::Usage, "invalid arguments or scenario"),
     (Exit::Inconclusive, "inconclusive"),
     (Exit::NotDeterministic, "not deterministic: same seed, different trace"),

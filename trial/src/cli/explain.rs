@@ -1,4 +1,4 @@
-//! `trial explain`: explains why a run violates a property.
+//! `trial explain`: explains why a run fails a check.
 
 use std::{
     path::PathBuf,
@@ -45,7 +45,7 @@ use crate::{
 /// Explain why a run fails: the events that led to the violation, and the wrong decision among them.
 #[derive(Args)]
 pub struct Explain {
-    /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must violate a property.
+    /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check.
     /// Default: the latest run.
     what: Option<PathBuf>,
     /// The seed, if the file contains none.
@@ -99,7 +99,7 @@ fn explain(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit, E
     let is_cut = |it: &&Summary| it.was_interrupted() && it.violations.is_empty() && it.seed == seeded.seed;
     if recorded.filter(is_cut).is_some() && it.plant.is_empty() {
         let dir = subject.path.shown();
-        let why = format!("nothing to explain: {dir} was interrupted before it violated a property");
+        let why = format!("nothing to explain: {dir} was interrupted before a check failed");
         return Err(output.fail(Exit::Usage, &why));
     }
     // From here on ctrl-c ends the search, and what is known is printed.
@@ -258,7 +258,7 @@ fn required_in_vain(scenario: &Scenario, seed: u64) -> Option<(Scenario, String)
     })
 }
 
-/// Why a run that violates no property cannot be explained, and what may help if a goal was not reached. `because` says
+/// Why a run that fails no check cannot be explained, and what may help if a goal was not reached. `because` says
 /// why the recorded run is inconclusive, if it is.
 fn nothing_to_explain(what: &str, scenario: &Scenario, seed: Seed, because: Option<&str>) -> String {
     let run = simulate(scenario, seed.0, Options::default());
@@ -268,7 +268,7 @@ fn nothing_to_explain(what: &str, scenario: &Scenario, seed: Seed, because: Opti
         .filter(|goal| !goal.reached())
         .map(|goal| format!("{} happened {} times of {}", goal.event, goal.seen, goal.at_least))
         .collect();
-    let head = format!("nothing to explain: {what} violates no property with seed {seed}");
+    let head = format!("nothing to explain: {what} fails no check with seed {seed}");
     if missed.is_empty() {
         return match because {
             Some(because) => format!("{head}\nThe recorded run is inconclusive: {because}."),
@@ -293,7 +293,7 @@ struct Search {
 
 /// A part of the explanation. The parts come in this order.
 enum Answer {
-    /// The run violates no property.
+    /// The run fails no check.
     Passes,
     Case(Arc<Case>, Vec<Line>),
     Parts(Option<Parts>),

@@ -28,7 +28,7 @@ pub struct Gate {
     /// Directory of the witnesses: one scenario per check that must violate it.
     #[arg(default_value = "scenarios/gate")]
     dir: PathBuf,
-    /// Switch this check off; the command must then fail (`trial list properties`).
+    /// Switch this check off; the command must then fail (`trial list checks`).
     #[arg(long, value_name = "CHECK", value_parser = input::check_name)]
     without_check: Vec<CheckName>,
 }

@@ -33,9 +33,9 @@ pub struct List {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum ListedKind {
-    /// Properties, for `properties` and `expect`.
-    #[value(alias = "checks")]
-    Properties,
+    /// Checks, for `properties` and `expect`.
+    #[value(alias = "properties")]
+    Checks,
     /// Requirements, for `require` and `--require`.
     Requirements,
     /// Excuses, for `--no-excuse`.
@@ -94,7 +94,7 @@ fn kinds() -> String {
 /// All rows of a list, and the words that a row must contain.
 fn rows(what: ListedKind, words: &[String]) -> Result<(Vec<Row>, &[String]), String> {
     let rows = match what {
-        ListedKind::Properties => properties(),
+        ListedKind::Checks => checks(),
         ListedKind::Requirements => requirements(),
         ListedKind::Excuses => excuses(),
         ListedKind::Events => events(),
@@ -162,7 +162,7 @@ fn table(rows: &[&Row]) -> String {
     rows.iter().map(line).collect()
 }
 
-fn properties() -> Vec<Row> {
+fn checks() -> Vec<Row> {
     let row = |name: &str, code: &str, when: &str, about: &str| -> Row {
         vec![("name", name.into()), ("code", code.into()), ("when", when.into()), ("about", about.into())]
     };

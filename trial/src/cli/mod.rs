@@ -93,7 +93,7 @@ struct Cli {
 // A command without a doc comment here has the longer help of its own type.
 #[derive(Subcommand)]
 enum Command {
-    /// Run a scenario once and check its properties.
+    /// Run a scenario once and judge it by the checks.
     Run(run::Run),
     /// Repeat an earlier run or a repro file, and tell whether the trace is identical.
     Replay(replay::Replay),
@@ -127,7 +127,7 @@ enum Command {
         #[arg(short, value_name = "FILE")]
         output: Option<PathBuf>,
     },
-    /// List the names that scenarios and options accept: properties, events, bugs, configuration keys.
+    /// List the names that scenarios and options accept: checks, events, bugs, configuration keys.
     List(list::List),
     /// Run each seed several times in different ways, and show the first event that differs.
     CheckDeterminism(determinism::CheckDeterminism),

@@ -65,7 +65,7 @@ enum Template {
     RackOutage,
     /// A network partition separates the active controller from the others.
     Controllers,
-    /// An unsafe configuration that must violate a property.
+    /// An unsafe configuration that must fail a check.
     Lesson,
     /// Random faults, different for each seed.
     Random,

@@ -1,4 +1,4 @@
-//! Tells the user if a planted bug changed nothing, or broke no property: such a run does not show that the scenario would
+//! Tells the user if a planted bug changed nothing, or made no check fail: such a run does not show that the scenario would
 //! catch the bug.
 
 use super::launch::Launch;
@@ -8,7 +8,7 @@ use crate::{
     scenario::{Scenario, values::BugName},
 };
 
-/// Repeats the run without the planted bugs. Returns a sentence if both runs are the same, or if no property was violated.
+/// Repeats the run without the planted bugs. Returns a sentence if both runs are the same, or if no check failed.
 pub fn remark(launch: &Launch<'_>, summary: &Summary) -> Option<String> {
     let bugs = &launch.scenario.plant;
     if bugs.is_empty() || summary.verdict == Verdict::Inconclusive {
@@ -24,7 +24,7 @@ pub fn remark(launch: &Launch<'_>, summary: &Summary) -> Option<String> {
     if sound.digest == summary.digest {
         return Some(format!("{what} changed nothing: the run is the same without; {shown}"));
     }
-    summary.violations.is_empty().then(|| format!("{what} broke no property here; {shown}"))
+    summary.violations.is_empty().then(|| format!("{what} made no check fail here; {shown}"))
 }
 
 /// A sentence for a campaign that found no failure although these bugs were planted. `None` without such bugs.

@@ -1,4 +1,4 @@
-//! `trial run`: runs one scenario with one seed and checks its properties.
+//! `trial run`: runs one scenario with one seed and judges it by the checks.
 
 use std::path::PathBuf;
 
@@ -34,7 +34,7 @@ use crate::{
     story::{self, Ending, Story},
 };
 
-/// Run a scenario once and check its properties.
+/// Run a scenario once and judge it by the checks.
 #[derive(Args)]
 pub struct Run {
     /// The scenario: a file, or a name from `trial list scenarios`.
@@ -67,7 +67,7 @@ pub struct Run {
     /// Stop at the first violation, or run to the end.
     #[arg(long, value_enum, default_value_t = StopAt::End)]
     stop_at: StopAt,
-    /// Switch this check off (`trial list properties`).
+    /// Switch this check off (`trial list checks`).
     #[arg(long, value_name = "CHECK", value_parser = check_name)]
     without_check: Vec<CheckName>,
     /// Whether to write the trace file.

@@ -34,11 +34,11 @@ use crate::{
 /// Reduce a failing scenario to the fewest faults, nodes, clients and settings that still fail.
 ///
 /// If your own system fails, its brokers, replicas and settings stay, so that you see what they do not protect from:
-/// after a broken requirement, and for a scenario that you wrote yourself. If Kafka breaks a promise in a scenario that
+/// after a broken requirement, and for a scenario that you wrote yourself. If a check fails in a scenario that
 /// `fuzz` found or that has a planted bug, everything is reduced. --system chooses.
 #[derive(Args)]
 pub struct Shrink {
-    /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must violate a property.
+    /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check.
     /// Default: the latest run.
     what: Option<PathBuf>,
     /// Time limit; 0s is no limit and needs --runs.
@@ -51,7 +51,7 @@ pub struct Shrink {
     #[arg(long, value_name = "PATH", value_parser = input::path)]
     keep: Vec<Vec<String>>,
     /// Brokers, replicas, topics, and settings of topics, brokers and clients. Default: keep if your own system
-    /// fails, reduce if Kafka breaks a promise in a scenario that `fuzz` found or that has a planted bug.
+    /// fails, reduce if a check fails in a scenario that `fuzz` found or that has a planted bug.
     #[arg(long, value_name = "WHAT")]
     system: Option<System>,
     /// Accept only scenarios with the same kind of failure, not merely a violation of the same check.
@@ -153,10 +153,7 @@ fn refused(refusal: &Refusal, subject: &Subject, scenario: &Scenario) -> String 
     match refusal {
         Refusal::Passes => {
             let seed = scenario.seed.unwrap_or(Seed(1));
-            format!(
-                "{} violates no property with seed {seed}, so there is nothing to shrink",
-                subject.path.shown()
-            )
+            format!("{} fails no check with seed {seed}, so there is nothing to shrink", subject.path.shown())
         }
         Refusal::Keep(why) => format!("--keep: {why}"),
     }

@@ -42,13 +42,11 @@ pub fn bug_name(text: &str) -> Result<BugName, String> {
 /// because it is a goal.
 pub fn check_name(text: &str) -> Result<CheckName, String> {
     match text.parse::<CheckName>() {
-        Ok(CheckName::SOMETIMES) => {
-            Err("`sometimes` is a goal, not a check: see `trial list properties`".into())
-        }
+        Ok(CheckName::SOMETIMES) => Err("`sometimes` is a goal, not a check: see `trial list checks`".into()),
         Ok(check) => Ok(check),
         Err(_) => {
             let near = nearest(text, CATALOGUE.iter().chain(REQUIREMENTS).map(|check| check.name));
-            let near = near.unwrap_or_else(|| "see `trial list properties`".into());
+            let near = near.unwrap_or_else(|| "see `trial list checks`".into());
             Err(format!("there is no check `{text}`: {near}"))
         }
     }

@@ -1,6 +1,7 @@
 //! The gate: shows that every check and every requirement can fail.
 //!
-//! Each has a witness: a scenario that breaks its promise, by a planted bug or by more faults than the promise allows. A check that reports nothing for its witness no longer works.
+//! Each has a witness: a scenario in which it fails, by a planted bug or by more faults than Kafka tolerates.
+//! A check that reports nothing for its witness no longer works.
 
 use std::{
     collections::BTreeSet,
@@ -68,7 +69,7 @@ pub fn check_of(scenario: &Scenario) -> Result<CheckInfo, String> {
         ));
     }
     let info = check::info(&scenario.name).ok_or_else(|| format!("`{first}` is a goal, not a check"))?;
-    if scenario.properties.iter().any(|property| property.check != CheckName::SOMETIMES) {
+    if scenario.properties.iter().any(|it| it.check != CheckName::SOMETIMES) {
         return Err("it names `properties`, but a witness must run all checks".into());
     }
     if scenario.plant.is_empty() && scenario.faults.is_empty() {

@@ -16,7 +16,7 @@ pub fn is_failure_of(bug: Bug, scenario: &Scenario, seed: u64) -> bool {
     let planted = Scenario { plant: vec![BugName(bug)], ..scenario.clone() };
     Case::with_later(&planted, seed).is_some_and(|(case, later)| {
         let decision = case.wrong.as_ref().map(|it| it.mistake).filter(|_| is_decision(&case.cause()));
-        // One step can break several promises, and the catalogue decides which is reported.
+        // One step can fail several checks, and the catalogue decides which is reported.
         let is_caught = later.iter().any(|it| it.related && it.signature.check() == bug.caught_by());
         is_own(bug, if is_caught { bug.caught_by() } else { case.violation.check }, decision)
     })
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_decision_or_a_promise_out_of_reach_is_not_the_bugs() {
+    fn another_decision_or_a_check_out_of_reach_is_not_the_bugs() {
         let (bug, check) = (Bug::TruncateToLocalHw, Bug::TruncateToLocalHw.caught_by());
         assert!(is_own(bug, check, Some(Mistake::TruncatedCommitted)));
         assert!(!is_own(bug, check, Some(Mistake::ElectedOutsideIsr)));

@@ -21,7 +21,7 @@ pub enum Weight {
     Nothing,
     /// Clients wait for longer.
     Slower,
-    /// Records are refused, lost, repeated or skipped that were not without the setting, or a promise is broken.
+    /// Records are refused, lost, repeated or skipped that were not without the setting, or a check fails.
     Harm,
     /// Clients hardly get anything done, so the requirement only seems to hold.
     Idle,

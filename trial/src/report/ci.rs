@@ -120,7 +120,7 @@ fn failed(case: &Case<'_>, check: &str) -> TestCase {
     TestCase { details, ..TestCase::of(check, Outcome::Failed, headline) }
 }
 
-/// GitHub annotations: one for each violated property, at the line of the scenario that names it. Those of a pass say what
+/// GitHub annotations: one for each failed check, at the line of the scenario that names it. Those of a pass say what
 /// stands against it.
 pub fn github(case: &Case<'_>) -> String {
     let summary = case.summary;

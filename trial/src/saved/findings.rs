@@ -87,7 +87,7 @@ impl CampaignDir {
         scenario.seed = Some(Seed(best.seed));
         scenario.schema = None;
         // A goal belongs to the whole scenario. The smallest case need not reach it.
-        scenario.properties.retain(|property| property.event.is_none());
+        scenario.properties.retain(|it| it.event.is_none());
         for bug in campaign.museum.bugs().map(BugName) {
             if !scenario.plant.contains(&bug) {
                 scenario.plant.push(bug);

@@ -24,7 +24,7 @@ struct KindSeen {
     later: u64,
     /// What the checks have reported about it, as `CHECK/HASH`, and in how many runs.
     noticed: BTreeMap<String, u64>,
-    /// How many of its runs break the promise of each other check afterwards.
+    /// How many of its runs fail each other check afterwards.
     with: BTreeMap<String, u64>,
 }
 

@@ -46,13 +46,13 @@ pub fn page(summary: &CampaignSummary, buckets: &[ViewedBucket<'_>]) -> String {
     let head = format!("{failures} in {}", summary.runs_text());
     let rows: String = buckets.iter().map(|it| row(summary, it)).collect();
     let table = if buckets.is_empty() {
-        "<p>No run broke a promise of Kafka.</p>\n".into()
+        "<p>No run failed a check.</p>\n".into()
     } else {
         format!(
             "<p>Each name leads to the run that shows the failure best, open at the wrong decision. The commands work \
              in the directory of the campaign, which has <code>summary.json</code>.</p>\n\
              <div class=\"wide\" tabindex=\"0\" role=\"region\" aria-label=\"Kinds of failure\">\n\
-             <table class=\"failures\">\n<thead><tr><th scope=\"col\">Broken promise</th><th scope=\"col\">Runs</th>\
+             <table class=\"failures\">\n<thead><tr><th scope=\"col\">Failure</th><th scope=\"col\">Runs</th>\
              <th scope=\"col\">Smallest schedule</th><th scope=\"col\">Wrong decision</th>\
              <th scope=\"col\">What happened</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n"
         )
@@ -149,7 +149,7 @@ fn timed(lines: &[(Instant, String)]) -> String {
 /// What else the campaign found out: past failures, and what no run has reached.
 fn rest(summary: &CampaignSummary) -> String {
     let regressed = summary.regressed().map(|it| {
-        let because = it.because.as_deref().unwrap_or("a promise is broken");
+        let because = it.because.as_deref().unwrap_or("a check fails");
         format!(
             "<li>{} {}: {} <code>trial run {}</code></li>",
             it.verdict.name(),

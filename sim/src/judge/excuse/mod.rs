@@ -1,6 +1,6 @@
 //! What Kafka does not promise: one file for each thing that can happen, and the list of them all.
 //!
-//! A check states a promise of Kafka. Where one of these things has happened, Kafka breaks the promise, too. The violation
+//! Where one of these things has happened, a check would fail on Apache Kafka, too. The violation
 //! is then excused: the run passes, and its report tells both. Most excuses do not count if the scenario expects the check
 //! to fail.
 //!

@@ -22,7 +22,7 @@ pub struct LaterFailure {
     /// The name of its cause. If it follows from an earlier violation, the cause of that one.
     pub cause: String,
     /// Whether the reported failure can have led to it, or both can have come from one mistake: they are about the same
-    /// partition or group, or one promise breaks if the other does.
+    /// partition or group, or one check fails if the other does.
     pub related: bool,
     /// Whether an earlier violation can have led to it.
     pub follows: bool,

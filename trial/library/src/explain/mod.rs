@@ -59,7 +59,7 @@ pub struct Case {
     pub record: CausalTrace,
     /// The names of nodes and topics.
     pub names: RunNames,
-    /// The broken promise.
+    /// The violation.
     pub violation: Violation,
     /// The faults that were injected.
     pub faults: Vec<FaultRecord>,
@@ -74,7 +74,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// Runs a scenario again and explains its violation. `None` if no promise is broken.
+    /// Runs a scenario again and explains its violation. `None` if no check fails.
     ///
     /// The record of a long run has all events around the wrong decision or the violation, but only rare events from
     /// the rest of the run.

@@ -111,7 +111,7 @@ impl Lab<'_> {
         self.stopped
     }
 
-    /// Whether a variant breaks the same promise. `false` if it cannot be loaded or a limit is reached.
+    /// Whether a variant fails the same check. `false` if it cannot be loaded or a limit is reached.
     fn fails(&mut self, variant: &Scenario, seed: u64) -> bool {
         let loads = serde_json::to_string(variant).is_ok_and(|text| scenario::load(&text, &[]).is_ok());
         if !loads || self.spent() {
@@ -126,7 +126,7 @@ impl Lab<'_> {
     }
 }
 
-/// Whether a run breaks a promise. `false` if the search was ended meanwhile.
+/// Whether a run fails a check. `false` if the search was ended meanwhile.
 pub(super) fn breaks(scenario: &Scenario, seed: u64, check: &str, effort: &Effort) -> bool {
     violates(scenario, seed, check, Options::default(), effort)
 }

@@ -1,6 +1,6 @@
 //! The failure report: at most 20 lines of at most 100 columns.
 //!
-//! It names the violated property, the affected record, the wrong decision, the faults that led there, and the commands
+//! It names the failed check, the affected record, the wrong decision, the faults that led there, and the commands
 //! to continue with. It contains no log lines and no backtrace. The first line can be the title of an issue.
 
 use std::path::Path;
@@ -26,7 +26,7 @@ const LABEL: usize = 10;
 /// The checks that a sound cluster fails if its clients have the wrong settings, such as a group that polls too late.
 const OF_SETTINGS: [&str; 3] = ["clients_make_progress", "consumers_reach_the_end", "groups_become_stable"];
 
-/// The report; empty if no property was violated. `place` is the run directory. `again` is the command that repeats
+/// The report; empty if no check failed. `place` is the run directory. `again` is the command that repeats
 /// the run without that directory.
 pub fn report(summary: &Summary, scenario: &Scenario, place: Option<&Path>, again: &str) -> String {
     report_with(summary, scenario, &NextSteps::after_run(commands::program(), place, again))

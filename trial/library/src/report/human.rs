@@ -95,7 +95,7 @@ fn elections(summary: &Summary) -> Option<String> {
     })
 }
 
-/// The lines after the run: the verdict, or the failure report if a property was violated unexpectedly; then the totals
+/// The lines after the run: the verdict, or the failure report if a check failed unexpectedly; then the totals
 /// and the run directory.
 pub fn verdict(summary: &Summary, scenario: &Scenario, place: Option<&Path>, again: &str) -> String {
     verdict_with(summary, scenario, place, &NextSteps::after_run(commands::program(), place, again))

@@ -32,9 +32,9 @@ pub use trial_sim::trace::FORMAT;
 pub enum Verdict {
     /// The result is as expected.
     Pass,
-    /// A property was violated unexpectedly, or an expected violation did not happen.
+    /// A check failed unexpectedly, or an expected violation did not happen.
     Fail,
-    /// No property was violated unexpectedly, but the run proves too little. For example, a goal was not reached, no
+    /// No check failed unexpectedly, but the run proves too little. For example, a goal was not reached, no
     /// record was acknowledged, or the run was cut short.
     Inconclusive,
 }
@@ -50,7 +50,7 @@ impl Verdict {
     }
 }
 
-/// A violated property.
+/// A violation of a check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Broken {
     /// The name of the check that found it.
@@ -352,7 +352,7 @@ impl Summary {
         (acked, self.clients.groups.iter().map(|it| it.processed + it.again).sum())
     }
 
-    /// The names of the violated properties, each once, in the order of their first violation.
+    /// The names of the failed checks, each once, in the order of their first violation.
     pub fn broken(&self) -> Vec<&str> {
         let mut names: Vec<&str> = Vec::new();
         for violation in &self.violations {

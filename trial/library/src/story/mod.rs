@@ -118,7 +118,7 @@ impl From<&Summary> for Ending {
     }
 }
 
-/// The violations without repetitions: a property is often violated many times in the same way.
+/// The violations without repetitions: a check often fails many times in the same way.
 fn first_of_each(violations: impl Iterator<Item = Moment>) -> Vec<Moment> {
     let mut first: Vec<Moment> = Vec::new();
     for violation in violations {

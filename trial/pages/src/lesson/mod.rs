@@ -131,7 +131,7 @@ pub struct Try {
     pub claims: Vec<Claim>,
 }
 
-/// A run that violates a promise on purpose.
+/// A run that fails a check on purpose.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Wrong {

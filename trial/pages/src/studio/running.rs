@@ -139,7 +139,7 @@ pub struct ShownRun {
     pub verdict: &'static str,
     /// The reason for the verdict, if the violations are not the reason.
     pub because: Option<String>,
-    /// The first violation of each property.
+    /// The first violation of each check.
     pub violations: Vec<ShownViolation>,
     /// What stands against a pass.
     pub against: Vec<String>,
@@ -179,10 +179,10 @@ pub struct ShownRun {
     pub ended: u64,
 }
 
-/// A violated property.
+/// A violation of a check.
 #[derive(Clone, Debug, Serialize)]
 pub struct ShownViolation {
-    /// The property.
+    /// The check.
     pub check: String,
     /// When it was violated.
     pub at: u64,

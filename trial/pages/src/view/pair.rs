@@ -167,7 +167,7 @@ fn figures(runs: &[ComparedRun<'_>; 2]) -> Vec<[String; 4]> {
             "Changes of partition leaders, without the first leader of each partition.",
             |summary, _| summary.map(|it| grouped(it.elections.len() as u64)),
         ),
-        ("violated checks", "Promises of Kafka that the run broke.", |summary, _| {
+        ("violated checks", "Checks that failed in the run.", |summary, _| {
             summary.map(|it| grouped(it.broken().len() as u64))
         }),
     ];

@@ -52,11 +52,10 @@ fn historical_text(story: &Story) -> String {
             let _ = writeln!(out, "    {line}");
         }
     }
-    let promise =
-        CATALOGUE.iter().find(|check| check.name == bug.caught_by()).map_or("", |check| check.about);
+    let about = CATALOGUE.iter().find(|check| check.name == bug.caught_by()).map_or("", |check| check.about);
     let verb = if story.unfixed.is_some() { "breaks" } else { "caught by" };
     let _ = writeln!(out, "\n  {verb} {}", bug.caught_by());
-    for line in wrapped(promise, COLUMNS, usize::MAX) {
+    for line in wrapped(about, COLUMNS, usize::MAX) {
         let _ = writeln!(out, "    {line}");
     }
     let _ = writeln!(out, "\n  code        {}, fn {}", story.file, story.function);

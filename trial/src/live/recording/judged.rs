@@ -1,4 +1,4 @@
-//! Checks a recording: which promises did the cluster break?
+//! Judges a recording: which checks fail?
 
 use std::{collections::BTreeSet, path::Path, time::Duration};
 

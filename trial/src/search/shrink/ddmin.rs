@@ -1,4 +1,4 @@
-//! Delta debugging (Zeller and Hildebrandt): reduces a list to the elements that a property needs.
+//! Delta debugging (Zeller and Hildebrandt): reduces a list to the elements that a condition needs.
 
 /// A part of `all` for which `holds` is true and from which no single element can be removed. Keeps the order
 /// of `all`.
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn no_single_element_of_the_result_can_be_removed() {
-        // Properties that need any two of three elements, three neighbours, or a sum of at least 40.
+        // Conditions that need any two of three elements, three neighbours, or a sum of at least 40.
         let rules: [fn(&[u32]) -> bool; 3] = [
             |part| [2, 7, 11].iter().filter(|it| part.contains(it)).count() >= 2,
             |part| part.chunk_by(|a, b| a + 1 == *b).any(|run| run.len() >= 3),

@@ -35,7 +35,7 @@ pub struct Side {
     pub record: CausalTrace,
     /// The names of nodes and topics.
     pub names: RunNames,
-    /// The violation that a report about the run explains. `None` if the run violates no property.
+    /// The violation that a report about the run explains. `None` if no check fails.
     pub violation: Option<Violation>,
     /// The first digits of its digest.
     pub digest: String,

@@ -1,4 +1,4 @@
-//! Checks the properties: can each check run, and can each goal be reached?
+//! Finds mistakes in `properties` and `expect`: can each check run, and can each goal be reached?
 
 use trial_sim::{
     check::{CATALOGUE, Kind},
@@ -14,24 +14,24 @@ use crate::scenario::{
 
 pub fn check(it: &mut Checker<'_>) {
     let properties = &it.scenario.properties;
-    for (i, property) in properties.iter().enumerate() {
+    for (i, entry) in properties.iter().enumerate() {
         let at = it.root.key("properties").nth(i);
-        if let Some(topic) = &property.topic {
-            it.needs_topic(topic, at.key("topic"), &format!("`{}` cannot run: ", property.check));
+        if let Some(topic) = &entry.topic {
+            it.needs_topic(topic, at.key("topic"), &format!("`{}` cannot run: ", entry.check));
         }
-        if REQUIREMENTS.iter().any(|info| info.name == property.check.0) {
-            let title = format!("`{}` is a requirement, not a check", property.check);
+        if REQUIREMENTS.iter().any(|info| info.name == entry.check.0) {
+            let title = format!("`{}` is a requirement, not a check", entry.check);
             let problem = Problem::new(title, at.key("check").bytes(), "not in `properties`");
-            let help = format!("write `\"require\": [\"{}\"]` next to `properties`", property.check);
+            let help = format!("write `\"require\": [\"{}\"]` next to `properties`", entry.check);
             it.report(problem.with_help(help));
-        } else if property.check == CheckName::SOMETIMES {
-            goal(it, property, at)
+        } else if entry.check == CheckName::SOMETIMES {
+            goal(it, entry, at)
         } else {
-            promise(it, property, at)
+            named_check(it, entry, at)
         }
-        if let Some(before) = properties[..i].iter().position(|other| other == property) {
+        if let Some(before) = properties[..i].iter().position(|other| other == entry) {
             let problem = Problem::new(
-                format!("`{}` is listed twice", property.check),
+                format!("`{}` is listed twice", entry.check),
                 at.key("check").bytes(),
                 "second time",
             );
@@ -42,19 +42,19 @@ pub fn check(it: &mut Checker<'_>) {
     expectation(it);
 }
 
-fn goal(it: &mut Checker<'_>, property: &Property, at: JsonLocation<'_>) {
-    if property.event.is_none() {
+fn goal(it: &mut Checker<'_>, entry: &Property, at: JsonLocation<'_>) {
+    if entry.event.is_none() {
         let title = "`sometimes` must name the event that should occur";
         it.report(Problem::new(title, at.key("check").bytes(), "needs `event`"));
     }
-    if property.at_least == Some(0) {
+    if entry.at_least == Some(0) {
         it.report_at(
             at.key("at_least"),
             "`at_least` is 0, so the goal is always reached",
             "must be at least 1",
         );
     }
-    for (key, given) in [("within", property.within.is_some()), ("when", property.when.is_some())] {
+    for (key, given) in [("within", entry.within.is_some()), ("when", entry.when.is_some())] {
         if given {
             let title = format!("`sometimes` has no `{key}`: the event may occur at any time");
             it.report(Problem::new(title, at.key(key).name(), "remove it"));
@@ -62,32 +62,32 @@ fn goal(it: &mut Checker<'_>, property: &Property, at: JsonLocation<'_>) {
     }
 }
 
-fn promise(it: &mut Checker<'_>, property: &Property, at: JsonLocation<'_>) {
-    for (key, given) in [("event", property.event.is_some()), ("at_least", property.at_least.is_some())] {
+fn named_check(it: &mut Checker<'_>, entry: &Property, at: JsonLocation<'_>) {
+    for (key, given) in [("event", entry.event.is_some()), ("at_least", entry.at_least.is_some())] {
         if given {
-            let title = format!("`{}` has no `{key}`", property.check);
+            let title = format!("`{}` has no `{key}`", entry.check);
             let problem = Problem::new(title, at.key(key).name(), "only `sometimes` counts events");
             it.report(problem);
         }
     }
     let settle = it.scenario.phases.settle;
-    let liveness = is_liveness(property.check);
-    let settled = liveness || property.when == Some(CheckWhen::Settled);
+    let liveness = is_liveness(entry.check);
+    let settled = liveness || entry.when == Some(CheckWhen::Settled);
     if settled && settle.0.is_zero() && it.root.key("phases").key("settle").exists() {
-        let title = format!("`{}` can never run: the settle phase has no length", property.check);
+        let title = format!("`{}` can never run: the settle phase has no length", entry.check);
         let problem = Problem::new(title, at.key("check").bytes(), "runs once the cluster has settled");
         it.report(problem.with_context(it.root.key("phases").key("settle").bytes(), "set here"));
     }
-    if property.when == Some(CheckWhen::Always) && liveness {
-        let title = format!("`{}` cannot always hold: faults may break it for a while", property.check);
+    if entry.when == Some(CheckWhen::Always) && liveness {
+        let title = format!("`{}` cannot always hold: faults may break it for a while", entry.check);
         it.report_at(at.key("when"), title, "use \"settled\"");
     }
-    if let Some(within) = property.within {
+    if let Some(within) = entry.within {
         if !liveness {
-            let title = format!("`{}` must hold at all times, so it has no `within`", property.check);
+            let title = format!("`{}` must hold at all times, so it has no `within`", entry.check);
             it.report(Problem::new(title, at.key("within").name(), "remove it"));
         } else if within > settle {
-            let title = format!("`within` of `{}` is longer than the settle phase", property.check);
+            let title = format!("`within` of `{}` is longer than the settle phase", entry.check);
             let problem = Problem::new(title, at.key("within").bytes(), "too long");
             let settle_at = it.root.key("phases").key("settle");
             it.report(problem.with_context(settle_at.bytes(), format!("the settle phase takes {settle}")));
@@ -99,11 +99,8 @@ fn expectation(it: &mut Checker<'_>) {
     let at = it.root.key("expect").key("violates");
     let checks = it.scenario.expect.violated().to_vec();
     let properties = &it.scenario.properties;
-    let promises: Vec<CheckName> = properties
-        .iter()
-        .map(|property| property.check)
-        .filter(|check| *check != CheckName::SOMETIMES)
-        .collect();
+    let named: Vec<CheckName> =
+        properties.iter().map(|entry| entry.check).filter(|check| *check != CheckName::SOMETIMES).collect();
     for (nth, check) in checks.iter().enumerate() {
         let at = if checks.len() == 1 { at } else { at.nth(nth) };
         let is_required = || it.scenario.require.iter().any(|required| required.info().name == check.0);
@@ -115,7 +112,7 @@ fn expectation(it: &mut Checker<'_>) {
                 let help = format!("add `\"require\": [\"{check}\"]`");
                 it.report(Problem::new(title, at.bytes(), "expected here").with_help(help));
             }
-        } else if !promises.is_empty() && !promises.contains(check) {
+        } else if !named.is_empty() && !named.contains(check) {
             let problem = Problem::new(
                 format!("`{check}` does not run, so it cannot be violated"),
                 at.bytes(),

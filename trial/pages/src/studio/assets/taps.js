@@ -34,7 +34,7 @@ function tapActions(versions, picture, name, apply) {
 function outcomeOf(run) {
   const lost = lostRecords(run);
   const parts = [lost ? `${grouped(lost)} lost` : 'none lost', `longest wait ${(run.longest_wait / 1e6).toFixed(1)} s`];
-  if (run.violations.length) parts.push('a promise is broken');
+  if (run.violations.length) parts.push('a check fails');
   return parts.join(', ');
 }
 
