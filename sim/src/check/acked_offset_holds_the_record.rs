@@ -14,6 +14,7 @@ use crate::judge::history::SentRecord;
 declare! {
     safety(acked_offset_holds_the_record, "BB-offset-dup");
     about "A record acknowledged with acks=all is read at the offset that its producer was told, and no two records are told the same offset.";
+    judged_by Check: AckedOffsetHoldsTheRecord;
     leads_to [];
     finds TwoRecordsAcked "two records were acknowledged at {partition}" ["one" "another"];
     finds AckedElsewhere "{detail} was acknowledged at {partition} and stands at" ["record" "acked" "read"]
@@ -21,10 +22,6 @@ declare! {
 }
 
 struct AckedOffsetHoldsTheRecord;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(AckedOffsetHoldsTheRecord)
-}
 
 impl Check for AckedOffsetHoldsTheRecord {
     fn hears(&self) -> Hears {

@@ -1,7 +1,7 @@
 //! Has some consumer read every acknowledged record by the end of the run? (`BB-unseen`)
 
 use super::{
-    Check, Finding, Found, Hears, Label, Name, Scene, Violation,
+    Check, Finding, Found, Label, Name, Scene, Violation,
     acked_records_are_readable::{is_binding, is_lost},
     declare,
 };
@@ -10,6 +10,7 @@ use crate::{judge::history::SentRecord, trace::world_event::Phase};
 declare! {
     safety(acked_records_are_read, "BB-unseen");
     about "When the final audit is over, some consumer has read every record that was acknowledged with acks=all.";
+    judged_by Check: AckedRecordsAreRead;
     leads_to [];
     finds AckedRecordUnread "nobody has read an acknowledged record of {partition}" ["unseen" "acked" "read"];
 }
@@ -36,15 +37,7 @@ fn may_stay_unread(scene: Scene<'_>, sent: &SentRecord) -> bool {
 
 struct AckedRecordsAreRead;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(AckedRecordsAreRead)
-}
-
 impl Check for AckedRecordsAreRead {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         let (phase, since) = scene.cluster.phase;
         if phase != Phase::Audit {

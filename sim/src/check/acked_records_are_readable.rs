@@ -2,7 +2,7 @@
 
 use trial_model::{event::EventNames, protocol::produce::Acks, units::NodeId};
 
-use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use super::{Check, Finding, Found, Label, Name, Scene, Violation, declare};
 use crate::{
     judge::history::{Partition, SendOutcome, SentRecord},
     trace::world_event::Phase,
@@ -11,6 +11,7 @@ use crate::{
 declare! {
     safety(acked_records_are_readable, "BB-lost");
     about "Every consumer that reads past the offset of a record acknowledged with acks=all reads that record, unless retention, compaction or DeleteRecords removed it, or an unclean election or lost disks that Kafka permits.";
+    judged_by Check: AckedRecordsAreReadable;
     leads_to [acked_offset_holds_the_record acked_records_are_read no_skipped_records
         groups_process_every_record];
     finds AckedRecordGone "an acknowledged record is gone" ["lost" "acked" "gone" "seen"];
@@ -18,15 +19,7 @@ declare! {
 
 struct AckedRecordsAreReadable;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(AckedRecordsAreReadable)
-}
-
 impl Check for AckedRecordsAreReadable {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         let binding = scene.history.records.iter().filter(|sent| is_binding(scene, sent)).count();
         for sent in scene.history.records.iter().filter(|sent| is_lost(scene, sent)) {

@@ -7,6 +7,7 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, 
 declare! {
     safety(acks_all_needs_min_insync, "WB-MinIsr");
     about "acks=all writes succeed only while min.insync.replicas replicas are in sync. With ELR the high watermark stands still otherwise (KIP-966).";
+    judged_by Check: AcksAllNeedsMinInsync;
     leads_to [committed_records_exist];
     finds AcknowledgesBelowMinInsync
         "{node} acknowledges to acks=all with in sync, fewer than, in {partition}"
@@ -16,10 +17,6 @@ declare! {
 }
 
 struct AcksAllNeedsMinInsync;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(AcksAllNeedsMinInsync)
-}
 
 impl Check for AcksAllNeedsMinInsync {
     fn hears(&self) -> Hears {

@@ -12,19 +12,17 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 declare! {
     safety(broken_transactions_abort, "WB-TxnAbort").early();
     about "A producer never commits a transaction of which a record has failed, and never goes on with one in a new producer epoch (KIP-98, KIP-360).";
+    judged_by Check: BrokenTransactionsAbort::default();
     leads_to [no_torn_transactions transactions_end_one_way];
     finds CommittedIncomplete "{node} commits a transaction with a failed record" as CommittedIncomplete;
-    finds RaisedEpochInTransaction "{node} goes on with a transaction in a new epoch" as RaisedEpochInTransaction;
+    finds RaisedEpochInTransaction "{node} goes on with a transaction in a new epoch"
+        as RaisedEpochInTransaction;
 }
 
 #[derive(Default)]
 struct BrokenTransactionsAbort {
     /// For each open transaction: whether a record has failed, and whether the application has asked for the commit.
     open: Lookup<NodeId, (bool, bool)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<BrokenTransactionsAbort>::default()
 }
 
 impl Check for BrokenTransactionsAbort {
@@ -84,5 +82,20 @@ impl Check for BrokenTransactionsAbort {
             _ => return,
         };
         self.open.insert(node, next);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_transaction_with_a_failed_record_may_only_be_aborted() {
+        for (result, fired) in [(TransactionResult::Abort, 0), (TransactionResult::Commit, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.opens(P1, 1).send(P1, 1).fails(P1, 1).ending(P1, 1, result).ended(P1, 1, result);
+            assert_eq!(bench.fired(), fired);
+        }
     }
 }

@@ -4,11 +4,12 @@ use trial_model::event::{BrokerState, EventKind};
 
 use trial_model::protocol::ApiKey;
 
-use super::{Check, Cited, Finding, Hears, Label, Mistake, Scene, Violation, Wait, declare};
+use super::{Check, Cited, Finding, Label, Mistake, Scene, Violation, Wait, declare};
 
 declare! {
     liveness(brokers_are_unfenced, "L-unfence");
     about "Every running broker registers and is unfenced, unless a delayed registration of its former process holds the broker id.";
+    judged_by Check: BrokersAreUnfenced;
     leads_to [];
     finds BrokerNotRegistered "{node} runs and is not registered" ["broker" "controller"];
     finds BrokerStaysFenced "{node} runs and is fenced" ["broker" "controller"];
@@ -16,15 +17,7 @@ declare! {
 
 struct BrokersAreUnfenced;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(BrokersAreUnfenced)
-}
-
 impl Check for BrokersAreUnfenced {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let (node, broker) = scene.cluster.brokers().find(|(node, broker)| {
             let ends = matches!(

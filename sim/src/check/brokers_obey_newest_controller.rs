@@ -12,6 +12,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 declare! {
     safety(brokers_obey_newest_controller, "WB-Zk-Obey").only_under(Coordination::ZooKeeper);
     about "A broker on ZooKeeper refuses a controller's request if it has obeyed a newer controller, or if the request is meant for an earlier registration. It carries out all others.";
+    judged_by Check: BrokersObeyNewestController::default();
     leads_to [metadata_never_goes_back partitions_have_leaders];
     finds ObeysFormerController "{node} obeys a controller that was replaced";
     finds ObeysFormerRegistration "{node} obeys a request for its earlier registration";
@@ -22,10 +23,6 @@ declare! {
 #[derive(Default)]
 struct BrokersObeyNewestController {
     obeyed: Lookup<NodeId, (LeaderEpoch, NodeId)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<BrokersObeyNewestController>::default()
 }
 
 impl Check for BrokersObeyNewestController {

@@ -5,16 +5,13 @@ use super::{Check, Coordination, Finding, Found, Hears, Name, Scene, Violation, 
 declare! {
     safety(brokers_support_the_features, "WB-Features").only_under(Coordination::KRaft);
     about "No broker is registered that does not support the level of each feature, and no level is raised past such a broker (KIP-584).";
+    judged_by Check: BrokersSupportTheFeatures;
     leads_to [];
     finds BrokerTooOld "{node} serves and does not support a feature"
         as RegisteredOldBroker at [BrokerEpochReceived] but "the controller must refuse it";
 }
 
 struct BrokersSupportTheFeatures;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(BrokersSupportTheFeatures)
-}
 
 impl Check for BrokersSupportTheFeatures {
     fn hears(&self) -> Hears {

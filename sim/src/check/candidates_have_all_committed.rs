@@ -15,6 +15,7 @@ use crate::judge::state::{Lookup, Partition};
 declare! {
     safety(candidates_have_all_committed, "WB-LCC");
     about "Every unfenced member of the ISR and of the ELR has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.";
+    judged_by Check: CandidatesHaveAllCommitted::default();
     leads_to [leader_has_all_committed];
     finds CandidateLacksRecords "{node} could be elected for {partition} without every committed record"
         ["candidate" "committed" "in sync" "lossy"];
@@ -26,10 +27,6 @@ struct CandidatesHaveAllCommitted {
     proposed: Lookup<TopicPartition, Instant>,
     /// The candidates before the present election.
     before: NodeSet,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<CandidatesHaveAllCommitted>::default()
 }
 
 impl Check for CandidatesHaveAllCommitted {

@@ -24,6 +24,7 @@ use crate::{
 declare! {
     liveness(clients_make_progress, "L-progress").waiting_for_clients();
     about "While the cluster is healthy, applications get on with their work: a producer has records acknowledged and ends its transactions, a consumer reads new records, a group commits what it reads, and an operator gets answers.";
+    judged_by Check: ClientsMakeProgress::default();
     leads_to [];
     finds ProducerStandsStill "{node} has no record acknowledged" formerly "write-unanswered";
     finds TransactionsStandStill "{node} ends no transaction" formerly "left-transaction-open";
@@ -103,10 +104,6 @@ enum Patience {
     NotNeeded,
     /// Too long.
     Over(Wait),
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ClientsMakeProgress>::default()
 }
 
 /// Whether the error is about the record or the topic's settings. The application is told so, and can go on.

@@ -12,6 +12,7 @@ use crate::{
 declare! {
     liveness(clients_recover, "L-client").waiting_for_clients();
     about "A producer that survived the faults has records acknowledged again without a restart, unless another producer has taken over its transactional.id.";
+    judged_by Check: ClientsRecover::default();
     leads_to [];
     finds ProducerStuck "{node} has sent records and none was acknowledged" ["client" "timed out"];
 }
@@ -21,10 +22,6 @@ struct ClientsRecover {
     refusals: Refusals,
     /// The transactions that were refused for a reason: the producer, when the transaction began, and the excuse.
     refused: Vec<(NodeId, Instant, &'static Excuse)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ClientsRecover>::default()
 }
 
 impl Check for ClientsRecover {

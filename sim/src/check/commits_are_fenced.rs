@@ -11,15 +11,12 @@ use crate::judge::state::groups::Group;
 declare! {
     safety(commits_are_fenced, "WB-CommitFence").about_groups();
     about "While a group has members, its coordinator accepts offset commits of these members only, in the current generation or in their own member epoch.";
+    judged_by Check: CommitsAreFenced;
     leads_to [committed_offsets_never_go_back groups_process_every_record];
     finds CommitNotFenced "{node} takes a commit of {group} from who may not commit" ["commit" "wrong"];
 }
 
 struct CommitsAreFenced;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CommitsAreFenced)
-}
 
 impl Check for CommitsAreFenced {
     fn hears(&self) -> Hears {

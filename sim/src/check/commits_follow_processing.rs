@@ -12,6 +12,7 @@ use crate::judge::state::{Lookup, Partition};
 declare! {
     safety(commits_follow_processing, "BB-alo").about_groups();
     about "A member commits the offset of a record only after its application has processed the record, unless the application commits first on purpose.";
+    judged_by Check: CommitsFollowProcessing::default();
     leads_to [groups_process_every_record];
     finds CommitsTooEarly "{node} commits of {partition} for {group} too early" ["wrong" "commit"];
 }
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct CommitsFollowProcessing {
     done: Lookup<(NodeId, TopicPartition), (Offset, Instant)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<CommitsFollowProcessing>::default()
 }
 
 /// The first record in `from..to` that a consumer gets. A damaged file may have taken others. If it has taken a marker,

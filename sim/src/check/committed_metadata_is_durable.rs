@@ -7,6 +7,7 @@ use super::{Check, Cited, Coordination, Finding, Found, Hears, Label, Name, Scen
 declare! {
     safety(committed_metadata_is_durable, "WB-Raft-Durability").only_under(Coordination::KRaft);
     about "Metadata that the quorum leader commits is flushed to disk by a majority of the voters, and stays there.";
+    judged_by Check: CommittedMetadataIsDurable { look: false };
     leads_to [quorum_leader_has_all_committed];
     finds MetadataNotDurable "committed metadata is flushed by of voters" ["committed" "flushed"]
         as CommittedUnflushed;
@@ -14,10 +15,6 @@ declare! {
 
 struct CommittedMetadataIsDurable {
     look: bool,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CommittedMetadataIsDurable { look: false })
 }
 
 impl Check for CommittedMetadataIsDurable {

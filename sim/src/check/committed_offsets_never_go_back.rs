@@ -8,15 +8,12 @@ use crate::judge::state::groups::Commit;
 declare! {
     safety(committed_offsets_never_go_back, "BB-commit-regress").about_groups();
     about "A group's committed offset in a partition never goes back, unless the member that commits was itself moved back by a seek or a reset.";
+    judged_by Check: CommittedOffsetsNeverGoBack;
     leads_to [];
     finds CommittedOffsetGoesBack "{group} goes back to in {partition}" ["before" "now"];
 }
 
 struct CommittedOffsetsNeverGoBack;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CommittedOffsetsNeverGoBack)
-}
 
 impl Check for CommittedOffsetsNeverGoBack {
     fn hears(&self) -> Hears {

@@ -9,16 +9,13 @@ use crate::{judge::state::Partition, trace::world_event::WorldEvent};
 declare! {
     safety(committed_records_exist, "WB-NoLoss");
     about "Some replica, running or not, has all committed records, as long as fewer than min.insync.replicas disks lost records.";
+    judged_by Check: CommittedRecordsExist;
     leads_to [candidates_have_all_committed];
     finds CommittedOnNoReplica "committed records of {partition} are on no replica"
         ["committed" "kept" "lossy"];
 }
 
 struct CommittedRecordsExist;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CommittedRecordsExist)
-}
 
 impl Check for CommittedRecordsExist {
     fn hears(&self) -> Hears {

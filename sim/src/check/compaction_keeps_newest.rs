@@ -21,6 +21,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent, world::disk::D
 declare! {
     safety(compaction_keeps_newest, "WB-Compaction");
     about "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records and those of aborted transactions.";
+    judged_by Inspect: CompactionKeepsNewest::default();
     leads_to [];
     finds CleanedWrongly "{node} cleans {partition} otherwise than it may" ["wrong" "log"];
 }
@@ -67,10 +68,6 @@ struct StoredRecord {
     offset: Offset,
     key: Option<Bytes>,
     value: Option<Bytes>,
-}
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(CompactionKeepsNewest::default())
 }
 
 impl Inspect for CompactionKeepsNewest {

@@ -16,6 +16,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(consumers_notice_truncation, "BB-Truncation");
     about "A consumer whose last record was lost in an election does not read on behind it in the new leader's log (KIP-320).";
+    judged_by Check: ConsumersNoticeTruncation::default();
     leads_to [no_skipped_records];
     finds MissedTruncation "{node} reads on in {partition} although its last records are lost";
 }
@@ -32,10 +33,6 @@ struct LastRead {
 struct ConsumersNoticeTruncation {
     /// Only since the position was last moved. A new process and a new owner begin with such a move.
     last: Lookup<(NodeId, TopicPartition), LastRead>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ConsumersNoticeTruncation>::default()
 }
 
 impl Check for ConsumersNoticeTruncation {

@@ -22,6 +22,7 @@ use crate::{
 declare! {
     liveness(consumers_reach_the_end, "L-consume").waiting_for_clients();
     about "Once faults are over, every running consumer reads all committed records of its partitions that its isolation level shows, and the audit reads all records from before it.";
+    judged_by Check: ConsumersReachTheEnd::default();
     leads_to [];
     finds ReadsNothing "{node} has not begun to read {partition}";
     finds StopsBeforeTheEnd "{node} has read {partition} to of" ["consumer" "committed"] as DidNotRead;
@@ -35,10 +36,6 @@ struct ConsumersReachTheEnd {
     before_audit: Vec<Offset>,
     /// The error of each consumer that waits for its application to seek.
     failed: Lookup<(NodeId, TopicPartition), ReadFailure>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ConsumersReachTheEnd::default())
 }
 
 impl Check for ConsumersReachTheEnd {

@@ -1,10 +1,11 @@
 //! Does the quorum leader become the active controller? (`L-controller`)
 
-use super::{Check, Finding, Hears, Label, Scene, Violation, declare, quorum_elects_leader::can_elect};
+use super::{Check, Finding, Label, Scene, Violation, declare, quorum_elects_leader::can_elect};
 
 declare! {
     liveness(controller_is_active, "L-controller");
     about "The quorum leader becomes the active controller. With ZooKeeper, a broker does.";
+    judged_by Check: ControllerIsActive;
     leads_to [];
     finds NoActiveController "no controller is active" ["quorum"]
         as Noticed at [QuorumLeaderElected ControllerResigned ControllerActivated]
@@ -13,15 +14,7 @@ declare! {
 
 struct ControllerIsActive;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ControllerIsActive)
-}
-
 impl Check for ControllerIsActive {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         if scene.setup.has_zookeeper() {
             return on_zookeeper(scene);

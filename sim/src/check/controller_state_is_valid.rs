@@ -12,6 +12,7 @@ use crate::judge::state::Partition;
 declare! {
     safety(controller_state_is_valid, "WB-Controller");
     about "ISR and ELR are disjoint subsets of the replicas, the leader is unfenced and in the ISR, fenced brokers are not in the ISR, and elections are clean unless the topic allows others.";
+    judged_by Check: ControllerStateIsValid::default();
     leads_to [];
     finds ForbiddenUncleanElection "an unclean election for {partition}, which does not allow it" ["elected"]
         as ElectedOutsideIsr but "the topic does not allow unclean elections";
@@ -50,10 +51,6 @@ struct ControllerStateIsValid {
     brokers: Vec<NodeId>,
     /// When an ISR last grew.
     expanded: Option<Instant>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ControllerStateIsValid::default())
 }
 
 impl Check for ControllerStateIsValid {

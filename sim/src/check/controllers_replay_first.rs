@@ -7,15 +7,12 @@ use super::{Check, Coordination, Finding, Found, Hears, Scene, Violation, declar
 declare! {
     safety(controllers_replay_first, "WB-Replay").only_under(Coordination::KRaft).early();
     about "A controller becomes active only when it has replayed all records of its metadata log.";
+    judged_by Check: ControllersReplayFirst;
     leads_to [controller_state_is_valid epochs_increase producer_ids_are_unique brokers_are_unfenced];
     finds ActiveBeforeReplay "{node} becomes active before it has replayed its log" as ActiveBeforeReplay;
 }
 
 struct ControllersReplayFirst;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ControllersReplayFirst)
-}
 
 impl Check for ControllersReplayFirst {
     fn hears(&self) -> Hears {
@@ -37,5 +34,23 @@ impl Check for ControllersReplayFirst {
                 format!("its own log ends at {}", log.end),
             )
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::units::{LeaderEpoch, Offset};
+
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_controller_must_have_replayed_its_last_record() {
+        for (replayed, fired) in [(2, 0), (1, 1)] {
+            let mut bench = Bench::of(INFO.name);
+            bench.metadata(1, 0, 1, 7).metadata(1, 1, 1, 8);
+            bench.say(c(1), Event::ControllerActivated { epoch: LeaderEpoch(1), end: Offset(replayed) });
+            assert_eq!(bench.fired(), fired);
+        }
     }
 }

@@ -21,6 +21,7 @@ use crate::judge::replayed::ReplayedLogs;
 declare! {
     safety(coordinator_state_matches_log, "WB-CoordReplay").about_groups();
     about "The committed state of a group or transaction coordinator is what replaying its log from the start gives.";
+    judged_by Inspect: CoordinatorStateMatchesLog::default();
     leads_to [committed_offsets_are_kept generations_only_grow];
     finds CoordinatorDiffersFromLog "{node} has other groups than its log of {partition}" ["wrong" "applied"];
     finds TransactionsDifferFromLog "{node} has other transactions than its log of {partition}"
@@ -30,10 +31,6 @@ declare! {
 #[derive(Default)]
 struct CoordinatorStateMatchesLog {
     transactions: ReplayedLogs,
-}
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::<CoordinatorStateMatchesLog>::default()
 }
 
 impl Inspect for CoordinatorStateMatchesLog {

@@ -3,13 +3,14 @@
 use trial_model::transaction::TRANSACTIONS_TOPIC;
 
 use super::{
-    Check, Finding, Hears, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
+    Check, Finding, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
     writes_complete::is_writable,
 };
 
 declare! {
     liveness(coordinators_are_there, "L-coord").about_groups();
     about "Once faults are over, the leader of every partition of __consumer_offsets and __transaction_state has loaded the partition and coordinates its groups or transactions.";
+    judged_by Check: CoordinatorsAreThere;
     leads_to [];
     finds NoCoordinator "nobody looks after the groups of {partition}" ["leader"]
         as DidNotCoordinate at [LeaderStarted CoordinatorUnloaded TransactionsUnloaded]
@@ -18,15 +19,7 @@ declare! {
 
 struct CoordinatorsAreThere;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CoordinatorsAreThere)
-}
-
 impl Check for CoordinatorsAreThere {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let cluster = scene.cluster;
         for partition in cluster.partitions.iter().filter(|it| !it.deleted) {

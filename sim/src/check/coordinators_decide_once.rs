@@ -11,18 +11,17 @@ use crate::judge::transactions::{TransactionOutcome, decision};
 declare! {
     safety(coordinators_decide_once, "WB-TxnDecision").early();
     about "A coordinator decides once how a transaction ends, and completes it only then. If the application has not asked for the end, the coordinator raises the producer epoch (KIP-98).";
+    judged_by Check: CoordinatorsDecideOnce;
     leads_to [transactions_end_one_way producers_fail_for_a_reason no_uncommitted_reads clients_make_progress];
     finds DecidedTwice "{node} changes its decision about a transaction" as DecidedTwice;
-    finds CompletedOpenTransaction "{node} completes a transaction without a decision" as CompletedOpenTransaction;
+    finds CompletedOpenTransaction "{node} completes a transaction without a decision"
+        as CompletedOpenTransaction;
     finds EndedOtherTransaction "{node} ends a transaction by a request for another" as EndedOtherTransaction;
-    finds AbortedWithoutFencing "{node} aborts a transaction and keeps the producer epoch" as AbortedWithoutFencing;
+    finds AbortedWithoutFencing "{node} aborts a transaction and keeps the producer epoch"
+        as AbortedWithoutFencing;
 }
 
 struct CoordinatorsDecideOnce;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(CoordinatorsDecideOnce)
-}
 
 impl Check for CoordinatorsDecideOnce {
     fn hears(&self) -> Hears {
@@ -75,5 +74,20 @@ impl Check for CoordinatorsDecideOnce {
             let before = Cited::last(&[EventKind::TransactionStateChanged]).of(*by).until(known.at);
             Violation::of(finding, n, scene.node, what, but.into()).against(before)
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn only_another_coordinator_may_report_another_decision() {
+        for (coordinator, fired) in [(2, 0), (1, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.txn_state(1, 1, PrepareCommit, 5, 0).txn_state(1, coordinator, PrepareAbort, 5, 0);
+            assert_eq!(bench.fired(), fired);
+        }
     }
 }

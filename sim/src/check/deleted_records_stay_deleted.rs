@@ -14,6 +14,7 @@ use crate::trace::world_event::{Stop, WorldEvent};
 declare! {
     safety(deleted_records_stay_deleted, "WB-LogStart");
     about "After an orderly shutdown, a log starts where it did before: records that DeleteRecords has removed do not come back (KIP-107).";
+    judged_by Check: DeletedRecordsStayDeleted::default();
     leads_to [];
     finds LogStartGoesBack "{node} has deleted records of {partition} again after a shutdown"
         as RestoredDeletedRecords at [Recovered] but "the log start must be saved";
@@ -25,10 +26,6 @@ struct DeletedRecordsStayDeleted {
     starts: Vec<(NodeId, TopicPartition, Offset)>,
     /// The brokers with a damaged file, perhaps their checkpoint.
     damaged: Vec<NodeId>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<DeletedRecordsStayDeleted>::default()
 }
 
 impl Check for DeletedRecordsStayDeleted {

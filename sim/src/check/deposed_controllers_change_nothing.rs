@@ -12,6 +12,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(deposed_controllers_change_nothing, "WB-Zk-Fence").only_under(Coordination::ZooKeeper);
     about "Once another broker has become the controller in ZooKeeper, the former controller changes no topic and no partition there.";
+    judged_by Check: DeposedControllersChangeNothing::default();
     leads_to [epochs_increase single_leader_per_epoch partitions_have_leaders];
     finds DeposedControllerWrites "{node} changes metadata although it is no longer the controller";
 }
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct DeposedControllersChangeNothing {
     elected: Option<(NodeId, Zxid)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<DeposedControllersChangeNothing>::default()
 }
 
 impl Check for DeposedControllersChangeNothing {

@@ -7,6 +7,7 @@ use super::{Coordination, Finding, Found, Inside, Inspect, Label, Name, Violatio
 declare! {
     safety(dynamic_settings_apply, "WB-Settings").only_under(Coordination::KRaft);
     about "A broker uses its own dynamic setting, or else that for all brokers, or else the one with which it was started (KIP-226).";
+    judged_by Inspect: DynamicSettingsApply;
     leads_to [];
     finds SettingIgnored "{node} ignores a setting" as IgnoredSetting but "the metadata has another value";
     finds RemovedSettingStays "{node} keeps a setting that was removed" as KeptRemovedSetting
@@ -14,10 +15,6 @@ declare! {
 }
 
 struct DynamicSettingsApply;
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(DynamicSettingsApply)
-}
 
 impl Inspect for DynamicSettingsApply {
     fn inspects(&self) -> &'static [EventKind] {

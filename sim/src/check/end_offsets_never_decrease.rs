@@ -11,6 +11,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(end_offsets_never_decrease, "BB-endoffset");
     about "A client is never told a lower end offset of a partition than it knew when it asked (KIP-207).";
+    judged_by Check: EndOffsetsNeverDecrease::default();
     leads_to [];
     finds EndOffsetDecreases "{node} is told that {partition} ends earlier than before" ["before" "then"]
         as ToldLowerEnd;
@@ -32,10 +33,6 @@ struct KnownEnds {
     /// The end offsets that were higher than all earlier ones. The number in front of each says how many offsets the
     /// client had been told before.
     rises: Vec<(u64, Offset)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(EndOffsetsNeverDecrease::default())
 }
 
 impl Check for EndOffsetsNeverDecrease {

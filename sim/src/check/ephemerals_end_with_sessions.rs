@@ -7,15 +7,12 @@ use super::{Coordination, Finding, Found, Inside, Inspect, Label, Name, Violatio
 declare! {
     safety(ephemerals_end_with_sessions, "WB-Zk-Ephemeral").only_under(Coordination::ZooKeeper);
     about "The ephemeral znodes of a session go in the transaction that closes it, and none is created afterwards.";
+    judged_by Inspect: EphemeralsEndWithSessions;
     leads_to [controller_is_active];
     finds EphemeralOutlivesSession "{node} keeps an ephemeral znode of a closed session";
 }
 
 struct EphemeralsEndWithSessions;
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(EphemeralsEndWithSessions)
-}
 
 impl Inspect for EphemeralsEndWithSessions {
     fn inspects(&self) -> &'static [EventKind] {

@@ -12,6 +12,7 @@ use crate::judge::state::{CommittedLog, Lookup};
 declare! {
     safety(epoch_and_offset_name_one_record, "WB-UniqueEO");
     about "A leader epoch and an offset identify at most one record, on all replicas and at all times.";
+    judged_by Check: EpochAndOffsetNameOneRecord::default();
     leads_to [replicas_agree isr_members_agree];
     finds TwoRecordsInOneEpoch "epoch offset of {partition} names two records" ["first" "second"];
 }
@@ -23,10 +24,6 @@ type KnownBatches = Vec<((LeaderEpoch, Offset), (Offset, u32, NodeId))>;
 #[derive(Default)]
 struct EpochAndOffsetNameOneRecord {
     names: Lookup<TopicPartition, (KnownBatches, usize)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(EpochAndOffsetNameOneRecord::default())
 }
 
 impl Check for EpochAndOffsetNameOneRecord {

@@ -14,6 +14,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 declare! {
     safety(epoch_cache_matches_log, "WB-EpochCache");
     about "A replica's leader epoch cache has the start offset of every epoch in its log, and no other epoch except the one the replica was just elected for (KIP-101).";
+    judged_by Inspect: EpochCacheMatchesLog::default();
     leads_to [replicas_agree];
     finds EpochCachedElsewhere "the epoch cache of {partition} on {node} is wrong: epoch starts at, not at"
         ["cache" "log" "reaches"];
@@ -118,10 +119,6 @@ struct EpochCacheMatchesLog {
     /// The partitions of the events in this step. Repetitions are removed only once, at the end of the step, because a
     /// broker may start with thousands of logs.
     touched: Vec<TopicPartition>,
-}
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(EpochCacheMatchesLog::default())
 }
 
 impl Inspect for EpochCacheMatchesLog {

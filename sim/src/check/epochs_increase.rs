@@ -10,6 +10,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(epochs_increase, "WB-EpochMono");
     about "The controller never reuses a leader epoch, partition epoch or broker epoch. A process that registers again keeps its broker epoch.";
+    judged_by Check: EpochsIncrease;
     leads_to [];
     finds RegisteredProcessAgain "{node} gets a second broker epoch for one process" as RegisteredTwice
         but "the same process was registered already";
@@ -23,10 +24,6 @@ declare! {
 }
 
 struct EpochsIncrease;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(EpochsIncrease)
-}
 
 impl Check for EpochsIncrease {
     fn hears(&self) -> Hears {

@@ -1,11 +1,12 @@
 //! Do the controllers learn of a log directory that has failed? (`L-dir`)
 
-use super::{Check, Coordination, Finding, Hears, Scene, Unsettled, Violation, declare};
+use super::{Check, Coordination, Finding, Scene, Unsettled, Violation, declare};
 use crate::judge::state::DirectoryTrouble;
 
 declare! {
     liveness(failed_directories_are_noticed, "L-dir").only_under(Coordination::KRaft);
     about "The controllers learn of every log directory that has failed, and its replicas do not lead (KIP-858).";
+    judged_by Check: FailedDirectoriesAreNoticed;
     leads_to [];
     finds FailedDirectoryUnknown "the controllers do not know of a failed directory"
         as IgnoredFailedDirectory at [LogDirFailed] but "the metadata must lose it";
@@ -15,15 +16,7 @@ declare! {
 
 struct FailedDirectoriesAreNoticed;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(FailedDirectoriesAreNoticed)
-}
-
 impl Check for FailedDirectoriesAreNoticed {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Unsettled> {
         scene.cluster.directory_troubles().find_map(|(node, trouble)| match trouble {
             DirectoryTrouble::Unknown(disk) => {

@@ -7,6 +7,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Name, Scene, Violation, 
 declare! {
     safety(failed_directory_takes_only_its_replicas, "WB-Dir").only_under(Coordination::KRaft);
     about "Only the replicas in a log directory that has failed go offline. They stay offline, and no empty log takes their place (KIP-112).";
+    judged_by Check: FailedDirectoryTakesOnlyItsReplicas;
     leads_to [log_offsets_increase candidates_have_all_committed];
     finds HealthyReplicaOffline "{node} takes a replica offline whose directory works";
     finds OfflineReplicaCreatedAgain "{node} creates an offline replica again"
@@ -14,10 +15,6 @@ declare! {
 }
 
 struct FailedDirectoryTakesOnlyItsReplicas;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(FailedDirectoryTakesOnlyItsReplicas)
-}
 
 impl Check for FailedDirectoryTakesOnlyItsReplicas {
     fn hears(&self) -> Hears {

@@ -7,17 +7,14 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(follower_high_watermark_is_shared, "WB-HWLM");
     about "A follower's high watermark covers only records that it shares with the leader, and is never higher than a leader's.";
-    leads_to [];
+    judged_by Check: FollowerHighWatermarkIsShared;
+    leads_to [no_truncation_below_high_watermark];
     finds FollowerCommitsUnshared
         "{node} takes for committed in {partition} what it does not share with its leader"
         ["adopted" "announced" "shared"];
 }
 
 struct FollowerHighWatermarkIsShared;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(FollowerHighWatermarkIsShared)
-}
 
 impl Check for FollowerHighWatermarkIsShared {
     fn hears(&self) -> Hears {

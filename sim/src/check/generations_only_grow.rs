@@ -11,6 +11,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(generations_only_grow, "WB-GenMono").about_groups();
     about "A group's generation never goes back at one coordinator. A new coordinator never goes back behind an assigned generation, and no member gets partitions in an older one.";
+    judged_by Check: GenerationsOnlyGrow::default();
     leads_to [];
     finds GroupGenerationGoesBack "{node} has {group} in generation" ["before"];
     finds MemberGenerationGoesBack "{detail} of {group} is given a share in generation" ["before"];
@@ -29,10 +30,6 @@ struct Member {
     generation: i32,
     /// How often it has gone on in a new group of the same name.
     new_groups: u32,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<GenerationsOnlyGrow>::default()
 }
 
 impl Check for GenerationsOnlyGrow {

@@ -8,12 +8,13 @@ use trial_model::{
     units::{GroupId, NodeId},
 };
 
-use super::{Check, ClientInfo, Finding, Hears, Label, Scene, Violation, Wait, declare};
+use super::{Check, ClientInfo, Finding, Label, Scene, Violation, Wait, declare};
 use crate::judge::state::groups::Group;
 
 declare! {
     liveness(groups_become_stable, "L-group").about_groups().waiting_for_clients();
     about "Once faults are over, a group's generation has all running members and no others, and every partition that they read has an owner.";
+    judged_by Check: GroupsBecomeStable;
     leads_to [];
     finds GroupUnknown "{group} has no coordinator";
     finds GroupUnstable "{group} stays in {detail}" ["group" "members"]
@@ -35,15 +36,7 @@ const MEMBERSHIP: &[ApiKey] = &[
 
 struct GroupsBecomeStable;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(GroupsBecomeStable)
-}
-
 impl Check for GroupsBecomeStable {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let members =
             || scene.setup.clients.iter().filter_map(|client| Some((&client.member.as_ref()?.group, client)));

@@ -11,6 +11,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 declare! {
     safety(groups_begin_where_they_committed, "BB-dup-processing").about_groups();
     about "A member starts to read a partition at the group's committed offset, and elsewhere only if there is none. An eager member reads nothing more between its last commit and the rebalance.";
+    judged_by Check: GroupsBeginWhereTheyCommitted::default();
     leads_to [];
     finds ReadsAfterLastCommit "{node} reads on in {partition}, which it gives up" ["wrong" "read"];
     finds ReadsWithoutAsking "{node} reads {partition} from anywhere" ["wrong" "read"];
@@ -88,10 +89,6 @@ impl GroupsBeginWhereTheyCommitted {
             .line(Label::Read, format!("@{offset}"))
         });
     }
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<GroupsBeginWhereTheyCommitted>::default()
 }
 
 impl Check for GroupsBeginWhereTheyCommitted {

@@ -2,27 +2,20 @@
 
 use trial_model::units::{GroupId, Offset};
 
-use super::{Check, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use super::{Check, ClientInfo, Finding, Found, Label, Name, Scene, Violation, declare};
 use crate::judge::state::groups::{Commit, Group, GroupProgress};
 
 declare! {
     safety(groups_process_every_record, "BB-alo-end");
     about "Some member of a group has processed every record before the group's committed offset, unless the application skipped it by a seek.";
+    judged_by Check: GroupsProcessEveryRecord;
     leads_to [];
     finds RecordNeverProcessed "{group} has lost a record of {partition}" ["lost" "committed"];
 }
 
 struct GroupsProcessEveryRecord;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(GroupsProcessEveryRecord)
-}
-
 impl Check for GroupsProcessEveryRecord {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for group in &scene.cluster.groups.all {
             // The wire does not show what a program has processed.

@@ -10,6 +10,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(high_watermark_in_bounds, "WB-HW");
     about "Log start ≤ high watermark ≤ log end, and a leader's high watermark never moves back in its epoch.";
+    judged_by Check: HighWatermarkInBounds;
     leads_to [isr_members_agree candidates_have_all_committed];
     finds HighWatermarkMovesBack "the high watermark of {partition} on {node} moves back" ["replica" "wrong"];
     finds HighWatermarkBeforeLogStart "the high watermark of {partition} on {node} falls before the log start"
@@ -19,10 +20,6 @@ declare! {
 }
 
 struct HighWatermarkInBounds;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(HighWatermarkInBounds)
-}
 
 impl Check for HighWatermarkInBounds {
     fn hears(&self) -> Hears {

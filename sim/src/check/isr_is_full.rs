@@ -18,6 +18,7 @@ use crate::judge::excuse::OldBrokerLists;
 declare! {
     liveness(isr_is_full, "L-isr");
     about "Every unfenced replica of a partition with a leader returns to the ISR.";
+    judged_by Check: IsrIsFull::default();
     leads_to [];
     finds ReplicaStaysOutOfSync "of {partition} serve and are not in its ISR" ["outside" "leader" "since"];
 }
@@ -27,10 +28,6 @@ struct IsrIsFull {
     /// The error of each follower's last fetch, if that was refused.
     refused: BTreeMap<(TopicPartition, NodeId), ErrorCode>,
     old_lists: OldBrokerLists,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<IsrIsFull>::default()
 }
 
 impl Check for IsrIsFull {

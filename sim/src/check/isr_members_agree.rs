@@ -7,16 +7,13 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Vi
 declare! {
     safety(isr_members_agree, "WB-StrongIsr");
     about "Records that a leader commits are present and equal on every running replica that it counted as in sync.";
+    judged_by Check: IsrMembersAgree;
     leads_to [candidates_have_all_committed];
     finds IsrMemberLacksRecords "{node} commits records of {partition} that does not have"
         ["committed" "counted" "content"] as CommittedWithoutWaiting;
 }
 
 struct IsrMembersAgree;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(IsrMembersAgree)
-}
 
 impl Check for IsrMembersAgree {
     fn hears(&self) -> Hears {

@@ -10,6 +10,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(joining_replicas_have_caught_up, "WB-IsrJoin");
     about "A leader proposes a follower for the ISR only if its log reaches the start of the leader's epoch (KAFKA-7128).";
+    judged_by Check: JoiningReplicasHaveCaughtUp;
     leads_to [candidates_have_all_committed];
     finds ProposedLaggingReplica
         "{node} proposes a follower for the ISR of {partition} before it has caught up"
@@ -17,10 +18,6 @@ declare! {
 }
 
 struct JoiningReplicasHaveCaughtUp;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(JoiningReplicasHaveCaughtUp)
-}
 
 impl Check for JoiningReplicasHaveCaughtUp {
     fn hears(&self) -> Hears {

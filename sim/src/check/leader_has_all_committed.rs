@@ -7,6 +7,7 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, 
 declare! {
     safety(leader_has_all_committed, "WB-LC");
     about "The newest leader of a partition has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.";
+    judged_by Check: LeaderHasAllCommitted;
     leads_to [replicas_agree one_value_per_offset acked_records_are_readable end_offsets_never_decrease];
     finds LeaderHasOtherRecords "{node} leads {partition} with other records than the committed ones"
         ["leader" "committed" "agrees" "lossy"];
@@ -17,10 +18,6 @@ declare! {
 }
 
 struct LeaderHasAllCommitted;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(LeaderHasAllCommitted)
-}
 
 impl Check for LeaderHasAllCommitted {
     fn hears(&self) -> Hears {

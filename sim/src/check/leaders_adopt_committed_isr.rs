@@ -11,18 +11,16 @@ use crate::judge::state::Lookup;
 declare! {
     safety(leaders_adopt_committed_isr, "WB-IsrAdopted").only_under(Coordination::KRaft).early();
     about "A leader adopts an ISR only together with the partition epoch under which the controller has committed it (KIP-497).";
+    judged_by Check: LeadersAdoptCommittedIsr::default();
     leads_to [maximal_isr_covers_isr isr_is_full];
     finds AdoptedOtherIsr "{node} adopts another ISR of {partition} than was committed" as AdoptedOtherIsr;
-    finds KeptOldPartitionEpoch "{node} adopts an ISR of {partition} with an old partition epoch" as KeptOldPartitionEpoch;
+    finds KeptOldPartitionEpoch "{node} adopts an ISR of {partition} with an old partition epoch"
+        as KeptOldPartitionEpoch;
 }
 
 #[derive(Default)]
 struct LeadersAdoptCommittedIsr {
     committed: Lookup<(TopicPartition, PartitionEpoch), NodeSet>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<LeadersAdoptCommittedIsr>::default()
 }
 
 impl Check for LeadersAdoptCommittedIsr {
@@ -43,8 +41,13 @@ impl Check for LeadersAdoptCommittedIsr {
         };
         let other = self.committed.get(&(id, *partition_epoch)).filter(|it| *it != isr);
         let Some(other) = other.filter(|_| truth.leader_epoch == *epoch) else { return };
-        let finding =
-            if truth.isr == *isr { Finding::KeptOldPartitionEpoch } else { Finding::AdoptedOtherIsr };
+        let is_newer =
+            |(of, it): (&(_, PartitionEpoch), &NodeSet)| of.0 == id && of.1 > *partition_epoch && it == isr;
+        let finding = if self.committed.iter().any(is_newer) {
+            Finding::KeptOldPartitionEpoch
+        } else {
+            Finding::AdoptedOtherIsr
+        };
         found.report(INFO.name, |n| {
             let what =
                 format!("adopted the ISR {isr} of {} with partition epoch {partition_epoch}", Name(n, id));
@@ -54,5 +57,23 @@ impl Check for LeadersAdoptCommittedIsr {
             );
             Violation::of(finding, n, scene.node, what, but).in_partition(id).against(Cited::state_of(id))
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn the_isr_must_be_that_of_its_partition_epoch() {
+        for (isr, fired) in [(&[1, 2][..], 0), (&[1, 2, 3], 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            let truth =
+                bench.shrink(1, 1, &[1, 2]).judge.cluster().partition(P).unwrap().truth.clone().unwrap();
+            let (epoch, partition_epoch) = (truth.leader_epoch, truth.partition_epoch);
+            bench.say(b(1), Event::IsrAdopted { partition: P, epoch, partition_epoch, isr: set(isr) });
+            assert_eq!(bench.fired(), fired);
+        }
     }
 }

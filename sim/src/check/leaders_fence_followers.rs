@@ -14,6 +14,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(leaders_fence_followers, "WB-Fencing");
     about "A leader sends records only to a broker that has followed in its leader epoch (KIP-320).";
+    judged_by Check: LeadersFenceFollowers::default();
     leads_to [no_truncation_below_high_watermark isr_members_agree];
     finds ServedOtherEpoch "{node} sends records of {partition} to a follower of another leader epoch"
         as ServedOtherEpoch;
@@ -23,10 +24,6 @@ declare! {
 struct LeadersFenceFollowers {
     /// All epochs in which a replica has followed, the newest last. A fetch may arrive when its sender has moved on.
     followed: Lookup<(NodeId, TopicPartition), Vec<LeaderEpoch>>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<LeadersFenceFollowers>::default()
 }
 
 impl Check for LeadersFenceFollowers {

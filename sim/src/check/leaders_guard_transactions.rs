@@ -11,10 +11,14 @@ use crate::judge::state::Lookup;
 declare! {
     safety(leaders_guard_transactions, "WB-TxnGuard").early();
     about "A leader begins a transaction only if the coordinator counts the partition to one, adds only records of the same producer epoch to it, takes no marker of a former coordinator, and returns no record of an open one to a consumer with isolation.level=read_committed (KIP-98, KIP-890).";
+    judged_by Check: LeadersGuardTransactions::default();
     leads_to [transactions_end_one_way producers_fail_for_a_reason no_uncommitted_reads];
-    finds BeganEndedTransaction "{node} begins a transaction in {partition} that has ended" as BeganEndedTransaction;
-    finds JoinedEndedTransaction "{node} adds records of {partition} to an earlier transaction" as JoinedEndedTransaction;
-    finds AcceptedOldMarker "{node} takes a marker of a former coordinator in {partition}" as AcceptedOldMarker;
+    finds BeganEndedTransaction "{node} begins a transaction in {partition} that has ended"
+        as BeganEndedTransaction;
+    finds JoinedEndedTransaction "{node} adds records of {partition} to an earlier transaction"
+        as JoinedEndedTransaction;
+    finds AcceptedOldMarker "{node} takes a marker of a former coordinator in {partition}"
+        as AcceptedOldMarker;
     finds ServedOpenTransaction "{node} returns records of an open transaction in {partition}"
         as ServedOpenTransaction;
 }
@@ -25,10 +29,6 @@ struct LeadersGuardTransactions {
     open: Lookup<(TopicPartition, ProducerId), (ProducerEpoch, Option<LeaderEpoch>)>,
     /// The coordinator epoch of the last marker.
     markers: Lookup<(TopicPartition, ProducerId), LeaderEpoch>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<LeadersGuardTransactions>::default()
 }
 
 impl Check for LeadersGuardTransactions {
@@ -119,6 +119,23 @@ impl LeadersGuardTransactions {
                 Some((id, producer, Finding::ServedOpenTransaction, but))
             }
             _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::protocol::transactions::TransactionResult::Commit;
+
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_marker_of_a_former_coordinator_ends_no_transaction() {
+        for (coordinator, fired) in [(2, 0), (1, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.marker(1, 2, 5, 0, Commit, Some(0), 1).marker(1, coordinator, 5, 0, Commit, Some(2), 3);
+            assert_eq!(bench.fired(), fired);
         }
     }
 }

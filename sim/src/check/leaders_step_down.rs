@@ -11,16 +11,13 @@ use super::{Cited, Finding, Found, Inside, Inspect, Label, Mistake, Name, Violat
 declare! {
     safety(leaders_step_down, "WB-StepDown");
     about "A broker that has applied a newer leader epoch of a partition appends nothing more as leader of an older one, not even during its shutdown.";
+    judged_by Inspect: LeadersStepDown;
     leads_to [];
     finds AppendsInOldEpoch "{node} appends to {partition} in epoch, which is over" ["it leads" "it applied"]
         as AppendedWhenDeposed;
 }
 
 struct LeadersStepDown;
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(LeadersStepDown)
-}
 
 impl Inspect for LeadersStepDown {
     fn inspects(&self) -> &'static [EventKind] {

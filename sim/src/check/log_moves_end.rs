@@ -1,11 +1,12 @@
 //! Does every move between log directories end? (`L-log-move`)
 
-use super::{Check, Coordination, Finding, Hears, Scene, Unsettled, Violation, declare};
+use super::{Check, Coordination, Finding, Scene, Unsettled, Violation, declare};
 use crate::judge::state::DirectoryTrouble;
 
 declare! {
     liveness(log_moves_end, "L-log-move").only_under(Coordination::KRaft);
     about "A move between the log directories of a broker ends or is given up, and the controllers learn the directory of each replica (KIP-113, KIP-858).";
+    judged_by Check: LogMovesEnd;
     leads_to [];
     finds LogMoveNeverEnds "{node} never ends the copy of a log" as LeftLogMove at [LogMoving]
         but "the copy never ends";
@@ -15,15 +16,7 @@ declare! {
 
 struct LogMovesEnd;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(LogMovesEnd)
-}
-
 impl Check for LogMovesEnd {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Unsettled> {
         scene.cluster.directory_troubles().find_map(|(node, trouble)| {
             let (finding, id, what) = match trouble {

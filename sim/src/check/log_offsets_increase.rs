@@ -11,6 +11,7 @@ use crate::trace::world_event::Stop;
 declare! {
     safety(log_offsets_increase, "WB-LogShape");
     about "Records are appended at the log end only, by a leader without gaps, and a clean restart does not move the log end.";
+    judged_by Check: LogOffsetsIncrease;
     leads_to [epoch_and_offset_name_one_record isr_members_agree no_duplicates];
     finds EmptyBatch "the log of {partition} on {node} is out of order: a batch has no records"
         ["log" "wrong"];
@@ -25,10 +26,6 @@ declare! {
 }
 
 struct LogOffsetsIncrease;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(LogOffsetsIncrease)
-}
 
 impl Check for LogOffsetsIncrease {
     fn hears(&self) -> Hears {

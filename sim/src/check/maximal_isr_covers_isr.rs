@@ -7,16 +7,13 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, 
 declare! {
     safety(maximal_isr_covers_isr, "WB-RQS");
     about "A leader moves its high watermark only to what all members of the controller's committed ISR have (KIP-497).";
+    judged_by Check: MaximalIsrCoversIsr;
     leads_to [isr_members_agree candidates_have_all_committed];
     finds CommitsWithoutIsr "{node} moves the high watermark of {partition} without asking all of the ISR"
         ["moved" "in sync" "missing"] as CommittedWithoutWaiting;
 }
 
 struct MaximalIsrCoversIsr;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(MaximalIsrCoversIsr)
-}
 
 impl Check for MaximalIsrCoversIsr {
     fn hears(&self) -> Hears {

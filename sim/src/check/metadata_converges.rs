@@ -10,6 +10,7 @@ use crate::judge::lag::Lag;
 declare! {
     liveness(metadata_converges, "L-meta").only_under(Coordination::KRaft);
     about "Every running broker applies all committed metadata in the end.";
+    judged_by Check: MetadataConverges::default();
     leads_to [];
     finds BrokersBehind "brokers are behind with the metadata: {node} at" ["behind" "since"];
 }
@@ -18,10 +19,6 @@ declare! {
 #[derive(Default)]
 struct MetadataConverges {
     truth: Lag<Offset>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(MetadataConverges::default())
 }
 
 impl Check for MetadataConverges {

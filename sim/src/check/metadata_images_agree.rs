@@ -12,6 +12,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(metadata_images_agree, "WB-MetaImage").only_under(Coordination::KRaft);
     about "The metadata image at an offset is the same on every node, whether built from the log or from a snapshot.";
+    judged_by Check: MetadataImagesAgree::default();
     leads_to [];
     finds MetadataImagesDiffer "{detail} and {node} disagree about the metadata up to" ["one" "another"];
 }
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct MetadataImagesAgree {
     images: BTreeMap<Offset, (u64, NodeId, bool)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(MetadataImagesAgree::default())
 }
 
 impl Check for MetadataImagesAgree {

@@ -7,15 +7,12 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(metadata_log_agrees, "WB-Raft-LM").only_under(Coordination::KRaft);
     about "Any two copies of the metadata log have the same records below both their high watermarks.";
+    judged_by Check: MetadataLogAgrees;
     leads_to [metadata_images_agree];
     finds MetadataLogDiffers "{node} holds other metadata than was committed" ["own" "committed" "below"];
 }
 
 struct MetadataLogAgrees;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(MetadataLogAgrees)
-}
 
 impl Check for MetadataLogAgrees {
     fn hears(&self) -> Hears {

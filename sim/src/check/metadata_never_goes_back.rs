@@ -11,6 +11,7 @@ use crate::judge::state::{Lookup, PerNodePartition};
 declare! {
     safety(metadata_never_goes_back, "WB-MetaMono");
     about "Between restarts, the metadata offset of a node and the leader epochs that a broker or client uses never go back.";
+    judged_by Check: MetadataNeverGoesBack::default();
     leads_to [];
     finds MetadataOffsetGoesBack "{node} goes back to older metadata: offset, then offset" ["knew" "then"];
     finds LeaderEpochGoesBack "{node} goes back to older metadata: epoch, then epoch" ["knew" "then"];
@@ -33,10 +34,6 @@ struct MetadataNeverGoesBack {
     /// The topic id that each client knows for a topic's name, and how often it changed. The key has the first topic of
     /// that name.
     ids: Lookup<(NodeId, TopicId), (TopicId, u32)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(MetadataNeverGoesBack::default())
 }
 
 impl Check for MetadataNeverGoesBack {

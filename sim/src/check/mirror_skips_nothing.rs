@@ -14,6 +14,7 @@ use crate::{trace::names::MIRROR, trace::world_event::WorldEvent};
 declare! {
     safety(mirror_skips_nothing, "WB-MirrorGap");
     about "A mirror never goes on behind a record whose copy is not acknowledged, and a translated offset never takes a group past a record that it has not committed.";
+    judged_by Check: MirrorSkipsNothing::default();
     leads_to [];
     finds MirrorSkipsRecords "the mirror goes on behind records that it has not copied";
     finds TranslationSkipsRecords "the mirror translates an offset too far";
@@ -30,10 +31,6 @@ struct MirrorSkipsNothing {
     copies: BTreeMap<Source, BTreeMap<Offset, Offset>>,
     /// One past the greatest offset of an original with an acknowledged copy.
     copied: BTreeMap<Source, Offset>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(MirrorSkipsNothing::default())
 }
 
 impl Check for MirrorSkipsNothing {

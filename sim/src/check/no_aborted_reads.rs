@@ -12,6 +12,7 @@ use crate::judge::{state::Lookup, transactions::TransactionOutcome};
 declare! {
     safety(no_aborted_reads, "BB-G1a");
     about "A consumer with isolation.level=read_committed never reads a record of a transaction that was aborted (KIP-98).";
+    judged_by Check: NoAbortedReads::default();
     leads_to [];
     finds ReadsAbortedRecord "{node} reads a record of {partition} whose transaction was aborted";
 }
@@ -29,10 +30,6 @@ struct Read {
     partition: TopicPartition,
     offset: Offset,
     record: u32,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<NoAbortedReads>::default()
 }
 
 impl Check for NoAbortedReads {

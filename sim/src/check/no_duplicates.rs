@@ -1,45 +1,25 @@
 //! Is every record of an idempotent producer in the log only once? (`BB-dup`)
 
-use std::ops::Range;
-
-use trial_model::{
-    event::{Event, EventKind, ReplicaRole},
-    units::{Offset, TopicPartition},
-};
+use trial_model::event::{Event, EventKind};
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
 
 declare! {
     safety(no_duplicates, "BB-dup");
     about "A record of an idempotent producer is never read at two offsets (KIP-98).";
+    judged_by Check: NoDuplicates;
     leads_to [acked_offset_holds_the_record sends_keep_their_order];
     finds RecordReadTwice "{detail} is in {partition} twice" ["record" "offsets" "seen"];
 }
 
-#[derive(Default)]
-struct NoDuplicates {
-    /// The offsets that leaders have appended without sequence numbers.
-    unnumbered: Lookup<TopicPartition, Vec<Range<Offset>>>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<NoDuplicates>::default()
-}
+struct NoDuplicates;
 
 impl Check for NoDuplicates {
     fn hears(&self) -> Hears {
-        Hears { after: &[EventKind::Delivered, EventKind::Appended], ..Hears::default() }
+        Hears { after: &[EventKind::Delivered], ..Hears::default() }
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
-        if let Event::Appended { partition, role: ReplicaRole::Leader, producer: None, base, end, .. } =
-            *event
-        {
-            let ranges = self.unnumbered.entry(partition).or_default();
-            let from = ranges.pop_if(|last| last.end == base).map_or(base, |last| last.start);
-            ranges.push(from..end);
-        }
         let Event::Delivered { partition: id, offset, .. } = *event else { return };
         let latest = scene.history.latest;
         let (Some(at), Some(first)) = (latest.record, latest.first_read) else { return };
@@ -56,29 +36,39 @@ impl Check for NoDuplicates {
             }) || scene.excuses_copy_behind(INFO.name, sent, first.min(offset))
         });
         found.report_unless(excuse, INFO.name, |n| {
-let is_idempotent = scene.setup.client(sent.node).is_some_and(|client| client.idempotent);
-let is_unnumbered = self.unnumbered.get(&id).into_iter().flatten().any(|it| it.contains(&offset));
-let (mistake, decided, but) = match scene.renumbering_of(sent) {
-Some(it) => (Mistake::RenumberedAppended, it, format!("the log had a record already, @{first}")),
-None if is_idempotent && is_unnumbered => (Mistake::SentWithoutSequence, Cited::sending_of(sent, id), "the producer is idempotent, but gave the record no sequence number".into()),
-// `producer_state_matches_log` finds a leader that takes a sequence number twice.
-None if is_idempotent => (Mistake::RenumberedAppended, Cited::sending_of(sent, id), format!("the record is at @{first}, and got another sequence number")),
-None => (Mistake::AppendedTwice, Cited::append_of(id, offset), format!("it is already @{first}: the producer sent it again, and without idempotence the leader cannot know")),
-};
-            let did = match mistake {
-Mistake::AppendedTwice => "appended a second copy of",
-Mistake::SentWithoutSequence => "sent",
-_ => "sent a second copy of",
-};
-Violation::new(
+            let is_idempotent = scene.setup.client(sent.node).is_some_and(|client| client.idempotent);
+            let (mistake, decided, but) = match scene.renumbering_of(sent) {
+                Some(it) => {
+                    (Mistake::RenumberedAppended, it, format!("the log had a record already, @{first}"))
+                }
+                // `producer_state_matches_log` finds a leader that takes a sequence number twice.
+                None if is_idempotent => (
+                    Mistake::RenumberedAppended,
+                    Cited::sending_of(sent, id),
+                    format!("the record is at @{first}, and got another sequence number"),
+                ),
+                None => (
+                    Mistake::AppendedTwice,
+                    Cited::append_of(id, offset),
+                    format!(
+                        "it is already @{first}: the producer sent it again, and without idempotence the \
+                         leader cannot know"
+                    ),
+                ),
+            };
+            let did = if mistake == Mistake::AppendedTwice { "appended" } else { "sent" };
+            Violation::new(
                 Finding::RecordReadTwice,
                 format!("{} is in {} twice", scene.history.show(sent.value), Name(n, id)),
             )
             .in_partition(id)
             .of_record(first)
             .detailed(scene.history.show(sent.value))
-            .mistaken(mistake).decided(decided).against(Cited::append_of(id, first)).told(format!("{did} {}", scene.history.show(sent.value)), but)
-.line(
+            .mistaken(mistake)
+            .decided(decided)
+            .against(Cited::append_of(id, first))
+            .told(format!("{did} a second copy of {}", scene.history.show(sent.value)), but)
+            .line(
                 Label::Record,
                 format!("{} of {}, sent {}s", scene.history.show(sent.value), Name(n, sent.node), sent.at),
             )

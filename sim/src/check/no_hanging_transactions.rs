@@ -5,14 +5,14 @@ use trial_model::{
 };
 
 use super::{
-    Check, Cited, Finding, Hears, Label, Mistake, Scene, Violation, Wait, declare,
-    partitions_have_leaders::is_led,
+    Check, Cited, Finding, Label, Mistake, Scene, Violation, Wait, declare, partitions_have_leaders::is_led,
 };
 use crate::judge::state::CoordinatedTransaction;
 
 declare! {
     liveness(no_hanging_transactions, "L-txn").waiting_for_clients();
     about "Once faults are over, every transaction ends in all its partitions, at the latest after transaction.timeout.ms, and its coordinator knows that it is complete. Until then, consumers with isolation.level=read_committed wait, and the producer cannot begin its next transaction.";
+    judged_by Check: NoHangingTransactions;
     leads_to [];
     finds TransactionHangs "a transaction in {partition} does not end" as LeftTransactionOpen;
     finds TransactionIncomplete "a transactional id of {partition} is never complete"
@@ -21,15 +21,7 @@ declare! {
 
 struct NoHangingTransactions;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(NoHangingTransactions)
-}
-
 impl Check for NoHangingTransactions {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let cluster = scene.cluster;
         for partition in cluster.partitions.iter().filter(|it| !it.deleted && is_led(scene, it)) {

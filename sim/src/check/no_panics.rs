@@ -2,21 +2,18 @@
 
 use trial_model::units::NodeId;
 
-use super::{Check, Finding, Found, Hears, Label, Name, Violation, declare};
+use super::{Check, Finding, Found, Label, Name, Violation, declare};
 
 declare! {
     safety(no_panics, "no_panics");
     about "No node panics. A failed assertion in a node is a bug in Trial, or a planted one.";
+    judged_by Check: NoPanics;
     leads_to [];
     finds RunPanicked "a node panicked: {detail}" ["panic" "where"];
     finds NodePanicked "{node} panicked: {detail}" ["message" "where"];
 }
 
 struct NoPanics;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(NoPanics)
-}
 
 /// Reports a panic that the engine caught in a step of `node`.
 pub(super) fn report(node: NodeId, message: &str, location: &str, found: &mut Found) {
@@ -31,11 +28,7 @@ pub(super) fn report(node: NodeId, message: &str, location: &str, found: &mut Fo
     });
 }
 
-impl Check for NoPanics {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-}
+impl Check for NoPanics {}
 
 #[cfg(test)]
 mod tests {

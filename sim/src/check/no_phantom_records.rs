@@ -8,6 +8,7 @@ use crate::judge::history::SendOutcome;
 declare! {
     safety(no_phantom_records, "BB-phantom");
     about "Every record that is read was sent to this partition, and its producer was not told that it had failed.";
+    judged_by Check: NoPhantomRecords;
     leads_to [acked_records_are_readable];
     finds ReadsRecordNeverSent "{node} reads a record of {partition} that nobody sent" ["read" "wrong"];
     finds ReadsRecordOfOtherPartition
@@ -17,10 +18,6 @@ declare! {
 }
 
 struct NoPhantomRecords;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(NoPhantomRecords)
-}
 
 impl Check for NoPhantomRecords {
     fn hears(&self) -> Hears {

@@ -1,6 +1,6 @@
 //! Are the records of a transaction visible together or not at all? (`BB-torn`)
 
-use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use super::{Check, Finding, Found, Label, Name, Scene, Violation, declare};
 use crate::judge::{
     history::{SendOutcome, SentRecord},
     transactions::{SentTransaction, TransactionOutcome},
@@ -9,21 +9,14 @@ use crate::judge::{
 declare! {
     safety(no_torn_transactions, "BB-torn");
     about "If one record of a transaction is visible to consumers with isolation.level=read_committed, all its records are, in every partition (KIP-98).";
+    judged_by Check: NoTornTransactions;
     leads_to [no_skipped_records];
     finds TransactionTorn "a part of a transaction of {node} is missing in {partition}";
 }
 
 struct NoTornTransactions;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(NoTornTransactions)
-}
-
 impl Check for NoTornTransactions {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for transaction in &scene.history.transactions.all {
             // `no_aborted_reads` judges aborted transactions.

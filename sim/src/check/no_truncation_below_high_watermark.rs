@@ -11,6 +11,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(no_truncation_below_high_watermark, "WB-NoTruncBelowHW");
     about "No replica truncates a committed record, nor a record below its own high watermark while elections are clean.";
+    judged_by Check: NoTruncationBelowHighWatermark::default();
     leads_to [isr_members_agree committed_records_exist];
     finds TruncatesCommitted "{node} cuts committed records off {partition}"
         ["cut" "committed" "gone" "own mark"] as TruncatedCommitted;
@@ -66,10 +67,6 @@ impl CommittedLog {
         let of = self.epochs.iter().rev().find(|it| it.from <= offset);
         of.is_some_and(|it| epoch < it.epoch && !it.counted.contains(node))
     }
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(NoTruncationBelowHighWatermark::default())
 }
 
 impl Check for NoTruncationBelowHighWatermark {

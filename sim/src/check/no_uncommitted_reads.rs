@@ -8,16 +8,13 @@ use crate::judge::transactions::TransactionOutcome;
 declare! {
     safety(no_uncommitted_reads, "BB-precommitted");
     about "A consumer with isolation.level=read_committed never reads a record of an open transaction: the application has asked for the commit before (KIP-98).";
+    judged_by Check: NoUncommittedReads;
     leads_to [no_aborted_reads no_torn_transactions];
     finds ReadsUncommittedRecord "{node} reads a record of {partition} before its commit"
         as ServedOpenTransaction;
 }
 
 struct NoUncommittedReads;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(NoUncommittedReads)
-}
 
 impl Check for NoUncommittedReads {
     fn hears(&self) -> Hears {

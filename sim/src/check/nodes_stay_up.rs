@@ -14,6 +14,7 @@ use super::{Check, Finding, Found, Hears, Label, Scene, Unsettled, Violation, de
 declare! {
     liveness(nodes_stay_up, "L-up");
     about "Once faults are over, no broker or controller ends itself again and again because its disk fails or is full.";
+    judged_by Check: NodesStayUp::default();
     leads_to [];
     finds DiskFailsAfterEachStart "{node} ends itself after each start" as Noticed at [DiskFailed]
         but "its disk fails again and again";
@@ -34,10 +35,6 @@ struct DiskTrouble {
 #[derive(Default)]
 struct NodesStayUp {
     troubles: BTreeMap<NodeId, DiskTrouble>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<NodesStayUp>::default()
 }
 
 impl Check for NodesStayUp {

@@ -7,16 +7,13 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(one_coordinator_per_group, "WB-OneCoord").about_groups();
     about "In a leader epoch only one broker coordinates the groups of a partition, and only after it has loaded their log.";
+    judged_by Check: OneCoordinatorPerGroup;
     leads_to [coordinator_state_matches_log one_owner_per_partition];
     finds TwoCoordinators "two brokers look after the groups of {partition} in epoch" ["first" "second"];
     finds CommitAtForeignCoordinator "{node} takes a commit of {group}, which it does not look after" ["log"];
 }
 
 struct OneCoordinatorPerGroup;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(OneCoordinatorPerGroup)
-}
 
 impl Check for OneCoordinatorPerGroup {
     fn hears(&self) -> Hears {

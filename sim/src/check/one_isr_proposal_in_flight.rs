@@ -11,6 +11,7 @@ use crate::trace::world_event::WorldEvent;
 declare! {
     safety(one_isr_proposal_in_flight, "WB-PendingAP");
     about "A leader has at most one unanswered AlterPartition request for a partition.";
+    judged_by Check: OneIsrProposalInFlight::default();
     leads_to [];
     finds TwoIsrProposals "{node} proposes another ISR of {partition} before the first is answered"
         ["first" "second"];
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct OneIsrProposalInFlight {
     pending: Vec<(NodeId, TopicPartition, NodeSet)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(OneIsrProposalInFlight::default())
 }
 
 impl Check for OneIsrProposalInFlight {

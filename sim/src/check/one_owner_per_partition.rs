@@ -13,6 +13,7 @@ use crate::judge::{excuse::RepeatedReleases, state::groups::OwnedPartitions};
 declare! {
     safety(one_owner_per_partition, "WB-TwoOwners").about_groups();
     about "No two members of one generation of a group own a partition at the same time. In a group in ZooKeeper, no two members whose sessions live.";
+    judged_by Check: OneOwnerPerPartition::default();
     leads_to [];
     finds TwoOwners "{partition} has two owners in {group}" ["first" "second"];
 }
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct OneOwnerPerPartition {
     releases: RepeatedReleases,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<OneOwnerPerPartition>::default()
 }
 
 impl Check for OneOwnerPerPartition {

@@ -7,15 +7,12 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(one_value_per_offset, "BB-inconsistent");
     about "All reads of an offset return the same record, whoever reads and whenever.";
+    judged_by Check: OneValuePerOffset;
     leads_to [];
     finds TwoRecordsRead "two records were read at {partition}" ["first" "then" "losses"];
 }
 
 struct OneValuePerOffset;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(OneValuePerOffset)
-}
 
 impl Check for OneValuePerOffset {
     fn hears(&self) -> Hears {

@@ -11,6 +11,7 @@ use super::{Coordination, Finding, Found, Inside, Inspect, Name, Violation, decl
 declare! {
     safety(only_lagging_replicas_are_throttled, "WB-Throttle").only_under(Coordination::KRaft);
     about "The quota of replication holds back only followers that the leader does not have in its ISR (KIP-73).";
+    judged_by Inspect: OnlyLaggingReplicasAreThrottled;
     leads_to [];
     finds ConsumerThrottledAsReplica "{node} throttles a consumer like a replica" as ThrottledConsumer
         but "the quota is for followers";
@@ -19,10 +20,6 @@ declare! {
 }
 
 struct OnlyLaggingReplicasAreThrottled;
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(OnlyLaggingReplicasAreThrottled)
-}
 
 impl Inspect for OnlyLaggingReplicasAreThrottled {
     fn inspects(&self) -> &'static [EventKind] {

@@ -18,6 +18,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(only_old_records_expire, "WB-Retention");
     about "Without retention.bytes, retention deletes no record that is younger than retention.ms by the broker's clock.";
+    judged_by Inspect: OnlyOldRecordsExpire::default();
     leads_to [];
     finds YoungRecordsExpire "{node} deletes records of {partition} before their retention is over"
         as ExpiredYoungRecords at [LogStartMoved] but "the newest record counts";
@@ -30,10 +31,6 @@ const LONGEST: Duration = Duration::from_secs(3_600);
 struct OnlyOldRecordsExpire {
     /// The end and the greatest timestamp of each batch that a replica has appended since it was last truncated.
     batches: Lookup<(NodeId, TopicPartition), VecDeque<(Offset, Timestamp)>>,
-}
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::<OnlyOldRecordsExpire>::default()
 }
 
 impl Inspect for OnlyOldRecordsExpire {

@@ -2,13 +2,15 @@
 //!
 //! The records of such a batch are acknowledged, and never appended.
 
-use std::collections::VecDeque;
+use std::{
+    collections::{BTreeSet, VecDeque},
+    ops::Range,
+};
 
 use trial_model::{
     event::{Event, EventKind, ReplicaRole},
     record::batch::ProducerStamp,
-    time::Instant,
-    units::{NodeId, Offset, ProducerId, TopicPartition},
+    units::{Offset, ProducerId, TopicPartition},
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Name, Scene, Violation, declare};
@@ -16,11 +18,14 @@ use crate::judge::state::Lookup;
 
 declare! {
     safety(only_retries_are_duplicates, "WB-Dedup").early();
-    about "A leader answers a batch as a duplicate only if it has appended these records in the same producer epoch. A producer never uses a sequence number for other records (KIP-98).";
+    about "A leader answers a batch as a duplicate only if it has appended these records in the same producer epoch. An idempotent producer numbers every batch, and never uses a number for other records (KIP-98).";
+    judged_by Check: OnlyRetriesAreDuplicates::default();
     leads_to [acked_records_are_readable producers_fail_for_a_reason no_torn_transactions transactions_end_one_way
-        clients_make_progress];
-    finds AnsweredNewAsDuplicate "{node} answers a new batch of {partition} as a duplicate" as AnsweredNewAsDuplicate;
+        no_duplicates clients_make_progress];
+    finds AnsweredNewAsDuplicate "{node} answers a new batch of {partition} as a duplicate"
+        as AnsweredNewAsDuplicate;
     finds ReusedSequence "{node} sends new records to {partition} under a used sequence" as ReusedSequence;
+    finds SentWithoutSequence "{node} sends records to {partition} without a sequence" as SentWithoutSequence;
 }
 
 /// A broker remembers five batches of a producer. A former leader may have appended some more.
@@ -28,42 +33,46 @@ const REMEMBERED: usize = 16;
 
 #[derive(Default)]
 struct OnlyRetriesAreDuplicates {
-    appended: Lookup<(TopicPartition, ProducerId), VecDeque<(Offset, ProducerStamp, Instant)>>,
-    /// The batches that were answered as duplicates, and when they were appended.
-    repeated: Lookup<(TopicPartition, Offset), (ProducerId, Instant)>,
-    ids: Lookup<NodeId, ProducerId>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<OnlyRetriesAreDuplicates>::default()
+    appended: Lookup<(TopicPartition, ProducerId), VecDeque<(Offset, ProducerStamp)>>,
+    /// The offsets that the leaders have appended without sequence numbers.
+    unnumbered: Lookup<TopicPartition, Vec<Range<Offset>>>,
+    /// The batches that were answered as duplicates.
+    repeated: BTreeSet<(TopicPartition, Offset)>,
 }
 
 impl Check for OnlyRetriesAreDuplicates {
     fn hears(&self) -> Hears {
         use EventKind::*;
-        Hears { after: &[Appended, DuplicateAnswered, RecordAcked, ProducerEpochRaised], ..Hears::default() }
+        Hears { after: &[Appended, DuplicateAnswered, RecordAcked], ..Hears::default() }
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let excuse = |id| scene.excuse(|scene| scene.excuses_unknown_producer(INFO.name, id));
         match *event {
-            Event::ProducerEpochRaised { id, .. } => drop(self.ids.insert(scene.node, id)),
-            Event::Appended { partition, role: ReplicaRole::Leader, base, producer: Some(stamp), .. } => {
-                let batches = self.appended.entry((partition, stamp.id)).or_default();
+            Event::Appended {
+                partition: id, role: ReplicaRole::Leader, base, end, epoch, producer, ..
+            } => {
+                let ranges = self.unnumbered.entry(id).or_default();
+                while ranges.pop_if(|last| last.start >= base).is_some() {}
+                let before = ranges.last_mut().filter(|last| last.end >= base);
+                let is_newest =
+                    || scene.cluster.partition(id).is_some_and(|it| it.is_newest(scene.node, epoch));
+                match (producer.is_none() && is_newest(), before) {
+                    (is_unnumbered, Some(last)) => last.end = if is_unnumbered { end } else { base },
+                    (true, None) => ranges.push(base..end),
+                    (false, None) => {}
+                }
+                let Some(stamp) = producer else { return };
+                let batches = self.appended.entry((id, stamp.id)).or_default();
                 batches.truncate(REMEMBERED - 1);
-                batches.push_front((base, stamp, scene.at));
+                batches.push_front((base, stamp));
             }
             Event::DuplicateAnswered { partition: id, producer, base } => {
+                self.repeated.insert((id, base));
                 let mut there =
                     self.appended.get(&(id, producer.id)).into_iter().flatten().filter(|it| it.0 == base);
-                let Some((_, first, at)) = there.clone().find(|it| it.1 == producer).or_else(|| there.next())
-                else {
-                    return;
-                };
-                if first.epoch == producer.epoch {
-                    self.repeated.insert((id, base), (producer.id, *at));
-                    return;
-                }
+                let is_retry = there.clone().any(|it| it.1.epoch == producer.epoch);
+                let Some((_, first)) = there.next().filter(|_| !is_retry) else { return };
                 found.report_unless(excuse(id), INFO.name, |n| {
                     let what = format!(
                         "answered a batch of producer epoch {} as a duplicate of {} @{base}",
@@ -75,26 +84,67 @@ impl Check for OnlyRetriesAreDuplicates {
                     violation.in_partition(id).of_record(base).against(Cited::append_of(id, base))
                 });
             }
-            Event::RecordAcked { partition: id, offset: Some(offset), tag } if !self.repeated.is_empty() => {
-                let Some((producer, at)) = self.repeated.get(&(id, offset)) else { return };
-                // The next transaction may get the numbers of a batch that has failed.
-                let sent = scene
-                    .history
-                    .record_of(scene.node, tag)
-                    .filter(|it| it.at > *at && it.transaction.is_none());
-                let Some(sent) = sent.filter(|_| self.ids.get(&scene.node) == Some(producer)) else { return };
+            Event::RecordAcked { partition: id, offset: Some(offset), tag } => {
+                let last =
+                    self.unnumbered.get(&id).and_then(|all| all.iter().rev().find(|it| it.start <= offset));
+                let is_idempotent = || scene.setup.client(scene.node).is_some_and(|it| it.idempotent);
+                if last.is_none_or(|it| it.end <= offset) || !is_idempotent() {
+                    return;
+                }
+                let sent = scene.history.record_of(scene.node, tag).map(|it| Cited::sending_of(it, id));
                 found.report_unless(excuse(id), INFO.name, |n| {
-                    let what = format!("sent new records to {} under a used sequence number", Name(n, id));
-                    let but = format!("other records have had that number since {at}s, @{offset}");
-                    let violation = Violation::of(Finding::ReusedSequence, n, scene.node, what, but);
-                    violation
+                    let what = format!("sent records to {} without sequence numbers", Name(n, id));
+                    let but = "the producer is idempotent, and the leader cannot recognise a retry".into();
+                    Violation::of(Finding::SentWithoutSequence, n, scene.node, what, but)
                         .in_partition(id)
-                        .of_record(offset)
-                        .decided(Cited::sending_of(sent, id))
-                        .against(Cited::append_of(id, offset))
+                        .decided(sent)
                 });
             }
             _ => {}
+        }
+    }
+
+    fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
+        // The next transaction may get the numbers of a batch that has failed.
+        for sent in
+            scene.history.records.iter().filter(|it| !self.repeated.is_empty() && it.transaction.is_none())
+        {
+            let id = scene.history.partitions[sent.place as usize].id;
+            let Some(offset) = sent.acked_at.filter(|it| self.repeated.contains(&(id, *it))) else {
+                continue;
+            };
+            let read = scene.history.read(sent.place, offset).map(|at| &scene.history.records[at as usize]);
+            let Some(other) = read.filter(|it| it.node == sent.node && it.nth != sent.nth) else { continue };
+            let excuse = scene.excuse(|it| {
+                it.excuses_unknown_producer(INFO.name, id) || it.excuses_loss_of(INFO.name, sent)
+            });
+            found.report_unless(excuse, INFO.name, |n| {
+                let what = format!("sent {} under a used sequence number", scene.history.show(sent.value));
+                let but = format!("{} has that number, @{offset}", scene.history.show(other.value));
+                let violation =
+                    Violation::of(Finding::ReusedSequence, n, sent.node, what, but).in_partition(id);
+                violation
+                    .of_record(offset)
+                    .decided(Cited::sending_of(sent, id))
+                    .against(Cited::append_of(id, offset))
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_batch_of_another_producer_epoch_is_no_retry() {
+        for (epoch, fired) in [(0, 0), (1, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.append_as(b(1), Leader, P, 0, 1, 7, stamp(5, 0, 0));
+            let producer = stamp(5, epoch, 0).unwrap();
+            bench.say(b(1), Event::DuplicateAnswered { partition: P, producer, base: Offset(0) });
+            assert_eq!(bench.fired(), fired);
         }
     }
 }

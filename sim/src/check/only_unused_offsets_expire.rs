@@ -13,6 +13,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(only_unused_offsets_expire, "WB-OffsetExpiry").about_groups();
     about "A committed offset does not expire while its group reads the partition, nor before offsets.retention.minutes have passed since a member committed it (KIP-211).";
+    judged_by Check: OnlyUnusedOffsetsExpire;
     leads_to [];
     finds UsedOffsetExpires "the offset of {group} in {partition} expires while the group reads there"
         as ExpiredUsedOffset but "only old, unused offsets expire";
@@ -24,10 +25,6 @@ declare! {
 const ROUNDING: Duration = Duration::from_millis(2);
 
 struct OnlyUnusedOffsetsExpire;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(OnlyUnusedOffsetsExpire)
-}
 
 impl Check for OnlyUnusedOffsetsExpire {
     fn hears(&self) -> Hears {

@@ -15,6 +15,7 @@ use crate::trace::world_event::WorldEvent;
 declare! {
     liveness(operators_finish, "L-operator").only_under(Coordination::KRaft).waiting_for_clients();
     about "Work that takes an operator several requests, such as moving everything off a broker, succeeds or fails in the end.";
+    judged_by Check: OperatorsFinish::default();
     leads_to [];
     finds WorkNeverEnds "{node} never finishes its work";
 }
@@ -23,10 +24,6 @@ declare! {
 #[derive(Default)]
 struct OperatorsFinish {
     open: Vec<(NodeId, String, Instant)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<OperatorsFinish>::default()
 }
 
 impl Check for OperatorsFinish {

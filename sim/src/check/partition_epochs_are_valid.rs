@@ -15,16 +15,13 @@ use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 declare! {
     safety(partition_epochs_are_valid, "WB-PartEpoch").about_groups();
     about "In a KIP-848 group a partition is assigned to one member, which is subscribed to its topic. No member is ahead of the target assignment, and the target assignment is not ahead of the group.";
+    judged_by Inspect: PartitionEpochsAreValid;
     leads_to [one_owner_per_partition];
     finds AssignedWrongly "{node} has given out partitions of {partition} of {group} wrongly"
         ["wrong" "group"] as AssignedWrongly;
 }
 
 struct PartitionEpochsAreValid;
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(PartitionEpochsAreValid)
-}
 
 impl Inspect for PartitionEpochsAreValid {
     fn inspects(&self) -> &'static [EventKind] {

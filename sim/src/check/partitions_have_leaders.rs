@@ -1,12 +1,13 @@
 //! Does every partition get a leader again? (`L-leader`)
 
-use super::{Check, Cited, Finding, Hears, Label, Scene, Violation, declare};
+use super::{Check, Cited, Finding, Label, Scene, Violation, declare};
 pub(super) use crate::judge::scene::is_led;
 use crate::judge::state::Partition;
 
 declare! {
     liveness(partitions_have_leaders, "L-leader");
     about "Every partition with an unfenced replica that may lead gets a leader, and that broker starts to lead.";
+    judged_by Check: PartitionsHaveLeaders;
     leads_to [];
     finds NoLeaderElected "{partition} is led by nobody, which does not lead it"
         ["controller" "replicas" "since"] as Noticed at [BrokerUnfenced LeaderElected]
@@ -16,10 +17,6 @@ declare! {
 }
 
 struct PartitionsHaveLeaders;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(PartitionsHaveLeaders)
-}
 
 /// Whether a replica that may lead is on an unfenced broker.
 pub(super) fn can_be_led(scene: Scene<'_>, partition: &Partition) -> bool {
@@ -33,10 +30,6 @@ pub(super) fn can_be_led(scene: Scene<'_>, partition: &Partition) -> bool {
 }
 
 impl Check for PartitionsHaveLeaders {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let partition = scene.cluster.partitions.iter().find(|partition| {
             !partition.deleted

@@ -12,9 +12,12 @@ use crate::judge::state::Lookup;
 declare! {
     safety(pending_offsets_are_fenced, "WB-TxnOffsets").about_groups().early();
     about "A coordinator takes no offsets of a transaction from a member whose partition has another owner, and tells no offset that a transaction is about to replace (KIP-447).";
+    judged_by Check: PendingOffsetsAreFenced::default();
     leads_to [results_count_once groups_process_every_record committed_offsets_never_go_back];
-    finds AcceptedFormerMember "{node} takes offsets of {partition} from a former owner" as AcceptedFormerMember;
-    finds ToldUnstableOffset "{node} is told an offset of {partition} that is not stable" as ToldUnstableOffset;
+    finds AcceptedFormerMember "{node} takes offsets of {partition} from a former owner"
+        as AcceptedFormerMember;
+    finds ToldUnstableOffset "{node} is told an offset of {partition} that is not stable"
+        as ToldUnstableOffset;
 }
 
 #[derive(Default)]
@@ -24,10 +27,6 @@ struct PendingOffsetsAreFenced {
     pending: Lookup<(GroupId, TopicPartition), (ProducerId, Instant)>,
     /// When each client last asked for committed offsets.
     asked: Lookup<(NodeId, TopicPartition), Instant>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<PendingOffsetsAreFenced>::default()
 }
 
 impl Check for PendingOffsetsAreFenced {

@@ -12,8 +12,10 @@ use crate::scenario::file::Coordination;
 declare! {
     liveness(planned_operations_are_brief, "L-planned").only_under(Coordination::KRaft);
     about "In a cluster without other trouble, a controlled shutdown, a rolling restart, a preferred election or a change of settings holds writes up for no longer than clients and followers back off. Nothing waits for a timeout.";
+    judged_by Check: PlannedOperationsAreBrief::default();
     leads_to [];
-    finds HandoverStallsWrites "writes to {partition} wait during a planned operation" as Noticed but "a broker must leave the ISR first";
+    finds HandoverStallsWrites "writes to {partition} wait during a planned operation"
+        as Noticed but "a broker must leave the ISR first";
 }
 
 #[derive(Default)]
@@ -22,10 +24,6 @@ struct PlannedOperationsAreBrief {
     has_reported: bool,
     /// The producers with a batch that a later one has overtaken. They wait for `delivery.timeout.ms` in any cluster.
     overtaken: NodeSet,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<PlannedOperationsAreBrief>::default()
 }
 
 impl Check for PlannedOperationsAreBrief {

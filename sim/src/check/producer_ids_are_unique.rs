@@ -12,6 +12,7 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, 
 declare! {
     safety(producer_ids_are_unique, "WB-PidUnique");
     about "No producer id is given out twice, and no two blocks of producer ids overlap.";
+    judged_by Check: ProducerIdsAreUnique::default();
     leads_to [producer_state_matches_log no_duplicates acked_records_are_readable];
     finds ProducerIdGivenTwice "producer id is given twice" ["first" "second"];
     finds ProducerIdBlocksOverlap "producer ids from on are allocated twice" ["first" "second"]
@@ -23,10 +24,6 @@ declare! {
 struct ProducerIdsAreUnique {
     given: BTreeMap<ProducerId, (ProducerEpoch, NodeId, NodeId)>,
     blocks: BTreeMap<ProducerId, (u64, Offset, NodeId)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ProducerIdsAreUnique::default())
 }
 
 impl Check for ProducerIdsAreUnique {

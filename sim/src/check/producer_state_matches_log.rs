@@ -16,6 +16,7 @@ use crate::world::clock::EPOCH;
 declare! {
     safety(producer_state_matches_log, "WB-Producer");
     about "In the committed log the sequence numbers of a producer epoch have no gaps and no repetitions (KIP-98).";
+    judged_by Check: ProducerStateMatchesLog::default();
     leads_to [no_duplicates acked_records_are_readable producers_fail_for_a_reason];
     finds BatchOfOldProducerEpoch "producer sequence comes from an epoch that is over in {partition}"
         ["batch" "producer" "before it"];
@@ -51,10 +52,6 @@ struct ProducerStateMatchesLog {
     partitions: Lookup<TopicPartition, (usize, BTreeMap<ProducerId, LastBatch>)>,
     /// The timestamps of batches that are not committed yet, by their CRC. Empty if no producer can expire.
     stamped: Lookup<u32, Instant>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ProducerStateMatchesLog::default())
 }
 
 impl Check for ProducerStateMatchesLog {

@@ -23,6 +23,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 declare! {
     safety(producers_are_remembered, "WB-ProducerMemory");
     about "After a restart, and after records were deleted, a replica knows the last batch of each producer that has not expired (KIP-360).";
+    judged_by Inspect: ProducersAreRemembered::default();
     leads_to [producer_state_matches_log no_duplicates];
     finds MisrememberedProducer "{node} does not know the last batch of a producer in {partition}"
         as MisrememberedProducer at [Recovered LogStartMoved] but "it must keep what it knew of its producers";
@@ -50,10 +51,6 @@ struct ProducersAreRemembered {
     /// The earliest timestamp of a batch, and the latest time on any broker's clock.
     span: Option<(Timestamp, Timestamp)>,
     damaged: NodeSet,
-}
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::<ProducersAreRemembered>::default()
 }
 
 impl Inspect for ProducersAreRemembered {

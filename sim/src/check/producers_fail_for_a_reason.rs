@@ -22,8 +22,10 @@ use crate::{
 declare! {
     safety(producers_fail_for_a_reason, "WB-ProducerFails");
     about "A producer is told that it is fenced, or that its id, epoch or sequence is wrong, only if another producer has taken over its transactional.id, if its transaction has timed out, or if the cluster has lost what it knew of the producer (KIP-98, KIP-360, KIP-890).";
+    judged_by Check: ProducersFailForAReason::default();
     leads_to [];
-    finds TransactionFailsWithoutReason "{node} gets a fatal error without a reason" as RefusedCurrentProducer;
+    finds TransactionFailsWithoutReason "{node} gets a fatal error without a reason"
+        as RefusedCurrentProducer;
     finds RecordFailsWithoutReason "a record of {node} fails without a reason";
 }
 
@@ -33,10 +35,6 @@ struct ProducersFailForAReason {
     ids: Lookup<TransactionalId, Vec<ProducerId>>,
     coordinators: TransactionCoordinators,
     refusals: Refusals,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ProducersFailForAReason>::default()
 }
 
 /// Whether an error says that the cluster knows the producer otherwise than the producer does.

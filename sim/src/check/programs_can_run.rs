@@ -1,10 +1,11 @@
 //! Can the simulation run the user's programs? (`P-run`)
 
-use super::{Check, Hears, declare};
+use super::{Check, declare};
 
 declare! {
     safety(programs_can_run, "P-run").only_with_programs();
     about "Every program starts, and stays within the simulation's limits of memory, output and processor time.";
+    judged_by Check: ProgramsCanRun;
     leads_to [];
     finds ProgramCannotRun "a program cannot run";
 }
@@ -12,12 +13,4 @@ declare! {
 /// The world reports the violation, because it ends the run.
 struct ProgramsCanRun;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ProgramsCanRun)
-}
-
-impl Check for ProgramsCanRun {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-}
+impl Check for ProgramsCanRun {}

@@ -11,6 +11,7 @@ use crate::{
 declare! {
     safety(programs_do_not_fail, "P-fail").only_with_programs();
     about "No program ends with an error, prints a line that begins with `FAIL`, or breaks an assertion.";
+    judged_by Check: ProgramsDoNotFail;
     leads_to [];
     finds ProgramEndsWithError "{node} ends with the status {detail}";
     finds ProgramPrintsFailure "{node} prints the failure {detail}";
@@ -18,10 +19,6 @@ declare! {
 }
 
 struct ProgramsDoNotFail;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ProgramsDoNotFail)
-}
 
 impl Check for ProgramsDoNotFail {
     fn hears(&self) -> Hears {

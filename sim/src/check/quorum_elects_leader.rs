@@ -2,20 +2,17 @@
 
 use trial_model::protocol::ApiKey;
 
-use super::{Check, Coordination, Finding, Hears, Label, Scene, Violation, Wait, declare};
+use super::{Check, Coordination, Finding, Label, Scene, Violation, Wait, declare};
 
 declare! {
     liveness(quorum_elects_leader, "L-raft-leader").only_under(Coordination::KRaft);
     about "While a majority of the voters is running, they elect a leader that a majority follows.";
+    judged_by Check: QuorumElectsLeader;
     leads_to [];
     finds NoQuorumLeader "no voter leads with a majority" ["voters" "since"];
 }
 
 struct QuorumElectsLeader;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(QuorumElectsLeader)
-}
 
 /// Whether enough voters run to elect a leader.
 pub(super) fn can_elect(scene: Scene<'_>) -> bool {
@@ -23,10 +20,6 @@ pub(super) fn can_elect(scene: Scene<'_>) -> bool {
 }
 
 impl Check for QuorumElectsLeader {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let quorum = &scene.cluster.quorum;
         if !can_elect(scene) || quorum.leader().is_some() {

@@ -7,6 +7,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(quorum_high_watermark_is_monotone, "WB-Raft-HW").only_under(Coordination::KRaft);
     about "A member's high watermark never goes back. A leader commits nothing before it commits a record of its own epoch, and never less than former leaders.";
+    judged_by Check: QuorumHighWatermarkIsMonotone;
     leads_to [metadata_log_agrees metadata_images_agree];
     finds QuorumHighWatermarkGoesBack "the quorum's high watermark on {node} is wrong: goes back from to"
         ["moved" "wrong" "committed"];
@@ -22,10 +23,6 @@ declare! {
 }
 
 struct QuorumHighWatermarkIsMonotone;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(QuorumHighWatermarkIsMonotone)
-}
 
 impl Check for QuorumHighWatermarkIsMonotone {
     fn hears(&self) -> Hears {

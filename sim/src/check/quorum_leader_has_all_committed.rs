@@ -11,6 +11,7 @@ use crate::trace::world_event::WorldEvent;
 declare! {
     safety(quorum_leader_has_all_committed, "WB-Raft-LC").only_under(Coordination::KRaft);
     about "A newly elected quorum leader has all committed metadata records. With fixed voters, one lost disk can break this, in Kafka, too.";
+    judged_by Check: QuorumLeaderHasAllCommitted::default();
     leads_to [quorum_high_watermark_is_monotone metadata_log_agrees metadata_images_agree
         controller_state_is_valid committed_records_exist partitions_have_leaders producer_ids_are_unique];
     finds QuorumLeaderLacksRecords "{node} leads the quorum without all committed metadata"
@@ -24,10 +25,6 @@ struct QuorumLeaderHasAllCommitted {
     emptied: Vec<NodeId>,
     /// The records that operators would miss, in words, with their offsets.
     changes: Vec<(Offset, String)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<QuorumLeaderHasAllCommitted>::default()
 }
 
 impl QuorumLeaderHasAllCommitted {

@@ -11,6 +11,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(quorum_leader_has_majority, "WB-Raft-Lease").only_under(Coordination::KRaft);
     about "A quorum leader steps down when no majority has fetched from it for the check-quorum time. The only voter never does.";
+    judged_by Check: QuorumLeaderHasMajority::default();
     leads_to [];
     finds QuorumLeaderAlone "{node} leads the quorum although no majority follows it"
         ["leader" "alone" "voters"] as Noticed at [QuorumLeaderElected]
@@ -25,10 +26,6 @@ struct QuorumLeaderHasMajority {
     lonely: Vec<(NodeId, LeaderEpoch, Instant)>,
     /// The only voter that has resigned, with the number of its process. That is right only before a shutdown.
     resigned: Option<(NodeId, u32)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(QuorumLeaderHasMajority::default())
 }
 
 impl Check for QuorumLeaderHasMajority {

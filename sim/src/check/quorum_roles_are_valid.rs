@@ -10,6 +10,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(quorum_roles_are_valid, "WB-Raft-Roles").only_under(Coordination::KRaft);
     about "Only voters become candidates, only candidates with a majority of votes become leader, no member goes back to an older epoch, and a restarted leader knows that it has led.";
+    judged_by Check: QuorumRolesAreValid::default();
     leads_to [single_controller_per_epoch committed_metadata_is_durable quorum_leader_has_majority];
     finds LeaderForgetsItsEpoch "{node} has forgotten that it led its epoch";
     finds ObserverStands "{node} plays a part in the quorum that it may not: an observer becomes {detail}"
@@ -32,10 +33,6 @@ declare! {
 struct QuorumRolesAreValid {
     /// The controllers whose last role was leader, each with its epoch and the number of its process.
     leaders: Vec<(NodeId, LeaderEpoch, u32)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<QuorumRolesAreValid>::default()
 }
 
 impl Check for QuorumRolesAreValid {

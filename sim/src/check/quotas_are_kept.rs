@@ -17,6 +17,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 declare! {
     safety(quotas_are_kept, "WB-Quota");
     about "A broker throttles a client only if it is above a quota that was set. A client that is above one by more than a window is throttled, and the broker serves nothing on its connection meanwhile.";
+    judged_by Check: QuotasAreKept::default();
     leads_to [];
     finds ThrottledBelowQuota "{node} throttles a client more than its quota asks for";
     finds NotThrottledAboveQuota "{node} does not hold a client to its quota";
@@ -45,10 +46,6 @@ struct BrokerUse {
 struct RecentUse {
     amounts: VecDeque<(u64, u64)>,
     sum: u128,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<QuotasAreKept>::default()
 }
 
 impl RecentUse {

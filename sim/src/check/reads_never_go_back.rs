@@ -8,6 +8,7 @@ use crate::judge::excuse::MovesByName;
 declare! {
     safety(reads_never_go_back, "BB-nonmono");
     about "A consumer reads a partition in ascending order, each offset once, unless its position was moved.";
+    judged_by Check: ReadsNeverGoBack::default();
     leads_to [];
     finds ConsumerGoesBack "{node} goes back in {partition}" ["position" "read"];
 }
@@ -15,10 +16,6 @@ declare! {
 #[derive(Default)]
 struct ReadsNeverGoBack {
     moves: MovesByName,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ReadsNeverGoBack::default())
 }
 
 impl Check for ReadsNeverGoBack {

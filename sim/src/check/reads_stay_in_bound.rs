@@ -7,16 +7,13 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, 
 declare! {
     safety(reads_stay_in_bound, "WB-ReadBound");
     about "A fetch returns no records beyond its upper bound, and for a consumer that bound is never above the high watermark.";
+    judged_by Check: ReadsStayInBound;
     leads_to [];
     finds ServesBeyondBound "{node} serves {partition} beyond what {detail} may read"
         ["read" "bound" "committed"] as ServedUncommitted;
 }
 
 struct ReadsStayInBound;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ReadsStayInBound)
-}
 
 impl Check for ReadsStayInBound {
     fn hears(&self) -> Hears {

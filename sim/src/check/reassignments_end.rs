@@ -8,6 +8,7 @@ use crate::judge::state::Partition;
 declare! {
     liveness(reassignments_end, "L-move").only_under(Coordination::KRaft);
     about "A reassignment ends as soon as its new replicas are in sync, and the brokers that it removes give their replicas up. One to fewer replicas waits for all that stay.";
+    judged_by Check: ReassignmentsEnd::default();
     leads_to [];
     finds MoveWaitsNeedlessly "a reassignment waits for a replica that it does not add"
         as KeptMoveOpen at [IsrExpanded] but "only added replicas must be in sync";
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct ReassignmentsEnd {
     grown: Vec<trial_model::units::TopicPartition>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ReassignmentsEnd>::default()
 }
 
 /// Whether a partition moves, and nothing that Kafka cannot mend keeps it from ending.

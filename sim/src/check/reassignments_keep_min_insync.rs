@@ -7,16 +7,13 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(reassignments_keep_min_insync, "WB-Move").only_under(Coordination::KRaft);
     about "The end of a reassignment never takes the ISR below min.insync.replicas, unless it was that small before or fewer replicas are wanted.";
+    judged_by Check: ReassignmentsKeepMinInsync;
     leads_to [];
     finds MoveShrinksIsr "a reassignment takes the ISR of {partition} below min.insync.replicas"
         as EndedMoveEarly at [ReplicasMoved] but "replicas that stay are not in sync";
 }
 
 struct ReassignmentsKeepMinInsync;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ReassignmentsKeepMinInsync)
-}
 
 impl Check for ReassignmentsKeepMinInsync {
     fn hears(&self) -> Hears {

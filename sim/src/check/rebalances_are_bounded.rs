@@ -15,6 +15,7 @@ use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 declare! {
     safety(rebalances_are_bounded, "WB-SyncTime").about_groups();
     about "Once all members of a classic group have joined, the coordinator waits for SyncGroup requests no longer than the group's rebalance timeout, whatever the session timeout is (KAFKA-12890).";
+    judged_by Inspect: RebalancesAreBounded::default();
     leads_to [];
     finds RebalanceTooLong "{node} waited too long for a member of {group}" ["waited" "allowed"]
         as WaitedTooLong;
@@ -39,10 +40,6 @@ struct SyncWait {
     timeout: Duration,
     /// The session timeout of each member.
     sessions: Vec<(MemberId, Duration)>,
-}
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::<RebalancesAreBounded>::default()
 }
 
 impl Inspect for RebalancesAreBounded {

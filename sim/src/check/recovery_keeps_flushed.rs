@@ -19,6 +19,7 @@ use crate::{
 declare! {
     safety(recovery_keeps_flushed, "WB-Recovery");
     about "After a restart a log is a prefix of the log before, ends with a whole batch, and has all flushed records, or all written records if only the process crashed. Only an orderly shutdown spares it the recovery.";
+    judged_by Check: RecoveryKeepsFlushed::default();
     leads_to [candidates_have_all_committed];
     finds TrustedUncleanLog "{node} trusts its log of {partition} after an unclean end" as TrustedUncleanLog
         but "it had not shut down";
@@ -45,10 +46,6 @@ struct RecoveryKeepsFlushed {
     /// Where each log ended after its last recovery.
     recovered: Lookup<(NodeId, TopicPartition), Offset>,
     former_starts: FormerLogStarts,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(RecoveryKeepsFlushed::default())
 }
 
 impl Check for RecoveryKeepsFlushed {

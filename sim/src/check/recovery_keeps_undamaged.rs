@@ -17,6 +17,7 @@ use crate::{
 declare! {
     safety(recovery_keeps_undamaged, "WB-Damage");
     about "After a restart with a damaged file, a log lacks only the damaged batches. After a crash it also lacks what follows them, if that is not below the recovery point.";
+    judged_by Inspect: RecoveryKeepsUndamaged::default();
     leads_to [log_offsets_increase unclean_replica_is_excluded candidates_have_all_committed];
     finds UndamagedRecordsGone "{node} removes undamaged records of {partition} after a restart";
 }
@@ -37,10 +38,6 @@ struct RecoveryKeepsUndamaged {
 
 /// The offsets of a batch in a file: the first one, and one past the last one.
 type StoredBatch = (Offset, Offset);
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(RecoveryKeepsUndamaged::default())
-}
 
 impl Inspect for RecoveryKeepsUndamaged {
     fn inspects(&self) -> &'static [EventKind] {

@@ -7,16 +7,13 @@ use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, 
 declare! {
     safety(replicas_agree, "WB-LM");
     about "Any two replicas have the same records below both their high watermarks.";
+    judged_by Check: ReplicasAgree;
     leads_to [one_value_per_offset acked_records_are_readable];
     finds ReplicaHasOtherRecord "{node} holds another record of {partition} than was committed"
         ["own" "committed" "below"];
 }
 
 struct ReplicasAgree;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ReplicasAgree)
-}
 
 impl Check for ReplicasAgree {
     fn hears(&self) -> Hears {

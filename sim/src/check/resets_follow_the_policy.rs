@@ -17,6 +17,7 @@ use crate::judge::state::{Lookup, Partition};
 declare! {
     safety(resets_follow_the_policy, "BB-reset");
     about "A consumer without a valid position goes on where auto.offset.reset says: at the log start, or at the end, or nowhere. With isolation.level=read_committed the end is the first record of an open transaction.";
+    judged_by Check: ResetsFollowThePolicy::default();
     leads_to [];
     finds ResetSkipsRecords "{node} is reset behind the start of {partition}" as ResetElsewhere
         but "its settings say otherwise";
@@ -34,10 +35,6 @@ struct ResetsFollowThePolicy {
     starts: Lookup<TopicPartition, Offset>,
     /// The end that a consumer could read when it got a partition, and when that was.
     ends: Lookup<(NodeId, TopicPartition), (Offset, Instant)>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ResetsFollowThePolicy>::default()
 }
 
 impl Check for ResetsFollowThePolicy {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use trial_model::units::{NodeId, Offset};
 
 use super::{
-    Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation,
+    Check, Cited, Finding, Found, Label, Mistake, Name, Scene, Violation,
     acked_records_are_readable::is_binding, declare,
 };
 use crate::judge::history::SentRecord;
@@ -13,21 +13,14 @@ use crate::judge::history::SentRecord;
 declare! {
     safety(sends_keep_their_order, "BB-nmsend");
     about "Until it restarts, the records of a producer are in a partition in the order in which it sent them, if it is idempotent or has a single request in flight.";
+    judged_by Check: SendsKeepTheirOrder;
     leads_to [];
     finds SentInOtherOrder "{node} sent two records of {partition} in the other order" ["earlier" "later"];
 }
 
 struct SendsKeepTheirOrder;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(SendsKeepTheirOrder)
-}
-
 impl Check for SendsKeepTheirOrder {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for (place, partition) in scene.history.partitions.iter().enumerate() {
             let known = scene.cluster.partition(partition.id);
@@ -71,15 +64,34 @@ impl Check for SendsKeepTheirOrder {
                     }) || scene.excuses_copy_behind(INFO.name, sent, Offset(before_at))
                 });
                 found.report_unless(excuse, INFO.name, |n| {
-                    let is_alone = scene.setup.client(sent.node).is_some_and(|client| client.max_in_flight == 1);
-let (mistake, decided, but): (_, _, String) = match scene.renumbering_of(sent) {
-Some(it) => (Mistake::RenumberedOutOfOrder, it, "a later record got the earlier sequence number".into()),
-None if is_alone => (Mistake::SentBeforeAnswer, Cited::sending_of(before, partition.id), "it overtook an earlier record, although max.in.flight.requests.per.connection is 1".into()),
-// The leader keeps the order of sequence numbers: `producer_state_matches_log` sees to that.
-None if idempotent => (Mistake::RenumberedOutOfOrder, Cited::sending_of(sent, partition.id), "a later record got the earlier sequence number".into()),
-None => (Mistake::AppendedOutOfOrder, Cited::append_of(partition.id, offset), format!("its producer had sent it before the record @{before_at}")),
-};
-let told = |sent: &SentRecord, at: u64| {
+                    let is_alone =
+                        scene.setup.client(sent.node).is_some_and(|client| client.max_in_flight == 1);
+                    let (mistake, decided, but): (_, _, String) = match scene.renumbering_of(sent) {
+                        Some(it) => (
+                            Mistake::RenumberedOutOfOrder,
+                            it,
+                            "a later record got the earlier sequence number".into(),
+                        ),
+                        None if is_alone => (
+                            Mistake::SentBeforeAnswer,
+                            Cited::sending_of(before, partition.id),
+                            "it overtook an earlier record, although max.in.flight.requests.per.connection \
+                             is 1"
+                                .into(),
+                        ),
+                        // The leader keeps the order of sequence numbers: `producer_state_matches_log` sees to that.
+                        None if idempotent => (
+                            Mistake::RenumberedOutOfOrder,
+                            Cited::sending_of(sent, partition.id),
+                            "a later record got the earlier sequence number".into(),
+                        ),
+                        None => (
+                            Mistake::AppendedOutOfOrder,
+                            Cited::append_of(partition.id, offset),
+                            format!("its producer had sent it before the record @{before_at}"),
+                        ),
+                    };
+                    let told = |sent: &SentRecord, at: u64| {
                         format!("{} sent {}s, is at @{at}", scene.history.show(sent.value), sent.at)
                     };
                     Violation::new(
@@ -93,8 +105,11 @@ let told = |sent: &SentRecord, at: u64| {
                     .in_partition(partition.id)
                     .by(sent.node)
                     .of_record(offset)
-                    .mistaken(mistake).decided(decided).against(Cited::append_of(partition.id, Offset(before_at))).told(String::new(), but)
-.line(Label::Earlier, told(sent, offset.0))
+                    .mistaken(mistake)
+                    .decided(decided)
+                    .against(Cited::append_of(partition.id, Offset(before_at)))
+                    .told(String::new(), but)
+                    .line(Label::Earlier, told(sent, offset.0))
                     .line(Label::Later, told(before, before_at))
                 });
             }

@@ -4,26 +4,19 @@ use trial_model::event::BrokerState;
 
 use trial_model::protocol::ApiKey;
 
-use super::{Check, Finding, Hears, Label, Mistake, Scene, Violation, Wait, declare};
+use super::{Check, Finding, Label, Mistake, Scene, Violation, Wait, declare};
 
 declare! {
     liveness(shutdown_completes, "L-shutdown");
     about "A broker in controlled shutdown ends its process.";
+    judged_by Check: ShutdownCompletes;
     leads_to [];
     finds StillShuttingDown "{node} is still shutting down" ["broker" "leads"];
 }
 
 struct ShutdownCompletes;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ShutdownCompletes)
-}
-
 impl Check for ShutdownCompletes {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let ends = [Some(BrokerState::PendingControlledShutdown), Some(BrokerState::ShuttingDown)];
         let (node, broker) = scene

@@ -13,6 +13,7 @@ use crate::trace::world_event::WorldEvent;
 declare! {
     safety(single_controller_per_epoch, "WB-Raft-ES");
     about "A quorum epoch has at most one leader, and no voter votes twice in an epoch.";
+    judged_by Check: SingleControllerPerEpoch::default();
     leads_to [epoch_and_offset_name_one_record committed_metadata_is_durable controller_state_is_valid];
     finds TwoQuorumLeaders "quorum epoch has two leaders" ["epoch" "one" "another" "voted twice"];
     finds VotesTwice "{node} votes twice in quorum epoch" ["epoch" "one" "another" "voted twice"]
@@ -25,10 +26,6 @@ struct SingleControllerPerEpoch {
     leaders: BTreeMap<LeaderEpoch, (NodeId, NodeId)>,
     votes: BTreeMap<(LeaderEpoch, NodeId), NodeId>,
     lost: NodeSet,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(SingleControllerPerEpoch::default())
 }
 
 impl Check for SingleControllerPerEpoch {

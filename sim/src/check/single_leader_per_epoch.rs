@@ -11,6 +11,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(single_leader_per_epoch, "WB-OneLeader");
     about "At most one broker leads a partition in an epoch: the one that the controller elected for it.";
+    judged_by Check: SingleLeaderPerEpoch::default();
     leads_to [];
     finds LeadsForeignEpoch "{node} leads {partition} in epoch, which is not its own"
         ["epoch" "one" "another" "elected"];
@@ -20,10 +21,6 @@ declare! {
 #[derive(Default)]
 struct SingleLeaderPerEpoch {
     leaders: Lookup<TopicPartition, Vec<(LeaderEpoch, NodeId)>>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(SingleLeaderPerEpoch::default())
 }
 
 impl Check for SingleLeaderPerEpoch {

@@ -23,6 +23,7 @@ const BEGIN_WITHIN: Duration = Duration::from_secs(1);
 declare! {
     safety(snapshot_covers_log_start, "WB-RaftSnapshot").only_under(Coordination::KRaft);
     about "A node whose metadata log does not start at 0 has a readable snapshot that reaches at least to the log start.";
+    judged_by Check: SnapshotCoversLogStart::default();
     leads_to [];
     finds SnapshotUnreadable "the metadata snapshot of {node} to cannot be read" ["snapshot" "file"];
     finds SnapshotMissing "the metadata log of {node} begins at and no snapshot reaches there"
@@ -41,10 +42,6 @@ struct SnapshotCoversLogStart {
     stopped: Vec<(NodeId, Offset)>,
     /// Nodes whose disks may return other bytes than were written.
     damaged: NodeSet,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(SnapshotCoversLogStart::default())
 }
 
 impl Check for SnapshotCoversLogStart {

@@ -15,15 +15,12 @@ use super::{
 declare! {
     safety(stable_groups_are_reconciled, "WB-Group848").about_groups();
     about "In a stable KIP-848 group every member is in the group's epoch and owns its target assignment. An empty group has no assignment pending.";
+    judged_by Inspect: StableGroupsAreReconciled;
     leads_to [groups_become_stable];
     finds NotReconciled "{node} calls {group} {detail} and it is not" ["wrong" "group"] as AssignedWrongly;
 }
 
 struct StableGroupsAreReconciled;
-
-pub(super) fn check() -> Box<dyn Inspect> {
-    Box::new(StableGroupsAreReconciled)
-}
 
 impl Inspect for StableGroupsAreReconciled {
     fn inspects(&self) -> &'static [EventKind] {

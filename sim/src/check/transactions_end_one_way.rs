@@ -16,6 +16,7 @@ use crate::judge::{
 declare! {
     safety(transactions_end_one_way, "WB-TxnLog");
     about "A transaction ends in all its partitions as its coordinator has decided, and as its application was told (KIP-98).";
+    judged_by Check: TransactionsEndOneWay::default();
     leads_to [no_torn_transactions no_aborted_reads no_hanging_transactions];
     finds MarkerContradictsDecision "{node} appends a marker to {partition} that contradicts the coordinator";
     finds MarkerWithoutDecision "{node} appends a marker to {partition} before the coordinator has decided";
@@ -29,10 +30,6 @@ struct TransactionsEndOneWay {
     first_markers: Lookup<ProducerId, (LeaderEpoch, ProducerEpoch, TransactionResult)>,
     /// When the latest transaction of each producer began in each partition.
     began: Lookup<(TopicPartition, ProducerId), Instant>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<TransactionsEndOneWay>::default()
 }
 
 impl Check for TransactionsEndOneWay {

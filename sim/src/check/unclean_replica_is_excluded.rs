@@ -11,6 +11,7 @@ use crate::judge::state::Partition;
 declare! {
     safety(unclean_replica_is_excluded, "WB-UncleanExcl");
     about "With ELR, a replica that lost committed records in a restart is in neither ISR nor ELR and does not lead until it has caught up (KIP-966).";
+    judged_by Check: UncleanReplicaIsExcluded;
     leads_to [candidates_have_all_committed];
     finds LossyReplicaUnfenced "{node} is let in again for {partition} although it lost records in a restart"
         ["replica" "committed"];
@@ -21,10 +22,6 @@ declare! {
 }
 
 struct UncleanReplicaIsExcluded;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(UncleanReplicaIsExcluded)
-}
 
 impl Check for UncleanReplicaIsExcluded {
     fn hears(&self) -> Hears {

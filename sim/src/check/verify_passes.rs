@@ -12,6 +12,7 @@ use crate::{
 declare! {
     safety(verify_passes, "P-verify").only_with_programs();
     about "The command `verify` ends with exit code 0, and prints no line that begins with `FAIL`.";
+    judged_by Check: VerifyPasses::default();
     leads_to [];
     finds VerifyFails "verify fails: {detail}";
     finds VerifyNeverEnds "verify does not end";
@@ -21,10 +22,6 @@ declare! {
 struct VerifyPasses {
     /// The first failure that it has printed.
     printed: Option<String>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<VerifyPasses>::default()
 }
 
 impl Check for VerifyPasses {

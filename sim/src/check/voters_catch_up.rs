@@ -13,6 +13,7 @@ use crate::judge::lag::Lag;
 declare! {
     liveness(voters_catch_up, "L-raft-voter").only_under(Coordination::KRaft);
     about "Every running voter gets all committed metadata and learns that it is committed.";
+    judged_by Check: VotersCatchUp::default();
     leads_to [];
     finds VoterBehind "{node} is behind with the metadata log: of" ["knows"];
 }
@@ -21,10 +22,6 @@ declare! {
 #[derive(Default)]
 struct VotersCatchUp {
     committed: Lag<Offset>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(VotersCatchUp::default())
 }
 
 impl Check for VotersCatchUp {

@@ -15,6 +15,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 declare! {
     safety(watches_fire_before_new_data, "BB-Zk-Watch").only_under(Coordination::ZooKeeper);
     about "A client of ZooKeeper gets the event of a watch before any answer that includes the change, also if it has changed its server.";
+    judged_by Check: WatchesFireBeforeNewData::default();
     leads_to [controller_is_active];
     finds WatchMissed "{node} misses a change that it watches";
 }
@@ -25,10 +26,6 @@ struct WatchesFireBeforeNewData {
     changes: Lookup<String, Vec<(Zxid, ZnodeEvent)>>,
     /// The watches of each client, with the transaction after which they were set.
     watches: Lookup<NodeId, BTreeMap<(WatchKind, String), Zxid>>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<WatchesFireBeforeNewData>::default()
 }
 
 impl Check for WatchesFireBeforeNewData {

@@ -12,6 +12,7 @@ use super::{
 declare! {
     liveness(writes_are_available, "L-avail").waiting_for_clients();
     about "While a majority of the voters and min.insync.replicas replicas of a partition are healthy, no write waits longer than failure detection and an election take.";
+    judged_by Check: WritesAreAvailable::default();
     leads_to [];
     finds HealthyPartitionUnwritable "{partition} cannot be written although it is healthy"
         ["waits" "last" "leader" "calm"];
@@ -27,10 +28,6 @@ struct WritesAreAvailable {
     reported: Vec<TopicPartition>,
     /// When an overtaken record last held up each partition.
     held_up: BTreeMap<TopicPartition, Instant>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(WritesAreAvailable::default())
 }
 
 impl Check for WritesAreAvailable {

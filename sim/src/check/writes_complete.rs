@@ -1,7 +1,7 @@
 //! Is every write answered, and does every partition accept writes? (`L-write`)
 
 use super::{
-    Check, ClientKind, Finding, Hears, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
+    Check, ClientKind, Finding, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
     quorum_elects_leader::can_elect,
 };
 use crate::{judge::state::Partition, trace::world_event::Phase};
@@ -9,6 +9,7 @@ use crate::{judge::state::Partition, trace::world_event::Phase};
 declare! {
     liveness(writes_complete, "L-write").waiting_for_clients();
     about "Once faults are over, no write waits for long, and the audit can write to every partition.";
+    judged_by Check: WritesComplete;
     leads_to [];
     finds WriteUnanswered "{detail} of {partition} waits for its answer since" ["waits" "leader" "log"];
     finds AuditCannotWrite "{partition} has not been written by the audit; it is led" ["log"];
@@ -16,10 +17,6 @@ declare! {
 }
 
 struct WritesComplete;
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(WritesComplete)
-}
 
 /// Whether a partition has enough serving replicas for acks=all. The partition need not have a leader.
 pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
@@ -32,10 +29,6 @@ pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
 }
 
 impl Check for WritesComplete {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let lag = scene.setup.patience.lag;
         for (place, partition) in scene.history.partitions.iter().enumerate() {

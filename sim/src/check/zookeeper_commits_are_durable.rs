@@ -14,6 +14,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(zookeeper_commits_are_durable, "WB-Zab-Durable").only_under(Coordination::ZooKeeper);
     about "A majority of ZooKeeper's servers has flushed a transaction before it counts. A server that stores an epoch has all transactions that earlier leaders have committed.";
+    judged_by Check: ZooKeeperCommitsAreDurable::default();
     leads_to [zookeeper_has_one_history nodes_stay_up];
     finds ZooKeeperCommitsUnflushed "{node} commits before a majority has flushed";
     finds ZooKeeperEpochWithoutHistory "{node} has an epoch without committed transactions";
@@ -24,10 +25,6 @@ declare! {
 #[derive(Default)]
 struct ZooKeeperCommitsAreDurable {
     committed: BTreeMap<u32, Zxid>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ZooKeeperCommitsAreDurable>::default()
 }
 
 impl Check for ZooKeeperCommitsAreDurable {

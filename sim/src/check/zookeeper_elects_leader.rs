@@ -1,12 +1,13 @@
 //! Does ZooKeeper serve its clients again? (`L-zab-leader`)
 
 use super::{
-    Check, Coordination, Finding, Hears, Label, Scene, Violation, declare, quorum_elects_leader::can_elect,
+    Check, Coordination, Finding, Label, Scene, Violation, declare, quorum_elects_leader::can_elect,
 };
 
 declare! {
     liveness(zookeeper_elects_leader, "L-zab-leader").only_under(Coordination::ZooKeeper);
     about "While a majority of ZooKeeper's servers is running, they elect a leader, and every running server follows it.";
+    judged_by Check: ZooKeeperElectsLeader;
     leads_to [];
     finds NoZooKeeperLeader "ZooKeeper has no leader that a majority follows";
     finds ZooKeeperServerOutside "{node} does not follow ZooKeeper's leader";
@@ -14,15 +15,7 @@ declare! {
 
 struct ZooKeeperElectsLeader;
 
-pub(super) fn check() -> Box<dyn Check> {
-    Box::new(ZooKeeperElectsLeader)
-}
-
 impl Check for ZooKeeperElectsLeader {
-    fn hears(&self) -> Hears {
-        Hears::default()
-    }
-
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let (ensemble, voters) = (&scene.cluster.ensemble, &scene.cluster.quorum.voters);
         let server = |node| ensemble.servers.get(&node).copied().unwrap_or_default();

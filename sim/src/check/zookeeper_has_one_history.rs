@@ -16,6 +16,7 @@ use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Viol
 declare! {
     safety(zookeeper_has_one_history, "WB-Zab-Order").only_under(Coordination::ZooKeeper);
     about "An epoch of ZooKeeper has at most one leader, and all servers apply the same transactions in the same order, with the same results. So writes are linearisable.";
+    judged_by Check: ZooKeeperHasOneHistory::default();
     leads_to [zookeeper_keeps_client_order watches_fire_before_new_data deposed_controllers_change_nothing];
     finds TwoZooKeeperLeaders "an epoch of ZooKeeper begins twice";
     finds ZooKeeperHistoryForks "{node} applies another transaction than others";
@@ -37,10 +38,6 @@ struct ZooKeeperHasOneHistory {
     leaders: BTreeMap<u32, NodeId>,
     /// The transaction after each transaction.
     next: BTreeMap<Zxid, First>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ZooKeeperHasOneHistory>::default()
 }
 
 impl Check for ZooKeeperHasOneHistory {

@@ -11,6 +11,7 @@ use crate::judge::state::Lookup;
 declare! {
     safety(zookeeper_keeps_client_order, "BB-Zk-Order").only_under(Coordination::ZooKeeper);
     about "The writes of a ZooKeeper session take effect in the order in which it has sent them, and it never reads older data than it has seen.";
+    judged_by Check: ZooKeeperKeepsClientOrder::default();
     leads_to [watches_fire_before_new_data controller_state_is_valid];
     finds ZooKeeperReadGoesBack "{node} reads older data than it has seen";
     finds ZooKeeperWriteOvertaken "a write of {node} takes effect after a later one";
@@ -21,10 +22,6 @@ declare! {
 struct ZooKeeperKeepsClientOrder {
     seen: Lookup<SessionId, Zxid>,
     written: Lookup<SessionId, u32>,
-}
-
-pub(super) fn check() -> Box<dyn Check> {
-    Box::<ZooKeeperKeepsClientOrder>::default()
 }
 
 impl Check for ZooKeeperKeepsClientOrder {

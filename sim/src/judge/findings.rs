@@ -68,7 +68,7 @@ impl fmt::Debug for Finding {
     }
 }
 
-/// Declares a check: `INFO`, the checks that can fail because it does, and its findings.
+/// Declares a check: `INFO`, the `Check` or `Inspect` that judges, the checks that can fail because it does, and its findings.
 ///
 /// A finding has a name, a pattern and labels. `as` names the wrong decision that it shows, `at` the kinds of event of which
 /// the last one is that decision, and `but` the rule that it breaks. Without `at`, the decision is the event that the check
@@ -79,6 +79,7 @@ macro_rules! declare {
     (
         $kind:ident($name:ident $(, $code:literal)?) $(.$with:ident($($argument:expr)?))*;
         about $about:literal;
+        $(judged_by $watch:ident: $judge:expr;)?
         leads_to [$($effect:ident)*];
         $(finds $finding:ident $pattern:literal $([$($label:literal)*])?
             $(as $mistake:ident $(at [$($event:ident)*])? $(but $rule:literal)?)? $(formerly $($former:literal)*)?;)*
@@ -91,6 +92,10 @@ macro_rules! declare {
             leads_to: &[$(super::$effect::INFO.name),*],
             findings: &[$($crate::check::Finding::$finding),*],
         };
+
+        $(pub(super) fn check() -> Box<dyn $watch> {
+            Box::new($judge)
+        })?
 
         #[allow(non_upper_case_globals, reason = "findings read like the variants of an enum")]
         impl $crate::check::Finding {

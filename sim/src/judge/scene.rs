@@ -220,7 +220,9 @@ impl Scene<'_> {
 /// A check that judges the events of nodes.
 pub trait Check: Send {
     /// What it listens to.
-    fn hears(&self) -> Hears;
+    fn hears(&self) -> Hears {
+        Hears::default()
+    }
     /// An event, before the judge applies it.
     fn before(&mut self, _scene: Scene<'_>, _event: &Event, _found: &mut Found) {}
     /// An event, after the judge has applied it.

@@ -17,13 +17,6 @@ pub(super) const EXCUSE: Excuse = Excuse {
 };
 
 impl Scene<'_> {
-    /// Whether the leader may have forgotten the producer of any record whose request can still come.
-    pub fn may_have_expired_in(&self, partition: &Partition) -> bool {
-        let place = self.history.place_of(partition.id);
-        let mut sent = self.history.records.iter().filter(|sent| Some(sent.place) == place);
-        sent.any(|sent| self.may_have_expired_before(partition, sent))
-    }
-
     /// Whether the producer has waited so long for the answer to this record that the leader may have forgotten it.
     pub(super) fn may_have_expired_before(&self, partition: &Partition, sent: &SentRecord) -> bool {
         let until = if sent.outcome == SendOutcome::InFlight { self.at } else { sent.told };

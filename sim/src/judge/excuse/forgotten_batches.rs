@@ -15,7 +15,9 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "a broker starts again while a producer waits for the answers to several batches",
-    then: "the broker's producer snapshot has only the last batch. The retry of an earlier one is refused with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and a transaction fails. A producer without transactions writes duplicates: see `new_numbers`",
+    then: "the broker's producer snapshot has only the last batch. The retry of an earlier one is refused \
+           with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and a transaction fails. A producer without transactions \
+           writes duplicates: see `new_numbers`",
     ticket: "",
 };
 
