@@ -4,7 +4,7 @@ use trial_sim::{Scenario, scenario::quotas::Limit};
 
 use super::{ddmin::ddmin, lab::Lab};
 use crate::scenario::{
-    file::{Actor, Config, Disk, Network, Quota},
+    file::{Actor, Config, Disk, Network, Quota, SecondCluster},
     values::Setting,
 };
 
@@ -96,6 +96,9 @@ fn configs(scenario: &mut Scenario) -> Vec<&mut Config> {
         Actor::Processor(it) => vec![&mut it.consumer_config, &mut it.producer_config],
         Actor::Admin(_) | Actor::Program(_) => Vec::new(),
     }));
+    if let Some(SecondCluster { mirror, .. }) = scenario.second_cluster.as_deref_mut() {
+        all.extend([&mut mirror.config, &mut mirror.consumer_config, &mut mirror.producer_config]);
+    }
     all
 }
 

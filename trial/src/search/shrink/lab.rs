@@ -8,7 +8,7 @@ use std::{
 use trial_model::time::Instant;
 use trial_sim::{Engine, Options, Run, Scenario, nth_seed, simulate};
 
-use super::{Limits, Progress, kept::KeptParts, system::System};
+use super::{Limits, Progress, kept::KeptParts, mend, system::System};
 use crate::{
     Signature,
     scenario::{
@@ -68,6 +68,8 @@ pub struct Lab<'a> {
     innocent: HashMap<Hash, bool>,
     /// Which of the other seeds make a candidate fail, as far as they were tried.
     others: HashMap<Hash, Vec<bool>>,
+    /// Whether the candidates of `adopt` have their second cluster in the place of the first.
+    is_swapped: bool,
     step: &'static str,
     tell: &'a mut dyn FnMut(Progress) -> bool,
 }
@@ -101,10 +103,11 @@ impl<'a> Lab<'a> {
             failing: HashMap::new(),
             innocent: HashMap::new(),
             others: HashMap::new(),
+            is_swapped: false,
             step: "",
             tell,
         };
-        lab.needs_faults = !scenario.faults.is_empty() && !lab.breaks(&without_faults(scenario));
+        lab.needs_faults = mend::count_faults(scenario) > 0 && !lab.breaks(&without_faults(scenario));
         lab.needs_plant = !scenario.plant.is_empty() && !lab.breaks(&without_plant(scenario));
         lab
     }
@@ -122,6 +125,11 @@ impl<'a> Lab<'a> {
     /// Names the current pass, for progress reports.
     pub fn doing(&mut self, step: &'static str) {
         self.step = step;
+    }
+
+    /// Sets whether the candidates of [`Lab::adopt`] have their second cluster in the place of the first.
+    pub fn swap_clusters(&mut self, is_swapped: bool) {
+        self.is_swapped = is_swapped;
     }
 
     /// Goes on until `share` hundredths of the limits are used.
@@ -143,7 +151,9 @@ impl<'a> Lab<'a> {
     /// Replaces `now` by `candidate` if the candidate is valid, keeps what must be kept, still fails for the same
     /// reason, and is as strong as [`Lab::guard`] demands.
     pub fn adopt(&mut self, now: &mut Scenario, candidate: Scenario) -> bool {
-        if candidate == *now || !self.fails(&candidate) || !self.guarded(&candidate) {
+        let swapped = self.is_swapped.then(|| mend::swapped(&candidate));
+        let tried = swapped.as_ref().unwrap_or(&candidate);
+        if candidate == *now || !self.fails(tried) || !self.guarded(tried) {
             return false;
         }
         *now = candidate;
@@ -238,13 +248,13 @@ impl<'a> Lab<'a> {
     /// slow that the same check fails without any crash is simpler, but no longer shows the bug.
     fn innocent_without(&mut self, candidate: &Scenario) -> bool {
         let mut twins = Vec::new();
-        if self.needs_faults && !candidate.faults.is_empty() {
+        if self.needs_faults && mend::count_faults(candidate) > 0 {
             twins.push(without_faults(candidate));
         }
         if self.needs_plant {
             twins.push(without_plant(candidate));
         }
-        if self.needs_faults && candidate.faults.is_empty() {
+        if self.needs_faults && mend::count_faults(candidate) == 0 {
             return false;
         }
         twins.iter().all(|twin| !self.breaks(twin))
@@ -364,7 +374,9 @@ fn seed_of(scenario: &Scenario) -> u64 {
 }
 
 fn without_faults(scenario: &Scenario) -> Scenario {
-    Scenario { faults: Vec::new(), ..scenario.clone() }
+    let mut calm = Scenario { faults: Vec::new(), ..scenario.clone() };
+    calm.second_cluster.iter_mut().for_each(|second| second.faults.clear());
+    calm
 }
 
 fn without_plant(scenario: &Scenario) -> Scenario {

@@ -207,6 +207,25 @@ fn is_about(action: &mut AdminAction, topic: &str) -> bool {
     })
 }
 
+/// The scenario with its second cluster in the place of the first. Unlike `Scenario::of_other_cluster` it writes out no
+/// clients, so a second swap restores the scenario.
+pub fn swapped(scenario: &Scenario) -> Scenario {
+    let mut other = scenario.clone();
+    if let Some(second) = &mut other.second_cluster {
+        std::mem::swap(&mut other.topology, &mut second.topology);
+        std::mem::swap(&mut other.workload, &mut second.workload);
+        std::mem::swap(&mut other.faults, &mut second.faults);
+        std::mem::swap(&mut other.nemesis, &mut second.nemesis);
+        second.is_source = !second.is_source;
+    }
+    other
+}
+
+/// The number of faults in all clusters of a scenario.
+pub fn count_faults(scenario: &Scenario) -> usize {
+    scenario.faults.len() + scenario.second_cluster.as_ref().map_or(0, |second| second.faults.len())
+}
+
 /// All places where a fault names a node, always in the same order.
 pub fn selectors(fault: &mut Fault) -> Vec<&mut Selector> {
     let mut all: Vec<&mut Selector> =

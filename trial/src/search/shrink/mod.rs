@@ -14,6 +14,7 @@ mod written;
 
 // The passes, in the order in which they run.
 mod idle;
+mod second_cluster;
 mod faults;
 mod length;
 mod nodes;
@@ -46,6 +47,7 @@ use crate::{
 };
 use kept::KeptParts;
 use lab::{Lab, WantedFailure};
+use second_cluster::on_both;
 use system::System;
 
 /// The measurement of the original strength may use the limits up to this share, in hundredths.
@@ -220,14 +222,15 @@ fn rounds(lab: &mut Lab<'_>, now: &mut Scenario, strength_before: usize) {
     }
     for round in 0..ROUNDS {
         let before = now.clone();
+        second_cluster::pass(lab, now);
         lab.doing("faults");
-        faults::pass(lab, now);
+        on_both(lab, now, faults::pass);
         lab.doing("length");
         length::pass(lab, now, round == 0);
         if round == 0 {
             // Fewer nodes and clients make all further runs cheaper, so the first round removes them early.
             size(lab, now);
-            faults::pass(lab, now);
+            on_both(lab, now, faults::pass);
         }
         if round == 0 || now.faults.len() > faults::MANY {
             lab.doing("faults");
@@ -244,13 +247,13 @@ fn rounds(lab: &mut Lab<'_>, now: &mut Scenario, strength_before: usize) {
         }
         lab.guard(now);
         size(lab, now);
-        load::pass(lab, now);
+        on_both(lab, now, load::pass);
         lab.doing("shorter faults");
-        spans::pass(lab, now);
+        on_both(lab, now, spans::pass);
         lab.doing("settings");
-        defaults::pass(lab, now);
+        on_both(lab, now, defaults::pass);
         lab.doing("round numbers");
-        round::pass(lab, now);
+        on_both(lab, now, round::pass);
         if *now == before || lab.stopped() {
             return;
         }
@@ -259,9 +262,9 @@ fn rounds(lab: &mut Lab<'_>, now: &mut Scenario, strength_before: usize) {
 
 fn size(lab: &mut Lab<'_>, now: &mut Scenario) {
     lab.doing("nodes");
-    nodes::pass(lab, now);
+    on_both(lab, now, nodes::pass);
     lab.doing("workload");
-    load::fewer(lab, now);
+    on_both(lab, now, load::fewer);
 }
 
 fn strength_of(lab: &mut Lab<'_>, now: &Scenario, strength: &mut usize) -> usize {

@@ -4,7 +4,7 @@ use trial_sim::Scenario;
 
 use super::{lab::Lab, mend};
 use crate::scenario::{
-    file::{Config, Racks, Topic, Topology},
+    file::{Config, Racks, SecondCluster, Topic, Topology},
     values::{Selector, Setting},
 };
 
@@ -76,7 +76,24 @@ fn without_broker(scenario: &Scenario, gone: u32) -> Scenario {
     mend::created_topics(&mut candidate).for_each(|topic| leave_broker(topic, gone, most));
     limit_min_insync(&mut candidate.topology.broker_config, least_replicas);
     limit_min_insync(&mut candidate.topology.controller_config, least_replicas);
+    candidate.second_cluster.iter_mut().for_each(|second| limit_mirror_replicas(second, most));
     candidate
+}
+
+/// Leaves the topics that the mirror creates in the first cluster at `most` replicas.
+fn limit_mirror_replicas(second: &mut SecondCluster, most: u32) {
+    let it = second.mirror.settings();
+    let factors = match second.is_source {
+        true => vec![
+            ("replication.factor", it.replication_factor),
+            ("checkpoints.topic.replication.factor", it.checkpoints_topic_replication_factor),
+            ("offset.storage.replication.factor", it.offset_storage_replication_factor),
+        ],
+        false => vec![("offset-syncs.topic.replication.factor", it.offset_syncs_topic_replication_factor)],
+    };
+    for (key, _) in factors.into_iter().filter(|(_, replicas)| u32::from(*replicas) > most) {
+        second.mirror.config.insert(key.into(), Setting(most.to_string()));
+    }
 }
 
 /// The racks of the brokers that stay.

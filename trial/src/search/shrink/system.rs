@@ -2,7 +2,8 @@
 
 use trial_sim::{Scenario, judge::require::REQUIREMENTS};
 
-use crate::scenario::file::{Actor, Topology};
+use super::mend;
+use crate::scenario::file::{Actor, Failover, Mirror, Topology};
 
 /// What becomes of the cluster and of the clients' settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,16 +37,32 @@ impl Rest {
 pub struct System {
     topology: Topology,
     clients: Vec<Actor>,
+    /// The second cluster, with the mirror and the failover.
+    second: Option<(Box<System>, Mirror, Option<Failover>)>,
 }
 
 impl System {
     /// The system of a scenario.
     pub fn of(scenario: &Scenario) -> System {
-        System { topology: scenario.topology.clone(), clients: scenario.workload.clone() }
+        let second = scenario.second_cluster.as_ref().map(|it| {
+            let system = System { topology: it.topology.clone(), clients: it.workload.clone(), second: None };
+            (Box::new(system), it.mirror.clone(), it.failover)
+        });
+        System { topology: scenario.topology.clone(), clients: scenario.workload.clone(), second }
     }
 
-    /// Whether `candidate` has the same cluster, and none of its clients has another setting.
+    /// Whether `candidate` has the same clusters, and none of its clients has another setting.
     pub fn is_in(&self, candidate: &Scenario) -> bool {
+        let has_second = self.second.as_ref().is_none_or(|(system, mirror, failover)| {
+            candidate
+                .second_cluster
+                .as_ref()
+                .is_some_and(|it| it.mirror == *mirror && it.failover == *failover)
+                && system.is_in(&mend::swapped(candidate))
+        });
+        if !has_second {
+            return false;
+        }
         // `verify` would fail without a program, or with fewer records, but for another reason.
         if candidate.verify.is_some() || self.clients.iter().any(|it| matches!(it, Actor::Program(_))) {
             return candidate.topology == self.topology && candidate.workload == self.clients;
@@ -82,7 +99,7 @@ fn with_load_of(own: &Actor, now: &Actor) -> Actor {
 mod tests {
     use super::*;
     use crate::scenario::{
-        file::{Guarantee, Origin},
+        file::{Guarantee, Origin, RackLinks, SecondCluster},
         values::BugName,
     };
 
@@ -111,6 +128,24 @@ mod tests {
         let mut alone = own.clone();
         alone.topology.topics[0].replication = 1;
         assert!(!system.is_in(&alone));
+    }
+
+    #[test]
+    fn the_second_cluster_and_its_mirror_stay() {
+        let second = r#"{ "topology": { "controllers": 1, "brokers": 3 }, "failover": { "at": "5s" } }"#;
+        let own = Scenario { second_cluster: serde_json::from_str(second).ok(), ..outage() };
+        let system = System::of(&own);
+        assert!(system.is_in(&own) && !system.is_in(&outage()));
+        let changes: [fn(&mut SecondCluster); 3] = [
+            |it| it.topology.brokers = 2,
+            |it| it.failover = None,
+            |it| it.mirror.link = Some(RackLinks::default()),
+        ];
+        for change in changes {
+            let mut now = own.clone();
+            now.second_cluster.as_deref_mut().into_iter().for_each(change);
+            assert!(!system.is_in(&now), "{now:?}");
+        }
     }
 
     #[test]
