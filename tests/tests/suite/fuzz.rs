@@ -106,6 +106,23 @@ fn a_planted_bug_is_found_kept_and_replayed() {
 }
 
 #[test]
+fn a_bug_of_the_mirror_is_found_and_its_repro_is_about_the_target() {
+    let out = scratch("mirror");
+    let args = ["fuzz", "--seeds", "40", "--plant", "mirror-guesses-offsets", "--stop-after", "1"];
+    let output = trial(&out, &[&args[..], &["--shrink-time", "0s"]].concat());
+    assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
+    let dir = campaign(&out);
+    let summary = json(&dir.join("summary.json"));
+    assert_eq!(summary["what"]["mirror"], true);
+    let bucket = &summary["buckets"][0];
+    assert_eq!((&bucket["kind"], &bucket["confirmed"]), (&"translation-skips-records".into(), &true.into()));
+    let repro = dir.join(bucket["repro"].as_str().expect("the summary has the path of the repro"));
+    assert_eq!(json(&repro)["second_cluster"]["is_source"], true);
+    let again = trial(&out, &["replay", repro.to_str().expect("the output is valid UTF-8")]);
+    assert!(stdout(&again).contains("identical"), "unexpected output:\n{}", stdout(&again));
+}
+
+#[test]
 fn the_canary_is_found_and_a_search_that_misses_it_fails() {
     let out = scratch("canary");
     let output =
@@ -144,6 +161,8 @@ fn invalid_options_are_refused_and_write_nothing() {
         // The directory of the tests has no kept scenarios.
         &["fuzz", "--strategy", "corpus"],
         &["fuzz", "--nemesis", "heavy"],
+        &["fuzz", "--with", "no-such-area"],
+        &["fuzz", "--with", "zookeeper", "--operators"],
         &["fuzz", "no/such/file.scenario.json"],
     ] {
         let output = trial(&out, args);

@@ -10,7 +10,7 @@ use trial::{
     Engine, Options, Scenario, scenario,
     search::{
         fuzz::{
-            Campaign, Corpus, DrawOptions, LAG, Limits, Proposal, RunFeedback, Search, Series, Shard,
+            Areas, Campaign, Corpus, DrawOptions, LAG, Limits, Proposal, RunFeedback, Search, Series, Shard,
             StrategyKind, Watcher,
         },
         shrink::{self, ShrinkOptions, shrink},
@@ -27,19 +27,12 @@ fn kept() -> Corpus {
 
 fn campaign(strategy: StrategyKind, runs: u64, jobs: usize) -> Campaign {
     Campaign {
-        operators: Default::default(),
         base: 7,
         scenarios: Vec::new(),
         corpus: kept(),
         strategy,
         unlimited: false,
-        groups: false,
-        transactions: false,
-        damage: false,
-        costs: false,
-        racks: false,
-        quotas: false,
-        zookeeper: false,
+        areas: Areas::default(),
         wire: false,
         museum: Museum::CLOSED,
         without: BTreeSet::new(),

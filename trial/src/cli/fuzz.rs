@@ -495,16 +495,7 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
     let campaign = &plan.campaign;
     let what = match campaign.scenarios.len() {
         0 => {
-            let parts = [
-                (campaign.transactions, "transactions"),
-                (campaign.damage, "damaged files"),
-                (campaign.costs, "costs"),
-                (campaign.racks, "racks"),
-                (campaign.quotas, "quotas"),
-                (campaign.zookeeper, "ZooKeeper"),
-                (campaign.operators, "operators"),
-            ];
-            let parts: Vec<&str> = parts.into_iter().filter(|(has, _)| *has).map(|(_, part)| part).collect();
+            let parts: Vec<&str> = campaign.areas.iter().map(|area| area.title).collect();
             let with = match parts.as_slice() {
                 [] => String::new(),
                 [only] => format!(" with {only}"),

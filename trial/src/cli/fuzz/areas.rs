@@ -1,58 +1,53 @@
 //! `--with`: the areas that every random cluster has.
 
-use clap::{Args, ValueEnum};
+use clap::{
+    Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches,
+    builder::{PossibleValue, PossibleValuesParser},
+};
 
-/// A part of Kafka that only some random clusters have, unless a campaign asks for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Area {
-    /// Consumer groups. Otherwise one cluster in six has them.
-    Groups,
-    /// Transactional producers, read_committed consumers and processors. Otherwise one in six.
-    Transactions,
-    /// Damaged files of a broker. Otherwise one in twelve.
-    Damage,
-    /// Threads, queues and costs of requests. Otherwise one in eight.
-    Costs,
-    /// Brokers in racks. Otherwise one in eight.
-    Racks,
-    /// Quotas of clients. Otherwise one in eight.
-    Quotas,
-    /// ZooKeeper in place of controllers. Otherwise one in eight.
-    Zookeeper,
-    /// An operator who moves replicas and logs, changes voters and settings, and upgrades. Otherwise one in eight.
-    Operators,
+use crate::search::fuzz::{Area, Areas};
+
+const WITH: &str = "with";
+
+/// The areas that the command line asks for, with `--with` or with the hidden flag of an area.
+pub struct AreaArgs(pub Areas);
+
+fn with_flags() -> impl Iterator<Item = &'static Area> {
+    Area::ALL.iter().copied().filter(|area| area.has_flag)
 }
 
-/// Makes the options from the areas that have had a flag of their own.
-macro_rules! area_args {
-    ($($flag:ident $area:ident,)*) => {
-        #[derive(Args)]
-        pub struct AreaArgs {
-            /// Give every random cluster these areas, such as zookeeper,quotas. A planted bug asks for its own.
-            #[arg(long, value_name = "AREAS", value_delimiter = ',', conflicts_with = "files")]
-            with: Vec<Area>,
-            $(
-                #[arg(long, hide = true, conflicts_with = "files")]
-                $flag: bool,
-            )*
-        }
+impl Args for AreaArgs {
+    fn augment_args(command: Command) -> Command {
+        let value = |area: &&Area| {
+            PossibleValue::new(area.name)
+                .help(format!("{} Otherwise one cluster in {}", area.help, area.one_in))
+        };
+        let with = Arg::new(WITH)
+            .long(WITH)
+            .help("Give every random cluster these areas, such as zookeeper,quotas. A planted bug asks for its own")
+            .value_name("AREAS")
+            .value_delimiter(',')
+            .value_parser(PossibleValuesParser::new(Area::ALL.iter().map(value)))
+            .action(ArgAction::Append);
+        let flags = with_flags()
+            .map(|area| Arg::new(area.name).long(area.name).hide(true).action(ArgAction::SetTrue));
+        command.args([with].into_iter().chain(flags).map(|arg| arg.conflicts_with("files")))
+    }
 
-        impl AreaArgs {
-            /// Whether the command line asks for an area.
-            pub fn has(&self, area: Area) -> bool {
-                self.with.contains(&area) $(|| self.$flag && area == Area::$area)*
-            }
-        }
-    };
+    fn augment_args_for_update(command: Command) -> Command {
+        AreaArgs::augment_args(command)
+    }
 }
 
-area_args! {
-    groups Groups,
-    transactions Transactions,
-    damage Damage,
-    costs Costs,
-    racks Racks,
-    quotas Quotas,
-    zookeeper Zookeeper,
-    operators Operators,
+impl FromArgMatches for AreaArgs {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<AreaArgs, clap::Error> {
+        let named =
+            matches.get_many::<String>(WITH).into_iter().flatten().filter_map(|name| Area::named(name));
+        Ok(AreaArgs(named.chain(with_flags().filter(|area| matches.get_flag(area.name))).collect()))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = AreaArgs::from_arg_matches(matches)?;
+        Ok(())
+    }
 }

@@ -30,7 +30,10 @@ use crate::{
         Scenario,
         values::{CheckName, Seed},
     },
-    search::fuzz::{Campaign, Failure, FinishedRun, FoundFailure, Proposal},
+    search::{
+        fuzz::{Campaign, Failure, FinishedRun, FoundFailure, Proposal},
+        shrink::mend::count_faults,
+    },
     shown::ShowPath,
 };
 
@@ -145,6 +148,13 @@ impl RunExecutor<'_> {
         );
         let failure = match worker.ask(&ask, self.limit(), self.keeps_waiting) {
             WorkerReply::Response(WorkerResponse::Tried(outcome)) => {
+                // Traces and explanations are about the first cluster. So a drawn target that fails takes this place.
+                if outcome.is_in_second_cluster
+                    && self.campaign.scenarios.is_empty()
+                    && let Some(target) = proposal.scenario.of_other_cluster().filter(Scenario::is_target)
+                {
+                    return self.try_one(worker, &Proposal { scenario: target.into(), ..proposal.clone() });
+                }
                 let findings = outcome.findings.clone();
                 return Ok(Some((outcome.tried(proposal)?, findings)));
             }
@@ -415,7 +425,7 @@ impl RunExecutor<'_> {
             return None;
         }
         bucket.shrunk = Some(ShrinkResult {
-            faults: cut.scenario.faults.len(),
+            faults: count_faults(&cut.scenario),
             runs: cut.runs,
             took_ms: cut.took_ms,
             strength: cut.strength,

@@ -11,7 +11,6 @@ use trial_model::museum::Museum;
 
 use std::sync::Arc;
 
-use super::areas::Area;
 use crate::scenario::file::Requirement;
 
 use super::{Fuzz, corpus_dir::CorpusDir, known, pool::WorkerCommand, regressions};
@@ -27,7 +26,7 @@ use crate::{
         Scenario,
         values::{BugName, CheckName, Seed},
     },
-    search::fuzz::{Campaign, Corpus, DrawOptions, Limits, Shard, StrategyKind},
+    search::fuzz::{Area, Campaign, Corpus, Limits, Shard, StrategyKind},
     shown::ShowPath,
 };
 
@@ -126,21 +125,15 @@ impl Plan {
             return Err(output.fail(Exit::Usage, &why));
         }
         // Planted bugs with different needs take turns. The summary records what all of them need.
-        let needs = DrawOptions::default().for_each_need(museum);
-        let all_need = |part: fn(&DrawOptions) -> bool| scenarios.is_empty() && needs.iter().all(part);
+        let needs = it.areas.0.for_each_need(if scenarios.is_empty() { museum } else { Museum::CLOSED });
+        let areas =
+            Area::ALL.iter().copied().filter(|area| needs.iter().all(|need| need.has(area))).collect();
         let campaign = Campaign {
             base: base(it),
             corpus,
             strategy: it.strategy,
             unlimited: it.unlimited,
-            groups: it.areas.has(Area::Groups) || all_need(|it| it.groups),
-            transactions: it.areas.has(Area::Transactions) || all_need(|it| it.transactions),
-            damage: it.areas.has(Area::Damage) || all_need(|it| it.damage),
-            costs: it.areas.has(Area::Costs),
-            racks: it.areas.has(Area::Racks),
-            quotas: it.areas.has(Area::Quotas) || all_need(|it| it.quotas),
-            zookeeper: it.areas.has(Area::Zookeeper) || all_need(|it| it.zookeeper),
-            operators: it.areas.has(Area::Operators) || all_need(|it| it.operators),
+            areas,
             wire: it.wire,
             without: it.without_check.iter().map(|check| check.0).collect(),
             museum,
@@ -267,8 +260,10 @@ fn contradiction(it: &Fuzz) -> Result<(), String> {
     if it.time.is_some_and(|time| time.0.is_zero()) {
         return Err("--time must be longer than 0s".into());
     }
-    if it.areas.has(Area::Zookeeper) && it.areas.has(Area::Operators) {
-        return Err("zookeeper and operators cannot be used together: operators work only under KRaft".into());
+    for area in it.areas.0.iter() {
+        if let Some((other, why)) = area.excludes.filter(|(other, _)| it.areas.0.has(other)) {
+            return Err(format!("{} and {} cannot be used together: {why}", area.name, other.name));
+        }
     }
     if it.run_timeout.0.is_zero() {
         return Err("--run-timeout must be longer than 0s".into());
@@ -394,14 +389,7 @@ fn what(it: &Fuzz, campaign: &Campaign, new_since: Option<String>) -> CampaignSe
         strategy: if campaign.scenarios.is_empty() { campaign.strategy.to_string() } else { String::new() },
         planted: campaign.museum.bugs().map(BugName).collect(),
         unlimited: campaign.unlimited,
-        groups: campaign.groups,
-        transactions: campaign.transactions,
-        damage: campaign.damage,
-        costs: campaign.costs,
-        racks: campaign.racks,
-        quotas: campaign.quotas,
-        zookeeper: campaign.zookeeper,
-        operators: campaign.operators,
+        areas: campaign.areas,
         wire: campaign.wire,
         without: campaign.without.iter().map(|check| CheckName(check)).collect(),
         canary: it.canary,

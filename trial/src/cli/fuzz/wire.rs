@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use trial_model::{event::EventKind, time::Instant};
-use trial_sim::check::Finding;
 
 use crate::{
     cli::launch::EngineName,
@@ -14,7 +13,7 @@ use crate::{
         Scenario,
         values::{Seed, WorldKind},
     },
-    search::fuzz::{Coverage, Failure, FinishedRun, Landmarks, Moment, Proposal},
+    search::fuzz::{Coverage, Failure, Findings, FinishedRun, Landmarks, Moment, Proposal},
 };
 
 /// A request to a worker process.
@@ -100,6 +99,9 @@ pub struct RunOutcome {
     /// All that the checks have found, in the order in which they first found it. Runs with the same text mostly have the
     /// same causes.
     pub findings: String,
+    /// The first violation is in the second cluster.
+    #[serde(default)]
+    pub is_in_second_cluster: bool,
     /// The run exceeded its time limit.
     too_long: bool,
 }
@@ -130,7 +132,7 @@ pub struct ShrunkScenario {
 
 impl RunOutcome {
     /// Converts the result of a run in this process.
-    pub fn of(tried: &FinishedRun, findings: &[(Finding, String)]) -> RunOutcome {
+    pub fn of(tried: &FinishedRun, findings: &Findings) -> RunOutcome {
         let (broken, too_long) = match &tried.failure {
             Some(Failure::Broken { signature, headline }) => {
                 (Some((signature.to_string(), headline.clone())), false)
@@ -150,7 +152,8 @@ impl RunOutcome {
             against: tried.against.clone(),
             assertions: tried.assertions.clone(),
             broken,
-            findings: format!("{findings:?}"),
+            findings: format!("{:?}", findings.all),
+            is_in_second_cluster: findings.is_in_second_cluster,
             too_long,
         }
     }

@@ -27,7 +27,7 @@ use super::{
 use crate::{
     json,
     scenario::values::{BugName, CheckName, Seed},
-    search::one_bug::KindsSeen,
+    search::{fuzz::Areas, one_bug::KindsSeen},
     shown::ShowPath,
 };
 
@@ -100,7 +100,6 @@ pub struct CampaignSummary {
 
 /// The settings of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
 pub struct CampaignSettings {
     /// The base from which the seeds are derived.
     pub base: Seed,
@@ -112,30 +111,9 @@ pub struct CampaignSettings {
     pub planted: Vec<BugName>,
     /// True if random clusters may have any number of simultaneous faults.
     pub unlimited: bool,
-    /// True if every random cluster has consumer groups.
-    #[serde(default)]
-    pub groups: bool,
-    /// True if every random cluster has transactions.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub transactions: bool,
-    /// True if files are damaged in every random cluster.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub damage: bool,
-    /// True if every random cluster has threads and costs of requests.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub costs: bool,
-    /// True if every random cluster has racks.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub racks: bool,
-    /// True if every random cluster has quotas.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub quotas: bool,
-    /// True if every random cluster has ZooKeeper.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub zookeeper: bool,
-    /// True if an operator is at work in every random cluster.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub operators: bool,
+    /// The areas that every random cluster has, each as a key of its own. Refuses every other unknown key.
+    #[serde(flatten)]
+    pub areas: Areas,
     /// True if messages are encoded in Kafka's wire format.
     #[serde(default)]
     pub wire: bool,
@@ -590,14 +568,7 @@ pub(crate) mod tests {
                 strategy: String::new(),
                 planted: Vec::new(),
                 unlimited: false,
-                groups: false,
-                transactions: false,
-                damage: false,
-                costs: false,
-                racks: false,
-                quotas: false,
-                zookeeper: false,
-                operators: false,
+                areas: Areas::default(),
                 wire: false,
                 without: Vec::new(),
                 canary: false,

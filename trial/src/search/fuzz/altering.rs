@@ -6,6 +6,8 @@ use serde_json::{Value, json};
 
 use super::{dice::Dice, draw::Shape};
 
+/// The name of the operator that alters a topic.
+pub const OPERATOR: &str = "operator";
 /// One in this many clusters has an operator that alters a topic.
 const ALTERED_ONE_IN: u64 = 10;
 /// One in this many clusters flushes its logs by time.
@@ -54,6 +56,6 @@ fn alter(scenario: &mut Value, shape: &Shape, dice: &mut Dice) {
     scenario["topology"]["controller_config"]["unclean.leader.election.interval.ms"] = interval.into();
     let every = dice.one(&["300ms", "900ms", "2s"]);
     if let Some(workload) = scenario["workload"].as_array_mut() {
-        workload.push(json!({ "admin": { "name": "operator", "every": every, "ops": ops } }));
+        workload.push(json!({ "admin": { "name": OPERATOR, "every": every, "ops": ops } }));
     }
 }

@@ -7,8 +7,9 @@
 use serde_json::{Value, json};
 
 use super::{
+    area,
     dice::Dice,
-    draw::{DrawOptions, Shape, with_parts},
+    draw::{DrawOptions, Shape, with_asked_areas},
 };
 use crate::scenario::Scenario;
 
@@ -19,17 +20,17 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let mut actors = writers(&shape, options, &mut dice("writers"));
     actors.push(reader(&shape, options, &mut dice("reader")));
     let mut clients = vec!["c"];
-    if options.groups || !dice("groups").one_in(3) {
+    if options.has(&area::groups::AREA) || !dice("groups").one_in(3) {
         actors.extend(members(&shape, &mut dice("members")));
         clients.push("m");
     }
     let (mut faults, mut steps) = schedule(&shape, &clients, &mut dice("schedule"));
     faults.extend(super::stalling::hiccups(&mut dice("threads")));
     // ZooKeeper has no such nodes, and an operator may change the voters.
-    if options.zookeeper || options.operators {
+    if options.has(&area::zookeeper::AREA) || options.has(&area::operators::AREA) {
         faults.retain(|fault| !fault["do"].to_string().contains("controller"));
     }
-    steps.retain(|step| !options.zookeeper || step["do"].get("alter_brokers").is_none());
+    steps.retain(|step| !options.has(&area::zookeeper::AREA) || step["do"].get("alter_brokers").is_none());
     if !steps.is_empty() {
         actors.push(json!({ "admin": { "name": "admin", "steps": steps } }));
     }
@@ -42,7 +43,7 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
         "faults": faults,
         "phases": { "start": "under_load", "chaos": format!("{}s", shape.chaos), "settle": "120s" },
     });
-    with_parts(scenario, &shape, seed, options, true).0
+    with_asked_areas(&scenario, &shape, seed, options)
 }
 
 fn step(at: u64, act: Value) -> Value {
@@ -105,7 +106,7 @@ fn writers(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Vec<Value> {
         plain["until"] = format!("{}s", dice.between(15, shape.chaos / 2)).into();
     }
     let mut all = vec![json!({ "producer": plain })];
-    if options.transactions {
+    if options.has(&area::transactions::AREA) {
         let mut slow = writer("t", "2/s");
         slow["transactions"] = json!({ "for": dice.one(&["1s", "4s", "10s"]), "abort": "1/5" });
         all.push(json!({ "producer": slow }));
@@ -117,7 +118,7 @@ fn writers(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Vec<Value> {
 fn reader(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Value {
     let mut reader =
         json!({ "name": "c", "topic": shape.topics[0].name, "from": dice.one(&["earliest", "latest"]) });
-    if options.transactions {
+    if options.has(&area::transactions::AREA) {
         reader["config"] = json!({ "isolation.level": "read_committed" });
     }
     if dice.one_in(2) {

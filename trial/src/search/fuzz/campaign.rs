@@ -13,13 +13,13 @@ use std::{
 
 use trial_model::{museum::Museum, time::Instant};
 use trial_sim::{
-    check::Finding,
+    check::{Finding, Label},
     run::{Engine, Options, Run},
     simulate,
 };
 
 use super::{
-    Shard,
+    Areas, Shard,
     corpus::Corpus,
     coverage::{Coverage, Watcher},
     draw::DrawOptions,
@@ -33,7 +33,7 @@ use crate::{
     explain::LaterFailure,
     report::campaign::{RUN_CRASH, RUN_MEMORY, RUN_TIMEOUT},
     scenario::Scenario,
-    search::bucket::Signature,
+    search::{bucket::Signature, shrink::mend::count_faults},
 };
 use crate::{explain::is_requirement, report::campaign::OF_EXCUSE};
 
@@ -52,22 +52,8 @@ pub struct Campaign {
     /// Whether drawn clusters may have any number of faults at once. The cluster need not recover then, so
     /// only safety is checked.
     pub unlimited: bool,
-    /// Whether every drawn cluster has consumer groups; otherwise some have.
-    pub groups: bool,
-    /// Whether every drawn cluster has transactions; otherwise none has.
-    pub transactions: bool,
-    /// Whether files are damaged in every drawn cluster; otherwise in some.
-    pub damage: bool,
-    /// Whether the servers of every drawn cluster have threads and queues; otherwise those of some.
-    pub costs: bool,
-    /// Whether the brokers of every drawn cluster are in racks; otherwise those of some.
-    pub racks: bool,
-    /// Whether the clients of every drawn cluster have quotas; otherwise those of some.
-    pub quotas: bool,
-    /// Whether every drawn cluster has ZooKeeper; otherwise some have.
-    pub zookeeper: bool,
-    /// Whether an operator is at work in every drawn cluster; otherwise in some.
-    pub operators: bool,
+    /// The areas that every drawn cluster has; otherwise some have each.
+    pub areas: Areas,
     /// Whether drawn clusters encode every message in Kafka's wire format.
     pub wire: bool,
     /// Planted bugs, in addition to those that the scenarios plant.
@@ -138,6 +124,14 @@ impl FinishedRun {
         let failure = self.failure.as_ref()?;
         Some(self.cause.clone().unwrap_or_else(|| failure.kind()))
     }
+}
+
+/// What the checks have found in a run.
+pub(crate) struct Findings {
+    /// In the order in which they first found it. A broken requirement comes with its cause.
+    pub all: Vec<(Finding, String)>,
+    /// Whether the first violation is in the second cluster.
+    pub is_in_second_cluster: bool,
 }
 
 /// How a run failed.
@@ -244,7 +238,7 @@ impl BestRun {
 
     /// How many faults it has.
     pub fn faults(&self) -> usize {
-        self.scenario.faults.len()
+        count_faults(&self.scenario)
     }
 }
 
@@ -252,36 +246,12 @@ impl Campaign {
     /// The proposals for this shard, from the first run on.
     pub fn search(&self) -> Search {
         let series = Series { base: self.base, shard: self.shard, runs: self.limits.runs };
-        let Campaign {
-            unlimited,
-            groups,
-            transactions,
-            damage,
-            costs,
-            racks,
-            quotas,
-            zookeeper,
-            operators,
-            wire,
-            ..
-        } = *self;
-        let wanted = DrawOptions {
-            unlimited,
-            groups,
-            transactions,
-            damage,
-            costs,
-            racks,
-            quotas,
-            zookeeper,
-            operators,
-            wire,
-            ..DrawOptions::default()
-        };
+        let wanted = DrawOptions { unlimited: self.unlimited, wire: self.wire, ..DrawOptions::default() };
         let strategy: Box<dyn Strategy> = match &self.scenarios[..] {
             [] => {
-                let begin = |options| self.strategy.begin(options, &self.corpus, series);
-                Box::new(Turns(wanted.for_each_need(self.museum).into_iter().map(begin).collect()))
+                let begin =
+                    |areas| self.strategy.begin(DrawOptions { areas, ..wanted }, &self.corpus, series);
+                Box::new(Turns(self.areas.for_each_need(self.museum).into_iter().map(begin).collect()))
             }
             scenarios => {
                 let kept = self.corpus.scenarios().cloned().collect();
@@ -296,8 +266,8 @@ impl Campaign {
         self.try_with_findings(proposal).0
     }
 
-    /// Like `try_one`, and also returns what the checks have found, in the order in which they first found it.
-    pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Vec<(Finding, String)>) {
+    /// Like `try_one`, and also returns what the checks have found.
+    pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Findings) {
         let (seed, scenario) = (proposal.seed, &proposal.scenario);
         let watcher = proposal.watched.then(|| Watcher::of(scenario));
         let began = RealTime::now();
@@ -330,7 +300,8 @@ impl Campaign {
             cause: None,
             later: None,
         };
-        (finished, findings)
+        let is_in_second_cluster = run.violations.first().is_some_and(|it| it.said(Label::Cluster).is_some());
+        (finished, Findings { all: findings, is_in_second_cluster })
     }
 
     /// Runs a scenario with the campaign's bugs and checks. The flag says whether it took too long.
@@ -473,14 +444,7 @@ mod tests {
             corpus: Corpus::default(),
             strategy: StrategyKind::Swarm,
             unlimited: false,
-            groups: false,
-            transactions: false,
-            damage: false,
-            costs: false,
-            racks: false,
-            quotas: false,
-            zookeeper: false,
-            operators: false,
+            areas: Areas::default(),
             wire: false,
             museum: Museum::default(),
             without: BTreeSet::new(),

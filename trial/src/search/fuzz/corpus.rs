@@ -11,6 +11,7 @@ use trial_model::time::Instant;
 use trial_sim::world::director::nemesis;
 
 use super::{
+    area::Area,
     coverage::Moment,
     dice::Dice,
     draw::{DrawOptions, cluster, draw, is_sound, safety, with},
@@ -86,16 +87,8 @@ impl Corpus {
 
     /// The scenarios that fit `options`, with the checks and the wire format that it asks for.
     fn fitting(&self, options: DrawOptions) -> Vec<KeptScenario> {
-        let fits = |it: &&KeptScenario| {
-            let targets = FaultTargets::of(&it.scenario);
-            (!options.groups || !targets.members().is_empty())
-                && (!options.transactions || targets.have_transactions())
-                && (!options.costs || it.scenario.topology.request_costs.is_some())
-                && (!options.racks || it.scenario.topology.racks.is_some())
-                && (!options.quotas || !it.scenario.topology.quotas.is_empty())
-                && (!options.zookeeper || it.scenario.topology.has_zookeeper())
-                && (!options.operators || super::operators::has_operator(&it.scenario))
-        };
+        let fits =
+            |it: &&KeptScenario| Area::ALL.iter().all(|area| !options.has(area) || area.fits(&it.scenario));
         let changed = |it: &KeptScenario| {
             let mut it = it.clone();
             if options.unlimited {

@@ -1,5 +1,4 @@
-//! Draws settings that matter only in some clusters: those with KIP-848 groups, and those where clients ask for a deleted
-//! topic. Each has random numbers of its own, so they change nothing else in a scenario.
+//! Draws the defaults of topics, in clusters where clients ask for a deleted topic.
 
 use serde_json::{Value, json};
 
@@ -21,18 +20,6 @@ pub fn of_created_topics(scenario: &mut Value, shape: &Shape, dice: &mut Dice) {
         ("num.partitions", json!(dice.one(&[1, partitions, partitions]))),
         ("default.replication.factor", json!(dice.one(&[1, replicas, replicas]))),
     ];
-    set(scenario, settings);
-}
-
-/// How often a KIP-848 group may get a new assignment.
-pub fn of_modern_groups(scenario: &mut Value, dice: &mut Dice) {
-    let text = scenario["workload"].to_string();
-    if text.contains("\"group.protocol\":\"consumer\"") {
-        set(scenario, [("group.consumer.assignment.interval.ms", json!(dice.one(&[0, 50, 300, 1_000])))]);
-    }
-}
-
-fn set<const N: usize>(scenario: &mut Value, settings: [(&str, Value); N]) {
     if let Some(config) = scenario["topology"]["broker_config"].as_object_mut() {
         config.extend(settings.map(|(key, value)| (key.to_owned(), value)));
     }

@@ -3,6 +3,8 @@
 use serde_json::{Map, Value};
 use trial_model::{rng::Rng, units::Ratio};
 
+use crate::scenario::{file::Config, values::Setting};
+
 /// The random numbers for one part of a scenario. Every part has its own stream, so one more draw in a part
 /// leaves the other parts as they are.
 pub struct Dice {
@@ -16,8 +18,8 @@ impl Dice {
     }
 
     /// One of the values, all equally likely. Panics if there are none.
-    pub fn one<T: Copy>(&mut self, of: &[T]) -> T {
-        *self.rng.pick(of).expect("there is at least one value to choose from")
+    pub fn one<T: Clone>(&mut self, of: &[T]) -> T {
+        self.rng.pick(of).expect("there is at least one value to choose from").clone()
     }
 
     /// True once in `n` times.
@@ -37,6 +39,11 @@ impl Dice {
 
     /// Kafka settings. Each key is left at its default with a chance of one in `n`, or else set to one of its
     /// values.
+    pub fn config(&mut self, n: u64, keys: &[(&str, &[u64])]) -> Config {
+        self.settings(n, keys).into_iter().map(|(key, value)| (key, Setting(value.to_string()))).collect()
+    }
+
+    /// Like [`Dice::config`], as JSON.
     pub fn settings(&mut self, n: u64, keys: &[(&str, &[u64])]) -> Map<String, Value> {
         let mut settings = Map::new();
         for (key, values) in keys {

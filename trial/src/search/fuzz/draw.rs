@@ -15,13 +15,25 @@ use trial_sim::{
 };
 
 use super::{
-    altering, cleaning, damaging, defaults, dice::Dice, faults::FaultTargets, forgetting, hurried, impatient,
-    kinds::FaultKind, members, older_clients, operators, processors, quotas, racks, spared, sprint::Corner,
-    tempo::Tempo, threads, transactions, upgrading, workload::workload, zookeeper,
+    altering,
+    area::{
+        Area, Areas, Drawing, Stage, costs, damage, groups, operators, quotas, racks, transactions, zookeeper,
+    },
+    cleaning, defaults,
+    dice::Dice,
+    faults::FaultTargets,
+    hurried,
+    kinds::FaultKind,
+    spared,
+    sprint::Corner,
+    stalling,
+    tempo::Tempo,
+    workload::workload,
 };
 use crate::scenario::{
     self, Scenario,
     file::{ClusterStart, Fault, Property},
+    values::PartitionName,
 };
 
 /// The names of the drawn topics.
@@ -41,44 +53,54 @@ pub struct DrawOptions {
     pub tempo: Tempo,
     /// Tests only this part of a minimal cluster, for a few seconds.
     pub corner: Option<Corner>,
-    /// Whether every cluster has consumer groups; otherwise some have.
+    /// The areas that every cluster has; otherwise some have each.
+    pub areas: Areas,
+    /// The same as `groups` in `areas`.
     pub groups: bool,
-    /// Whether every cluster has transactions; otherwise some of a campaign have.
+    /// The same as `transactions` in `areas`.
     pub transactions: bool,
-    /// Whether files are damaged in every cluster; otherwise in some.
+    /// The same as `damage` in `areas`.
     pub damage: bool,
-    /// Whether the servers of every cluster have threads and queues; otherwise those of some.
+    /// The same as `costs` in `areas`.
     pub costs: bool,
-    /// Whether the brokers of every cluster are in racks; otherwise those of some.
+    /// The same as `racks` in `areas`.
     pub racks: bool,
-    /// Whether the clients of every cluster have quotas; otherwise those of some.
+    /// The same as `quotas` in `areas`.
     pub quotas: bool,
-    /// Whether every cluster has ZooKeeper; otherwise some have.
+    /// The same as `zookeeper` in `areas`.
     pub zookeeper: bool,
-    /// Whether an operator is at work in every cluster; otherwise in some.
+    /// The same as `operators` in `areas`.
     pub operators: bool,
     /// Whether every message is encoded in Kafka's wire format.
     pub wire: bool,
 }
 
 impl DrawOptions {
-    /// The options for one seed of a campaign.
-    pub(super) fn of_seed(self, seed: u64) -> DrawOptions {
-        DrawOptions {
-            transactions: self.transactions || Dice::new(seed, "has transactions").one_in(6),
-            ..self
-        }
+    /// Whether every cluster has an area.
+    pub fn has(self, area: &Area) -> bool {
+        let fields = [
+            (self.groups, &groups::AREA),
+            (self.transactions, &transactions::AREA),
+            (self.damage, &damage::AREA),
+            (self.costs, &costs::AREA),
+            (self.racks, &racks::AREA),
+            (self.quotas, &quotas::AREA),
+            (self.zookeeper, &zookeeper::AREA),
+            (self.operators, &operators::AREA),
+        ];
+        self.areas.has(area) || fields.iter().any(|(is_set, of)| *is_set && of.name == area.name)
     }
 
-    /// Whether every cluster gets a part that brings trouble of its own.
+    /// The options for one seed of a campaign.
+    pub(super) fn of_seed(self, seed: u64) -> DrawOptions {
+        let areas =
+            if transactions::are_drawn(seed) { self.areas.with(&transactions::AREA) } else { self.areas };
+        DrawOptions { areas, ..self }
+    }
+
+    /// Whether every cluster gets trouble besides that of its strategy.
     pub(super) fn are_troubled(self) -> bool {
-        self.unlimited
-            || self.damage
-            || self.costs
-            || self.racks
-            || self.quotas
-            || self.zookeeper
-            || self.operators
+        self.unlimited || Area::ALL.iter().any(|area| area.brings_trouble() && self.has(area))
     }
 }
 
@@ -96,7 +118,7 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     triggered(drawn, &targets, options, &mut Dice::new(seed, "triggered"))
 }
 
-/// Draws the cluster and the clients of a seed, without faults except damaged files. Also returns what faults can hit there.
+/// Draws the cluster and the clients of a seed, with no faults but those of its areas. Also returns what faults can hit there.
 pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
     let mut shape = Shape::of(&mut Dice::new(seed, "shape"));
     if let Some(corner) = options.corner {
@@ -111,37 +133,15 @@ pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
         "workload": workload(&shape, options, &mut Dice::new(seed, "workload")),
         "phases": { "start": start(seed, options), "chaos": format!("{}s", shape.chaos), "settle": "60s" },
     });
-    let groups = match options.corner {
-        None => members::dice(seed, options.groups),
-        Some(corner) => (corner == Corner::Group).then(|| Dice::new(seed, "groups")),
-    };
-    let has_groups = groups.is_some();
-    if let Some(mut dice) = groups {
-        let (mut protocols, mut unsteady) =
-            (Dice::new(seed, "groups/protocol"), Dice::new(seed, "groups/unsteady"));
-        members::add_groups(&mut scenario, &shape, &mut dice, &mut protocols, &mut unsteady);
-    }
-    cleaning::add_cleaning(&mut scenario, &shape, has_groups, &mut Dice::new(seed, "cleaning"));
-    defaults::of_created_topics(&mut scenario, &shape, &mut Dice::new(seed, "created topics"));
-    defaults::of_modern_groups(&mut scenario, &mut Dice::new(seed, "assignments"));
-    altering::add_altering(&mut scenario, &shape, &mut Dice::new(seed, "altering"));
-    if has_groups && options.corner.is_none() {
-        forgetting::add_forgetting(&mut scenario, &shape, &mut Dice::new(seed, "forgetting"));
-    }
-    shorten_first_election(&mut scenario, options, &mut Dice::new(seed, "first election"));
-    if options.transactions {
-        transactions::add_transactions(&mut scenario, &shape, &mut Dice::new(seed, "transactions"));
-        // A minimal cluster has no room for more clients.
-        if options.corner.is_none() {
-            processors::add_processors(&mut scenario, &shape, &mut Dice::new(seed, "processors"));
-        }
-        older_clients::use_older_clients(&mut scenario, &mut Dice::new(seed, "older clients"));
-        upgrading::add_upgrading(&mut scenario, &mut Dice::new(seed, "upgrading"));
-        impatient::shorten_calls(&mut scenario, &mut Dice::new(seed, "impatient"));
-    }
-    hurried::shorten_clocks(&mut scenario, &mut Dice::new(seed, "hurried"));
-    // A minimal cluster has the other parts only on request.
-    with_parts(scenario, &shape, seed, options, options.corner.is_some())
+    let drawing = Drawing { seed, options, shape: &shape, is_plain: options.corner.is_some() };
+    cleaning::add_cleaning(&mut scenario, &shape, groups::are_drawn(&drawing), &mut drawing.dice("cleaning"));
+    defaults::of_created_topics(&mut scenario, &shape, &mut drawing.dice("created topics"));
+    altering::add_altering(&mut scenario, &shape, &mut drawing.dice("altering"));
+    shorten_first_election(&mut scenario, options, &mut drawing.dice("first election"));
+    hurried::shorten_clocks(&mut scenario, &mut drawing.dice("hurried"));
+    let scenario = with_areas(&scenario, &drawing, true);
+    let targets = FaultTargets::of(&scenario);
+    (scenario, targets)
 }
 
 /// Most drawn clusters start under load, because bugs live there. A minimal cluster has no time to wait.
@@ -150,55 +150,38 @@ fn start(seed: u64, options: DrawOptions) -> ClusterStart {
     if waits { ClusterStart::Running } else { ClusterStart::UnderLoad }
 }
 
-/// Adds the parts that `options` ask for, and those that the seed draws unless `only_asked` is set.
-pub(super) fn with_parts(
-    mut scenario: Value,
-    shape: &Shape,
-    seed: u64,
-    options: DrawOptions,
-    only_asked: bool,
-) -> (Scenario, FaultTargets) {
-    if options.unlimited {
-        scenario["properties"] = serde_json::to_value(safety()).expect("the value can be written as JSON");
+/// Loads a scenario with clients of its own, and adds the other areas that `options` ask for.
+pub(super) fn with_asked_areas(base: &Value, shape: &Shape, seed: u64, options: DrawOptions) -> Scenario {
+    with_areas(base, &Drawing { seed, options, shape, is_plain: true }, false)
+}
+
+/// Loads a scenario, and adds the areas that apply. Panics if the result is invalid.
+fn with_areas(base: &Value, drawing: &Drawing<'_>, adds_clients: bool) -> Scenario {
+    let load = |text: String| {
+        scenario::load(&text, &[])
+            .unwrap_or_else(|problems| panic!("the drawn scenario is invalid: {text}\n{problems:#?}"))
+    };
+    let base = load(base.to_string());
+    let mut scenario = base.clone();
+    if adds_clients {
+        drawing.add_areas(Stage::Clients, &mut scenario);
     }
-    if options.wire {
-        scenario["wire"] = true.into();
+    drawing.add_areas(Stage::Cluster, &mut scenario);
+    if !drawing.is_plain {
+        spared::add_faults(&mut scenario, drawing, &mut drawing.dice("spared"));
+        stalling::add_faults(&mut scenario, drawing, &mut drawing.dice("stalling"));
     }
-    let times = (shape.begins + 500, shape.chaos * 1_000 - 800);
-    let may_have = |always: bool| always || !only_asked;
-    if may_have(options.costs) {
-        threads::add_threads(&mut scenario, options.costs, &mut Dice::new(seed, "threads"));
+    drawing.add_areas(Stage::Last, &mut scenario);
+    if drawing.options.unlimited {
+        scenario.properties = safety();
     }
-    if may_have(options.racks) {
-        racks::add_racks(&mut scenario, options.racks, times, &mut Dice::new(seed, "racks"));
+    if drawing.options.wire {
+        scenario.wire = Some(true);
     }
-    if may_have(options.quotas) {
-        quotas::add_quotas(&mut scenario, options.quotas, times, &mut Dice::new(seed, "quotas"));
+    if scenario != base {
+        load(serde_json::to_string(&scenario).expect("the scenario can be written as JSON"));
     }
-    if may_have(options.zookeeper) && (options.zookeeper || !options.operators) {
-        zookeeper::add_zookeeper(&mut scenario, options.zookeeper, times, &mut Dice::new(seed, "zookeeper"));
-    }
-    if may_have(options.operators) {
-        operators::add_operators(
-            &mut scenario,
-            shape,
-            options.operators,
-            times,
-            &mut Dice::new(seed, "operators"),
-        );
-    }
-    if !only_asked {
-        spared::add_faults(&mut scenario, shape, times, &mut Dice::new(seed, "spared"));
-        super::stalling::add_faults(&mut scenario, times, &mut Dice::new(seed, "stalling"));
-    }
-    let text = scenario.to_string();
-    let mut scenario = scenario::load(&text, &[])
-        .unwrap_or_else(|problems| panic!("the drawn scenario is invalid: {text}\n{problems:#?}"));
-    if may_have(options.damage) || options.corner.is_some() {
-        damaging::add_damage(&mut scenario, options.damage, times, &mut Dice::new(seed, "damage"));
-    }
-    let targets = FaultTargets::of(&scenario);
-    (scenario, targets)
+    scenario
 }
 
 /// Adds those of `faults` that are valid in the scenario, and drops the others. For example, a fault may name
@@ -358,15 +341,12 @@ impl Shape {
         self.brokers
     }
 
-    fn partitions(&self) -> Vec<String> {
-        let of = |topic: &Topic| (0..topic.partitions).map(|nth| format!("{}-{nth}", topic.name)).collect();
-        self.topics.iter().flat_map(|topic| -> Vec<String> { of(topic) }).collect()
-    }
-
     /// A random partition.
-    pub fn partition(&self, dice: &mut Dice) -> String {
-        let all = self.partitions();
-        all[dice.between(0, all.len() as u64 - 1) as usize].clone()
+    pub fn partition(&self, dice: &mut Dice) -> PartitionName {
+        let all = self.topics.iter().flat_map(|topic| (0..topic.partitions).map(|nth| (topic.name, nth)));
+        let all: Vec<(&str, u32)> = all.collect();
+        let (topic, partition) = all[dice.between(0, all.len() as u64 - 1) as usize];
+        PartitionName { topic: topic.into(), partition }
     }
 }
 
@@ -561,6 +541,7 @@ mod tests {
                     timed: index % 6 == 0,
                     unlimited: index % 5 == 0,
                     tempo: [Tempo::Usual, Tempo::Brisk, Tempo::Hasty][(index % 7 % 3) as usize],
+                    areas: Area::named("mirror").filter(|_| index % 13 == 0).into_iter().collect(),
                     groups: index % 2 == 0,
                     transactions: index % 9 < 2,
                     damage: index % 7 == 0,

@@ -16,8 +16,9 @@ mod transactions;
 use serde_json::{Value, json};
 
 use super::{
+    area,
     dice::Dice,
-    draw::{DrawOptions, Shape, with, with_parts},
+    draw::{DrawOptions, Shape, with, with_asked_areas},
 };
 use crate::scenario::Scenario;
 
@@ -67,19 +68,21 @@ const CLIENTS: &str = "all:clients";
 /// Draws the scenario of `seed`. The run uses the same seed.
 pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let dice = &mut Dice::new(seed, "drill");
-    let is_about_transactions = options.transactions && !dice.one_in(5);
+    let (has_groups, has_transactions) =
+        (options.has(&area::groups::AREA), options.has(&area::transactions::AREA));
+    let is_about_transactions = has_transactions && !dice.one_in(5);
     let is_about_groups =
-        !is_about_transactions && if options.groups { !dice.one_in(4) } else { dice.one_in(10) };
+        !is_about_transactions && if has_groups { !dice.one_in(4) } else { dice.one_in(10) };
     let outlines = match (is_about_transactions, is_about_groups) {
         (true, _) => TRANSACTION_DRILLS,
         (_, true) => GROUP_DRILLS,
         _ => DRILLS,
     };
     let mut drill = dice.one(outlines)(dice);
-    if options.groups && !is_about_groups {
+    if has_groups && !is_about_groups {
         groups::add_group(&mut drill, dice);
     }
-    if options.transactions && !is_about_transactions {
+    if has_transactions && !is_about_transactions {
         transactions::add_writer(&mut drill);
     }
     drill.into_scenario(seed, options)
@@ -172,7 +175,7 @@ impl Drill {
             .faults
             .into_iter()
             .map(|it| serde_json::from_value(it).expect("a drill writes valid faults"));
-        with(with_parts(scenario, &shape, seed, options, true).0, faults)
+        with(with_asked_areas(&scenario, &shape, seed, options), faults)
     }
 }
 

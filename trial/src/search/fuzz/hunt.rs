@@ -11,7 +11,7 @@ use trial_model::museum::{Bug, Museum};
 use trial_sim::{Engine, Options, Scenario, nth_seed, simulate};
 
 use super::{
-    Shard,
+    Shard, area,
     campaign::{Campaign, Failure, Limits},
     corpus::Corpus,
     strategy::{RunFeedback, StrategyKind},
@@ -68,14 +68,7 @@ pub fn hunt(
         corpus: corpus.clone(),
         strategy: manner,
         unlimited: false,
-        groups,
-        transactions: false,
-        damage: false,
-        costs: false,
-        racks: false,
-        quotas: false,
-        zookeeper: false,
-        operators: false,
+        areas: groups.then_some(&area::groups::AREA).into_iter().collect(),
         wire: false,
         museum,
         without: BTreeSet::new(),

@@ -10,24 +10,13 @@ mod shard;
 mod draw;
 mod dice;
 mod tempo;
-mod threads;
 mod workload;
-mod members;
-mod damaging;
-mod transactions;
-mod processors;
-mod older_clients;
-mod racks;
-mod operators;
-mod zookeeper;
-mod quotas;
-mod upgrading;
-mod impatient;
 mod cleaning;
 mod defaults;
 mod altering;
-mod forgetting;
 mod hurried;
+mod typed;
+mod area;
 mod spared;
 mod stalling;
 mod kinds;
@@ -51,7 +40,9 @@ mod interesting;
 // How soon a strategy finds a planted bug.
 pub mod hunt;
 
+pub(crate) use self::campaign::Findings;
 pub use self::{
+    area::{Area, Areas},
     campaign::{BestRun, Campaign, Failure, FinishedRun, FoundFailure, Limits},
     corpus::{Corpus, prepared},
     coverage::{Coverage, Moment, Watcher},

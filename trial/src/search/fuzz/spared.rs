@@ -4,45 +4,41 @@
 //! Other clusters are drawn exactly as if this file did not exist. A controller loses its disk only in `calm.rs`, because a
 //! quorum survives that only without other faults.
 
-use serde_json::{Value, json};
-
-use super::{dice::Dice, draw::Shape};
+use super::{
+    area::Drawing,
+    dice::Dice,
+    typed::{ANY_CLIENT, ANY_CONTROLLER, at, shutdown, slow_node},
+};
+use crate::scenario::{
+    Scenario,
+    file::{Action, Fault, OnNode, ShiftClock},
+    values::{Selector, Shift, Span},
+};
 
 /// One in this many clusters has such faults.
 const ONE_IN: u64 = 6;
 
-/// Adds the faults, if the seed says so. They begin between the two times, in milliseconds.
-pub fn add_faults(scenario: &mut Value, shape: &Shape, between: (u64, u64), dice: &mut Dice) {
+/// Adds the faults, if the seed says so.
+pub fn add_faults(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
     if !dice.one_in(ONE_IN) {
         return;
     }
-    let has_quorum = scenario["topology"]["coordination"].is_null();
+    let has_quorum = !scenario.topology.has_zookeeper();
+    let full_disk = |node| Action::FullDisk(OnNode { node });
     for nth in 1..=dice.between(1, 3) {
-        let node = "any:client";
-        let lasts = format!("{}ms", dice.one(&[50, 300, 1_000]));
+        let lasts = Some(Span::millis(dice.one(&[50, 300, 1_000])));
         let (act, lasts) = match dice.below(6) {
-            0..=2 => (json!({ "shutdown": { "node": node } }), Some(lasts)),
-            3 => (json!({ "slow_node": { "node": node, "by": dice.one(&["5ms", "100ms"]) } }), Some(lasts)),
-            4 => (
-                json!({ "clock_jump": { "node": node, "by": dice.one(&["-30s", "-1s", "1s", "30s"]) } }),
-                None,
-            ),
-            _ if has_quorum && dice.one_in(2) => {
-                (json!({ "full_disk": { "node": "any:controller" } }), Some(lasts))
+            0..=2 => (shutdown(ANY_CLIENT), lasts),
+            3 => (slow_node(ANY_CLIENT, dice.one(&[5, 100])), lasts),
+            4 => {
+                let (back, by) = dice.one(&[(true, 30_000), (true, 1_000), (false, 1_000), (false, 30_000)]);
+                let by = Shift { back, by: Span::millis(by) };
+                (Action::ClockJump(ShiftClock { node: ANY_CLIENT, by }), None)
             }
-            _ => (
-                json!({ "full_disk": { "node": format!("broker-{}", dice.between(1, shape.brokers().into())) } }),
-                Some(lasts),
-            ),
+            _ if has_quorum && dice.one_in(2) => (full_disk(ANY_CONTROLLER), lasts),
+            _ => (full_disk(Selector::Broker(dice.between(1, drawing.shape.brokers().into()) as u32)), lasts),
         };
-        let at = format!("{}ms", dice.between(between.0, between.1));
-        let mut fault = json!({ "id": format!("spared{nth}"), "when": { "at": at }, "do": act });
-        if let Some(lasts) = lasts {
-            fault["for"] = lasts.into();
-        }
-        match scenario["faults"].as_array_mut() {
-            Some(faults) => faults.push(fault),
-            None => scenario["faults"] = json!([fault]),
-        }
+        let when = at(drawing.time(dice));
+        scenario.faults.push(Fault { id: format!("spared{nth}"), when, act, lasts, times: None });
     }
 }

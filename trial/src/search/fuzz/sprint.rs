@@ -7,6 +7,7 @@
 use trial_model::{event::EventKind, protocol::ApiKey};
 
 use super::{
+    area,
     dice::Dice,
     draw::{DrawOptions, cluster, with},
     faults::{FaultTargets, Messages},
@@ -55,7 +56,7 @@ const DOWN: [u64; 3] = [1, 50, 300];
 
 /// Draws the scenario of `seed`. The run uses the same seed.
 pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
-    let corner = Corner::of(seed, options.groups);
+    let corner = Corner::of(seed, options.has(&area::groups::AREA));
     let dice = &mut Dice::new(seed, "sprint");
     let tempo = dice.one(&[Tempo::Brisk, Tempo::Hasty]);
     let (scenario, targets) = cluster(seed, DrawOptions { tempo, corner: Some(corner), ..options });

@@ -4,27 +4,29 @@
 
 use serde_json::{Value, json};
 
-use super::dice::Dice;
+use super::{
+    area::Drawing,
+    dice::Dice,
+    typed::{ANY_CLIENT, CLIENTS, at, fault},
+};
+use crate::scenario::{
+    Scenario,
+    file::{Action, OnNode},
+};
 
 /// One in this many clusters has such faults.
 const ONE_IN: u64 = 8;
 
-/// Adds the faults, if the seed says so. They begin between the two times, in milliseconds.
-pub fn add_faults(scenario: &mut Value, between: (u64, u64), dice: &mut Dice) {
+/// Adds the faults, if the seed says so.
+pub fn add_faults(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
     if !dice.one_in(ONE_IN) {
         return;
     }
     for nth in 1..=dice.between(1, 4) {
-        let node = dice.one(&["any:client", "any:client", "all:clients"]);
+        let act = Action::StallThread(OnNode { node: dice.one(&[ANY_CLIENT, ANY_CLIENT, CLIENTS]) });
         // The longest outlasts a drawn session, and often the last `send`.
-        let lasts = format!("{}ms", dice.one(&[5, 50, 500, 2_000, 8_000]));
-        let at = format!("{}ms", dice.between(between.0, between.1));
-        let act = json!({ "stall_thread": { "node": node } });
-        let fault = json!({ "id": format!("stalled{nth}"), "when": { "at": at }, "for": lasts, "do": act });
-        match scenario["faults"].as_array_mut() {
-            Some(faults) => faults.push(fault),
-            None => scenario["faults"] = json!([fault]),
-        }
+        let lasts = dice.one(&[5, 50, 500, 2_000, 8_000]);
+        scenario.faults.push(fault(format!("stalled{nth}"), at(drawing.time(dice)), act, lasts));
     }
 }
 

@@ -14,12 +14,11 @@ use trial_model::{
 };
 
 use super::{
+    area::{groups, transactions::TRANSACTION_MESSAGES},
     dice::Dice,
     draw::{DrawOptions, cluster, with},
     faults::{self, FaultTargets, Messages},
-    members,
     tempo::Tempo,
-    transactions::TRANSACTION_MESSAGES,
 };
 use crate::scenario::{
     Scenario,
@@ -210,10 +209,10 @@ impl Story {
                 let of_transactions = self.transactions && dice.one_in(2);
                 let late = dice.one(match (of_transactions, of_groups) {
                     (true, _) => &TRANSACTION_MESSAGES[..],
-                    (_, true) => &members::GROUP_MESSAGES,
+                    (_, true) => &groups::GROUP_MESSAGES,
                     _ => &MESSAGES,
                 });
-                let api = if self.modern { members::modern_request(late.api) } else { late.api };
+                let api = if self.modern { groups::modern_request(late.api) } else { late.api };
                 let (from, to) = late.ends();
                 let (from, to) = (self.node(from), self.node(to));
                 let messages = Messages { from, to, api: Some(Api(api)), response: late.is_response };

@@ -6,7 +6,7 @@ use super::{
     BROKERS, CLIENTS, CONTROLLERS, Dice, Drill, at, crash, cut, delay_answers, delay_requests, lose_requests,
     ms, on, producer, shutdown,
 };
-use crate::search::fuzz::members;
+use crate::search::fuzz::area::groups::CLASSIC_SETTINGS;
 
 /// The member that joins a group later.
 const GUEST: &str = "guest";
@@ -197,7 +197,7 @@ fn twin(of: &Value, name: &str) -> Value {
 /// Under KIP-848 the coordinator has the timeouts, and computes the assignment.
 fn use_modern_protocol(it: &mut Drill, member: &mut Value) {
     if let Some(config) = member["consumer"]["config"].as_object_mut() {
-        config.retain(|key, _| !members::CLASSIC_SETTINGS.contains(&key.as_str()));
+        config.retain(|key, _| !CLASSIC_SETTINGS.contains(&key.as_str()));
         config.insert("group.protocol".into(), "consumer".into());
     }
     it.set_brokers("group.consumer.assignment.interval.ms", 0);

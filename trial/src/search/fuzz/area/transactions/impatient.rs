@@ -3,25 +3,29 @@
 //! A call that takes longer ends with a `TimeoutException`, although the coordinator may still do what it was asked for. The
 //! application repeats the call, or starts a new producer.
 
-use serde_json::Value;
-
-use super::dice::Dice;
+use crate::{
+    scenario::{
+        Scenario,
+        file::{Actor, Guarantee},
+    },
+    search::fuzz::{dice::Dice, typed::Settings},
+};
 
 /// One in this many clusters with transactions has such applications.
 const ONE_IN: u64 = 4;
 
 /// Sets `max.block.ms` for the producers with transactions, if the seed says so.
-pub fn shorten_calls(scenario: &mut Value, dice: &mut Dice) {
+pub fn add(scenario: &mut Scenario, dice: &mut Dice) {
     if !dice.one_in(ONE_IN) {
         return;
     }
-    for actor in scenario["workload"].as_array_mut().into_iter().flatten() {
+    for actor in &mut scenario.workload {
         let config = match actor {
-            it if it["producer"]["transactions"].is_object() => &mut it["producer"]["config"],
-            it if it["processor"]["guarantee"] == "exactly_once" => &mut it["processor"]["producer_config"],
+            Actor::Producer(it) if it.transactions.is_some() => &mut it.config,
+            Actor::Processor(it) if it.guarantee == Guarantee::ExactlyOnce => &mut it.producer_config,
             _ => continue,
         };
-        config["max.block.ms"] = dice.one(&[300, 1_000, 3_000]).into();
+        config.set("max.block.ms", dice.one(&[300, 1_000, 3_000]));
     }
 }
 

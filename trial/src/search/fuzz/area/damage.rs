@@ -1,60 +1,65 @@
-//! Damages files of one broker in some drawn clusters, together with crashes and orderly shutdowns.
+//! Damages files of one broker, together with crashes and orderly shutdowns.
 //!
 //! Kafka keeps a record that a damaged replica has lost only if another replica still has it. So all damage of a run hits the
-//! same broker. Clusters without damage are drawn exactly as if this file did not exist.
+//! same broker.
 
 use trial_model::units::NodeId;
 
-use super::dice::Dice;
-use crate::scenario::{
-    Scenario,
-    file::{Action, Crash, Damage, DamageFile, DamagedFile, Fault, OnNode, SegmentPlace, When},
-    values::{NodeKind, PartitionName, Selector, Span},
+use super::{Applies, Area, Drawing, Stage};
+use crate::{
+    museum,
+    scenario::{
+        Scenario,
+        file::{Action, Damage, DamageFile, DamagedFile, Fault, SegmentPlace},
+        values::{PartitionName, Selector},
+    },
+    search::fuzz::{
+        dice::Dice,
+        typed::{BROKERS, at, crash, fault, power_loss, shutdown},
+    },
 };
 
-/// One in this many clusters has damaged files, if the campaign does not ask for them.
-const DAMAGED_ONE_IN: u64 = 12;
+pub static AREA: Area = Area {
+    name: "damage",
+    title: "damaged files",
+    help: "Damaged files of a broker.",
+    one_in: 12,
+    has_flag: true,
+    excludes: None,
+    dice: "damage",
+    stage: Stage::Last,
+    // A minimal cluster has a log to damage, too.
+    applies: |_, drawing| {
+        if drawing.options.corner.is_some() { Applies::ByChance } else { drawing.usually() }
+    },
+    is_needed: museum::need_damage,
+    fits: |_| true,
+    add,
+};
 
-/// Adds the damage, if the seed says so or if `always` is set. It begins between the two times, in milliseconds.
-pub fn add_damage(scenario: &mut Scenario, always: bool, between: (u64, u64), dice: &mut Dice) {
-    if !dice.one_in(DAMAGED_ONE_IN) && !always {
-        return;
-    }
+fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
     let broker = NodeId::broker(dice.between(1, scenario.topology.brokers.into()) as u32);
-    let mut at = dice.between(between.0, between.1);
+    let (mut time, last) = (drawing.time(dice), drawing.times().1);
     for nth in 1..=dice.one(&[1, 1, 2, 3]) {
-        let id = format!("d{nth}");
-        let damage = damage(scenario, broker, dice);
-        let begins = |at: u64| When::at(Span::millis(at));
+        let act = damage(scenario, broker, dice);
         // A process that still runs notices most damage after its restart.
         let delay = dice.one(&[0, 0, 100, 1_000]);
-        scenario.faults.push(Fault {
-            id: id.clone(),
-            when: begins(at),
-            act: damage,
-            lasts: None,
-            times: None,
-        });
+        scenario.faults.push(Fault { id: format!("d{nth}"), when: at(time), act, lasts: None, times: None });
         if !dice.one_in(5) {
-            let lasts = Some(Span::millis(dice.one(&[50, 300, 1_000])));
-            let act = stop(broker, dice);
-            let when = begins((at + delay).min(between.1));
-            scenario.faults.push(Fault { id: format!("{id}-stop"), when, act, lasts, times: None });
+            let (when, lasts) = (at((time + delay).min(last)), dice.one(&[50, 300, 1_000]));
+            scenario.faults.push(fault(format!("d{nth}-stop"), when, stop(broker, dice), lasts));
         }
-        at = (at + dice.one(&[300, 1_000, 2_500])).min(between.1);
+        time = (time + dice.one(&[300, 1_000, 2_500])).min(last);
     }
 }
 
 /// The broker ends, or all brokers do. After that, the damaged one may lead.
 fn stop(broker: NodeId, dice: &mut Dice) -> Action {
-    let node = match dice.one_in(3) {
-        true => Selector::All(NodeKind::Brokers),
-        false => Selector::Broker(broker.nth()),
-    };
+    let node = if dice.one_in(3) { BROKERS } else { Selector::Broker(broker.nth()) };
     match dice.below(4) {
-        0 => Action::Crash(Crash { node, lose_unsynced: false }),
-        1 => Action::Crash(Crash { node: Selector::Broker(broker.nth()), lose_unsynced: true }),
-        _ => Action::Shutdown(OnNode { node }),
+        0 => crash(node),
+        1 => power_loss(Selector::Broker(broker.nth())),
+        _ => shutdown(node),
     }
 }
 

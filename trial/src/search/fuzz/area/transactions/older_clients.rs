@@ -3,24 +3,25 @@
 //! Under these rules a producer keeps its epoch from one transaction to the next. So a late message of one transaction
 //! can look like a message of the next one.
 
-use serde_json::Value;
-
-use super::dice::Dice;
+use crate::{
+    scenario::{Scenario, file::Actor},
+    search::fuzz::{dice::Dice, typed::Settings},
+};
 
 /// One in this many clusters with transactions has older producers.
 const ONE_IN: u64 = 3;
 
 /// Sets `transaction.version` for the producers with transactions, if the seed says so.
-pub fn use_older_clients(scenario: &mut Value, dice: &mut Dice) {
+pub fn add(scenario: &mut Scenario, dice: &mut Dice) {
     if !dice.one_in(ONE_IN) {
         return;
     }
-    for actor in scenario["workload"].as_array_mut().into_iter().flatten() {
+    for actor in &mut scenario.workload {
         let config = match actor {
-            it if it["producer"]["transactions"].is_object() => &mut it["producer"]["config"],
-            it if it["processor"].is_object() => &mut it["processor"]["producer_config"],
+            Actor::Producer(it) if it.transactions.is_some() => &mut it.config,
+            Actor::Processor(it) => &mut it.producer_config,
             _ => continue,
         };
-        config["transaction.version"] = dice.one(&[0, 1]).into();
+        config.set("transaction.version", dice.one(&[0, 1]));
     }
 }

@@ -1,28 +1,31 @@
-//! Lets an operator raise and lower `transaction.version` in some drawn clusters with transactions.
-//!
-//! Clusters without such an operator are drawn exactly as if this file did not exist.
+//! Lets an operator raise and lower `transaction.version` in some clusters with transactions.
 
-use serde_json::{Value, json};
 use trial_model::protocol::features::TRANSACTION_VERSION;
 
-use super::dice::Dice;
+use crate::{
+    scenario::{
+        Scenario,
+        file::{AdminAction, FeatureLevel},
+    },
+    search::fuzz::{
+        dice::Dice,
+        typed::{Settings, random_admin, setting},
+    },
+};
 
 /// One in this many clusters with transactions has such an operator.
 const CHANGED_ONE_IN: u64 = 4;
 
 /// Adds the operator, if the seed says so. The first level is drawn, too: a cluster may start with the old rules.
-pub fn add_upgrading(scenario: &mut Value, dice: &mut Dice) {
+pub fn add(scenario: &mut Scenario, dice: &mut Dice) {
     if !dice.one_in(CHANGED_ONE_IN) {
         return;
     }
-    scenario["topology"]["broker_config"][TRANSACTION_VERSION] = dice.one(&[0, 1, 1, 2]).into();
-    let to = |level: u64| json!({ "feature": TRANSACTION_VERSION, "level": level });
+    scenario.topology.broker_config.set(TRANSACTION_VERSION, dice.one(&[0, 1, 1, 2]));
+    let to = |level: u64| FeatureLevel { feature: TRANSACTION_VERSION.into(), level: setting(level) };
     // Not to 0: the producers that have followed level 2 can then write no more, as in Kafka.
-    let ops = json!([{ "upgrade_feature": to(2) }, { "downgrade_feature": to(1) }]);
-    let every = dice.one(&["700ms", "2s", "5s"]);
-    if let Some(workload) = scenario["workload"].as_array_mut() {
-        workload.push(json!({ "admin": { "name": "upgrader", "every": every, "ops": ops } }));
-    }
+    let ops = vec![AdminAction::UpgradeFeature(to(2)), AdminAction::DowngradeFeature(to(1))];
+    scenario.workload.push(random_admin("upgrader", dice.one(&[700, 2_000, 5_000]), ops));
 }
 
 #[cfg(test)]
