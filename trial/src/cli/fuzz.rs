@@ -75,7 +75,7 @@ pub struct Fuzz {
     #[arg(long, value_name = "NAME", default_value_t = StrategyKind::default(), conflicts_with = "files")]
     strategy: StrategyKind,
     /// Allow any number of simultaneous faults in random clusters. These may be unable to recover, so only safety
-    /// properties are checked.
+    /// checks run.
     #[arg(long, conflicts_with = "files")]
     unlimited: bool,
     #[command(flatten)]
@@ -99,7 +99,7 @@ pub struct Fuzz {
     /// Switch on a historical bug (`trial list bugs`).
     #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
     plant: Vec<BugName>,
-    /// Switch this check off (`trial list properties`).
+    /// Switch this check off (`trial list checks`).
     #[arg(long, value_name = "CHECK", value_parser = input::check_name)]
     without_check: Vec<CheckName>,
     /// Test the fuzzer itself: plant a known bug, and fail unless it is found.

@@ -398,12 +398,12 @@ fn still_fails(
     kept: &FailureList,
     seeds: u64,
 ) -> Option<(Option<Seed>, u64)> {
-    let promise = occurs::as_promise(scenario);
+    let regression = occurs::as_regression(scenario);
     let museum = plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
-    let rerun = occurs::Rerun { name, promise: &promise, planted: museum, kept };
-    occurs::find(&promise, seeds, |seed| {
+    let rerun = occurs::Rerun { name, regression: &regression, planted: museum, kept };
+    occurs::find(&regression, seeds, |seed| {
         let options = Options { engine: Engine::Direct, museum, stop_at_first: true, ..Options::default() };
-        let noticed = Signature::of(&simulate(&promise, seed.0, options)).map(|it| it.to_string());
+        let noticed = Signature::of(&simulate(&regression, seed.0, options)).map(|it| it.to_string());
         let fails = noticed.is_some() && !rerun.shows_only_others(seed, noticed);
         (!interrupt::interrupted()).then_some(fails)
     })

@@ -41,17 +41,17 @@ pub fn strength_of(scenario: &Scenario) -> Option<(u64, u64)> {
 
 /// The repro as the present program has to pass it: without the bugs that were planted when it was found, and without goals
 /// and excuses that only the whole scenario reaches. That of a broken requirement gets the present settings of its scenario.
-pub fn as_promise(scenario: &Scenario) -> Scenario {
-    let mut promise = on_present_scenario(scenario).unwrap_or_else(|why| {
+pub fn as_regression(scenario: &Scenario) -> Scenario {
+    let mut regression = on_present_scenario(scenario).unwrap_or_else(|why| {
         eprintln!("note: the repro of {} runs with its own settings: {}", scenario.name, printable(&why));
         scenario.clone()
     });
-    promise.plant.clear();
-    if promise.expect.violated().is_empty() {
-        promise.expect = Expect::Pass;
+    regression.plant.clear();
+    if regression.expect.violated().is_empty() {
+        regression.expect = Expect::Pass;
     }
-    promise.properties.retain(|property| property.event.is_none());
-    promise
+    regression.properties.retain(|property| property.event.is_none());
+    regression
 }
 
 /// The faults and the seed of a repro, on top of the scenario in which it has broken a requirement.
@@ -78,8 +78,8 @@ fn on_present_scenario(repro: &Scenario) -> Result<Scenario, String> {
 pub struct Rerun<'a> {
     /// The name of the failure.
     pub name: &'a str,
-    /// Its repro: see [`as_promise`].
-    pub promise: &'a Scenario,
+    /// Its repro: see [`as_regression`].
+    pub regression: &'a Scenario,
     /// The bugs that stand for those of the program.
     pub planted: Museum,
     /// All failures of the repository.
@@ -92,7 +92,8 @@ impl Rerun<'_> {
         if self.kept.in_state(State::Open).all(|it| it.name == self.name) {
             return false;
         }
-        let scenario = Scenario { plant: self.planted.bugs().map(BugName).collect(), ..self.promise.clone() };
+        let scenario =
+            Scenario { plant: self.planted.bugs().map(BugName).collect(), ..self.regression.clone() };
         let Some((_, cause, later)) = Case::with_causes(&scenario, seed.0) else { return false };
         let own =
             later.into_iter().filter(|it| !it.follows).map(|it| (it.cause, Some(it.signature.to_string())));

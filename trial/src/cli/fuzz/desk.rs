@@ -92,7 +92,7 @@ impl RunExecutor<'_> {
         }
     }
 
-    /// Finds the cause of a run that broke a promise.
+    /// Finds the cause of a run that failed a check.
     fn name_cause(&self, worker: &mut WorkerSlot, tried: &mut FinishedRun, findings: &str) {
         let Some(Failure::Broken { signature, .. }) = &tried.failure else { return };
         let named = self.causes.name(&format!("{signature} {findings}"), || {
@@ -413,7 +413,7 @@ impl RunExecutor<'_> {
         let seed = cut.scenario.seed.unwrap_or(bucket.seed);
         let (summary, kind) =
             self.judge(&mut self.worker(), &cut.scenario, seed, JudgeEngine::Direct).ok()?;
-        // A smaller run may break the same promise for another reason.
+        // A smaller run may fail the same check for another reason.
         let mut has_cause = || match self.explain(worker, &cut.scenario, seed) {
             Some(explained) => {
                 self.kind_of(&explained.check, &explained.cause, repro) == bucket.kind

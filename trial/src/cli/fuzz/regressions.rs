@@ -144,7 +144,7 @@ fn judged(
     rerun: Rerun<'_>,
     seed: Seed,
 ) -> Option<(Verdict, Option<String>)> {
-    let judged = executor.judge(worker, rerun.promise, seed, JudgeEngine::Direct);
+    let judged = executor.judge(worker, rerun.regression, seed, JudgeEngine::Direct);
     if !(executor.keeps_waiting)() {
         return None;
     }
@@ -167,9 +167,9 @@ fn repeated(
     kept: &FailureList,
 ) -> Option<Regression> {
     let name = if once.found { name_of(&once.file) } else { once.scenario.name.clone() };
-    let scenario = if once.found { occurs::as_promise(&once.scenario) } else { once.scenario };
+    let scenario = if once.found { occurs::as_regression(&once.scenario) } else { once.scenario };
     let seed = scenario.seed.unwrap_or(Seed(1));
-    let rerun = Rerun { name: &name, promise: &scenario, planted: executor.campaign.museum, kept };
+    let rerun = Rerun { name: &name, regression: &scenario, planted: executor.campaign.museum, kept };
     let (verdict, because) = judged(executor, worker, rerun, seed)?;
     let because = because.filter(|_| verdict != Verdict::Pass);
     let file = once.file.shown().to_string();
@@ -184,11 +184,12 @@ fn no_longer(
     kept: &FailureList,
 ) -> Option<GoneFailure> {
     let seeds = occurs::enough_seeds(occurs::strength_of(&once.scenario)).min(MOST_SEEDS);
-    let promise = occurs::as_promise(&once.scenario);
+    let regression = occurs::as_regression(&once.scenario);
     let name = name_of(&once.file);
-    let rerun = Rerun { name: &name, promise: &promise, planted: executor.campaign.museum, kept };
-    let found =
-        occurs::find(&promise, seeds, |seed| Some(judged(executor, worker, rerun, seed)?.0 == Verdict::Fail));
+    let rerun = Rerun { name: &name, regression: &regression, planted: executor.campaign.museum, kept };
+    let found = occurs::find(&regression, seeds, |seed| {
+        Some(judged(executor, worker, rerun, seed)?.0 == Verdict::Fail)
+    });
     let (None, seeds) = found? else { return None };
     Some(GoneFailure { name, seeds })
 }

@@ -64,7 +64,7 @@ mod tests {
     };
 
     #[test]
-    fn annotations_point_to_the_violated_property() {
+    fn annotations_point_to_the_failed_check() {
         let mut it = one(1);
         it.regressions.push(Regression {
             name: "old".into(),

@@ -523,7 +523,7 @@ pub fn below(kind: &str) -> String {
 pub(crate) mod tests {
     use super::*;
 
-    /// A summary of one shard of four in which a property was violated.
+    /// A summary of one shard of four in which a check has failed.
     pub fn one(nth: u64) -> CampaignSummary {
         let ran = ScenarioRuns {
             name: "leader-crash".into(),

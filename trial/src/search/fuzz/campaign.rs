@@ -423,8 +423,7 @@ fn record_failure(
 
 /// Orders the runs of a bucket. Any bug can leave records unread, so such a run may show another one besides.
 fn rank(run: &BestRun, failure: &Failure) -> (bool, usize, u64) {
-    let is_vague =
-        matches!(failure, Failure::Broken { signature, .. } if signature.check() == "acked_records_are_read");
+    let is_vague = matches!(failure, Failure::Broken { signature, .. } if signature.check() == Finding::AckedRecordUnread.check());
     (is_vague, run.faults(), run.index)
 }
 

@@ -1,6 +1,6 @@
 //! The `corpus` strategy: varies scenarios that once found a bug.
 //!
-//! A schedule of faults that once broke a promise brings a cluster into a rare state, and a rare state often
+//! A schedule of faults that once failed a check brings a cluster into a rare state, and a rare state often
 //! hides more than one bug. Fuzzers such as AFL start from a corpus of interesting inputs for the same
 //! reason. Each kept scenario is run with other seeds, with a few faults changed, or with its faults in
 //! another cluster.
@@ -58,7 +58,7 @@ struct KeptScenario {
 
 impl Corpus {
     /// Makes a corpus of `kept`. Leaves out scenarios with planted bugs and scenarios that are expected to
-    /// fail. Drops `sometimes` properties, which hold only under the scenario's own seed.
+    /// fail. Drops the goals, which hold only under the scenario's own seed.
     pub fn of(kept: impl IntoIterator<Item = Scenario>) -> Corpus {
         let passes = |it: &Scenario| it.plant.is_empty() && it.expect.violated().is_empty();
         let kept = kept.into_iter().filter(passes).map(prepared);

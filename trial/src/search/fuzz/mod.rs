@@ -1,4 +1,4 @@
-//! Runs many clusters with random faults, and collects the runs that break a promise.
+//! Runs many clusters with random faults, and collects the runs that fail a check.
 
 // A campaign, and the strategy that proposes its runs.
 mod campaign;
