@@ -746,6 +746,66 @@ museum! {
     /// A mutant: a full disk ends a node's part in the quorum, but not its process.
     FullDiskEndsOnlyTheQuorum = "full-disk-ends-only-the-quorum", "none: a mutant", "voters_catch_up",
         "a controller never catches up, although its disk has room again";
+    /// A mutant: the high watermark does not wait for a follower that has not fetched yet.
+    HwSkipsUnknownFollower = "hw-skips-unknown-follower", "none: a mutant", "candidates_have_all_committed",
+        "records are committed that a member of the ISR lacks";
+    /// A mutant: after a disconnect, a follower does not put the partitions of its old fetch session into the new one.
+    FetcherForgetsSessionPartitions = "fetcher-forgets-session-partitions", "none: a mutant", "isr_is_full",
+        "a follower stops fetching until the next election";
+    /// A mutant: a truncation does not undo the producers' state.
+    TruncationKeepsProducerState = "truncation-keeps-producer-state", "none: a mutant", "producers_are_remembered",
+        "the retry of a truncated batch counts as a duplicate";
+    /// A mutant: an election looks only at the ISR, not at the eligible leader replicas.
+    EligibleReplicaNotElected = "eligible-replica-not-elected", "none: a mutant", "partitions_have_leaders",
+        "a partition with an empty ISR stays without a leader";
+    /// A mutant: a broker does not repeat a heartbeat or a registration that was lost with its connection.
+    HeartbeatLostWithConnection = "heartbeat-lost-with-connection", "none: a mutant", "brokers_are_unfenced",
+        "a live broker stays fenced";
+    /// A mutant: the coordinator does not send a marker again after a retriable error.
+    TransactionMarkerNotRetried = "transaction-marker-not-retried", "none: a mutant", "no_hanging_transactions",
+        "a transaction never ends in one partition";
+    /// A mutant: the producer reports the base offset of a batch for each of its records.
+    AckRepeatsBaseOffset = "ack-repeats-base-offset", "none: a mutant", "acked_offset_holds_the_record",
+        "the application is told an offset that holds another record";
+    /// A mutant: a leader backs off after a failed ISR proposal, but sets no timer.
+    ProposalBackoffNeverEnds = "proposal-backoff-never-ends", "none: a mutant", "clients_make_progress",
+        "the broker never sends an ISR proposal again";
+    /// A mutant: a follower with a diverged log truncates one offset too far.
+    FollowerTruncatesOneMore = "follower-truncates-one-more", "none: a mutant", "no_truncation_below_high_watermark",
+        "a follower truncates a committed record";
+    /// A mutant: a quorum leader takes the majority only of the voters that have fetched from it.
+    QuorumHwSkipsSilentVoters = "quorum-hw-skips-silent-voters", "none: a mutant", "committed_metadata_is_durable",
+        "metadata is committed that only a minority has";
+    /// A mutant: the controller removes a fenced broker only from the partitions that it leads.
+    FencedFollowerStaysInIsr = "fenced-follower-stays-in-isr", "none: a mutant", "controller_state_is_valid",
+        "a fenced broker stays in the ISR";
+    /// A mutant: a broker does not register again after the controller has refused it.
+    RefusedRegistrationNotRetried = "refused-registration-not-retried", "none: a mutant", "isr_is_full",
+        "a restarted broker never joins the cluster";
+    /// A mutant: AddPartitionsToTxn replaces the partitions of a transaction instead of adding to them.
+    TransactionForgetsEarlierPartitions = "transaction-forgets-earlier-partitions", "none: a mutant", "transactions_end_one_way",
+        "the earlier partitions get no marker";
+    /// A mutant: the producer lowers the number of batches in flight only after a success.
+    FailedRequestStaysInFlight = "failed-request-stays-in-flight", "none: a mutant", "clients_make_progress",
+        "with one request in flight, a partition is never written again after an error";
+    /// A mutant: a consumer commits its position plus one, although the position is the next offset already.
+    CommitAddsOneToPosition = "commit-adds-one-to-position", "none: a mutant", "commits_follow_processing",
+        "the next owner of the partition skips a record";
+    /// A mutant: a leader confirms acks=all when the high watermark is at the last record, not after it.
+    AcksAllOneRecordEarly = "acks-all-one-record-early", "none: a mutant", "acked_records_are_readable",
+        "an acknowledged record is lost in a failover";
+    /// A mutant: a consumer does not fetch a partition again after it has delivered its buffered records.
+    DrainedPartitionNotFetched = "drained-partition-not-fetched", "none: a mutant", "consumers_reach_the_end",
+        "a consumer stops before the end of a partition";
+    /// A mutant: the coordinator sends commit markers for every prepared transaction.
+    TransactionAbortMarkedAsCommit = "transaction-abort-marked-as-commit", "none: a mutant", "transactions_end_one_way",
+        "records of an aborted transaction are read";
+    /// A mutant: a voter does not record the vote that it grants.
+    GrantedVoteNotRecorded = "granted-vote-not-recorded", "none: a mutant", "single_controller_per_epoch",
+        "one quorum epoch has two leaders";
+    /// A mutant: a candidate sets no timer for its election.
+    CandidateNeverTimesOut = "candidate-never-times-out", "none: a mutant", "quorum_elects_leader",
+        "after a split vote the quorum has no leader";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

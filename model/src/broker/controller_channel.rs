@@ -129,7 +129,10 @@ impl Broker {
         match channel {
             Channel::HEARTBEAT => {
                 self.controller_channel.connected_to.take_if(|controller| *controller == peer);
-                if self.controller_channel.lifecycle.take_if(|sent| sent.to == peer).is_some() {
+                // BUG(heartbeat-lost-with-connection, none: a mutant): does not schedule the next request.
+                if self.controller_channel.lifecycle.take_if(|sent| sent.to == peer).is_some()
+                    && !self.museum().has(Bug::HeartbeatLostWithConnection)
+                {
                     self.lifecycle.lost(now.monotonic);
                 }
             }
@@ -152,6 +155,11 @@ impl Broker {
     ) {
         match response {
             Response::BrokerRegistration(response) if self.answers_lifecycle(correlation) => {
+                // BUG(refused-registration-not-retried, none: a mutant): returns before the next attempt is
+                // scheduled.
+                if response.result.is_err() && self.museum().has(Bug::RefusedRegistrationNotRetried) {
+                    return;
+                }
                 let change = self.lifecycle.on_registration(now.monotonic, response.result);
                 self.on_lifecycle_change(change, effects);
             }
@@ -300,7 +308,10 @@ impl Broker {
         }
         self.proposals.retry(proposal, museum);
         self.controller_channel.proposals_back_off = true;
-        self.timers.set(now.monotonic + PROPOSAL_BACKOFF, Timer::ProposalRetry);
+        // BUG(proposal-backoff-never-ends, none: a mutant): sets no timer for the end of the back-off.
+        if !museum.has(Bug::ProposalBackoffNeverEnds) {
+            self.timers.set(now.monotonic + PROPOSAL_BACKOFF, Timer::ProposalRetry);
+        }
     }
 
     fn note_refused(&self, proposal: &IsrProposal, error: ErrorCode, retried: bool, effects: &mut Effects) {

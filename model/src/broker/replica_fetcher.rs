@@ -113,7 +113,11 @@ impl Fetcher {
             self.changed.extend(self.out_of_range.keys().copied());
             self.out_of_range.clear();
         }
-        self.changed.extend(self.in_session.keys().copied());
+        // BUG(fetcher-forgets-session-partitions, none: a mutant): does not name the partitions of the old session
+        // again.
+        if !museum.has(Bug::FetcherForgetsSessionPartitions) {
+            self.changed.extend(self.in_session.keys().copied());
+        }
         self.in_session.clear();
         self.forgotten.clear();
         self.backs_off_until = Some(until);
@@ -451,6 +455,9 @@ impl Broker {
         } else {
             truncation_offset(end, theirs, |epoch| held.log.epochs().end_for(epoch, end))
         };
+        // BUG(follower-truncates-one-more, none: a mutant): also removes the last common record.
+        let to =
+            if self.setup.museum.has(Bug::FollowerTruncatesOneMore) { to.before().unwrap_or(to) } else { to };
         assert!(!forbidden, "halting because log truncation is not allowed for {}", held.id());
         let why = TruncateReason::Diverged;
         held.truncate(now, to, why, &mut effects.disk, &mut effects.events);

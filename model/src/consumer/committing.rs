@@ -89,6 +89,8 @@ impl Consumer {
                 partition: partition.partition,
             };
             let (offset, epoch) = (position.offset, position.epoch);
+            // BUG(commit-adds-one-to-position, none: a mutant): takes the position for the last delivered offset.
+            let offset = if self.museum.has(Bug::CommitAddsOneToPosition) { offset.next() } else { offset };
             Some((named, known, CommittedOffset { offset, epoch, metadata: "".into() }))
         };
         (0..self.partitions.len()).map(PartitionIndex).filter_map(standing).collect()

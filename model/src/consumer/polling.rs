@@ -61,7 +61,10 @@ impl Consumer {
             if fetched.batches.len() > 0 {
                 self.buffered.push_front(fetched);
             } else if core::mem::take(&mut self.partitions[at.0].buffered) {
-                self.schedule(now.monotonic, at, effects);
+                // BUG(drained-partition-not-fetched, none: a mutant): does not schedule the next fetch.
+                if !self.museum.has(Bug::DrainedPartitionNotFetched) {
+                    self.schedule(now.monotonic, at, effects);
+                }
             }
         }
         self.polls_at =

@@ -198,7 +198,9 @@ impl<'a> PartitionChangeBuilder<'a> {
 
     fn elect(&self, elr: &NodeSet) -> ElectionResult {
         let clean = |replica: &NodeId| {
-            let complete = self.isr.contains(*replica) || self.isr.is_empty() && elr.contains(*replica);
+            // BUG(eligible-replica-not-elected, none: a mutant): forgets the eligible leader replicas.
+            let is_eligible = elr.contains(*replica) && !self.museum.has(Bug::EligibleReplicaNotElected);
+            let complete = self.isr.contains(*replica) || self.isr.is_empty() && is_eligible;
             complete && self.can_lead(*replica) && self.replicas().contains(replica)
         };
         let replicas = self.replicas();
@@ -269,7 +271,9 @@ impl<'a> PartitionChangeBuilder<'a> {
 pub(super) fn remove_broker(view: View<'_>, broker: NodeId) -> Vec<Record> {
     let may_lead = |replica| replica != broker && view.is_active(replica);
     build_changes(view, view.image.held_by(broker), |partition, state| {
-        let touches = state.isr.contains(broker) || state.leader == Some(broker);
+        // BUG(fenced-follower-stays-in-isr, none: a mutant): looks only at the leader of each partition.
+        let is_in_sync = state.isr.contains(broker) && !view.museum.has(Bug::FencedFollowerStaysInIsr);
+        let touches = is_in_sync || state.leader == Some(broker);
         touches.then(|| {
             let builder = PartitionChangeBuilder::of(view, partition, state, &may_lead);
             PartitionChangeBuilder { isr: state.isr.without(broker), ..builder }

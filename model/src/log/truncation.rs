@@ -9,6 +9,7 @@ use super::{Log, producers::Producers, recovery::LogLoader, segment::Segment};
 use crate::{
     disk::{Content, DiskError, DiskOp, DiskReply, DiskWork, FileKind, FileName},
     event::{Event, TruncateReason},
+    museum::Bug,
     time::Now,
     units::Offset,
 };
@@ -113,7 +114,10 @@ impl Log {
 
     fn cut(&mut self, end: Offset, position: u32, disk: &mut DiskWork) {
         self.forget_from(end);
-        self.producers.truncate(end);
+        // BUG(truncation-keeps-producer-state, none: a mutant): still remembers the batches that it removes.
+        if !self.museum.has(Bug::TruncationKeepsProducerState) {
+            self.producers.truncate(end);
+        }
         let kept = self.segment_of(end);
         let mut removed: Vec<Vec<FileName>> = Vec::new();
         for segment in self.segments.split_off(kept + 1).iter().rev() {

@@ -44,6 +44,10 @@ impl Leader {
         }
         let mut end = bounds.written;
         for remote in self.remotes() {
+            // BUG(hw-skips-unknown-follower, none: a mutant): skips a follower whose position is unknown.
+            if remote.log_end.is_none() && museum.has(Bug::HwSkipsUnknownFollower) {
+                continue;
+            }
             if self.waits_for(remote, bounds, &eligible, museum) {
                 end = end.min(remote.log_end?);
             }

@@ -400,6 +400,8 @@ impl Partition {
     /// and with `NotLeaderOrFollower` if this replica no longer leads.
     pub fn satisfies_acks_all(&self, end: Offset, museum: Museum) -> Option<Result<(), ErrorCode>> {
         let Some(leader) = self.leader() else { return Some(Err(ErrorCode::NotLeaderOrFollower)) };
+        // BUG(acks-all-one-record-early, none: a mutant): compares with the last offset instead of the end.
+        let end = if museum.has(Bug::AcksAllOneRecordEarly) { end.before().unwrap_or(end) } else { end };
         if self.high_watermark < end {
             return None;
         }

@@ -29,7 +29,10 @@ impl Producer {
         effects: &mut Effects,
     ) {
         let queue = self.accumulator.queue_mut(sent.queue);
-        queue.on_wire = queue.on_wire.saturating_sub(1);
+        // BUG(failed-request-stays-in-flight, none: a mutant): still counts a failed batch as in flight.
+        if result.is_ok() || !self.museum.has(Bug::FailedRequestStaysInFlight) {
+            queue.on_wire = queue.on_wire.saturating_sub(1);
+        }
         let (topic, partition) = (queue.topic, queue.partition);
         match result {
             Ok(base) => self.succeed(sent, base, effects),
@@ -70,6 +73,8 @@ impl Producer {
         // The batch may have timed out, and its records were reported as failed. That report stands.
         let Some(batch) = self.accumulator.remove(sent.batch) else { return };
         for (nth, tag) in (0..).zip(batch.tags) {
+            // BUG(ack-repeats-base-offset, none: a mutant): does not add the record's place in the batch.
+            let nth = if self.museum.has(Bug::AckRepeatsBaseOffset) { 0 } else { nth };
             effects.note(Event::RecordAcked {
                 tag,
                 partition: sent.partition,

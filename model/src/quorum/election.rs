@@ -36,7 +36,12 @@ impl Quorum {
             return self.vote_response(Some(ErrorCode::InvalidVoterKey), false);
         }
         let granted = self.grants_vote(request);
-        if granted && !request.pre_vote && self.election.voted.is_none() {
+        // BUG(granted-vote-not-recorded, none: a mutant): can vote again in the same leader epoch.
+        if granted
+            && !request.pre_vote
+            && self.election.voted.is_none()
+            && !self.museum.has(Bug::GrantedVoteNotRecorded)
+        {
             self.vote_for(now, request.candidate);
         }
         self.vote_response(None, granted)
@@ -227,6 +232,8 @@ impl Quorum {
                 self.become_prospective(now);
             }
             Role::Prospective(tally) if over(tally.until) => self.give_up_pre_vote(now),
+            // BUG(candidate-never-times-out, none: a mutant): waits for votes forever.
+            Role::Candidate(_) if self.museum.has(Bug::CandidateNeverTimesOut) => return false,
             Role::Candidate(tally) if over(tally.until) => self.become_prospective(now),
             Role::Resigned(resigned) if over(resigned.until) => {
                 self.become_unattached(now, self.election.epoch.next());
@@ -240,6 +247,8 @@ impl Quorum {
     pub(super) fn election_deadline(&self) -> Option<Instant> {
         let until = match &self.role {
             _ if self.stopping => return None,
+            // BUG(candidate-never-times-out, none: a mutant): sets no timer for a candidate.
+            Role::Candidate(_) if self.museum.has(Bug::CandidateNeverTimesOut) => return None,
             Role::Unattached { until } => *until,
             Role::Prospective(tally) | Role::Candidate(tally) => tally.until,
             Role::Resigned(resigned) => resigned.until,

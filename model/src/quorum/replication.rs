@@ -274,6 +274,8 @@ impl Quorum {
         let own =
             (self.is_voter() || self.museum.has(Bug::RemovedLeaderCountsItself)).then(|| self.durable_end());
         let others = leader.voters.values().map(|progress| progress.end);
+        // BUG(quorum-hw-skips-silent-voters, none: a mutant): leaves out voters whose position is unknown.
+        let others = others.filter(|end| end.is_some() || !self.museum.has(Bug::QuorumHwSkipsSilentVoters));
         let mut ends: SmallVec<[Option<Offset>; 8]> = own.map(Some).into_iter().chain(others).collect();
         // BUG(hw-before-own-epoch-record, KAFKA-12619): commits records of earlier leader epochs once they
         // are on a majority, before any record of the leader's own epoch is.

@@ -42,7 +42,9 @@ impl TransactionCoordinator {
         let Some(known) = self.shard.committed().get(id).filter(|known| known.state.is_prepared()) else {
             return;
         };
-        let commits = known.state == TransactionState::PrepareCommit;
+        // BUG(transaction-abort-marked-as-commit, none: a mutant): takes every prepared state for PrepareCommit.
+        let commits = known.state == TransactionState::PrepareCommit
+            || cx.museum.has(Bug::TransactionAbortMarkedAsCommit);
         let ending = Ending {
             producer: known.producer,
             epoch: known.epoch.unwrap_or_default(),
@@ -117,6 +119,8 @@ impl TransactionCoordinator {
             Some(ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced) => {
                 self.ending.remove(id);
             }
+            // BUG(transaction-marker-not-retried, none: a mutant): waits for the marker, but does not send it again.
+            Some(_) if cx.museum.has(Bug::TransactionMarkerNotRetried) => {}
             Some(_) => {
                 ending.unsent.insert(partition.clone());
             }

@@ -424,6 +424,10 @@ impl TransactionalIds {
             return Ok((None, ChangeReply::Added));
         }
         let mut next = known.to(TransactionState::Ongoing, cx.now);
+        // BUG(transaction-forgets-earlier-partitions, none: a mutant): keeps only the partitions of this request.
+        if cx.museum.has(Bug::TransactionForgetsEarlierPartitions) {
+            next.partitions = FlatSet::new();
+        }
         next.partitions.extend(partitions.iter().cloned());
         next.client_version = version;
         if !goes_on {
