@@ -34,7 +34,7 @@ const REMEMBERED: usize = 16;
 #[derive(Default)]
 struct OnlyRetriesAreDuplicates {
     appended: Lookup<(TopicPartition, ProducerId), VecDeque<(Offset, ProducerStamp)>>,
-    /// The offsets that the leaders have appended without sequence numbers.
+    /// The offsets of committed records without sequence numbers.
     unnumbered: Lookup<TopicPartition, Vec<Range<Offset>>>,
     /// The batches that were answered as duplicates.
     repeated: BTreeSet<(TopicPartition, Offset)>,
@@ -43,26 +43,31 @@ struct OnlyRetriesAreDuplicates {
 impl Check for OnlyRetriesAreDuplicates {
     fn hears(&self) -> Hears {
         use EventKind::*;
-        Hears { after: &[Appended, DuplicateAnswered, RecordAcked], ..Hears::default() }
+        Hears {
+            after: &[HighWatermarkAdvanced, LeaderStarted, Appended, DuplicateAnswered, RecordAcked],
+            ..Hears::default()
+        }
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let excuse = |id| scene.excuse(|scene| scene.excuses_unknown_producer(INFO.name, id));
         match *event {
-            Event::Appended {
-                partition: id, role: ReplicaRole::Leader, base, end, epoch, producer, ..
-            } => {
+            Event::HighWatermarkAdvanced { partition: id, .. }
+            | Event::LeaderStarted { partition: id, .. } => {
                 let ranges = self.unnumbered.entry(id).or_default();
-                while ranges.pop_if(|last| last.start >= base).is_some() {}
-                let before = ranges.last_mut().filter(|last| last.end >= base);
-                let is_newest =
-                    || scene.cluster.partition(id).is_some_and(|it| it.is_newest(scene.node, epoch));
-                match (producer.is_none() && is_newest(), before) {
-                    (is_unnumbered, Some(last)) => last.end = if is_unnumbered { end } else { base },
-                    (true, None) => ranges.push(base..end),
-                    (false, None) => {}
+                for batch in scene.cluster.partition(id).into_iter().flat_map(|it| &it.grown) {
+                    // After a loss, other records take the offsets.
+                    while ranges.pop_if(|last| last.end > batch.base).is_some() {}
+                    if batch.producer.is_none() {
+                        let from =
+                            ranges.pop_if(|last| last.end == batch.base).map_or(batch.base, |it| it.start);
+                        ranges.push(from..batch.end);
+                    }
                 }
-                let Some(stamp) = producer else { return };
+            }
+            Event::Appended {
+                partition: id, role: ReplicaRole::Leader, base, producer: Some(stamp), ..
+            } => {
                 let batches = self.appended.entry((id, stamp.id)).or_default();
                 batches.truncate(REMEMBERED - 1);
                 batches.push_front((base, stamp));
@@ -88,7 +93,10 @@ impl Check for OnlyRetriesAreDuplicates {
                 let last =
                     self.unnumbered.get(&id).and_then(|all| all.iter().rev().find(|it| it.start <= offset));
                 let is_idempotent = || scene.setup.client(scene.node).is_some_and(|it| it.idempotent);
-                if last.is_none_or(|it| it.end <= offset) || !is_idempotent() {
+                let has_lost = || {
+                    scene.cluster.partition(id).is_some_and(|it| it.losses.iter().any(|it| it.from <= offset))
+                };
+                if last.is_none_or(|it| it.end <= offset) || !is_idempotent() || has_lost() {
                     return;
                 }
                 let sent = scene.history.record_of(scene.node, tag).map(|it| Cited::sending_of(it, id));
