@@ -72,7 +72,7 @@ struct Application {
     waits: Option<Wait>,
     /// How far it has read.
     read: Lookup<TopicPartition, Offset>,
-    /// How many calls of an operator were answered.
+    /// How many calls of an operator were answered, or were due before it began.
     answers: u64,
     /// What has gone wrong since the last result, and how often.
     setbacks: BTreeMap<String, u32>,
@@ -239,6 +239,10 @@ impl Application {
                 self.suffers(error.name());
             }
             Event::AdminDone { error, .. } => {
+                // No event says when the clients began. The calls that were due before were never made.
+                if self.answers == 0 && self.plan.calls.begins_late {
+                    self.answers = self.plan.calls.periodic(now);
+                }
                 self.answers += 1;
                 match error.filter(|error| is_no_answer(*error)) {
                     Some(error) => self.suffers(error.name()),
@@ -419,8 +423,9 @@ impl Application {
         let wait = match unread {
             Some(it) => {
                 let owner = self.clients.iter().find(|node| unread_by(scene, **node).is_some());
-                owner.map(|node| scene.wait_of(*node, it.partition))
+                owner.and_then(|node| scene.wait_of(*node, it.partition))
             }
+            None if finding == Finding::OperatorUnanswered => Some(super::Wait::of(node, None, &[])),
             None => scene.wait_of_producer(node),
         };
         let violation = Violation::new(finding, format!("{headline}, although no fault is active"))
@@ -428,7 +433,7 @@ impl Application {
             .by(self.group.is_none().then_some(node))
             .in_partition(unread.map(|unread| unread.partition))
             .of_record(unread.map(|unread| unread.offset))
-            .waiting(wait.unwrap_or(super::Wait::of(node, None, &[])))
+            .waiting(wait)
             .line(Label::Last, last)
             .line(Label::Calm, calm);
         let setbacks: Vec<String> =

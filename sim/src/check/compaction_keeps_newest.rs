@@ -43,8 +43,8 @@ struct Compaction {
     to: Offset,
     /// When the compaction began, by the broker's clock.
     began: Timestamp,
-    /// `delete.retention.ms`
-    retention: Duration,
+    /// `delete.retention.ms` at the beginning, and now. The cleaner reads it for each segment.
+    retention: [Duration; 2],
     /// The batches in that part before the compaction.
     before: Vec<StoredBatch>,
 }
@@ -106,9 +106,10 @@ impl Inspect for CompactionKeepsNewest {
                 continue;
             };
             let log = &replica.log;
+            self.under_way.entry(key).and_modify(|it| it.retention[1] = log.config().delete_retention_ms);
             let wrong = match event {
                 Event::LogCleaning { to, .. } => {
-                    let retention = log.config().delete_retention_ms;
+                    let retention = [log.config().delete_retention_ms; 2];
                     let before = read(inside.disk_of(id), log, *to);
                     let cleaning = before.map(|before| Compaction {
                         to: *to,
@@ -244,13 +245,13 @@ impl Compaction {
         is_newest: &dyn Fn(&StoredRecord) -> bool,
     ) -> Option<(Option<Offset>, String)> {
         let there: Lookup<Offset, &StoredBatch> = self.before.iter().map(|held| (held.base, held)).collect();
-        let retention = i64::try_from(self.retention.as_millis()).unwrap_or(i64::MAX);
-        let from_now = Timestamp(self.began.0.saturating_add(retention));
+        let retention = self.retention.map(|it| i64::try_from(it.as_millis()).unwrap_or(i64::MAX));
+        let from_now = retention.map(|it| Timestamp(self.began.0.saturating_add(it)));
         for held in after.iter().filter(|held| held.end > start && held.base < self.to) {
             let Some(was) = there.get(&held.base).filter(|was| was.epoch == held.epoch) else {
                 return Some((Some(held.base), format!("the batch @{} is new", held.base)));
             };
-            let due = was.horizon.unwrap_or(from_now);
+            let due = was.horizon.or(held.horizon.filter(|it| from_now.contains(it))).unwrap_or(from_now[0]);
             // After an interrupted compaction, a batch without a horizon may still be as it was. Then its tombstones
             // need no horizon.
             let is_seen = whole || held.horizon.is_some();
@@ -365,7 +366,7 @@ mod tests {
     fn wrong(before: Vec<StoredBatch>, after: &[StoredBatch]) -> Option<String> {
         let to = before.last().map_or(Offset::ZERO, |last| last.end);
         let retention = Duration::from_millis(500);
-        let cleaning = Compaction { to, began: BEGAN, retention, before };
+        let cleaning = Compaction { to, began: BEGAN, retention: [retention; 2], before };
         cleaning.wrong(after, Offset::ZERO, true).map(|(_, wrong)| wrong)
     }
 
@@ -432,7 +433,7 @@ mod tests {
     fn a_crash_may_leave_the_log_partly_compacted() {
         let before = vec![batch(0, &["a", "b"]), batch(2, &["a", "c"])];
         let (to, retention) = (Offset(4), Duration::ZERO);
-        let cleaning = Compaction { to, began: BEGAN, retention, before: before.clone() };
+        let cleaning = Compaction { to, began: BEGAN, retention: [retention; 2], before: before.clone() };
         assert_eq!(cleaning.wrong(&before, Offset::ZERO, false), None);
         assert!(cleaning.wrong(&before[1..], Offset::ZERO, false).is_some());
         // Retention deleted records meanwhile.

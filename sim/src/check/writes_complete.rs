@@ -93,7 +93,7 @@ impl Check for WritesComplete {
                     .clients
                     .iter()
                     .find(|it| prober(it))
-                    .map(|it| scene.wait_of(it.node, unwritten.id)),
+                    .and_then(|it| scene.wait_of(it.node, unwritten.id)),
             )
             .line(Label::Log, format!("committed up to {}", unwritten.high_watermark)),
         )

@@ -178,8 +178,8 @@ impl Scene<'_> {
         on_zookeeper.or_else(|| Some(self.cluster.quorum.leader()?.node))
     }
 
-    /// A client waits for the leader of a partition.
-    pub(crate) fn wait_of(&self, client: NodeId, id: TopicPartition) -> Wait {
+    /// A client waits for the leader of a partition. Without a leader, no request of the client is to blame.
+    pub(crate) fn wait_of(&self, client: NodeId, id: TopicPartition) -> Option<Wait> {
         use ApiKey::*;
         let leader = self.cluster.partition(id).and_then(|it| it.truth.as_ref()?.leader);
         let apis: &[ApiKey] = match self.setup.client(client).map(|it| it.kind) {
@@ -192,15 +192,15 @@ impl Scene<'_> {
         let new = self.cluster.partitions.iter().find(is_new).map_or(id, |it| it.id);
         if self.cluster.has_namesake(id.topic) && self.cluster.groups.heard.get(client, new).is_none() {
             let unused = Some(Mistake::IgnoredRecreatedTopic);
-            return Wait { unused, silent: unused, ..Wait::of(client, None, &[Metadata]).about(new) };
+            return Some(Wait { unused, silent: unused, ..Wait::of(client, None, &[Metadata]).about(new) });
         }
-        Wait::of(client, leader, apis).about(id)
+        leader.map(|_| Wait::of(client, leader, apis).about(id))
     }
 
     /// A producer waits for the leader of its last record.
     pub(crate) fn wait_of_producer(&self, client: NodeId) -> Option<Wait> {
         let sent = self.history.records.iter().rev().find(|it| it.node == client)?;
-        Some(self.wait_of(client, self.history.partitions[sent.place as usize].id))
+        self.wait_of(client, self.history.partitions[sent.place as usize].id)
     }
 
     /// Whether the consumer of the current event is promised only committed records: it has

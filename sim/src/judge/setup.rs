@@ -137,15 +137,20 @@ pub struct OperatorCalls {
     pub until: Instant,
     /// `default.api.timeout.ms`: how long a call may take.
     pub timeout: Duration,
+    /// Whether the clients wait until the cluster runs.
+    pub begins_late: bool,
 }
 
 impl OperatorCalls {
     /// How many calls were made up to `at`.
     pub fn made(&self, at: Instant) -> u64 {
-        let steps = self.steps.partition_point(|step| *step <= at) as u64;
+        self.steps.partition_point(|step| *step <= at) as u64 + self.periodic(at)
+    }
+
+    /// The same without the steps.
+    pub(crate) fn periodic(&self, at: Instant) -> u64 {
         let last = at.min(Instant(self.until.0.saturating_sub(1)));
-        let drawn = self.every.map_or(0, |every| last.0 / (every.as_nanos() as u64).max(1));
-        steps + drawn
+        self.every.map_or(0, |every| last.0 / (every.as_nanos() as u64).max(1))
     }
 }
 

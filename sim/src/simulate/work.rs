@@ -122,7 +122,13 @@ fn of_operator(scenario: &Scenario, it: &file::Admin, recovery: Duration) -> Opt
         from,
         until,
         stays: false,
-        calls: OperatorCalls { steps, every, until: chaos_ends, timeout: ADMIN_TIMEOUT },
+        calls: OperatorCalls {
+            steps,
+            every,
+            until: chaos_ends,
+            timeout: ADMIN_TIMEOUT,
+            begins_late: scenario.phases.start == crate::scenario::file::ClusterStart::Running,
+        },
         ..WorkPlan::endless(WorkResult::Answer, pace, recovery + ADMIN_TIMEOUT)
     })
 }

@@ -112,7 +112,11 @@ impl Stuck {
     }
 
     fn request(&self, api: ApiKey, names: &RunNames) -> String {
-        let about = self.wait.partition.filter(|it| !it.is_metadata()).map(|it| names.partition_name(it));
+        let about = self
+            .wait
+            .partition
+            .filter(|it| !it.is_metadata() && self.wait.apis.first() == Some(&api))
+            .map(|it| names.partition_name(it));
         format!("{} request{}", api.name(), about.map_or(String::new(), |it| format!(" for {it}")))
     }
 
