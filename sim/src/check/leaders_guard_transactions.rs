@@ -45,8 +45,13 @@ impl Check for LeadersGuardTransactions {
             return;
         }
         let known = scene.cluster.transactions.of_producer(producer).map(|it| &it.id);
-        let excuse =
-            scene.excuse(|it| it.excuses_outcome_in(INFO.name, known, id) || it.is_ambiguous(id.topic));
+        // A replica that has begun anew at the start of its leader's log does not know an older transaction.
+        let served =
+            partition.transactions.first_open().filter(|_| finding == Finding::ServedOpenTransaction);
+        let is_deleted = |it: Scene<'_>| served.is_some_and(|(_, first, _)| it.may_return_deleted(id, first));
+        let excuse = scene.excuse(|it| {
+            it.excuses_outcome_in(INFO.name, known, id) || is_deleted(it) || it.is_ambiguous(id.topic)
+        });
         found.report_unless(excuse, INFO.name, |n| {
             let did =
                 if finding == Finding::ServedOpenTransaction { "returned records of" } else { "appended to" };
@@ -106,11 +111,7 @@ impl LeadersGuardTransactions {
                 if !self.open.is_empty() =>
             {
                 let partition = scene.cluster.partition(id).filter(|_| from < end)?;
-                // A replica that has begun anew at the start of its leader's log does not know an older transaction.
-                let (producer, first, since) = partition
-                    .transactions
-                    .first_open()
-                    .filter(|it| it.1 < end && !partition.may_return_deleted(it.1))?;
+                let (producer, first, since) = partition.transactions.first_open().filter(|it| it.1 < end)?;
                 let reader = scene.setup.client(reader).filter(|it| it.read_committed)?;
                 let but = format!(
                     "it is open from @{first} since {since}s, and {} reads committed records only",

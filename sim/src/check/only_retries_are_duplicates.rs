@@ -93,14 +93,15 @@ impl Check for OnlyRetriesAreDuplicates {
                 let last =
                     self.unnumbered.get(&id).and_then(|all| all.iter().rev().find(|it| it.start <= offset));
                 let is_idempotent = || scene.setup.client(scene.node).is_some_and(|it| it.idempotent);
-                let has_lost = || {
-                    scene.cluster.partition(id).is_some_and(|it| it.losses.iter().any(|it| it.from <= offset))
-                };
-                if last.is_none_or(|it| it.end <= offset) || !is_idempotent() || has_lost() {
+                if last.is_none_or(|it| it.end <= offset) || !is_idempotent() {
                     return;
                 }
-                let sent = scene.history.record_of(scene.node, tag).map(|it| Cited::sending_of(it, id));
-                found.report_unless(excuse(id), INFO.name, |n| {
+                let sent = scene.history.record_of(scene.node, tag);
+                let excuse = excuse(id).or_else(|| {
+                    scene.excuse(|it| sent.is_some_and(|sent| it.excuses_loss_of(INFO.name, sent)))
+                });
+                let sent = sent.map(|it| Cited::sending_of(it, id));
+                found.report_unless(excuse, INFO.name, |n| {
                     let what = format!("sent records to {} without sequence numbers", Name(n, id));
                     let but = "the producer is idempotent, and the leader cannot recognise a retry".into();
                     Violation::of(Finding::SentWithoutSequence, n, scene.node, what, but)

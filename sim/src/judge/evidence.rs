@@ -86,7 +86,8 @@ impl Cited {
         Cited { until: Some(until), ..self }
     }
 
-    /// Whether an event of `node` fits, whatever its time. If a node is named, the events of other roles fit, too.
+    /// Whether an event that `node` reports fits the description, apart from its time. The described node is compared only
+    /// with nodes of its role: a controller reports what happens to a broker.
     pub fn fits(&self, node: NodeId, event: &Event) -> bool {
         self.kinds.contains(&event.kind())
             && self.node.is_none_or(|own| own == node || own.role() != node.role())

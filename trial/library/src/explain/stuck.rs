@@ -54,6 +54,8 @@ pub struct Stuck {
     wait: Wait,
     asked: Option<Message>,
     answer: Option<Message>,
+    /// A later request that never arrived, at its sending.
+    lost: Option<Message>,
     /// Whether it has sent such a request of late.
     still_asks: bool,
     /// Whether its last request is open, on a connection that has not failed.
@@ -86,7 +88,15 @@ impl Stuck {
         let still_asks = asked.is_some_and(|it| end.since(it.at) < STILL_ASKS);
         // The answer to a recent request may be on its way.
         let is_open = is_open && (answer.is_none() || !still_asks);
-        Some(Stuck { wait, asked, answer, still_asks, is_open })
+        let lost = record.lost.iter().rev().filter(|it| !it.is_response && !still_asks).find_map(|it| {
+            let by = &record.steps[it.sent_by];
+            // The request is read as its receiver would have got it.
+            let input = InputKind::Request(it.api, by.node);
+            let unreceived = TracedStep { node: it.to, input, got: by.sent.clone(), ..by.clone() };
+            read(wait, (it.sent_by, &unreceived), true, by_partition).filter(|it| it.at <= violation.at)
+        });
+        let lost = lost.filter(|it| Some(it.step) > asked.map(|own| own.step));
+        Some(Stuck { wait, asked, answer, lost, still_asks, is_open })
     }
 
     /// The node that waits.
@@ -104,6 +114,10 @@ impl Stuck {
         let time = |it: Message| format!("{} at {}s", names.node_name(it.peer), seconds(it.at.0, 3));
         let asked =
             self.asked.map(|it| format!("its last {} reached {}", self.request(it.api, names), time(it)));
+        let lost = self.lost.map(|it| {
+            format!("its last {} was lost on the way to {}", self.request(it.api, names), time(it))
+        });
+        let asked = lost.or(asked);
         let answer = self.answer.map(|it| format!("the last answer came from {}: {}", time(it), said(it)));
         [
             asked.unwrap_or("no request of it has arrived".into()),
@@ -135,6 +149,10 @@ impl Stuck {
             record.steps.numbered().rev().find(|(_, it)| it.node == wait.node && it.at <= violation.at)?.0;
         let own = answer.map_or(own, |it| it.step);
         let (mistake, step, what, but) = match (asked, answer.filter(|_| !self.is_open)) {
+            _ if let Some(it) = self.lost.filter(|_| !self.is_open) => {
+                let what = format!("sent its last {}, which was lost", self.request(it.api, names));
+                (wait.silent, it.step, what, "it never asked again".into())
+            }
             (None, _) => (wait.silent, own, format!("sent no {request}"), "it needs the answer".into()),
             (Some(it), _)
                 if (self.still_asks || self.is_open)
