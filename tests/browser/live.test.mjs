@@ -12,6 +12,7 @@ import { after, before, test } from 'node:test';
 import { findings, missing } from './axe.mjs';
 import { Chromium } from './chromium.mjs';
 import { Results } from './pages.mjs';
+import { shown } from './steps.mjs';
 import { READY, Studio, changed, digest, drag, fill, placeOf } from './studio.mjs';
 
 const results = new Results();
@@ -154,11 +155,60 @@ test('the task of lesson 6 is done by three taps, and trial run has the same tra
   const file = join(results.path, 'changed.scenario.json');
   writeFileSync(file, await tab.value('studio.versions.current.answer.text'));
   assert.match(results.trial('run', file, '--no-progress').stdout, new RegExp(`trace ${await digest(tab)}`));
+  await click(tab, '#closer');
   await tab.until('Boolean(studio.change.forms)');
   await tab.value('studio.change.choose("power")');
   await changed(tab, () => fill(tab, 'faults/1/for', 'long'));
   assert.match(await text(tab, '#problems'), /long/);
   assert.deepEqual(tab.complaints, []);
+});
+
+/** Opens the start page at its second chapter. */
+async function chapter(look) {
+  const tab = await open('index.html', look);
+  await tab.value('document.getElementById("group").scrollIntoView()');
+  await tab.until('Boolean(studio.chapter)');
+  return tab;
+}
+const GROUP = 'studio.chapter.picture';
+const said = async (tab, subject) => (await shown(tab, GROUP))[subject].join(' | ');
+
+test('the second chapter asks before each change, and plays three protocols on one clock', async () => {
+  const tab = await chapter(PHONE);
+  for (const [change, verdict, seconds, subject, words] of [
+    ['Kill a worker', /^Not quite\. The coordinator removes/, 8.5, 'orders-4', /no reader, \d\d waiting.*to repeat/],
+    ['Make a worker slow', /^Not quite\. A member that does not ask/, 8.5, 'worker-1', /hangs 2\.5 s/],
+    ['Add a worker', /^Not quite\. This group uses the eager/, 9.5, 'worker-3', /owns orders-4 \| owns orders-5/],
+  ]) {
+    await click(tab, `[data-does="${change}"]`);
+    await tab.until('studio.chapter.phase === "asking"');
+    assert.equal(await tab.value(`${GROUP}.move(Infinity), ${GROUP}.time`), 5_999_000, 'time stands still until the guess');
+    await click(tab, '#group .guess');
+    await tab.value(`${GROUP}.move(${seconds * 1e6 - 1})`);
+    assert.match(await said(tab, subject), words);
+    assert.doesNotMatch(await text(tab, '#group-ask'), /right|Not quite/);
+    await tab.value(`${GROUP}.move(Infinity)`);
+    assert.match(await text(tab, '#group-ask'), verdict);
+  }
+  await click(tab, '[data-does=compare]');
+  await tab.until('studio.chapter.phase === "comparing"');
+  await tab.value(`${GROUP}.move(Infinity)`);
+  assert.match(await said(tab, 'eager worker-1'), /was stopped 0\.\d s/);
+  for (const protocol of ['cooperative', 'KIP-848']) assert.match(await said(tab, `${protocol} worker-1`), /never stopped/);
+  assert.deepEqual(tab.complaints, []);
+  if (!missing) assert.deepEqual(await findings(tab), []);
+});
+
+test('the keyboard breaks a worker, and a link leads to the same run in the second chapter', async () => {
+  const tab = await chapter();
+  await tab.value(`${GROUP}.move(5e6); document.querySelector('#group [data-node="worker-1"]').focus()`);
+  for (const key of ['Enter', 'ArrowDown', 'Enter']) await tab.press(key);
+  await tab.until('studio.chapter.phase === "watching"');
+  await tab.value(`${GROUP}.move(7e6); studio.address.write()`);
+  assert.match(await said(tab, 'worker-1'), /link cut/);
+  const again = await open('index.html', { fragment: await tab.value('location.hash') });
+  assert.equal(await again.value(`${GROUP}.time`), 7e6);
+  assert.match(await said(again, 'trouble'), /^worker-1 \| link cut/);
 });
 
 test('axe-core finds nothing on the start page', { skip: missing }, async () => {

@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test';
 import { findings, missing } from './axe.mjs';
 import { Chromium } from './chromium.mjs';
 import { Results, root } from './pages.mjs';
+import { SCREENS, mistakesOf, openLesson } from './steps.mjs';
 import { READY } from './studio.mjs';
 
 const results = new Results();
@@ -31,10 +32,9 @@ const onlyFiles = tab => assert.deepEqual(tab.requests.filter(url => !/^(file|bl
 const walk = `(async () => {
   const next = () => document.getElementById('next').click();
   const digest = () => document.getElementById('digest').textContent;
-  const steps = studio.setup.lesson.steps.map(() => {
+  const steps = studio.setup.lesson.text.steps.map(() => {
     next();
-    const event = document.querySelector('#step .event');
-    return { at: studio.scale.moment, event: event.textContent, missing: event.matches('.bad') };
+    return { at: studio.scale.moment, event: document.querySelector('#step .event').textContent };
   });
   const own = digest();
   next();
@@ -58,8 +58,8 @@ test('each lesson goes through its steps to the end, each at its moment', async 
     const tab = await browser.open(join(site, name), { ready: READY });
     const { steps, asked, decided, answer, isEnd, own, variants } = await tab.value(walk);
     let last = 1;
-    for (const { at, event, missing } of steps) {
-      assert.ok(!missing && at >= last, `${name}: ${event}`);
+    for (const { at, event } of steps) {
+      assert.ok(/^\d.*   \S/.test(event) && at >= last, `${name}: ${event}`);
       last = at;
     }
     assert.ok(steps.length > 2 && isEnd, name);
@@ -69,6 +69,17 @@ test('each lesson goes through its steps to the end, each at its moment', async 
     assert.deepEqual(tab.complaints, [], name);
     onlyFiles(tab);
   }
+});
+
+test('the picture of every step shows what its sentence says, on a desktop and on a phone', async () => {
+  const mistakes = [];
+  for (const name of pages()) {
+    for (const [screen, look] of Object.entries(SCREENS)) {
+      const tab = await openLesson(browser, join(site, name), look);
+      mistakes.push(...[...(await mistakesOf(tab)), ...tab.complaints].map(it => `${name} ${screen}, ${it}`));
+    }
+  }
+  assert.deepEqual(mistakes, []);
 });
 
 test('the recorded run is the one of trial run', async () => {
@@ -104,29 +115,22 @@ test('the picture shows the log of each step', async () => {
   assert.deepEqual(others, [leader - 1, leader - 1, leader - 1], 'only the leader has the record');
   await step(tab, 4);
   assert.deepEqual((await ends()).slice(1), [leader, leader, leader], 'the followers have it, and it is safe');
-  assert.match(await tab.value('document.querySelector(".stage canvas").ariaLabel'), /^orders-0\. broker-1: leader/);
+  assert.match(await tab.value('document.querySelector(".stage canvas").ariaLabel'), /^Replicas of a partition\. .*broker-1: leader/);
 });
 
-test('an eager member is seen to stand still, and one of KIP-848 to go on', async () => {
-  const card = 'document.querySelectorAll(".member")[2].textContent';
-  const eager = await open('12');
-  await step(eager, 7);
-  await eager.value('studio.picture.move(studio.picture.time + 800_000)');
-  assert.match(await eager.value(card), /^worker-3 stands still: 0.8 s− orders-3− orders-4− orders-5$/);
-  const modern = await open('23');
-  const cards = await modern.value(`Array.from({ length: 100 }, (_, nth) => (studio.picture.move(3e6 + nth * 1e5), ${card}))`);
-  assert.deepEqual(cards.filter(it => !it.startsWith('worker-3 reads')), []);
-  assert.ok(cards.some(it => it.includes('− orders-')));
-});
-
-test('transactions are open, committed or aborted', async () => {
-  const tab = await open('17');
-  await step(tab, 2);
-  assert.match(await text(tab, '.transactions'), /1: open$/);
-  await tab.value('studio.picture.move(4e6)');
-  assert.match(await text(tab, '.transactions'), /1: committed2: aborted3: open$/);
-  const markers = await tab.value('studio.picture.reel.at(4e6).replica(studio.picture.reel.brokers[1]).batches.flatMap(it => it.marker ?? [])');
-  assert.deepEqual(markers, ['COMMIT', 'ABORT']);
+test('a lesson shows its timeline, events and commands only on request', async () => {
+  const tab = await open('12');
+  const inSight = () => tab.value(`['#timeline', '#step .event', '#step .closer', '.picture .controls', '.variants code', '#change', '#result']
+    .filter(it => document.querySelector(it)?.checkVisibility())`);
+  await step(tab, 3);
+  assert.deepEqual(await inSight(), []);
+  assert.deepEqual(await tab.value('[...document.querySelectorAll("main button")].filter(it => it.checkVisibility()).map(it => it.textContent)'), ['Back', 'Next']);
+  await tab.press('m');
+  assert.deepEqual(await inSight(), ['#timeline', '#step .event', '#step .closer', '.picture .controls']);
+  await tab.value('studio.steps.go(studio.steps.count - 1)');
+  assert.deepEqual((await inSight()).slice(-3), ['.variants code', '#change', '#result']);
+  await tab.press('m');
+  assert.deepEqual(await inSight(), ['.picture .controls']);
 });
 
 test('the address keeps the step and the offered run', async () => {
@@ -158,13 +162,17 @@ test('axe-core finds nothing in a lesson', { skip: missing }, async () => {
     await tab.value('studio.steps.go(studio.steps.count - 3); document.querySelector(".guess").click()');
     await tab.value('studio.steps.go(studio.steps.count - 1)');
     assert.deepEqual(await findings(tab), []);
+    await tab.press('m');
+    assert.deepEqual(await findings(tab), []);
   }
 });
 
-test('the list of lessons leads to every page', async () => {
+test('the start page says what Trial is, and leads to every lesson', async () => {
   const tab = await browser.open(join(site, 'index.html'), { ready: READY });
   const links = await tab.value('[...document.links].map(link => link.getAttribute("href"))');
-  assert.deepEqual(links, pages());
+  assert.deepEqual(links, ['#get', ...pages()]);
+  assert.match(await text(tab, 'header'), /^\s*Trial\s+runs a whole Kafka cluster/);
+  assert.match(await text(tab, '#get ~ pre'), /^cargo install/);
   assert.ok(await tab.value('getComputedStyle(document.body).margin === "0px"'), 'the style is there');
   assert.deepEqual(tab.complaints, []);
   onlyFiles(tab);

@@ -36,7 +36,7 @@ test('lost records are where the page opens, where n stops, and what a search fi
   const tab = await open(page);
   assert.match(await text(tab, '#moment'), /leader\.start .*9 acknowledged records are lost here/);
   assert.equal(await text(tab, '#fault'), 'Lost records');
-  assert.match(await tab.value('document.querySelector(".stage canvas").ariaLabel'), /Lost records: 9\./);
+  assert.match(await tab.value('document.querySelector(".stage canvas").ariaLabel'), /shop: .*9 lost/);
   assert.equal((await stops(tab)).filter(it => it.includes('lost here')).length, 1);
   assert.equal(await tab.value('findEvent(trial.run, "lost", 0, () => true)'), await tab.value('trial.view.moment'));
   assert.deepEqual(tab.complaints, []);

@@ -8,7 +8,7 @@ mod recorder;
 use std::ops::Index;
 
 use trial_model::{
-    event::Event,
+    event::{Event, Payload, RecordTag},
     protocol::{ApiKey, ErrorCode},
     record::batch::ProducerStamp,
     time::Instant,
@@ -151,6 +151,15 @@ pub enum MessageContent {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
+    /// The key of a record that a producer is told to send. Only the first records of a run have it.
+    Key {
+        /// The application's number for the record.
+        tag: RecordTag,
+        /// The key.
+        key: Payload,
+    },
+    /// How long the application of a consumer is told to hang.
+    Stall(std::time::Duration),
 }
 
 impl MessageContent {
@@ -159,6 +168,7 @@ impl MessageContent {
         use MessageContent::*;
         match self {
             Answered { partition, .. } => *partition,
+            Key { .. } | Stall(_) => None,
             Batch { partition, .. }
             | Fetch { partition, .. }
             | Produced { partition }

@@ -18,4 +18,6 @@ pub struct FaultRecord {
     pub hit: bool,
     /// The groups of nodes that a cut parts. Empty for other faults.
     pub sides: Vec<NodeSet>,
+    /// The two ends of the links that another fault of the network hits, such as `slow_link`.
+    pub ends: Vec<NodeSet>,
 }

@@ -13,7 +13,7 @@ use super::{
     named,
 };
 use crate::{
-    lesson::{Follower, Lesson, Seen, Wrong, follow, lessons},
+    lesson::{Follower, Guess, Lesson, Seen, Wrong, follow, follow_guess, lessons},
     report::{
         Summary,
         commands::quoted,
@@ -26,6 +26,8 @@ use crate::{
 };
 
 const COLUMNS: usize = 100;
+/// The columns before the sentence of a step.
+const TIME: usize = 12;
 
 /// Learn Kafka by watching a cluster: each lesson has a run, a guess and something to try.
 #[derive(Args)]
@@ -109,7 +111,10 @@ fn tell(all: &[(&str, Lesson)], at: usize) -> Result<String, String> {
     run(&scenario, vec![reader])?;
     out.push('\n');
     for (step, seen) in lesson.steps.iter().zip(follower.seen()) {
-        moment(&mut out, &seen, &step.text);
+        match step.see.is_empty() {
+            true => paragraph(&mut out, TIME, &step.words()),
+            false => moment(&mut out, &seen, &step.words()),
+        }
     }
     out.push_str("\nQuestion\n");
     paragraph(&mut out, 2, &lesson.question);
@@ -158,6 +163,13 @@ fn answers(all: &[(&str, Lesson)], at: usize, guess: Option<usize>) -> Result<St
 /// Runs a lesson's scenario with changes, and measures the lesson's figures.
 fn measured(own: &str, lesson: &Lesson, set: &[String]) -> Result<(Follower, Run), String> {
     let (scenario, (follower, reader)) = (variant(own, set, None)?, follow(lesson));
+    let options = Options { readers: vec![reader], ..Options::default() };
+    Ok((follower, simulate(&scenario, scenario.seed.unwrap_or(Seed(1)).0, options)))
+}
+
+/// Runs a scenario with the changes of a guess, and measures the guess's figures.
+pub fn guessed(scenario: &str, guess: &Guess) -> Result<(Follower, Run), String> {
+    let (scenario, (follower, reader)) = (variant(scenario, &guess.set, None)?, follow_guess(guess));
     let options = Options { readers: vec![reader], ..Options::default() };
     Ok((follower, simulate(&scenario, scenario.seed.unwrap_or(Seed(1)).0, options)))
 }
@@ -213,7 +225,6 @@ pub fn command(name: &str, set: &[String], plant: Option<BugName>) -> String {
 
 /// Prints a step: its time, the sentence, and below them the event that the sentence describes.
 fn moment(out: &mut String, seen: &Seen, text: &str) {
-    const TIME: usize = 12;
     for (nth, line) in wrapped(text, COLUMNS - TIME, usize::MAX).into_iter().enumerate() {
         let time = if nth == 0 { format!("{} s", seconds(seen.at.0, 3)) } else { String::new() };
         out.push_str(&format!("{time:>10}  {line}\n"));
@@ -241,6 +252,19 @@ mod tests {
         let mistakes: Vec<String> =
             lessons().iter().flat_map(|(name, lesson)| mistakes(name, lesson)).collect();
         assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    }
+
+    #[test]
+    fn the_chapter_on_groups_tells_what_happens() {
+        let chapter = crate::site::chapter();
+        for guess in chapter.changes.iter().map(|it| &it.guess) {
+            let (follower, run) = guessed(&chapter.scenario, guess).expect("the changes fit");
+            assert!(run.violations.is_empty() && guess.claims.iter().any(|it| it.figure == guess.figure));
+            for claim in &guess.claims {
+                let value = follower.measured(&claim.figure, &run);
+                assert!(claim.holds(value), "`{}`, but it is {value:?}", claim.text);
+            }
+        }
     }
 
     fn mistakes(name: &str, lesson: &Lesson) -> Vec<String> {

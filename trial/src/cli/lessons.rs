@@ -16,15 +16,15 @@ use serde_json::json;
 
 use super::{Common, Exit, Format, Output, input, interrupt, lesson, named};
 use crate::{
-    lesson::{Lesson, lessons},
+    lesson::{Beside, Lesson, lessons},
     report::{
         commands::path,
         words::{counted, size},
     },
     shown::ShowPath,
-    site::{self, MARK, RecordedLesson, RecordedStart, SiteFile, Variant},
+    site::{self, FilmBeside, MARK, RecordedChapter, RecordedLesson, RecordedStart, SiteFile, Variant},
     studio::{
-        self, Limits, RunAnswer, RunRequest,
+        self, Limits, RunAnswer, RunRequest, ShownRun,
         edit::{Edit, edited},
     },
 };
@@ -133,14 +133,19 @@ fn recorded(is_live: bool) -> Result<Option<Vec<RecordedLesson>>, String> {
 }
 
 /// A scenario with changes. Without `runs`, the answer has only the changed text.
-fn changed(scenario: &str, edits: Vec<Edit>, lesson: Option<&str>, runs: bool) -> Result<RunAnswer, String> {
+fn changed(
+    scenario: &str,
+    edits: Vec<Edit>,
+    lesson: Option<&Lesson>,
+    runs: bool,
+) -> Result<RunAnswer, String> {
     let text = named::read(Path::new(scenario))?.text;
     if !runs {
         let text = edited(&text, &edits).map_err(|why| format!("{scenario}: {why:?}"))?;
         return Ok(RunAnswer { text, ..RunAnswer::default() });
     }
     let answer =
-        studio::run(&RunRequest { text, edits, lesson: lesson.map(String::from) }, Limits::default())?;
+        studio::run(&RunRequest { text, edits, lesson: lesson.cloned().map(Box::new) }, Limits::default())?;
     if answer.run.is_none() { Err(format!("{scenario}:\n{}", answer.explained)) } else { Ok(answer) }
 }
 
@@ -152,23 +157,65 @@ fn start(is_live: bool) -> Result<RecordedStart, String> {
         Ok(Variant { what: (*what).into(), look: (*look).into(), command, origin: String::new(), run })
     };
     let variants = site::START_VARIANTS.iter().map(variant).collect::<Result<_, String>>()?;
-    Ok(RecordedStart { run: changed(site::START, Vec::new(), None, true)?, variants })
+    let run = without_plot(changed(site::START, Vec::new(), None, true)?);
+    Ok(RecordedStart { run, variants, chapter: chapter(is_live)? })
+}
+
+/// The start page has no place for it.
+fn without_plot(mut answer: RunAnswer) -> RunAnswer {
+    answer.run.iter_mut().for_each(|run| run.plot.clear());
+    answer
+}
+
+fn chapter(is_live: bool) -> Result<RecordedChapter, String> {
+    let site::Chapter { scenario, protocols, changes, .. } = site::chapter();
+    let change = |it: &site::ChapterChange| {
+        let (follower, run) = lesson::guessed(&scenario, &it.guess)?;
+        let right = it.guess.right(follower.measured(&it.guess.figure, &run));
+        let run = without_plot(changed(&scenario, edits(&it.guess.set)?, None, !is_live)?);
+        let command = lesson::command(&scenario, &it.guess.set, None);
+        let variant =
+            Variant { what: it.what.clone(), look: String::new(), command, origin: String::new(), run };
+        Ok((variant, right, if is_live { Vec::new() } else { beside(&scenario, &it.guess.set, &protocols)? }))
+    };
+    let mut run = without_plot(changed(&scenario, Vec::new(), None, true)?);
+    run.run = run.run.map(|it| ShownRun { film: it.film.for_groups(), ..it });
+    Ok(RecordedChapter {
+        run,
+        protocols: protocols.iter().map(|it| edits(&it.set)).collect::<Result<_, _>>()?,
+        changes: changes.iter().map(change).collect::<Result<_, String>>()?,
+    })
+}
+
+/// The runs of a scenario with common changes, and with those of each of `runs`.
+fn beside(scenario: &str, common: &[String], runs: &[Beside]) -> Result<Vec<FilmBeside>, String> {
+    let film = |it: &Beside| {
+        let run = match it.set.is_empty() {
+            true => None,
+            false => changed(scenario, edits(&[common, &it.set].concat())?, None, true)?.run,
+        };
+        Ok(FilmBeside { title: it.title.clone(), film: run.map(|run| run.film.for_groups()) })
+    };
+    runs.iter().map(film).collect()
 }
 
 fn record(name: &'static str, lesson: &Lesson, is_live: bool) -> Result<RecordedLesson, String> {
     let own = format!("lessons/{name}");
-    let variant = |set: &[String], look: &str| -> Result<Variant, String> {
+    let variant = |set: &[String], title: Option<&String>, look: &str| -> Result<Variant, String> {
         let edits = edits(set)?;
         Ok(Variant {
-            what: in_words(&edits),
+            what: title.cloned().unwrap_or_else(|| in_words(&edits)),
             look: look.into(),
             command: lesson::command(&own, set, None),
             origin: String::new(),
-            run: changed(&own, edits, Some(name), !is_live)?,
+            run: changed(&own, edits, Some(lesson), !is_live)?,
         })
     };
-    let mut variants =
-        lesson.r#try.iter().map(|it| variant(&it.set, &it.look)).collect::<Result<Vec<_>, _>>()?;
+    let mut variants = lesson
+        .r#try
+        .iter()
+        .map(|it| variant(&it.set, it.title.as_ref(), &it.look))
+        .collect::<Result<Vec<_>, _>>()?;
     let wrong = &lesson.wrong;
     let scenario = wrong.scenario.as_deref().unwrap_or(&own);
     let mut changes = edits(&wrong.set)?;
@@ -181,8 +228,21 @@ fn record(name: &'static str, lesson: &Lesson, is_live: bool) -> Result<Recorded
         origin: wrong.scenario.clone().unwrap_or_default(),
         run: changed(scenario, changes, None, !is_live)?,
     });
-    let (run, guessed) = (changed(&own, Vec::new(), Some(name), true)?, variant(&lesson.guess.set, "")?);
-    Ok(RecordedLesson { name, lesson: lesson.clone(), run, guessed, variants })
+    let (mut run, guessed) = (
+        changed(&own, Vec::new(), Some(lesson), true)?,
+        variant(&lesson.guess.set, Some(&"The run of the guess".into()), "")?,
+    );
+    if lesson.scene == "group" {
+        run.run = run.run.map(|it| ShownRun { film: it.film.without_flights(), ..it });
+    }
+    Ok(RecordedLesson {
+        name,
+        lesson: lesson.clone(),
+        run,
+        beside: beside(&own, &[], &lesson.beside)?,
+        guessed,
+        variants,
+    })
 }
 
 /// Changes of `--set` as edits of the text.
@@ -199,8 +259,7 @@ fn in_words(edits: &[Edit]) -> String {
     let one = |edit: &Edit| {
         let (key, value) =
             (edit.path.last().cloned().unwrap_or_default(), edit.value.clone().unwrap_or_default());
-        // A list or an object is too long for a title.
-        if value.len() > 40 { format!("other {key}") } else { format!("{key} = {}", value.trim_matches('"')) }
+        format!("{key} = {}", value.trim_matches('"'))
     };
     edits.iter().map(one).collect::<Vec<_>>().join(", ")
 }

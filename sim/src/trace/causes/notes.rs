@@ -12,7 +12,7 @@ use rustc_hash::FxHasher;
 use trial_model::{
     disk::{DiskReply, DiskRequest, DiskTag, FileName},
     event::Payload,
-    machine::{Channel, Input, Outgoing},
+    machine::{Channel, Input, Outgoing, command::NodeCommand},
     protocol::{ApiKey, PartitionRef, Request, Response, TopicRef, metadata::PartitionMetadata},
     record::batch::Batch,
     time::Instant,
@@ -21,6 +21,9 @@ use trial_model::{
 
 use super::MessageContent;
 use crate::{trace::InputKind, world::network::channel_of};
+
+/// The keys of so many records are noted. They only show which key goes to which partition.
+const MOST_KEYS: usize = 2_000;
 
 /// Identifies a message or disk operation that has not arrived yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -77,6 +80,8 @@ pub(super) struct Notes {
     pub(super) unread: Unread,
     /// The record takes no more notes.
     closed: bool,
+    /// How many keys of records were noted.
+    keys: usize,
 }
 
 impl Notes {
@@ -99,6 +104,15 @@ impl Notes {
                 of_response(response.throttle_and_rest().1, content);
                 answers(response.throttle_and_rest().1, content);
             }
+            Input::Told(command) => match &**command {
+                NodeCommand::Send(record) if self.keys < MOST_KEYS => {
+                    self.keys += 1;
+                    let key = record.key.clone().map(Payload);
+                    content.extend(key.map(|key| MessageContent::Key { tag: record.tag, key }));
+                }
+                NodeCommand::Stall(time) => content.push_back(MessageContent::Stall(*time)),
+                _ => {}
+            },
             _ => {}
         }
         let (message, got) = (in_flight_to(node, input), content.len() - before);

@@ -73,6 +73,8 @@ pub struct FaultBuilder<'a> {
     pub is_idle: bool,
     /// The groups of nodes that a cut parts.
     pub sides: Vec<NodeSet>,
+    /// The two ends of the links that another fault of the network hits.
+    pub ends: Vec<NodeSet>,
 }
 
 impl<'a> FaultBuilder<'a> {
@@ -92,6 +94,7 @@ impl<'a> FaultBuilder<'a> {
             heals: None,
             is_idle: false,
             sides: Vec::new(),
+            ends: Vec::new(),
         };
         let lasts = fault.lasts.map(|lasts| lasts.0);
         built.act(&fault.act, lasts);
@@ -415,6 +418,7 @@ impl<'a> FaultBuilder<'a> {
         let links = self.links().between(&selectors, [&from, &to]);
         self.what += &links;
         self.nodes = from.union(&to).iter().collect();
+        self.ends = vec![from.clone(), to.clone()];
         for kind in kinds {
             self.add_link(from.clone(), to.clone(), kind);
             if both {

@@ -248,8 +248,9 @@ impl Plan {
         let (racks, victims, rng) = (&self.racks, &self.victims, &mut planned.rng);
         let context = SelectorContext { view, names, racks, sets: &self.sets, victims, rng };
         let built = FaultBuilder::build(&planned.fault, planned.fired, now, context);
-        let FaultBuilder { nodes, what, begin, undo, later, turns, returns, heals, is_idle, sides, .. } =
-            built;
+        let FaultBuilder {
+            nodes, what, begin, undo, later, turns, returns, heals, is_idle, sides, ends, ..
+        } = built;
         let lasts = planned.fault.lasts.map(|lasts| lasts.0);
         let has_effect = heals.is_some()
             || turns.is_some()
@@ -267,7 +268,15 @@ impl Plan {
             nodes: (!hit.is_empty()).then_some(hit),
         }));
         out.extend(begin);
-        self.records.push(FaultRecord { id: id.clone(), at: now, ended: None, what, hit: has_effect, sides });
+        self.records.push(FaultRecord {
+            id: id.clone(),
+            at: now,
+            ended: None,
+            what,
+            hit: has_effect,
+            sides,
+            ends,
+        });
         let record = self.records.len() - 1;
         for (after, control) in later {
             self.schedule(now + after, Due::Do(control));

@@ -18,7 +18,7 @@ use trial_sim::{
 };
 
 use super::{
-    Lesson, LessonStep,
+    Guess, Lesson, LessonStep,
     figure::{Claim, Figure, Meter},
 };
 
@@ -48,9 +48,20 @@ struct Progress {
 
 /// A follower of a lesson, and the reader that it needs during the run.
 pub fn follow(lesson: &Lesson) -> (Follower, Box<dyn Reader>) {
-    let meters = lesson.figures().map(|figure| (figure.clone(), Meter::default())).collect();
-    let progress = Progress { steps: lesson.steps.clone(), meters, ..Progress::default() };
-    let follower = Follower(Arc::new(Mutex::new(progress)));
+    following(lesson.steps.clone(), lesson.figures())
+}
+
+/// The same for the figures of one guess.
+pub fn follow_guess(guess: &Guess) -> (Follower, Box<dyn Reader>) {
+    following(Vec::new(), guess.claims.iter().map(|claim| &claim.figure).chain([&guess.figure]))
+}
+
+fn following<'a>(
+    steps: Vec<LessonStep>,
+    figures: impl Iterator<Item = &'a Figure>,
+) -> (Follower, Box<dyn Reader>) {
+    let meters = figures.map(|figure| (figure.clone(), Meter::default())).collect();
+    let follower = Follower(Arc::new(Mutex::new(Progress { steps, meters, ..Progress::default() })));
     (follower.clone(), Box::new(follower))
 }
 
@@ -128,10 +139,11 @@ impl Progress {
         self.matches += 1;
         if self.matches == step.nth.unwrap_or(1) {
             self.matches = 0;
-            self.seen.push(Seen {
-                at: event.at,
-                event: format!("{}  {}  {}", event.node, event.kind, event.text()),
-            });
+            let seen =
+                Seen { at: event.at, event: format!("{}  {}  {}", event.node, event.kind, event.text()) };
+            let later =
+                self.steps[self.seen.len() + 1..].iter().take_while(|step| step.see.is_empty()).count();
+            self.seen.extend(std::iter::repeat_n(seen, 1 + later));
         }
     }
 }

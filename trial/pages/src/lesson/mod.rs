@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 pub use self::{
     figure::{Claim, Figure},
-    follow::{Follower, Seen, follow},
+    follow::{Follower, Seen, follow, follow_guess},
 };
 use crate::scenario::values::BugName;
 
@@ -21,6 +21,13 @@ pub struct Lesson {
     pub title: String,
     /// What the reader should know before the lesson.
     pub intro: String,
+    /// The scene of its picture: the name of a file in `picture/assets/scenes`.
+    pub scene: String,
+    /// What the scene shows, such as a partition or a broker. Default: the first that the run has.
+    pub subject: Option<String>,
+    /// The runs that a step can show side by side, in the scene of groups.
+    #[serde(default)]
+    pub beside: Vec<Beside>,
     /// The steps of the run, in the order in which they happen.
     pub steps: Vec<LessonStep>,
     /// What the steps and the answer say of the run, in figures.
@@ -47,6 +54,16 @@ impl Lesson {
         let claims = self.claims.iter().chain(&self.guess.claims).chain(of_changes);
         claims.map(|claim| &claim.figure).chain([&self.guess.figure])
     }
+}
+
+/// One of several runs that play on one clock.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Beside {
+    /// What tells it from the others, in a word.
+    pub title: String,
+    /// The changes of the scenario, as `--set` takes them.
+    pub set: Vec<String>,
 }
 
 /// A question that a run decides.
@@ -103,7 +120,9 @@ pub struct Task {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LessonStep {
-    /// The kind of the event, such as `leader.elected` or `node.crash`, or the id of a fault that begins.
+    /// The kind of the event, such as `leader.elected` or `node.crash`, or the id of a fault that begins. Default:
+    /// the event of the previous step.
+    #[serde(default)]
     pub see: String,
     /// Only an event of this partition. Default: of any but the metadata log and Kafka's own topics.
     pub partition: Option<String>,
@@ -113,14 +132,34 @@ pub struct LessonStep {
     pub with: Option<String>,
     /// Only the n-th such event after the event of the previous step, counted from 1. Default: 1.
     pub nth: Option<u32>,
-    /// What happens, and why.
+    /// The picture shows the moment so many milliseconds after the event, or before it.
+    #[serde(default)]
+    pub shift_ms: f64,
+    /// Whether the picture shows the lesson's runs side by side.
+    #[serde(default)]
+    pub beside: bool,
+    /// What happens, in one sentence.
     pub text: String,
+    /// Details, for a reader who asks for them.
+    pub more: Option<String>,
+    /// What the picture must show: a subject, a colon, and words that are drawn of it. With `!` before the words, it must
+    /// not show them. `tests/browser/site.test.mjs` checks that.
+    pub shows: Vec<String>,
+}
+
+impl LessonStep {
+    /// The sentence and its details.
+    pub fn words(&self) -> String {
+        self.more.as_ref().map_or(self.text.clone(), |more| format!("{} {more}", self.text))
+    }
 }
 
 /// A change of the scenario.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Try {
+    /// The change in a few words. Default: its keys and values.
+    pub title: Option<String>,
     /// The changes, as `--set` takes them.
     pub set: Vec<String>,
     /// What to look for.
@@ -187,9 +226,25 @@ pub fn lessons() -> Vec<(&'static str, Lesson)> {
     TEXTS.iter().map(|(name, text)| (*name, read(text))).collect()
 }
 
+/// The text of a lesson as it is written.
+pub fn written(name: &str) -> Option<&'static str> {
+    TEXTS.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_step_is_one_sentence_and_says_what_the_picture_shows() {
+        for (name, lesson) in lessons() {
+            for LessonStep { text, shows, beside, .. } in &lesson.steps {
+                assert!(text.ends_with('.') && !text.contains(". ") && text.len() <= 110, "{name}: {text}");
+                assert!(shows.iter().any(|it| !it.contains(": !")), "{name}: {text}");
+                assert!(!beside || (lesson.beside.len() > 1 && lesson.scene == "group"), "{name}: {text}");
+            }
+        }
+    }
 
     #[test]
     fn every_lesson_has_a_question_something_to_try_and_a_variant_that_fails() {

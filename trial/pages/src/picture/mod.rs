@@ -1,4 +1,4 @@
-//! The picture of a cluster: brokers with their logs, records on their way, groups and transactions.
+//! The picture of a cluster: one moment of a run, in one of several scenes.
 //!
 //! A [`Film`] has what the picture needs of a run. The folder `assets` has the programs that draw any moment of it. The
 //! studio, the lessons and the viewer all use both.
@@ -8,9 +8,11 @@
 //! - `logs`: the records of a partition, from the producer to the reader.
 //! - `flights`: the messages that carry them.
 //! - `losses`: which acknowledged records are gone, and since when.
-//! - `nodes`: processes, controllers, groups and transactions.
+//! - `nodes`: processes and controllers.
+//! - `facts`: the events that the other scenes need.
 
 mod excerpt;
+mod facts;
 mod flights;
 mod logs;
 mod losses;
@@ -22,9 +24,10 @@ mod tests;
 use std::{collections::BTreeMap, ops::Range};
 
 use serde::Serialize;
-use trial_model::{printable::printable, time::Instant, units::TopicPartition};
+use trial_model::{config::Release, printable::printable, time::Instant, units::TopicPartition};
 use trial_sim::{
     Run,
+    check::JudgeSetup,
     judge::losses::LostRecords,
     run::FaultRecord,
     trace::{causes::CausalTrace, names::RunNames},
@@ -32,6 +35,7 @@ use trial_sim::{
 
 use self::{
     excerpt::Excerpt,
+    facts::Facts,
     logs::PartitionLog,
     nodes::{FilmFault, FilmNode, NodeNumbers},
     rows::Rows,
@@ -41,14 +45,25 @@ use self::{
 pub const STYLE: &str = include_str!("assets/picture.css");
 
 /// The programs of the picture, in the order in which the browser runs them. They need `text.js` of the viewer.
-pub const PROGRAMS: [&str; 10] = [
+/// A scene is a file in `assets/scenes`, and a row here.
+pub const PROGRAMS: &[&str] = &[
     include_str!("assets/film.js"),
     include_str!("assets/captions.js"),
-    include_str!("assets/layout.js"),
     include_str!("assets/brush.js"),
+    include_str!("assets/sheet.js"),
+    include_str!("assets/troubles.js"),
+    include_str!("assets/layout.js"),
     include_str!("assets/brokers.js"),
     include_str!("assets/traffic.js"),
-    include_str!("assets/members.js"),
+    include_str!("assets/shelves.js"),
+    include_str!("assets/group-model.js"),
+    include_str!("assets/scenes/replicas.js"),
+    include_str!("assets/scenes/topic.js"),
+    include_str!("assets/scenes/group.js"),
+    include_str!("assets/scenes/quorum.js"),
+    include_str!("assets/scenes/broker.js"),
+    include_str!("assets/scenes/transactions.js"),
+    include_str!("assets/scenes/operations.js"),
     include_str!("assets/strip.js"),
     include_str!("assets/targets.js"),
     include_str!("assets/picture.js"),
@@ -62,6 +77,8 @@ pub struct FilmedRun<'a> {
     pub range: Range<usize>,
     /// The names of nodes and topics.
     pub names: &'a RunNames,
+    /// The racks and threads of the servers.
+    pub setup: &'a JudgeSetup,
     /// The faults.
     pub faults: &'a [FaultRecord],
     /// The acknowledged records that the audit did not find.
@@ -74,12 +91,13 @@ pub struct FilmedRun<'a> {
 
 impl<'a> FilmedRun<'a> {
     /// All of a run.
-    pub fn whole(run: &'a Run, record: &'a CausalTrace) -> FilmedRun<'a> {
+    pub fn whole(run: &'a Run, record: &'a CausalTrace, setup: &'a JudgeSetup) -> FilmedRun<'a> {
         let violation = run.violations.first();
         FilmedRun {
             record,
             range: 0..record.entries.len(),
             names: &run.names,
+            setup,
             faults: &run.faults,
             lost: &run.lost,
             partition: violation.and_then(|it| it.partition),
@@ -93,11 +111,12 @@ impl<'a> FilmedRun<'a> {
 pub struct Film {
     /// The nodes. Rows name them by their place in this list.
     nodes: Vec<FilmNode>,
-    /// The names of groups and partitions that rows name by number.
-    names: Vec<String>,
+    /// The version of Kafka of a node that names no other.
+    newest: &'static str,
     faults: Vec<FilmFault>,
-    /// What happens to processes, controllers, groups and transactions.
+    /// What happens to processes and controllers.
     rows: Rows,
+    facts: Facts,
     /// The first one is shown first.
     partitions: Vec<FilmPartition>,
     /// How many partitions of the run are missing.
@@ -136,7 +155,8 @@ impl Film {
             excerpt.partitions.iter().map(|id| (*id, PartitionLog::default())).collect();
         logs::follow(run, &excerpt, &mut logs, &mut nodes);
         flights::add(run.record, &excerpt, &mut logs, &mut nodes);
-        let (rows, names) = nodes::follow(run, &excerpt, &mut nodes);
+        let rows = nodes::follow(run, &excerpt, &mut nodes);
+        let facts = facts::of(run, &excerpt, &mut nodes);
         let faults = nodes::faults(run, &mut nodes);
         let partitions = excerpt.partitions.iter().filter_map(|id| {
             let (name, mut log) = (run.names.partition_name(*id), logs.remove(id)?);
@@ -148,8 +168,9 @@ impl Film {
         let micros = |at: Instant| at.0 / 1_000;
         Film {
             partitions: partitions.collect(),
-            nodes: nodes.described(run.names),
-            names,
+            nodes: nodes.described(run),
+            newest: Release::NEWEST.name(),
+            facts,
             faults,
             rows,
             more_partitions: excerpt.more_partitions,
@@ -161,7 +182,8 @@ impl Film {
     fn empty() -> Film {
         Film {
             nodes: Vec::new(),
-            names: Vec::new(),
+            newest: Release::NEWEST.name(),
+            facts: Facts::default(),
             faults: Vec::new(),
             rows: Rows::default(),
             partitions: Vec::new(),
@@ -169,6 +191,23 @@ impl Film {
             window: None,
             end: 0,
         }
+    }
+
+    /// The film without its messages. They are half of it, and only the scene of replicas draws them.
+    #[must_use]
+    pub fn without_flights(mut self) -> Film {
+        self.partitions.iter_mut().for_each(|it| it.flights = Rows::default());
+        self
+    }
+
+    /// Only what the scene of groups draws. Of the logs it has the leaders and the ends.
+    #[must_use]
+    pub fn for_groups(mut self) -> Film {
+        self.partitions.iter_mut().for_each(|it| it.rows.0.retain(|row| "elfwb".contains(row.kind)));
+        self.rows.0.retain(|row| row.kind != 'h');
+        let kinds = ["consume.", "group.", "member.", "commit.", "stall", "JoinGroup"];
+        self.facts.rows.0.retain(|row| kinds.iter().any(|it| row.kind.starts_with(it)));
+        self.without_flights()
     }
 
     /// The losses that the picture marks, partition by partition.

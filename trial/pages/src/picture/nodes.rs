@@ -1,19 +1,18 @@
-//! What happens to processes, controllers, groups and transactions, whichever partition the picture shows.
+//! What happens to processes and controllers, whichever scene the picture shows.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 use trial_model::{
-    event::{Event, GroupState},
+    event::Event,
     printable::printable,
-    protocol::{ApiKey, transactions::TransactionResult},
+    protocol::ApiKey,
     time::Instant,
-    units::{NodeId, NodeRole},
+    units::{NodeId, NodeRole, NodeSet},
 };
 use trial_sim::{
     trace::{
         causes::EventSource,
-        names::RunNames,
         world_event::{Stop, WorldEvent},
     },
     world::director::workload::BuiltInClients,
@@ -28,7 +27,7 @@ use super::{
 
 /// The film has one sign of life of a broker in this time, in nanoseconds.
 const HEARD_EVERY: u64 = 150_000_000;
-/// At most this many rows are about signs of life, and as many about groups and transactions.
+/// At most this many rows are about signs of life.
 const MOST_ROWS: usize = 4_000;
 
 #[derive(Clone, Debug, Serialize)]
@@ -36,6 +35,9 @@ pub struct FilmNode {
     name: String,
     /// `broker`, `controller`, `zookeeper` or `client`.
     role: &'static str,
+    rack: Option<String>,
+    /// The numbers of its network threads and request handlers, and the room in its queue, if requests take time.
+    threads: Option<[u32; 3]>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -45,6 +47,8 @@ pub struct FilmFault {
     what: String,
     /// The groups of nodes that a cut parts.
     sides: Vec<Vec<i64>>,
+    /// The two ends of the links that another fault of the network hits.
+    ends: Vec<Vec<i64>>,
 }
 
 /// Gives each node a small number.
@@ -62,9 +66,12 @@ impl NodeNumbers {
         })
     }
 
-    pub fn described(&self, names: &RunNames) -> Vec<FilmNode> {
+    pub fn described(&self, run: &FilmedRun<'_>) -> Vec<FilmNode> {
         let describe = |node: &NodeId| FilmNode {
-            name: printable(&names.node_name(*node)).into_owned(),
+            name: printable(&run.names.node_name(*node)).into_owned(),
+            rack: run.setup.rack(*node).map(|it| printable(&it.name).into_owned()),
+            threads: (run.setup.threads.iter().find(|(server, _)| server == node))
+                .map(|(_, it)| [it.network, it.handlers, it.queued]),
             role: match node.role() {
                 NodeRole::Broker => "broker",
                 NodeRole::Controller if node.is_zookeeper() => "zookeeper",
@@ -79,51 +86,38 @@ impl NodeNumbers {
 pub fn faults(run: &FilmedRun<'_>, nodes: &mut NodeNumbers) -> Vec<FilmFault> {
     let hit = run.faults.iter().filter(|fault| fault.hit);
     hit.map(|fault| {
-        let sides = fault.sides.iter().map(|side| {
+        let mut numbers = |side: &NodeSet| {
             side.iter().filter(|node| !BuiltInClients::include(*node)).map(|node| nodes.of(node)).collect()
-        });
+        };
         FilmFault {
             at: fault.at.0 / 1_000,
             ended: fault.ended.map(|at| at.0 / 1_000),
             what: printable(&fault.what).into_owned(),
-            sides: sides.collect(),
+            sides: fault.sides.iter().map(&mut numbers).collect(),
+            ends: fault.ends.iter().map(&mut numbers).collect(),
         }
     })
     .collect()
 }
 
-/// The rows, and the names that they use.
-pub fn follow(run: &FilmedRun<'_>, excerpt: &Excerpt, nodes: &mut NodeNumbers) -> (Rows, Vec<String>) {
-    let mut it =
-        Follower { rows: Rows::default(), names: Vec::new(), nodes, run_names: run.names, details: 0 };
+pub fn follow(run: &FilmedRun<'_>, excerpt: &Excerpt, nodes: &mut NodeNumbers) -> Rows {
+    let mut it = Follower { rows: Rows::default(), nodes };
     for (nth, entry) in run.record.entries[..run.range.end].iter().enumerate() {
         match &entry.what {
             EventSource::Done(event) => it.process(entry.at, event),
             EventSource::Stated { node, event, .. } if nth >= run.range.start => {
                 it.controller(entry.at, *node, event);
-                if entry.at <= excerpt.to && it.details < MOST_ROWS {
-                    let before = it.rows.0.len();
-                    it.group(entry.at, *node, event);
-                    if excerpt.has(entry.at) {
-                        it.transaction(entry.at, *node, event);
-                    }
-                    it.details += it.rows.0.len() - before;
-                }
             }
             EventSource::Stated { .. } => {}
         }
     }
     it.signs_of_life(run, excerpt);
-    (it.rows, it.names)
+    it.rows
 }
 
 struct Follower<'a> {
     rows: Rows,
-    names: Vec<String>,
     nodes: &'a mut NodeNumbers,
-    run_names: &'a RunNames,
-    /// The number of rows about groups and transactions.
-    details: usize,
 }
 
 impl Follower<'_> {
@@ -131,14 +125,6 @@ impl Follower<'_> {
         if !BuiltInClients::include(node) {
             self.rows.add(at, kind, [self.nodes.of(node)].into_iter().chain(numbers));
         }
-    }
-
-    fn name(&mut self, name: &str) -> i64 {
-        let name = printable(name);
-        number(self.names.iter().position(|known| *known == name).unwrap_or_else(|| {
-            self.names.push(name.into_owned());
-            self.names.len() - 1
-        }))
     }
 
     fn process(&mut self, at: Instant, event: &WorldEvent) {
@@ -171,39 +157,6 @@ impl Follower<'_> {
             Event::BrokerUnfenced { broker, active: true, .. } => self.row(at, 'U', *broker, []),
             _ => {}
         }
-    }
-
-    fn group(&mut self, at: Instant, node: NodeId, event: &Event) {
-        match event {
-            Event::RebalanceStarted { group, .. } => {
-                let group = self.name(group.as_str());
-                self.row(at, 'G', node, [group, 1]);
-            }
-            Event::GroupStateChanged { group, state: GroupState::Stable | GroupState::Empty, .. } => {
-                let group = self.name(group.as_str());
-                self.row(at, 'G', node, [group, 0]);
-            }
-            Event::PartitionsOwned { group, partitions, .. } => {
-                let mut owned = partitions.clone();
-                owned.sort();
-                let mut numbers = vec![self.name(group.as_str())];
-                numbers.extend(owned.iter().map(|id| self.name(&self.run_names.partition_name(*id))));
-                self.row(at, 'O', node, numbers);
-            }
-            _ => {}
-        }
-    }
-
-    fn transaction(&mut self, at: Instant, node: NodeId, event: &Event) {
-        let aborts = |result: &TransactionResult| i64::from(*result == TransactionResult::Abort);
-        let (nth, state) = match event {
-            Event::TransactionOpened { nth, .. } => (nth, 0),
-            Event::TransactionEnding { nth, result, .. } => (nth, 1 + aborts(result)),
-            Event::TransactionEnded { nth, result, .. } => (nth, 3 + aborts(result)),
-            Event::TransactionFailed { nth, .. } => (nth, 5),
-            _ => return,
-        };
-        self.row(at, 'T', node, [number(*nth), state]);
     }
 
     /// Heartbeats, and requests to ZooKeeper, which keep a session alive.

@@ -17,15 +17,21 @@ pub fn took(from: Instant, to: Instant) -> i64 {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
+pub struct Row<K = char, V = i64> {
     pub at: Instant,
-    pub kind: char,
-    pub numbers: Vec<i64>,
+    pub kind: K,
+    pub numbers: Vec<V>,
 }
 
 /// Rows in any order. They are written in order of time, each with the microseconds since the row before.
-#[derive(Clone, Debug, Default)]
-pub struct Rows(pub Vec<Row>);
+#[derive(Clone, Debug)]
+pub struct Rows<K = char, V = i64>(pub Vec<Row<K, V>>);
+
+impl<K, V> Default for Rows<K, V> {
+    fn default() -> Self {
+        Rows(Vec::new())
+    }
+}
 
 impl Rows {
     pub fn add(&mut self, at: Instant, kind: char, numbers: impl IntoIterator<Item = i64>) {
@@ -47,9 +53,9 @@ impl Rows {
     }
 }
 
-impl Serialize for Rows {
+impl<K: Serialize, V: Serialize> Serialize for Rows<K, V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut sorted: Vec<&Row> = self.0.iter().collect();
+        let mut sorted: Vec<&Row<K, V>> = self.0.iter().collect();
         sorted.sort_by_key(|row| row.at);
         let mut all = serializer.serialize_seq(Some(sorted.len()))?;
         let mut last = Instant::ZERO;
@@ -61,9 +67,9 @@ impl Serialize for Rows {
     }
 }
 
-struct WrittenRow<'a>(i64, &'a Row);
+struct WrittenRow<'a, K, V>(i64, &'a Row<K, V>);
 
-impl Serialize for WrittenRow<'_> {
+impl<K: Serialize, V: Serialize> Serialize for WrittenRow<'_, K, V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut row = serializer.serialize_seq(Some(2 + self.1.numbers.len()))?;
         row.serialize_element(&self.0)?;

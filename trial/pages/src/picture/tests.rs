@@ -4,7 +4,7 @@ use trial_sim::Run;
 
 use super::*;
 use crate::{
-    explain::recorded,
+    explain::{recorded, setup_of},
     scenario,
     studio::edit::{Edit, edited},
 };
@@ -19,7 +19,7 @@ fn filmed(name: &str, set: &[&str]) -> (Film, Run) {
     let text = edited(&text, &set.iter().map(edit).collect::<Vec<_>>()).expect("the changes fit");
     let scenario = scenario::load(&text, &[]).expect("it is valid");
     let (run, record) = recorded(&scenario, scenario.seed.map_or(1, |seed| seed.0), None);
-    (Film::of(&FilmedRun::whole(&run, &record)), run)
+    (Film::of(&FilmedRun::whole(&run, &record, &setup_of(&scenario))), run)
 }
 
 /// The numbers of the rows of one kind.

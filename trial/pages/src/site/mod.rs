@@ -3,17 +3,19 @@
 //! Every page has its first run recorded. With the simulator beside them, the pages run all others themselves, and
 //! what the reader changes. Without it, the changes that a page offers are recorded, too.
 
-use std::io::Write;
+mod chapter;
+mod simulator;
 
-use base64::{Engine, engine::general_purpose::STANDARD};
-use lzma_rust2::{LzmaOptions, LzmaWriter};
+use serde::Serialize;
 use serde_json::{Value, json};
 
+pub use self::chapter::{Chapter, ChapterChange, RecordedChapter, chapter};
 use crate::{
     escape::html::text as escaped,
-    lesson::Lesson,
+    lesson::{self, Lesson},
+    picture::Film,
     studio::{
-        self, Limits, RunAnswer,
+        self, RunAnswer,
         page::{self, Source},
     },
 };
@@ -35,10 +37,21 @@ pub struct RecordedLesson {
     pub lesson: Lesson,
     /// The run of its scenario.
     pub run: RunAnswer,
+    /// The runs that its steps show side by side.
+    pub beside: Vec<FilmBeside>,
     /// The run that decides the guess.
     pub guessed: Variant,
     /// The runs of the changes to try, and last the run that goes wrong.
     pub variants: Vec<Variant>,
+}
+
+/// One of several runs that play on one clock.
+#[derive(Serialize)]
+pub struct FilmBeside {
+    /// What tells it from the others.
+    pub title: String,
+    /// The run. `None` if it is the one that the page shows anyway.
+    pub film: Option<Film>,
 }
 
 /// A changed run.
@@ -69,6 +82,8 @@ pub struct RecordedStart {
     pub run: RunAnswer,
     /// The changes that it offers. `look` is the question before each.
     pub variants: Vec<Variant>,
+    /// The second chapter.
+    pub chapter: RecordedChapter,
 }
 
 /// The scenario of the start page.
@@ -110,36 +125,19 @@ pub fn files(start: &RecordedStart, lessons: &[RecordedLesson], simulator: Optio
         file("studio.js", page::programs()),
     ];
     if let Some(simulator) = simulator {
-        files.push(file("simulator.js", packed(simulator)));
-        let forms = studio::answer(r#"{ "catalogue": {} }"#, Limits::default());
+        files.push(file("simulator.js", simulator::packed(simulator)));
+        // A lesson opens no other scenario.
+        let mut forms = studio::catalogue::all();
+        forms["scenarios"] = json!([]);
         files.push(file("forms.js", format!("globalThis.trialForms = {forms};\n")));
     }
     files.extend((0..lessons.len()).map(|nth| lesson_page(lessons, nth, simulator.is_some())));
     files
 }
 
-/// The simulator as a script. A page that was opened from a disk can load scripts, but no other files. `lzma.js` of the
-/// studio unpacks it.
-fn packed(simulator: &[u8]) -> String {
-    let pack = || {
-        let options = LzmaOptions { dict_size: 1 << 23, pb: 0, nice_len: 273, ..LzmaOptions::with_preset(9) };
-        let mut writer = LzmaWriter::new_use_header(Vec::new(), &options, Some(simulator.len() as u64))?;
-        writer.write_all(simulator)?;
-        writer.finish()
-    };
-    format!("globalThis.trialSimulator = '{}';\n", STANDARD.encode(pack().expect("memory can be written")))
-}
-
 fn lesson_page(lessons: &[RecordedLesson], nth: usize, simulator: bool) -> SiteFile {
-    let RecordedLesson { name, lesson, run, guessed, variants } = &lessons[nth];
+    let RecordedLesson { name, lesson, run, beside, guessed, variants } = &lessons[nth];
     let address = |name: &str| format!("{name}.html");
-    let place = |(at, text): (Option<usize>, &str)| {
-        at.and_then(|at| lessons.get(at)).map(|it| json!([address(it.name), text, false]))
-    };
-    let places = [(nth.checked_sub(1), "◀ Lesson before"), (Some(nth + 1), "Next lesson ▶")];
-    let all = json!(["index.html", "All lessons", false]);
-    let places: Vec<Value> = std::iter::once(all).chain(places.into_iter().filter_map(place)).collect();
-    let choices: Vec<&str> = lesson.guess.choices.iter().map(|it| it.text.as_str()).collect();
     let about = run.content.as_ref().and_then(|content| content["about"].as_str()).unwrap_or_default();
     let note = format!(
         "The runs of this page are recorded. To change the scenario yourself, install Trial and type: \
@@ -150,24 +148,19 @@ fn lesson_page(lessons: &[RecordedLesson], nth: usize, simulator: bool) -> SiteF
         "text": run.text,
         "first": run,
         "lesson": {
-            "name": name,
-            "title": lesson.title,
+            "text": lesson::written(name).and_then(|text| serde_json::from_str::<Value>(text).ok()),
             "number": nth + 1,
-            "intro": lesson.intro,
             "about": about,
-            "steps": lesson.steps.iter().map(|step| step.text.as_str()).collect::<Vec<_>>(),
-            "guess": { "ask": lesson.guess.ask, "choices": choices, "why": lesson.guess.why, "variant": guessed.data() },
-            "task": lesson.task.as_ref().map(|task| json!({ "text": task.text, "hint": task.hint })),
-            "question": lesson.question,
-            "answer": lesson.answer,
+            "beside": beside,
+            "guessed": guessed.data(),
             "variants": variants.iter().map(Variant::data).collect::<Vec<_>>(),
             "next": lessons.get(nth + 1).map(|next| json!([address(next.name), next.lesson.title])),
         },
-        "places": places,
+        "places": [["index.html", "Trial", false]],
         "engine": simulator.then_some("browser"),
         "note": (!simulator).then_some(note),
     });
-    let title = format!("{}. {}: Kafka by watching", nth + 1, lesson.title);
+    let title = format!("{}. {}: Kafka by watching, with Trial", nth + 1, lesson.title);
     SiteFile { name: address(name), text: page::page(&title, &data, Source::Folder { simulator }).html }
 }
 
@@ -180,8 +173,8 @@ fn index(start: &RecordedStart, lessons: &[RecordedLesson], simulator: bool) -> 
     let entries: String = lessons.iter().map(entry).collect();
     let frame = include_str!("index.html").replace("{{mark}}", MARK).replace("{{lessons}}", &entries);
     let data = json!({
-        "start": { "first": start.run, "variants": start.variants.iter().map(Variant::data).collect::<Vec<_>>() },
+        "start": { "first": start.run, "chapter": start.chapter.data(), "variants": start.variants.iter().map(Variant::data).collect::<Vec<_>>() },
         "engine": simulator.then_some("browser"),
     });
-    page::framed(&frame, "Kafka by watching", &data, Source::Folder { simulator }).html
+    page::framed(&frame, "Trial: Kafka by watching", &data, Source::Folder { simulator }).html
 }

@@ -10,7 +10,7 @@
 //! - `catalogue`: what the forms offer.
 //! - `page`: puts the page together. The folder `assets` has its programs.
 
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod edit;
 pub mod page;
 mod running;
@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use self::edit::{Edit, EditError, edited};
 pub use self::running::{Limits, PlannedFault, ShownRun};
 use crate::{
-    lesson::lessons,
+    lesson::Lesson,
     scenario::{self, diagnostic},
 };
 
@@ -58,9 +58,9 @@ pub struct RunRequest {
     /// The changes.
     #[serde(default)]
     pub edits: Vec<Edit>,
-    /// The name of a lesson whose steps are looked for in the run.
+    /// A lesson whose steps are looked for in the run. The page brings it, so that the simulator has no texts.
     #[serde(default)]
-    pub lesson: Option<String>,
+    pub lesson: Option<Box<Lesson>>,
 }
 
 /// The result of a [`RunRequest`].
@@ -115,13 +115,6 @@ pub fn answer(request: &str, limits: Limits) -> String {
 /// Changes and runs a scenario. Mistakes in the scenario are part of the answer; an error is a request that makes no
 /// sense.
 pub fn run(request: &RunRequest, limits: Limits) -> Result<RunAnswer, String> {
-    let lesson = match &request.lesson {
-        Some(name) => {
-            let found = lessons().into_iter().find(|(known, _)| known == name);
-            Some(found.ok_or_else(|| format!("there is no lesson `{name}`"))?.1)
-        }
-        None => None,
-    };
     let text = match edited(&request.text, &request.edits) {
         Ok(text) => text,
         Err(EditError::Refused(why)) => return Err(why),
@@ -137,16 +130,25 @@ pub fn run(request: &RunRequest, limits: Limits) -> Result<RunAnswer, String> {
         text,
         plan: running::planned(&scenario),
         note: scenario::min_insync::note(&scenario.topology),
-        run: Some(running::run(&scenario, lesson.as_ref(), limits)),
+        run: Some(running::run(&scenario, request.lesson.as_deref(), limits)),
         ..RunAnswer::default()
     })
 }
 
 fn unusable(text: String, problems: &[diagnostic::Problem]) -> RunAnswer {
+    let listed = diagnostic::as_json(problems, &text);
+    let place = |it: &Value| {
+        let words = |key: &str| it[key].as_str().unwrap_or_default();
+        format!("line {}, column {}: {}: {}\n", it["line"], it["column"], words("title"), words("label"))
+    };
     RunAnswer {
         content: scenario::plain(&text).ok(),
-        problems: diagnostic::as_json(problems, &text),
-        explained: diagnostic::render("scenario", &text, problems, false),
+        // A browser would have to load the code that draws the lines of the file.
+        explained: match cfg!(target_family = "wasm") {
+            true => listed.iter().map(place).collect(),
+            false => diagnostic::render("scenario", &text, problems, false),
+        },
+        problems: listed,
         text,
         ..RunAnswer::default()
     }

@@ -15,6 +15,7 @@ use trial_sim::{Options, Run, Scenario, judge::losses::LostRecords, simulate, tr
 
 use super::tracks::{Track, Tracks};
 use crate::{
+    explain::setup_of,
     lesson::{Follower, Lesson, follow},
     picture::{Film, FilmedRun},
     plot::{self, PlottedRun},
@@ -224,7 +225,7 @@ pub fn run(scenario: &Scenario, lesson: Option<&Lesson>, limits: Limits) -> Show
     options.scribe = Some(recorder.clone());
     let run = simulate(scenario, scenario.seed.unwrap_or(Seed(1)).0, options);
     let summary = Summary::of(scenario, &run, &limits.circumstances(&exceeded, 0));
-    let film = Film::of(&FilmedRun::whole(&run, &recorder.take()));
+    let film = Film::of(&FilmedRun::whole(&run, &recorder.take(), &setup_of(scenario)));
     let plot = plot::of_runs(&[PlottedRun { scenario, summary: &summary, changes: "" }]).svg();
     ShownRun { plot, ..shown(&run, &summary, &tracks, &story, film, taught.as_ref()) }
 }

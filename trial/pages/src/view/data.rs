@@ -80,6 +80,7 @@ impl RunData {
             record,
             range: range.clone(),
             names: run.names,
+            setup: run.setup,
             faults: run.faults,
             lost: run.lost,
             partition: run.partition,

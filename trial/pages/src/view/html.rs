@@ -106,7 +106,7 @@ pub fn page(title: &str, report: &str, plotted: &[PlottedRun<'_>], data: &PageDa
         ("canvases", &each(CANVASES)),
         ("panels", &each(PANELS)),
         ("data", &data),
-        ("programs", &programs(&[&picture::PROGRAMS[..], &PROGRAMS].concat(), &key)),
+        ("programs", &programs(&[picture::PROGRAMS, &PROGRAMS].concat(), &key)),
     ];
     filled(PAGE, &parts)
 }
@@ -144,7 +144,8 @@ fn programs(programs: &[&str], key: &str) -> String {
     programs.iter().map(script).collect()
 }
 
-/// A program without the lines that are only comments. They are a fifth of the programs, and of no use to a browser.
+/// A program without the lines that are only comments, its types and its indentation. They are a third of the programs, and
+/// of no use to a browser. No text in a program may go over two lines, or contain `/**`.
 pub fn without_comments(program: &str) -> String {
     let mut is_inside = false;
     let is_code = |line: &&str| {
@@ -155,7 +156,11 @@ pub fn without_comments(program: &str) -> String {
         is_inside = (is_inside || begins) && ends.is_none();
         !is_comment || ends == Some(false)
     };
-    program.split_inclusive('\n').filter(is_code).collect()
+    let pieces = |line| {
+        let mut pieces = str::trim_start_matches(line, ' ').split("/**");
+        pieces.next().into_iter().chain(pieces.map(|it| it.split_once("*/").map_or(it, |(_, code)| code)))
+    };
+    program.split_inclusive('\n').filter(is_code).flat_map(pieces).collect()
 }
 
 /// A template with the parts that it names as `{{name}}`. The parts are not searched for names.
@@ -204,10 +209,10 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_are_only_comments_are_left_out() {
+    fn comments_types_and_indentation_are_left_out() {
         let program =
-            "// one\n/** @type {x} */\nconst a = 1; // kept\n/**\n * two\n */\n  /* @type {y} */ (a);\n";
-        assert_eq!(without_comments(program), "const a = 1; // kept\n  /* @type {y} */ (a);\n");
+            "// one\n/** @type {x} */\nconst a = 1; // kept\n/**\n * two\n */\n  f(/** @type {y} */ (a));\n";
+        assert_eq!(without_comments(program), "const a = 1; // kept\nf( (a));\n");
     }
 
     /// A script that contained one of these strings would end its own element.

@@ -174,7 +174,7 @@ impl LoadedRun {
             lesson: follower
                 .iter()
                 .flat_map(Follower::seen)
-                .zip(lesson.into_iter().flat_map(|it| it.steps).map(|it| it.text))
+                .zip(lesson.into_iter().flat_map(|it| it.steps).map(|it| it.words()))
                 .collect(),
         })
     }

@@ -3,8 +3,9 @@
 
 /**
  * One moment on one canvas. `glow` is the simulated time for which something that has just happened stays in sight.
- * @typedef {{ brush: Brush, layout: PictureLayout, reel: Reel, state: FilmState, time: number, zoom: LogZoom, glow: number }} PictureScene
+ * @typedef {{ sheet: Sheet, brush: Brush, layout: PictureLayout, reel: Reel, state: FilmState, time: number, zoom: LogZoom, glow: number }} PictureScene
  */
+/** What it takes to draw one log. @typedef {Omit<PictureScene, 'sheet' | 'layout'> & { layout: Pick<PictureLayout, 'unit' | 'top' | 'bottom' | 'wide' | 'level'> }} LogScene */
 
 /** What a broker is at a moment, in a word or two. @param {Reel} reel @param {FilmState} state @param {number} node */
 function brokerRole(reel, state, node) {
@@ -18,17 +19,18 @@ function brokerRole(reel, state, node) {
 
 /** @param {PictureScene} scene */
 function drawBrokers(scene) {
-  const { brush, layout, reel, state, time } = scene;
+  const { sheet, brush, layout, reel, state, time } = scene;
   const { unit, top, bottom, wide } = layout;
   const { colours } = brush;
   for (const node of reel.brokers) {
     const [x, role] = [layout.middle(node) - wide / 2, brokerRole(reel, state, node)];
     const [isDown, leads] = [state.down.has(node), role === 'leader'];
-    brush.pen.save();
+    brush.about(`log of ${reel.nameOf(node)}`).pen.save();
     brush.box(x, top, wide, bottom - top, 8).paint(isDown ? colours.line : colours.panel);
     brush.pen.clip();
     drawLog(scene, node, x);
     brush.pen.restore();
+    sheet.place(node, { x, y: top, width: wide, height: bottom - top + unit * 3.4 }, role);
     brush.box(x, top, wide, bottom - top, 8).paint(null, isDown ? colours.soft : colours.ink, leads ? 3 : 1.1, isDown || role === 'no copy' ? [5, 5] : []);
     const [name, ink] = [reel.nameOf(node), leads ? colours.back : colours.ink];
     brush.box(x, bottom + unit * 0.4, wide, unit * 3, 8).paint(leads ? colours.ink : null, leads ? null : colours.line);
@@ -36,19 +38,23 @@ function drawBrokers(scene) {
     brush.write(wide < unit * 4.6 ? name.replace('broker-', '') : name, text(1.3), unit * 1.05, ink, { bold: true, most: wide - 4 });
     const said = state.controller === node && wide > unit * 9 ? `${role}, controller` : role;
     brush.write(said, text(2.55), unit, isDown ? colours.bad : ink, { bold: leads || isDown, most: wide - 4 });
+    if (state.fenced.has(node) && !state.replica(node).leads) brush.write('fenced', { x: x + wide / 2, y: top - unit * 0.7 }, unit, colours.bad, { bold: true, edge: true, most: wide });
+    const proposes = lately(reel, 'isr.propose', node, time)?.slice(4) ?? state.inSync;
+    const news = leads && lately(reel, 'produce.duplicate', node, time) ? 'has it already' : leads && proposes.length !== state.inSync.length ? `wants ${proposes.length} in sync` : '';
+    brush.write(news, { x: x + wide / 2, y: top + unit * 1.1 }, unit, colours.warn, { bold: true, edge: true, most: wide - 4 });
     if (state.controller === node) drawDiamond(brush, { x: x + unit * 0.9, y: top }, unit * 0.62, true, false);
     if (state.replica(node).leads) brush.crown({ x: x + wide / 2, y: top - unit * 0.65 }, unit * 1.1, state.leader === node);
   }
   reel.brokers.slice(1).forEach((node, nth) => {
-    if (!reel.isCut(reel.brokers[nth], node, time)) return;
     const x = layout.middle(node) - layout.column / 2;
+    if (!reel.isCut(reel.brokers[nth], node, time)) return;
     brush.line({ x, y: top - unit }, { x, y: bottom + unit * 3.4 }).paint(null, colours.bad, Math.max(3, Math.min(6, layout.gap * 0.4)));
   });
   drawWatermark(scene);
   drawInSync(scene);
 }
 
-/** @param {PictureScene} scene @param {number} node @param {number} x */
+/** @param {LogScene} scene @param {number} node @param {number} x */
 function drawLog(scene, node, x) {
   const { brush, layout, reel, state, time, zoom, glow } = scene;
   const { batches, start, end, removed, removedAt } = state.replica(node);
@@ -74,7 +80,8 @@ function drawLog(scene, node, x) {
       const fate = writer < 0 ? 'COMMIT' : fates.get(writer);
       const kind = isLost ? 'lost' : fate === 'ABORT' ? 'aborted' : offset < state.safe && !isOther && fate ? 'safe' : 'open';
       const label = reel.label(producer, nth) + (fate || layout.wide < layout.unit * 6 ? '' : ' open');
-      brush.slab([x + 4, y, layout.wide - 8, zoom.row], Brush.colourOf(producer, nth), kind, label, state.told.has(key));
+      brush.quietly(() => brush.slab([x + 4, y, layout.wide - 8, zoom.row], Brush.colourOf(producer, nth), kind, label, state.told.has(key)));
+      brush.note(`#${reel.label(producer, nth)} ${kind}${state.told.has(key) ? ' ✓' : ''}`);
     }
   };
   if (time - removedAt <= glow * 8) for (const batch of removed) if (batch.base >= end) draw(batch, true);
@@ -91,6 +98,7 @@ function drawWatermark({ brush, layout, reel, state, zoom }) {
   const { unit, wide } = layout;
   const { water, soft } = brush.colours;
   if (!reel.holders.length) return;
+  brush.about(reel.name).note(`high watermark at ${state.safe}`);
   // A line below the part of the logs that is in sight is drawn at their foot.
   const level = (/** @type {number} */ offset) => Math.max(layout.top, Math.min(layout.bottom - 2, layout.level(zoom, offset)));
   const [y, left] = [level(state.safe), layout.left + layout.gap / 2];
@@ -101,7 +109,7 @@ function drawWatermark({ brush, layout, reel, state, zoom }) {
     if (isHeld) brush.line({ x: x - layout.gap / 2, y }, { x: x + wide + layout.gap / 2, y }).paint(null, water, 3);
   }
   const beside = (/** @type {number} */ down) => ({ x: left - unit * 0.7, y: down });
-  brush.write(layout.hasGutter ? 'safe ↓' : 'safe', beside(y + unit * 0.8), unit * 1.05, water, { bold: true, align: 'right' });
+  brush.about('signs').write(layout.hasGutter ? 'safe ↓' : 'safe', beside(y + unit * 0.8), unit * 1.05, water, { bold: true, align: 'right' });
   if (layout.hasGutter) ['watermark', 'high'].forEach((word, nth) => brush.write(word, beside(y - unit * (0.7 + nth)), unit * 0.9, water, { align: 'right', most: unit * 5 }));
   if (state.stable < 0 || state.stable >= state.safe) return;
   const stable = level(state.stable);
@@ -119,6 +127,7 @@ function drawInSync({ brush, layout, reel, state }) {
   if (held.length) brush.line(held[0], held[held.length - 1]).paint(null, water, 2);
   for (const node of reel.brokers.filter(it => state.holds(reel, it))) {
     const isIn = state.inSync.includes(node);
+    brush.about(reel.nameOf(node)).note(isIn ? 'in the ISR' : 'out of the ISR');
     brush.disc({ x: layout.middle(node), y }, unit * 0.48).paint(isIn ? water : back, isIn ? water : soft, 1.5);
   }
 }

@@ -19,8 +19,33 @@ class Brush {
     this.pen.clearRect(0, 0, width, height);
     this.pen.lineCap = this.pen.lineJoin = 'round';
     const style = getComputedStyle(document.documentElement);
-    const [back, ink, soft, line, panel, water, wash, dead, bad] = ['back', 'text', 'faint', 'line', 'panel', 'event', 'leader', 'down', 'bad'].map(name => style.getPropertyValue(`--${name}`).trim());
-    this.colours = { back, ink, soft, line, panel, water, wash, dead, bad };
+    const [back, ink, soft, line, panel, water, dead, bad, good, warn] = ['back', 'text', 'faint', 'line', 'panel', 'event', 'down', 'bad', 'good', 'warn'].map(name => style.getPropertyValue(`--${name}`).trim());
+    this.colours = { back, ink, soft, line, panel, water, dead, bad, good, warn };
+    /** The words and signs that were drawn, by what they are about. Screen readers get them, and tests. @type {Map<string, Set<string>>} */
+    this.seen = new Map();
+    /** What is being drawn, and the title of the sheet. @type {Set<string> | null} */
+    this.subject = null;
+    this.title = '';
+  }
+
+  /** What follows is drawn of this subject. @param {string} name */
+  about(name) {
+    const key = `${this.title} ${name}`.trim();
+    this.seen.set(key, (this.subject = this.seen.get(key) ?? new Set()));
+    return this;
+  }
+
+  /** Says in words what a sign has just shown. @param {string} words */
+  note(words) {
+    if (words) this.subject?.add(words);
+  }
+
+  /** Draws what says nothing by itself, such as the number on a record. @param {() => void} draw */
+  quietly(draw) {
+    const { subject } = this;
+    this.subject = null;
+    draw();
+    this.subject = subject;
   }
 
   /** @param {number} producer @param {number} nth */
@@ -95,6 +120,7 @@ class Brush {
       pen.strokeText(shown, x, y, Math.min(most, 1e4));
     }
     pen.fillText(shown, x, y, Math.min(most, 1e4));
+    this.note(shown);
   }
 
   /** A record in a log. @param {[number, number, number, number]} place @param {string} colour @param {SlabKind} kind @param {string} label @param {boolean} isTold */

@@ -15,14 +15,11 @@ const FAULT_WORDS = [
 const LONG_WAIT = 700_000;
 
 class Captions {
-  /** @param {Reel} reel @returns {Caption[]} */
-  static of(reel) {
+  /** @param {Reel} reel @param {Scene} scene @returns {Caption[]} */
+  static of(reel, scene) {
     const it = new Captions(reel);
-    it.firstRecord();
     it.faults();
-    it.decisions();
-    it.records();
-    it.groups();
+    scene.tell(it);
     return it.joined();
   }
 
@@ -82,13 +79,17 @@ class Captions {
         if (ended !== null) this.add(ended, 'The network works again.');
       } else if (this.isBetweenCopies(what) && what.startsWith('slow link')) this.add(at, 'The network gets slow, so the copies are late.', 'fault');
       else if (this.isBetweenCopies(what) && what.startsWith('drop')) this.add(at, 'The network has trouble: for a moment, no copies get through to the followers.', 'fault');
-      else if (!reel.nodeRows.some(row => row[0] === at && 'dp'.includes(row[1]))) this.add(at, `${words ?? 'A fault'}: ${what}.`, 'fault');
+      else if (at > 0 && !reel.nodeRows.some(row => row[0] === at && 'dp'.includes(row[1]))) this.add(at, `${words ?? 'A fault'}: ${what}.`, 'fault');
     }
     const did = ['crashes', 'loses its power', 'shuts down', 'dies with its disk'];
     const [stopped, leads] = [new Set(), (/** @type {number} */ node, /** @type {number} */ at) => reel.at(at - 1).leader === node];
+    /** The nodes that are down from the beginning. */
+    const late = new Set();
     for (const [at, kind, node, how] of reel.nodeRows) {
       const name = reel.nameOf(node);
-      if (kind === 'd' || kind === 'p') {
+      if (kind === 'd' && !at) late.add(node);
+      else if (kind === 'u' && late.delete(node)) this.add(at, `${name} starts.`, 'fault');
+      else if (kind === 'd' || kind === 'p') {
         stopped.add(node);
         const keeps = leads(node, at) && reel.producers.length === 1 ? ` ${reel.nameOf(reel.producers[0])} keeps every record that has no ✓ yet, to send it again.` : '';
         this.add(at, `${name}${leads(node, at) ? ', the leader,' : ''} ${kind === 'p' ? 'stands still' : did[how]}.${keeps}`, 'fault');
@@ -169,22 +170,12 @@ class Captions {
     return `${told} when only ${this.names([...had])} had ${them}. The new leader never got a copy.`;
   }
 
-  groups() {
-    const { reel } = this;
-    const began = reel.film.faults[0]?.at ?? reel.rows.find(row => row[1] === 's')?.[0] ?? 0;
-    /** @type {Map<number, number[]>} */
-    const owned = new Map();
-    for (const [at, kind, node, group, ...owns] of reel.nodeRows) {
-      if (kind === 'd') owned.delete(node);
-      if (kind === 'G' && owns[0] && at >= began) this.add(at, `Group ${reel.film.names[group]} shares its partitions anew.`);
-      if (kind !== 'O') continue;
-      const before = owned.get(node) ?? [];
-      const missing = (/** @type {number[]} */ of, /** @type {number[]} */ from) => Captions.list(of.filter(it => !from.includes(it)).map(it => reel.film.names[it]));
-      const [gives, gets] = [missing(before, owns), missing(owns, before)];
-      owned.set(node, owns);
-      if (at < began || (!gives && !gets)) continue;
-      const does = [gives && `gives up ${owns.length ? gives : 'all its partitions'}`, gets && `gets ${gets}`].filter(Boolean);
-      this.add(at, `${reel.nameOf(node)} ${does.join(' and ')}.`);
+  /** The changes of leaders. @param {Reel[]} partitions */
+  leaders(partitions) {
+    for (const { name, rows } of partitions) {
+      rows.filter(row => row[1] === 'e').forEach(([at, , , leader], nth, all) => {
+        if (nth && leader !== all[nth - 1][3]) this.add(at, leader < 0 ? `${name} has no leader.` : `${this.reel.nameOf(leader)} leads ${name} now.`);
+      });
     }
   }
 

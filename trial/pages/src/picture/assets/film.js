@@ -1,11 +1,12 @@
 'use strict';
 // Reads a film, which trial/pages/src/picture writes, and says what is true at a moment. Times are in microseconds.
 
-/** A time, a letter and numbers. As written, the time counts from the row before. @typedef {[number, string, ...number[]]} FilmRow */
-/** @typedef {{ name: string, role: 'broker' | 'controller' | 'zookeeper' | 'client' }} FilmNode */
-/** @typedef {{ at: number, ended: number | null, what: string, sides: number[][] }} FilmFault */
+/** A time, a letter and numbers. As written, the time counts from the row before. @typedef {[number, string, number, ...number[]]} FilmRow */
+/** @typedef {{ name: string, role: 'broker' | 'controller' | 'zookeeper' | 'client', rack: string | null, threads: number[] | null }} FilmNode */
+/** A time, a kind of event, a node, and the values that facts.rs gives it. @typedef {[number, string, number, ...any[]]} Fact */
+/** @typedef {{ at: number, ended: number | null, what: string, sides: number[][], ends: number[][] }} FilmFault */
 /**
- * @typedef {{ nodes: FilmNode[], names: string[], faults: FilmFault[], rows: FilmRow[],
+ * @typedef {{ nodes: FilmNode[], newest: string, faults: FilmFault[], rows: FilmRow[], facts: { rows: Fact[], ends: Record<string, number> },
  *   partitions: { name: string, rows: FilmRow[], flights: FilmRow[] }[], more_partitions: number,
  *   window: [number, number] | null, end: number }} Film
  */
@@ -21,7 +22,6 @@
  */
 /** @typedef {{ sent: number, answered: number, failed: number, lastAnswer: number }} FilmProducer */
 /** @typedef {{ how: string, since: number }} FilmOutage */
-/** @typedef {{ group: number, owns: number[], before: number[], since: number }} FilmMember */
 
 /** How a process has ended, by the number in its row. */
 const OUTAGES = ['crashed', 'no power', 'shut down', 'disk lost'];
@@ -31,11 +31,14 @@ const MOST_BROKERS = 7;
 /** One number for a record. @param {number} producer @param {number} nth */
 const recordKey = (producer, nth) => (producer + 1) * 2 ** 32 + nth;
 
-/** Rows with their own times. @param {FilmRow[]} rows @returns {FilmRow[]} */
+/** Rows with their own times. @template {Fact} Row @param {Row[]} rows @returns {Row[]} */
 function timedRows(rows) {
   let now = 0;
-  return rows.map(([since, kind, ...numbers]) => [(now += since), kind, ...numbers]);
+  return rows.map(([since, ...rest]) => /** @type {any} */ ([(now += since), ...rest]));
 }
+
+/** What all reels of a film share. @type {WeakMap<Film, { nodeRows: FilmRow[], facts: Fact[], reels?: Reel[] }>} */
+const SHARED_ROWS = new WeakMap();
 
 /** What is true of one partition and of the nodes at a moment. */
 class FilmState {
@@ -70,12 +73,6 @@ class FilmState {
     /** The active controller, and the leader of ZooKeeper. */
     this.controller = -1;
     this.keeper = -1;
-    /** @type {Map<number, FilmMember>} */
-    this.members = new Map();
-    /** Whether each group rebalances. @type {Map<number, boolean>} */
-    this.groups = new Map();
-    /** The latest transactions of each producer: their numbers and states. @type {Map<number, [number, number][]>} */
-    this.transactions = new Map();
   }
 
   /** @param {number} node @returns {FilmReplica} */
@@ -150,7 +147,7 @@ class FilmState {
 
   /** Takes in a row of the nodes. @param {FilmRow} row */
   ofNodes([at, kind, node, ...numbers]) {
-    const [a, b] = numbers;
+    const [a] = numbers;
     if (kind === 'd') this.stops(node, OUTAGES[a], at);
     else if (kind === 'p') this.down.set(node, { how: 'paused', since: at });
     else if (kind === 'u' || kind === 'c') this.down.delete(node);
@@ -160,31 +157,18 @@ class FilmState {
     else if (kind === 'F') this.fenced.add(node);
     else if (kind === 'U') this.fenced.delete(node);
     else if (kind === 'h') this.heard.set(node, at);
-    else if (kind === 'G') this.groups.set(a, Boolean(b));
-    else if (kind === 'O') this.owns(node, a, numbers.slice(1), at);
-    else if (kind === 'T') {
-      const earlier = (this.transactions.get(node) ?? []).filter(([nth]) => nth !== a).slice(-3);
-      this.transactions.set(node, [...earlier, [a, b]]);
-    }
   }
 
   /** @param {number} node @param {string} how @param {number} at */
   stops(node, how, at) {
     this.down.set(node, { how, since: at });
-    const [replica, member, producer] = [this.replicas.get(node), this.members.get(node), this.producers.get(node)];
+    const [replica, producer] = [this.replicas.get(node), this.producers.get(node)];
     if (replica) replica.leads = false;
     if (replica && how === 'disk lost') this.cut(replica, 0, at);
-    if (member) this.owns(node, member.group, [], at);
     // Its records without an answer end with it.
     if (producer) producer.sent = producer.answered + producer.failed;
     if (this.controller === node) this.controller = -1;
     if (this.keeper === node) this.keeper = -1;
-  }
-
-  /** @param {number} node @param {number} group @param {number[]} owns @param {number} at */
-  owns(node, group, owns, at) {
-    const before = this.members.get(node);
-    if (before?.owns.join() !== owns.join()) this.members.set(node, { group, owns, before: before?.owns ?? [], since: at });
   }
 }
 
@@ -198,7 +182,12 @@ class Reel {
     this.rows = timedRows(rows);
     /** Messages: time, kind, duration or -1 if lost, sender, receiver, and the first record or offset with a count. */
     this.flights = timedRows(flights);
-    this.nodeRows = timedRows(film.rows);
+    this.shared = SHARED_ROWS.get(film) ?? { nodeRows: timedRows(film.rows), facts: timedRows(film.facts.rows) };
+    SHARED_ROWS.set(film, this.shared);
+    this.nodeRows = this.shared.nodeRows;
+    this.facts = this.shared.facts;
+    /** @type {number | undefined} */
+    this.troubleRows = undefined;
     const having = (/** @type {FilmRow[]} */ all, /** @type {string} */ kinds) =>
       this.byName([...new Set(all.filter(row => kinds.includes(row[1])).map(row => row[2]))]);
     const decided = this.rows.filter(row => row[1] === 'e').flatMap(([, , , , , ...nodes]) => nodes);
@@ -219,6 +208,11 @@ class Reel {
     this.state = new FilmState();
     /** How many rows of each list the state has taken in, and until when. */
     this.taken = { rows: 0, nodeRows: 0, until: -1 };
+  }
+
+  /** A reel for each partition of the film, by name. @returns {Reel[]} */
+  siblings() {
+    return (this.shared.reels ??= this.film.partitions.map((_, nth) => new Reel(this.film, nth)).sort((a, b) => byNameOrder(a.name, b.name)));
   }
 
   /** @param {number[]} numbers */

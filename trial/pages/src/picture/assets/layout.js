@@ -1,5 +1,5 @@
 'use strict';
-// Where everything stands on the picture, and which offsets of the logs are in sight.
+// Where everything stands in the scene of replicas, and which offsets of the logs are in sight.
 
 /** @typedef {{ x: number, y: number }} Spot */
 /** The lowest offset in sight, and the height of a record in pixels. @typedef {{ low: number, row: number }} LogZoom */
@@ -11,14 +11,12 @@ const MOST_VOTERS = 5;
 const MOST_SLABS = 160;
 
 class PictureLayout {
-  /** @param {Reel} reel @param {number} width @param {number} height @param {number} rem the size of the page's letters */
-  constructor(reel, width, height, rem) {
+  /** @param {Reel} reel @param {number} width @param {number} height @param {number} unit the size of the small letters */
+  constructor(reel, width, height, unit) {
     this.reel = reel;
     this.width = width;
     this.height = height;
-    /** The size of the small letters. Everything else is a multiple of it. */
-    this.unit = Math.max(11.5, Math.min(width / 33, height / 31, rem * 1.05));
-    const { unit } = this;
+    this.unit = unit;
     const count = Math.max(1, reel.brokers.length);
     const gutter = unit * (count > 4 && width < 600 ? 3 : 5.6);
     this.hasGutter = gutter > unit * 4;
@@ -69,16 +67,5 @@ class PictureLayout {
     const fewest = room / (this.unit * (high * this.unit * 2.2 < room ? 2.2 : 1.55));
     const low = Math.max(0, Math.ceil(high - Math.min(MOST_SLABS, Math.max(fewest, high - lowest))));
     return { low, row: Math.min(this.unit * 2.2, room / (high - low)) };
-  }
-
-  /** What the picture has no room for, in a sentence. Empty if it shows everything. */
-  leftOut() {
-    const { reel } = this;
-    const more = (/** @type {number} */ count, /** @type {string} */ what) => (count > 0 ? [`${grouped(count)} ${what}${count > 1 ? 's' : ''}`] : []);
-    const { window, more_partitions: partitions } = reel.film;
-    const clients = new Set([...reel.producers, ...reel.consumers]).size - this.producers.length - this.consumers.length;
-    const parts = [...more(reel.moreBrokers, 'broker'), ...more(reel.voters.length - this.voters.length, 'controller'), ...more(clients, 'client'), ...more(partitions, 'partition')];
-    if (window) parts.push(`records before ${(window[0] / 1e6).toFixed(1)} s and after ${(window[1] / 1e6).toFixed(1)} s`);
-    return parts.length ? `Not in the picture: ${parts.join(', ')}.` : '';
   }
 }

@@ -4,24 +4,21 @@
 /**
  * What a page wants of its picture.
  * @typedef {object} PictureOptions
+ * @property {string} [scene] the name of the scene that it begins with
+ * @property {boolean} [isFixed] whether the reader cannot choose another scene
+ * @property {[number, number]} [size] its width and height, if it is not on the page
  * @property {boolean} [hasControls] whether it has buttons and a slider for the time
  * @property {(name: string) => NodeAction[]} [actions] what a tap on a node offers
  * @property {(time: number, isPlaying: boolean) => void} [moved] called when the picture has changed the moment
- * @property {(name: string) => void} [chosen] called when the reader has chosen a partition
+ * @property {(partition: string) => void} [chosen] called when the reader has chosen a scene or its subject
  */
 
-/** What the signs mean. */
-const PICTURE_SIGNS = [
-  ['Column', 'A broker, which is a server, with its log of one partition. New records come on top.'],
-  ['Crown', 'The leader. It takes all records, and the followers copy them. A hollow crown: the broker only thinks that it leads.'],
-  ['Numbered slab', 'A record. It keeps its number and colour from the producer to the reader. It is pale until it is safe.'],
-  ['✓', 'The producer was told that the record is stored. Above the line, that is a risk.'],
-  ['Line', 'The high watermark. All brokers that are in sync have the records below it.'],
-  ['Chain', 'The brokers that are in sync: the ISR.'],
-  ['Diamond', 'A controller. The solid one chooses the leaders. A bar fills while it misses a broker.'],
+/** One of the runs that play on one clock. Without a film it is the picture's own. @typedef {{ title: string, film: Film | null }} FilmBeside */
+
+/** The signs that all scenes have. */
+const COMMON_SIGNS = [
+  ['Wall, wave, cross', 'A link is cut, is slow, or loses messages. The row below the scene names its ends.'],
   ['Marks on the time', 'One for each acknowledgement, so that waiting is a gap. A red triangle is a fault, a red cross a loss.'],
-  ['Red wall', 'The network is cut.'],
-  ['What moves', 'Messages of the run. A blue dot: a follower says how much it has. A grey dot: a heartbeat.'],
 ];
 
 class ClusterPicture {
@@ -42,8 +39,16 @@ class ClusterPicture {
     this.isPlaying = false;
     /** Stands in the place of the captions. @type {string | null} */
     this.said = null;
-    /** @type {LogZoom | null} */
-    this.zoom = null;
+    /** The scene and the subject that are asked for. A film may lack them. */
+    this.wanted = { scene: options.scene ?? SCENES[0].name, subject: '' };
+    this.kind = SCENES[0];
+    this.subject = '';
+    /** What is drawn: the film alone, or several below each other. @type {{ title: string, reel: Reel, scene: Scene }[]} */
+    this.sheets = [];
+    /** @type {FilmBeside[]} */
+    this.beside = [];
+    /** What the last frame has shown, by subject. @type {Map<string, Set<string>>} */
+    this.shown = new Map();
     this.frames = { last: 0, isWanted: false, glow: 0, waited: 0, gliding: 0 };
     this.calm = matchMedia('(prefers-reduced-motion: reduce)');
     this.parts = this.build(place);
@@ -69,28 +74,32 @@ class ClusterPicture {
     const [back, next] = [button('‹', 'Moment before', () => this.step(-1)), button('›', 'Next moment', () => this.step(1))];
     const controls = element('div', { class: 'controls' }, back, play, next, element('div', { class: 'time' }, strip, slider), clock);
     controls.hidden = !this.options.hasControls;
-    const pick = element('select', { 'aria-label': 'Partition in the picture' });
-    pick.addEventListener('change', () => {
-      this.choose(pick.value);
-      this.options.chosen?.(pick.value);
-    });
-    const [caption, members, leftOut] = [element('p', { class: 'caption', 'aria-live': 'polite' }), element('div', { class: 'cards' }), element('span', {})];
-    const signs = element('details', {}, element('summary', {}, 'What the signs mean'), element('dl', {}, ...PICTURE_SIGNS.flatMap(([sign, text]) => [element('dt', {}, sign), element('dd', {}, text)])));
-    const foot = element('div', { class: 'foot' }, pick, leftOut, signs);
+    const [scenes, pick] = [element('select', { 'aria-label': 'Scene' }), element('select', { 'aria-label': 'Subject of the scene' })];
+    const chosen = (/** @type {string} */ subject) => {
+      this.look(scenes.value, subject);
+      this.options.chosen?.(this.reel?.name ?? '');
+    };
+    scenes.addEventListener('change', () => chosen(''));
+    pick.addEventListener('change', () => chosen(pick.value));
+    const [caption, leftOut, signs] = [element('p', { class: 'caption', 'aria-live': 'polite' }), element('span', {}), element('dl', {})];
+    const foot = element('div', { class: 'foot' }, scenes, pick, leftOut, element('details', {}, element('summary', {}, 'What the signs mean'), signs));
     place.classList.add('picture');
-    place.replaceChildren(stage, caption, members, controls, foot);
-    return { stage, canvas, strip, play, slider, clock, pick, caption, members, leftOut };
+    place.replaceChildren(stage, caption, controls, foot);
+    return { stage, canvas, strip, play, slider, clock, scenes, pick, caption, leftOut, signs };
   }
 
-  /** Shows another film. The moment and the partition stay, as far as it has them. @param {Film} film */
+  /** Shows another film. The moment, the scene and the partition stay, as far as it has them. @param {Film} film */
   show(film) {
     if (this.reel?.film === film) return;
-    const { pick } = this.parts;
-    const names = film.partitions.map(({ name }) => name);
-    const name = this.reel?.name ?? '';
-    pick.replaceChildren(...[...names].sort(byNameOrder).map(it => element('option', {}, it)));
-    pick.hidden = names.length < 2;
-    this.use(new Reel(film, Math.max(0, names.indexOf(name))));
+    this.beside = [];
+    this.use(new Reel(film, Math.max(0, film.partitions.findIndex(({ name }) => name === this.reel?.name))));
+  }
+
+  /** Shows several runs in place of the film, on its clock. An empty list ends that. @param {FilmBeside[]} films */
+  compare(films) {
+    if (!this.reel || (!films.length && !this.beside.length)) return;
+    this.beside = films;
+    this.use(this.reel);
   }
 
   /** Shows a partition. Returns whether the film has it. @param {string} name */
@@ -100,13 +109,41 @@ class ClusterPicture {
     return nth >= 0;
   }
 
+  /** Shows a scene. Without a subject, the scene takes one. @param {string} scene */
+  look(scene, subject = '') {
+    this.wanted = { scene, subject };
+    if (scene === SCENES[0].name) this.choose(subject);
+    if (this.reel) this.use(this.reel);
+  }
+
   /** @param {Reel} reel */
   use(reel) {
-    [this.reel, this.captions, this.zoom] = [reel, Captions.of(reel), null];
-    this.parts.pick.value = reel.name;
-    this.parts.slider.max = String(reel.film.end);
+    const { scenes, pick, signs, slider, leftOut } = this.parts;
+    const offered = this.options.isFixed ? SCENES.filter(({ name }) => name === this.wanted.scene) : SCENES.filter(it => it.subjects(reel).length);
+    const kind = offered.find(it => it.name === this.wanted.scene && it.subjects(reel).length) ?? SCENES[0];
+    const subjects = kind.subjects(reel);
+    const subject = kind === SCENES[0] ? reel.name : subjects.includes(this.wanted.subject) ? this.wanted.subject : subjects[0];
+    const others = this.beside.map(({ title, film }) => ({ title, reel: film ? new Reel(film, Math.max(0, film.partitions.findIndex(({ name }) => name === reel.name))) : reel }));
+    this.sheets = (others.length ? others : [{ title: '', reel }]).map(it => ({ ...it, scene: kind.open(it.reel, subject) }));
+    for (const { scene } of this.sheets) scene.share?.(this.sheets.map(it => it.scene));
+    [this.reel, this.kind, this.subject, this.captions] = [reel, kind, subject, Captions.of(this.sheets[0].reel, this.sheets[0].scene)];
+    scenes.replaceChildren(...offered.map(({ name, title }) => element('option', { value: name }, title)));
+    pick.replaceChildren(...[...subjects].sort(byNameOrder).map(it => element('option', {}, it)));
+    [scenes.value, scenes.hidden, pick.value, pick.hidden] = [kind.name, offered.length < 2, subject, subjects.length < 2];
+    signs.replaceChildren(...[...kind.signs, ...COMMON_SIGNS].flatMap(([sign, text]) => [element('dt', {}, sign), element('dd', {}, text)]));
+    leftOut.textContent = this.leftOut(reel);
+    slider.max = String(reel.film.end);
     this.seen = this.drawn = this.time = Math.min(this.time, reel.film.end);
-    this.draw(0);
+    this.draw(null);
+  }
+
+  /** What the picture has no room for, in a sentence. Empty if it shows everything. @param {Reel} reel */
+  leftOut({ film: { window, facts } }) {
+    const parts = this.sheets[0].scene.leftOut();
+    const end = Math.min(...Object.entries(facts.ends).flatMap(([kind, at]) => (this.kind.facts.some(it => kind.startsWith(it)) ? [at] : [])));
+    if (window) parts.push(`records before ${(window[0] / 1e6).toFixed(1)} s and after ${(window[1] / 1e6).toFixed(1)} s`);
+    if (end < Infinity) parts.push(`some events after ${(end / 1e6).toFixed(1)} s`);
+    return parts.length ? `Not in the picture: ${parts.join(', ')}.` : '';
   }
 
   /** Goes to a moment. If it `glides`, it shows the way there, and its last part slowly. @param {number} time */
@@ -115,8 +152,8 @@ class ClusterPicture {
     this.time = Math.max(0, Math.min(this.reel?.film.end ?? Infinity, time));
     this.seen = Math.max(this.seen, this.time);
     this.frames.gliding = glides && this.time > this.drawn && !this.calm.matches ? 1.4 : 0;
-    if (!this.frames.gliding) [this.drawn, this.zoom] = [this.time, null];
-    this.draw(0);
+    if (!this.frames.gliding) this.drawn = this.time;
+    this.draw(this.frames.gliding ? 0 : null);
     this.wake();
   }
 
@@ -188,37 +225,40 @@ class ClusterPicture {
     if (this.time >= this.stopAt) this.stopped();
   }
 
-  /** Draws the picture, `passed` seconds after the last one. Returns whether its zoom still changes. @param {number} passed */
+  /** Draws the picture, `passed` seconds after the last one, or at once. Returns whether it needs another frame. @param {number | null} passed */
   draw(passed) {
-    const { reel, parts, drawn: time } = this;
-    const { clientWidth: width, clientHeight: height } = parts.stage;
+    const { reel, parts, sheets } = this;
+    const [width, height] = this.options.size ?? [parts.stage.clientWidth, parts.stage.clientHeight];
     if (!reel || !width) return false;
-    const layout = new PictureLayout(reel, width, height, parseFloat(getComputedStyle(document.documentElement).fontSize));
-    const state = reel.at(time);
-    const [aim, old] = [layout.aim(state), this.zoom];
-    const isFar = old !== null && !this.calm.matches && Math.abs(aim.low - old.low) + Math.abs(aim.row - old.row) > 0.02;
-    const part = 1 - Math.exp(-passed / 0.2);
-    const zoom = isFar && Math.abs(aim.low - old.low) < 40 ? { low: old.low + (aim.low - old.low) * part, row: old.row + (aim.row - old.row) * part } : aim;
-    this.zoom = zoom;
-    drawScene({ brush: new Brush(parts.canvas, width, height), layout, reel, state, time, zoom, glow: this.frames.glow });
-    this.targets?.place(layout, state);
-    this.tell(layout, state);
-    return isFar;
+    const brush = new Brush(parts.canvas, width, height);
+    const how = { width, height: height / sheets.length, rem: parseFloat(getComputedStyle(document.documentElement).fontSize), time: this.drawn, glow: this.frames.glow, passed: this.calm.matches ? null : passed };
+    const moving = sheets.map(({ title, reel: own, scene }, nth) => {
+      const sheet = new Sheet(brush, own, { ...how, title });
+      brush.title = title;
+      brush.pen.save();
+      brush.pen.translate(0, how.height * nth);
+      const moves = scene.draw(sheet);
+      drawTroubles(sheet);
+      brush.pen.restore();
+      this.targets?.place(own, title ? new Map() : sheet.places);
+      return moves;
+    });
+    this.shown = brush.seen;
+    this.tell(reel);
+    return moving.includes(true);
   }
 
-  /** Brings all words up to date. @param {PictureLayout} layout @param {FilmState} state */
-  tell(layout, state) {
+  /** Brings all words up to date. @param {Reel} reel */
+  tell(reel) {
     const { parts } = this;
-    const { reel } = layout;
     const set = (/** @type {HTMLElement} */ part, /** @type {string} */ text) => part.textContent === text || (part.textContent = text);
     const caption = this.captions.findLast(({ at }) => at <= this.time);
-    set(parts.caption, this.said ?? caption?.text ?? '');
+    const whose = this.beside.length && caption && caption.kind !== 'fault' ? `${this.beside[0].title}: ` : '';
+    set(parts.caption, this.said ?? whose + (caption?.text ?? ''));
     parts.caption.classList.toggle('bad', this.said === null && caption?.kind === 'loss');
-    set(parts.leftOut, layout.leftOut());
-    const brokers = reel.brokers.filter(node => reel.holders.includes(node)).map(node => `${reel.nameOf(node)}: ${brokerRole(reel, state, node)}, its log ends at ${state.replica(node).end}.`);
-    parts.canvas.ariaLabel = `${reel.name || 'The cluster'}. ${brokers.join(' ')} The high watermark is at ${state.safe}. Lost records: ${state.lost.size}.`;
-    const cards = element('div', {}, ...memberCards(reel, this.drawn));
-    if (cards.innerHTML !== parts.members.innerHTML) parts.members.replaceChildren(...cards.childNodes);
+    // Of a log, the last records are enough.
+    const said = [...this.shown].filter(([name, words]) => words.size && name !== 'signs').map(([name, words]) => `${name}: ${[...words].filter(it => it !== name).slice(0, 12).join(', ')}.`);
+    parts.canvas.ariaLabel = `${this.kind.title}. ${said.join(' ')}`;
     if (!this.options.hasControls) return;
     const clock = `${(this.time / 1e6).toFixed(2)} s`;
     [parts.slider.value, parts.slider.ariaValueText] = [String(this.time), clock];
@@ -227,12 +267,11 @@ class ClusterPicture {
     drawStrip(parts.strip, reel, this.captions, this.seen);
   }
 
-  /** A picture of one moment that does not move, for paper. @param {Film} film @param {string} partition @param {number} time @param {number} width @param {number} height */
-  static still(film, partition, time, width, height) {
-    const reel = new Reel(film, Math.max(0, film.partitions.findIndex(({ name }) => name === partition)));
-    const [canvas, layout] = [element('canvas', { 'aria-hidden': 'true' }), new PictureLayout(reel, width, height, 16)];
-    const state = reel.at(time);
-    drawScene({ brush: new Brush(canvas, width, height), layout, reel, state, time, zoom: layout.aim(state), glow: 0 });
-    return element('div', { class: 'picture' }, canvas, element('div', { class: 'cards' }, ...memberCards(reel, time)));
+  /** A copy of the canvas, for paper. */
+  still() {
+    const { canvas } = this.parts;
+    const copy = element('canvas', { 'aria-hidden': 'true', width: String(canvas.width), height: String(canvas.height) });
+    copy.getContext('2d')?.drawImage(canvas, 0, 0);
+    return copy;
   }
 }

@@ -25,27 +25,16 @@ class NodeTargets {
     stage.addEventListener('keydown', event => this.key(event));
   }
 
-  /** Puts a button on each node, and says in its name what the node is. @param {PictureLayout} layout @param {FilmState} state */
-  place(layout, state) {
-    const { reel, unit } = layout;
+  /** Puts a button on each node, and says in its name what the node is. @param {Reel} reel @param {Sheet['places']} places */
+  place(reel, places) {
     const shown = new Set();
-    const put = (/** @type {number} */ node, /** @type {number[]} */ [left, top, width, height], /** @type {string} */ role) => {
+    for (const [node, { box, role }] of places) {
       const name = reel.nameOf(node);
       const button = this.buttons.get(name) ?? this.add(name);
       shown.add(name);
-      Object.assign(button.style, { left: `${left}px`, top: `${top}px`, width: `${width}px`, height: `${height}px` });
+      Object.assign(button.style, { left: `${box.x}px`, top: `${box.y}px`, width: `${box.width}px`, height: `${box.height}px` });
       const label = `${name}, ${role}. Break it`;
       if (button.ariaLabel !== label) button.ariaLabel = label;
-    };
-    for (const node of reel.brokers) {
-      const box = [layout.middle(node) - layout.wide / 2, layout.top, layout.wide, layout.bottom - layout.top + unit * 3.4];
-      put(node, box, brokerRole(reel, state, node));
-    }
-    for (const [node, { x, y }] of layout.spots) {
-      const isVoter = layout.voters.includes(node);
-      const [width, height] = isVoter ? [layout.voters.length > 1 ? Math.max(24, unit * 2 - 1) : unit * 5, unit * 3.6] : [layout.face - 4, unit * 5];
-      const active = [state.controller, state.keeper].includes(node) ? 'active' : 'standing by';
-      put(node, [x - width / 2, Math.max(0, y - unit * 2), width, height], state.down.get(node)?.how ?? (isVoter ? active : 'running'));
     }
     for (const [name, button] of this.buttons) {
       if (!shown.has(name) && this.buttons.delete(name)) button.remove();

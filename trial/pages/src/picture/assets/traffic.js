@@ -6,16 +6,8 @@ const MOST_FLIGHTS = 24;
 /** A message that takes longer than this is not looked for. */
 const SLOWEST_FLIGHT = 10e6;
 
-/** Draws a moment of a film. @param {PictureScene} scene */
-function drawScene(scene) {
-  drawVoters(scene);
-  drawBrokers(scene);
-  drawClients(scene);
-  drawFlights(scene);
-}
-
 /** The controllers, or the servers of ZooKeeper. A bar fills while they miss a broker. @param {PictureScene} scene */
-function drawVoters({ brush, layout, reel, state, time }) {
+function drawVoters({ sheet, brush, layout, reel, state, time }) {
   const { unit, centre } = layout;
   const { colours } = brush;
   if (!layout.voters.length) return;
@@ -24,7 +16,13 @@ function drawVoters({ brush, layout, reel, state, time }) {
     const isBroken = state.down.has(node) || reel.voters.every(voter => state.down.has(voter) || reel.isCut(voter, node, time));
     brush.line(foot, { x: layout.middle(node), y: layout.top }).paint(null, colours.line, 1, isBroken ? [2, 7] : []);
   }
-  for (const node of layout.voters) drawDiamond(brush, layout.spots.get(node) ?? centre, unit * 0.75, [state.controller, state.keeper].includes(node), state.down.has(node));
+  for (const node of layout.voters) {
+    const [spot, isActive, width] = [layout.spots.get(node) ?? centre, [state.controller, state.keeper].includes(node), layout.voters.length > 1 ? Math.max(24, unit * 2 - 1) : unit * 5];
+    sheet.place(node, { x: spot.x - width / 2, y: 0, width, height: unit * 3.6 }, state.down.get(node)?.how ?? (isActive ? 'active' : 'standing by'));
+    drawDiamond(brush, spot, unit * 0.75, isActive, state.down.has(node));
+    brush.note(sheet.places.get(node)?.role ?? '');
+  }
+  brush.about('controller');
   const isKeeper = reel.film.nodes[layout.voters[0]].role === 'zookeeper';
   brush.write(isKeeper ? 'ZooKeeper' : `controller${reel.voters.length > 1 ? 's' : ''}`, { x: centre.x, y: centre.y + unit * 1.7 }, unit, colours.soft);
   for (const [at, kind, node, , took] of reel.nodeRows) {
@@ -44,7 +42,7 @@ function drawVoters({ brush, layout, reel, state, time }) {
 }
 
 /** @param {PictureScene} scene */
-function drawClients({ brush, layout, reel, state }) {
+function drawClients({ sheet, brush, layout, reel, state, time }) {
   const { unit, face } = layout;
   const { colours } = brush;
   const size = Math.min(unit * 1.55, face * 0.36);
@@ -53,6 +51,7 @@ function drawClients({ brush, layout, reel, state }) {
     const [isProducer, down] = [layout.producers.includes(node), state.down.get(node)];
     const { sent, answered, failed } = isProducer ? state.producer(node) : { sent: 0, answered: 0, failed: 0 };
     const [waiting, lost] = [sent - answered - failed, [...state.lost].filter(key => Math.floor(key / 2 ** 32) === node + 1).length];
+    sheet.place(node, { x: spot.x - face / 2 + 2, y: 0, width: face - 4, height: unit * 5 }, down?.how ?? 'running');
     brush.client(spot, size, isProducer, lost || failed || down ? -1 : waiting > 2 ? -0.5 : 1, Boolean(down));
     brush.write(reel.nameOf(node), { x: spot.x, y: unit * 4.4 }, unit, colours.ink, { most: face - 4 });
     /** @type {[string, string][]} */
@@ -60,11 +59,17 @@ function drawClients({ brush, layout, reel, state }) {
     if (down) notes.push([down.how, colours.bad]);
     if (lost) notes.push([`${grouped(lost)} lost`, colours.bad]);
     if (failed) notes.push([`${grouped(failed)} given up`, colours.bad]);
+    if (lately(reel, 'produce.retry', node, time)) notes.push(['sends again', colours.warn]);
     if (waiting > 2) notes.push([`${grouped(waiting)} waiting`, colours.ink]);
     notes.slice(0, 2).forEach(([text, colour], nth) => brush.write(text, { x: spot.x, y: unit * (5.6 + 1.15 * nth) }, unit, colour, { bold: true, edge: true, most: face - 4 }));
     const last = state.read.get(node);
     if (last && !isProducer && !down) brush.ticket({ x: spot.x, y: unit * 5.8 }, unit * 0.9, Brush.colourOf(...last), reel.label(...last), 1);
   }
+}
+
+/** What a node has just reported about the partition, if anything. @param {Reel} reel @param {string} kind @param {number} node @param {number} time */
+function lately(reel, kind, node, time) {
+  return reel.facts.findLast(row => row[1] === kind && row[2] === node && row[3] === reel.name && row[0] <= time && time - row[0] < 300_000);
 }
 
 /** A spot on the way between two others, on an arc that rises by `lift`. @param {Spot} from @param {Spot} to @param {number} part @param {number} lift */
@@ -130,6 +135,7 @@ function drawFlight({ brush, layout, reel, state, time, zoom }, [, kind, took, f
   if (kind === 'q') brush.disc(spot, unit * 0.3).paint(colour);
   else if (kind === 'k' || kind === 'r') {
     brush.disc(spot, unit * 0.8).paint(kind === 'k' ? colour : colours.back, kind === 'k' ? RECORD_INK : colour, 1.2);
+    if (kind === 'k') brush.note('acknowledgement');
     if (kind === 'k') brush.tick(spot, unit * 0.36, RECORD_INK);
     else brush.write('!', spot, unit, colour, { bold: true });
   } else brush.ticket(spot, unit, colour, batch?.marker ? '' : reel.label(producer, nth), count);

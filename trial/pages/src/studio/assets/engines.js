@@ -76,11 +76,20 @@ function simulatorWorker() {
 /** Runs in a worker, too. @param {string} packed in base64 */
 function unpackSimulator(packed) {
   const { fromBase64 } = /** @type {{ fromBase64?: (text: string) => Uint8Array }} */ (Uint8Array);
-  if (fromBase64) return unpackLzma(fromBase64(packed));
-  const text = atob(packed);
-  const bytes = new Uint8Array(text.length);
+  const text = fromBase64 ? '' : atob(packed);
+  const bytes = fromBase64 ? fromBase64(packed) : new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
-  return unpackLzma(bytes);
+  // trial/pages/src/site/simulator.rs has sorted the bytes into six streams.
+  const sorted = unpackLzma(bytes);
+  const [lengths, next] = [new Uint32Array(sorted.buffer, 256, 6), new Uint32Array(6).fill(256 + 24)];
+  for (let stream = 1; stream < 6; stream++) next[stream] = next[stream - 1] + lengths[stream - 1];
+  const out = new Uint8Array(sorted.length - next[0]);
+  for (let at = 0; at < out.length; ) {
+    const stream = sorted[(out[at++] = sorted[next[0]++])];
+    if (stream === 1) out[at++] = sorted[next[0]++];
+    if (stream) while (at < out.length && (out[at++] = sorted[next[stream]++]) > 127);
+  }
+  return out;
 }
 
 /** @param {string} program */

@@ -1,13 +1,19 @@
 'use strict';
 // A lesson on paper: every step with its picture, then the questions without their answers.
 
-/** @param {LessonText} lesson @param {ShownRun} run @returns {HTMLElement[]} */
+/** @param {LessonPage} lesson @param {ShownRun} run @returns {HTMLElement[]} */
 function handout(lesson, run) {
-  const steps = run.steps.map(([at, event], nth) => {
-    const words = element('div', {}, element('h2', {}, `${nth + 1}. ${timeText(at)}`), element('p', {}, lesson.steps[nth]), element('code', {}, event));
-    return element('div', { class: 'printed' }, ClusterPicture.still(run.film, partitionIn(run, event), at, 440, 330), words);
+  const { text } = lesson;
+  const picture = new ClusterPicture(element('div', {}), { size: [460, 460] });
+  picture.show(run.film);
+  picture.look(text.scene, text.subject);
+  const steps = text.steps.map((step, nth) => {
+    picture.compare(step.beside ? lesson.beside : []);
+    picture.go(momentOf(step, run.steps[nth][0]));
+    const words = element('div', {}, element('h2', {}, `${nth + 1}. ${timeText(picture.time)}`), element('p', {}, step.text), element('p', {}, step.more ?? ''));
+    return element('div', { class: 'printed' }, element('div', { class: 'picture' }, picture.still()), words);
   });
-  const choices = lesson.guess.choices.map(text => element('p', {}, `☐ ${text}`));
-  const questions = element('div', { class: 'asked' }, element('h2', {}, 'Guess'), element('p', {}, lesson.guess.ask), ...choices, element('h2', {}, 'Question'), element('p', {}, lesson.question));
-  return [element('p', {}, lesson.intro), element('p', {}, lesson.about), ...steps, questions];
+  const choices = text.guess.choices.map(choice => element('p', {}, `☐ ${choice.text}`));
+  const questions = element('div', { class: 'asked' }, element('h2', {}, 'Guess'), element('p', {}, text.guess.ask), ...choices, element('h2', {}, 'Question'), element('p', {}, text.question));
+  return [element('p', {}, text.intro), element('p', {}, lesson.about), ...steps, questions];
 }

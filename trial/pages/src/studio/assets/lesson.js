@@ -5,29 +5,30 @@
  * A changed run that the page offers. It has its `answer` only if the page cannot run the `scenario`.
  * @typedef {{ text: string, command: string, what: string, origin: string, scenario: string, answer: RunAnswer | null }} Variant
  */
+/** @typedef {{ text: string, more?: string, shift_ms?: number, beside?: boolean, shows: string[] }} LessonStep */
 /**
- * @typedef {{
- *   name: string, title: string, number: number, intro: string, about: string, steps: string[], question: string,
- *   answer: string, guess: { ask: string, choices: string[], why: string, variant: Variant },
- *   task: { text: string, hint: string } | null, variants: Variant[], next: [string, string] | null
- * }} LessonText
+ * A lesson as it is written: trial/pages/src/lesson/mod.rs describes it.
+ * @typedef {{ title: string, intro: string, scene: string, subject?: string, steps: LessonStep[], question: string, answer: string,
+ *   guess: { ask: string, choices: { text: string }[], why: string }, task?: { text: string, hint: string } }} LessonText
+ */
+/**
+ * @typedef {{ text: LessonText, number: number, about: string, beside: FilmBeside[], guessed: Variant, variants: Variant[],
+ *   next: [string, string] | null }} LessonPage
  */
 
-/** The partition of the picture that an event is about. Empty if there is none. @param {ShownRun} run @param {string} event */
-function partitionIn(run, event) {
-  const words = event.split(/[\s:,]+/);
-  return words.find(word => run.film.partitions.some(({ name }) => name === word)) ?? '';
-}
+/** The moment that the picture of a step shows. @param {LessonStep} step @param {number} at the time of its event */
+const momentOf = (step, at) => at + Math.round((step.shift_ms ?? 0) * 1000);
 
 class LessonSteps {
   /**
-   * @param {LessonText} lesson
+   * @param {LessonPage} lesson
    * @param {{ versions: Versions, scale: Scale, picture: ClusterPicture }} page
    * @param {HTMLElement} place
    * @param {(isTrying: boolean) => void} trying called after each step, with whether the reader is at the changes
    */
   constructor(lesson, { versions, scale, picture }, place, trying) {
     this.lesson = lesson;
+    this.text = lesson.text;
     this.versions = versions;
     this.scale = scale;
     this.picture = picture;
@@ -44,38 +45,48 @@ class LessonSteps {
     };
     this.where = element('span', { class: 'where' });
     this.words = element('div', { id: 'words', 'aria-live': 'polite', tabindex: '-1' });
-    place.replaceChildren(element('div', { class: 'buttons' }, button('back', '◀ Back', -1), button('next', 'Next ▶', 1), this.where), this.words);
+    place.replaceChildren(this.words, element('div', { class: 'buttons' }, button('back', 'Back', -1), this.where, button('next', 'Next', 1)));
   }
 
   /** The introduction, the steps, the guess, the question, and the changes. */
   get count() {
-    return this.lesson.steps.length + 4;
+    return this.text.steps.length + 4;
   }
 
   get variants() {
-    return [...this.lesson.variants, this.lesson.guess.variant];
+    return [...this.lesson.variants, this.lesson.guessed];
   }
 
   /** @param {number} to */
   go(to) {
-    const { versions, picture, lesson } = this;
+    const { versions, picture, text } = this;
     this.at = Math.max(0, Math.min(this.count - 1, Math.floor(to)));
+    const [isTold, step] = [this.at <= text.steps.length, text.steps[this.at - 1]];
     picture.play(false);
-    // The steps tell the lesson's own run.
-    if (this.at <= lesson.steps.length && versions.at > 0) versions.go(-versions.at);
+    // The steps tell the lesson's own run, in the lesson's own scene.
+    if (isTold && versions.at > 0) versions.go(-versions.at);
+    if (isTold && (picture.kind.name !== text.scene || picture.subject !== this.subject)) picture.look(text.scene, this.subject);
+    picture.compare(step?.beside ? this.lesson.beside : []);
+    document.body.classList.toggle('told', isTold);
+    document.body.classList.toggle('trying', this.at === this.count - 1);
     const run = /** @type {ShownRun} */ (versions.run);
-    const seen = run.steps[this.at - 1];
-    if (this.at === 0) this.scale.go(Math.max(0, Math.min((run.steps[0]?.[0] ?? 0) - 1000, run.faults[0]?.at ?? Infinity)));
-    else if (seen && this.at <= lesson.steps.length) {
-      this.scale.row = this.rowOf(seen[1]);
-      picture.choose(partitionIn(run, seen[1]));
-      picture.go(seen[0], true);
-      this.scale.go(seen[0]);
+    if (this.at === 0) this.scale.go(Math.max(0, Math.min(momentOf(text.steps[0], run.steps[0][0]) - 1000, (run.faults.find(({ at }) => at > 0)?.at ?? Infinity) - 1000)));
+    else if (step) {
+      const [at, event] = run.steps[this.at - 1];
+      this.scale.row = this.rowOf(event);
+      picture.go(momentOf(step, at), true);
+      this.scale.go(momentOf(step, at));
     }
-    picture.said = this.at <= lesson.steps.length ? '' : null;
+    picture.said = isTold ? '' : null;
     picture.draw(0);
     this.trying(this.at === this.count - 1);
     this.draw();
+  }
+
+  /** What the scene shows in all steps. */
+  get subject() {
+    const reel = new Reel(/** @type {ShownRun} */ (this.versions.all[0].answer.run).film, 0);
+    return this.text.subject ?? SCENES.find(({ name }) => name === this.text.scene)?.subjects(reel)[0] ?? '';
   }
 
   /** The row of the node or partition that an event is about. @param {string} event */
@@ -86,10 +97,10 @@ class LessonSteps {
   }
 
   draw() {
-    const { lesson, at, count, words } = this;
+    const { at, count, words } = this;
     const hadFocus = words.contains(document.activeElement) || (at === count - 1 && document.activeElement === byId('next'));
     [byId('back').disabled, byId('next').disabled] = [at === 0, at === count - 1];
-    this.where.textContent = at === 0 ? 'Introduction' : at <= lesson.steps.length ? `Step ${at} of ${lesson.steps.length}` : ['Change it and try', 'Question', 'Guess'][count - 1 - at];
+    this.where.textContent = at === 0 ? 'Introduction' : at <= this.text.steps.length ? `Step ${at} of ${this.text.steps.length}` : ['Change it and try', 'Question', 'Guess'][count - 1 - at];
     const content = element('div', {}, ...this.content());
     // A screen reader would say the same words again.
     if (content.textContent === words.textContent) return;
@@ -101,37 +112,43 @@ class LessonSteps {
   content() {
     const { lesson, at, count } = this;
     const text = (/** @type {string} */ words, style = '') => element('p', { class: style }, words);
-    if (at === 0) return [text(lesson.intro, 'spoken'), text(lesson.about)];
-    if (at <= lesson.steps.length) {
-      const seen = this.versions.run?.steps[at - 1];
-      const event = seen ? `${timeText(seen[0])}   ${seen[1]}` : 'This does not happen in the changed run.';
-      return [text(lesson.steps[at - 1], 'spoken'), text(event, seen ? 'event' : 'event bad')];
+    if (at === 0) return [text(this.text.intro, 'spoken'), text(lesson.about, 'detail')];
+    if (at <= this.text.steps.length) {
+      const [step, [time, event] = [0, '']] = [this.text.steps[at - 1], this.versions.all[0].answer.run?.steps[at - 1]];
+      return [text(step.text, 'spoken'), text(step.more ?? '', 'closer'), text(`${timeText(time)}   ${event}`, 'event closer')];
     }
     if (at === count - 3) return this.guessing();
     if (at === count - 2) {
-      const answer = element('details', { id: 'answer' }, element('summary', {}, 'Answer'), text(lesson.answer, 'spoken'));
-      return [text(lesson.question, 'spoken'), answer];
+      const answer = element('details', { id: 'answer' }, element('summary', {}, 'Answer'), text(this.text.answer, 'spoken'));
+      return [text(this.text.question, 'spoken'), answer];
     }
     const each = lesson.variants.map(variant => this.variant(variant));
     const next = lesson.next ? [element('p', {}, element('a', { href: lesson.next[0] }, `Next lesson: ${lesson.next[1]}`))] : [];
-    const own = this.versions.engine ? [text('Tap a node in the picture to break it at that moment, or change a setting below. The cluster runs in this page.')] : [];
-    return [...this.task(), ...own, element('ul', { class: 'variants' }, ...each), ...next];
+    const own = this.versions.engine ? [text('Tap a node in the picture to break it at that moment. “Look closer” has all settings.', 'detail')] : [];
+    const { at: version, run, current, busy } = this.versions;
+    const result = busy ? [text('The cluster runs …')] : version > 0 && run ? [element('p', {}, 'Shown: ', element('strong', {}, visible(current.what))), ...this.outcome(run)] : [];
+    return [...this.task(), element('ul', { class: 'variants' }, ...each), ...result, ...own, ...next];
   }
 
   /** @returns {Node[]} */
   guessing() {
-    const { ask, choices, why } = this.lesson.guess;
+    const { ask, choices, why } = this.text.guess;
     if (this.versions.busy) return [element('p', { class: 'spoken' }, ask), element('p', {}, 'The cluster runs …')];
-    if (!this.guess) return guessButtons(ask, choices, chosen => this.decide(chosen));
+    if (!this.guess) return guessButtons(ask, choices.map(({ text }) => text), chosen => this.decide(chosen));
     const { chosen, right, run } = this.guess;
     const verdict = element('strong', { class: chosen === right ? 'good' : '' }, chosen === right ? 'You were right. ' : 'Not quite. ');
-    const told = element('p', { class: 'spoken', id: 'decided' }, verdict, `The run says: ${choices[right]}. ${why}`);
-    return [element('p', {}, ask), told, outcomeLine(run, this.versions.all[0].answer.run)];
+    const told = element('p', { class: 'spoken', id: 'decided' }, verdict, `The run says: ${choices[right].text}. ${why}`);
+    return [element('p', {}, ask), told, ...this.outcome(run)];
+  }
+
+  /** What producers got. That says nothing about a group. @param {ShownRun} run */
+  outcome(run) {
+    return this.text.scene === 'group' && !run.violations.length ? [] : [outcomeLine(run, this.versions.current.origin ? null : this.versions.all[0].answer.run)];
   }
 
   /** Lets the run decide a guess. @param {number} chosen */
   async decide(chosen) {
-    const run = await this.show(this.lesson.guess.variant);
+    const run = await this.show(this.lesson.guessed);
     if (!run || run.right_choice === null) return;
     this.guess = { chosen, right: run.right_choice, run };
     this.draw();
@@ -142,7 +159,7 @@ class LessonSteps {
 
   /** @returns {Node[]} */
   task() {
-    const { task } = this.lesson;
+    const { task } = this.text;
     if (!task || !this.versions.engine) return [];
     const isDone = this.versions.current.origin === '' && this.versions.run?.is_task_done;
     const state = isDone ? element('strong', { class: 'good' }, ' ✓ Done.') : element('details', {}, element('summary', {}, 'A hint'), task.hint);
@@ -161,7 +178,7 @@ class LessonSteps {
     picture.said = null;
     picture.choose(run.film.partitions[0]?.name ?? '');
     const loss = picture.captions.find(({ kind }) => kind === 'loss');
-    this.scale.go(run.violations[0]?.at ?? loss?.at ?? run.faults[0]?.at ?? this.scale.moment);
+    this.scale.go(run.violations[0]?.at ?? loss?.at ?? run.faults.find(({ at }) => at > 0)?.at ?? this.scale.moment);
     return run;
   }
 
@@ -169,6 +186,6 @@ class LessonSteps {
   variant(variant) {
     const run = element('button', { class: 'variant' }, 'Run it');
     run.addEventListener('click', () => this.show(variant));
-    return element('li', {}, run, ' ', element('strong', {}, variant.what), ' ', element('span', {}, variant.text), element('code', {}, variant.command));
+    return element('li', {}, run, ' ', element('strong', {}, variant.what), element('p', {}, variant.text), element('code', { class: 'closer' }, variant.command));
   }
 }

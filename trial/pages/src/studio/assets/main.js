@@ -4,7 +4,7 @@
 /**
  * What trial writes into the page. Either `first` has the run of `text`, or the engine has to make it.
  * @typedef {{
- *   name: string, text: string, first: RunAnswer | null, lesson: LessonText | null,
+ *   name: string, text: string, first: RunAnswer | null, lesson: LessonPage | null,
  *   places: [string, string, boolean][], engine: 'server' | 'browser' | null, save: string | null, note: string | null,
  *   start?: StartSetup
  * }} Setup
@@ -22,7 +22,7 @@ class Studio {
     this.setup = setup;
     this.engine = engineOf(setup);
     this.scale = new Scale();
-    this.versions = new Versions(this.engine, setup.lesson?.name ?? null);
+    this.versions = new Versions(this.engine, setup.lesson?.text ?? null);
     /** What a click does. In a lesson it only shows the moment, until the reader gets to the changes. */
     this.clicks = { tool: 'crash', on: Boolean(this.engine) && !setup.lesson };
     this.change = new ChangePanel(this.versions, byId('change-body'));
@@ -33,7 +33,7 @@ class Studio {
     const actions = this.engine ? (/** @type {string} */ name) => tapActions(this.versions, this.picture, name, (tool, at) => this.tap(tool, name, at)) : undefined;
     const moved = (/** @type {number} */ time, /** @type {boolean} */ isPlaying) => this.follow(time, isPlaying);
     /** @type {ClusterPicture} */
-    this.picture = new ClusterPicture(byId('picture'), { hasControls: true, actions, moved, chosen: () => this.address.changed() });
+    this.picture = new ClusterPicture(byId('picture'), { scene: setup.lesson?.text.scene, hasControls: true, actions, moved, chosen: () => this.address.changed() });
     /** @type {LessonSteps | null} */
     this.steps = setup.lesson && new LessonSteps(setup.lesson, this, byId('step'), on => this.showChanges(on));
     /** @type {Address} */
@@ -46,7 +46,7 @@ class Studio {
 
   async start() {
     const { setup } = this;
-    byId('name').textContent = setup.lesson ? `${setup.lesson.number}. ${setup.lesson.title}` : visible(setup.name);
+    byId('name').textContent = setup.lesson ? `${setup.lesson.number}. ${setup.lesson.text.title}` : visible(setup.name);
     this.showPlaces();
     this.versions.listeners.push(() => this.draw());
     this.scale.listeners.push(() => this.look());
@@ -55,14 +55,15 @@ class Studio {
     else await this.open(setup.text);
     byId('main').hidden = false;
     if (this.steps) {
-      byId('step').hidden = false;
+      for (const id of ['step', 'closer']) byId(id).hidden = false;
+      document.body.classList.add('lesson', 'calm');
       // The first lesson is for readers to whom the names say nothing yet.
       byId('rows').open = this.steps.lesson.number === 1;
       this.steps.go(0);
     }
     // The studio opens just before the first fault.
     if (!this.steps) this.scale.go(Math.max(0, (this.versions.run?.faults.find(({ at }) => at > 0)?.at ?? this.picture.captions[0]?.at ?? 0) - 1000));
-    (this.steps ? byId('next') : byId('timeline')).focus({ preventScroll: true });
+    (this.steps ? byId('next') : byId('timeline')).focus({ preventScroll: true, focusVisible: !this.steps });
     await this.enter(await followedLink(this.versions));
     this.address.isKept = true;
     if (this.engine && !setup.lesson) this.loadForms();
@@ -74,18 +75,19 @@ class Studio {
     const { versions, picture, steps } = this;
     const { answer, what } = versions.current;
     const isChanged = answer.text !== versions.all[0].answer.text;
-    const partition = (picture.reel?.film.partitions.length ?? 0) > 1 ? picture.reel?.name : undefined;
-    return { step: steps?.at, time: this.scale.moment, partition, variant: steps?.offered.get(answer.text), scenario: isChanged ? answer.text : undefined, what };
+    const partition = picture.parts.pick.hidden ? undefined : picture.subject;
+    const scene = picture.kind.name === (this.setup.lesson?.text.scene ?? SCENES[0].name) ? undefined : picture.kind.name;
+    return { step: steps?.at, time: this.scale.moment, scene, partition, variant: steps?.offered.get(answer.text), scenario: isChanged ? answer.text : undefined, what };
   }
 
   /** Shows what a link leads to. @param {PageLink} link */
-  async enter({ step, time, partition, variant, scenario, what }) {
+  async enter({ step, time, scene, partition, variant, scenario, what }) {
     const { steps, versions } = this;
     if (steps && step) steps.go(step);
     const offered = steps?.variants[variant ?? -1];
     if (steps && offered) await steps.show(offered);
     else if (scenario) await versions.write(scenario, what ?? '');
-    if (partition) this.picture.choose(partition);
+    if (scene || partition) this.picture.look(scene ?? this.picture.kind.name, partition);
     if (time !== undefined) this.scale.go(time);
   }
 
@@ -240,8 +242,15 @@ class Studio {
     for (const id of ['result', 'plot', 'telling', 'change', 'file', 'undo', 'redo']) byId(id).hidden = !on;
     byId('whole').hidden = true;
     this.address.changed();
-    if (on) this.loadForms();
+    if (on && !document.body.classList.contains('calm')) this.loadForms();
     this.drawClicks();
+  }
+
+  /** A lesson shows its timeline, events and commands only on request. */
+  lookCloser() {
+    byId('closer').ariaExpanded = String(!document.body.classList.toggle('calm'));
+    this.showChanges(this.steps?.at === (this.steps?.count ?? 0) - 1);
+    this.look();
   }
 
   /** @param {string} text */
@@ -261,7 +270,7 @@ class Studio {
       }),
     );
     const steps = this.steps;
-    const ofLesson = steps ? [key('n', 'Next step', () => steps.go(steps.at + 1)), key('p', 'Previous step', () => steps.go(steps.at - 1))] : [];
+    const ofLesson = steps ? [key('n', 'Next step', () => steps.go(steps.at + 1)), key('p', 'Previous step', () => steps.go(steps.at - 1)), key('m', 'Look closer: timeline, events and commands', () => this.lookCloser())] : [];
     const none = () => {};
     /** Keys that change the scenario are listed only where it can run. */
     const changing = (/** @type {Key[]} */ ...keys) => (this.engine ? keys : []);
@@ -307,6 +316,7 @@ class Studio {
       const { lesson, first } = this.setup;
       if (lesson && first?.run) byId('handout').replaceChildren(...handout(lesson, first.run));
     });
+    on('closer', () => this.lookCloser());
     on('help', () => showKeys(this.keys));
     const { scale } = this;
     const more = [

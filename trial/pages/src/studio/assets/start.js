@@ -1,7 +1,7 @@
 'use strict';
 // The start page of the lessons: a cluster at work, a question while time stands still, and then the reader's own faults.
 
-/** @typedef {{ first: RunAnswer, variants: Variant[] }} StartSetup */
+/** @typedef {{ first: RunAnswer, variants: Variant[], chapter: ChapterSetup }} StartSetup */
 /** A question, and which of its answers a run makes right. @typedef {{ ask: string, choices: string[], right: (run: ShownRun) => number }} StartQuestion */
 
 /** @type {StartQuestion} */
@@ -28,9 +28,14 @@ class StartPage {
     this.known = [];
     const actions = engine ? (/** @type {string} */ name) => tapActions(this.versions, this.picture, name, (tool, at) => this.tap(tool, name, at)) : undefined;
     /** @type {ClusterPicture} */
-    this.picture = new ClusterPicture(byId('picture'), { hasControls: true, actions, moved: (time, isPlaying) => this.moved(time, isPlaying) });
+    this.picture = new ClusterPicture(byId('picture'), { isFixed: true, hasControls: true, actions, moved: (time, isPlaying) => this.moved(time, isPlaying) });
     this.picture.stopped = () => this.enter(this.phase === 'intro' || this.phase === 'asking' ? 'asking' : 'told');
+    /** The second chapter, once it has come into sight, and whether the reader was there last. @type {GroupChapter | null} */
+    this.chapter = null;
+    this.isAtChapter = false;
+    /** @type {Address} */
     this.address = new Address(() => {
+      if (this.chapter && this.isAtChapter) return this.chapter.link();
       const { answer, what } = this.versions.current;
       return { time: this.picture.time, variant: this.variant, scenario: this.versions.at ? answer.text : undefined, what };
     });
@@ -54,13 +59,28 @@ class StartPage {
       picture.play(true);
     }
     this.address.isKept = true;
+    byId('top').addEventListener('click', () => (this.isAtChapter = false));
+    new IntersectionObserver(([{ isIntersecting }]) => isIntersecting && !this.chapter && this.openChapter().picture.play(true), { threshold: 0.2 }).observe(byId('group'));
     // The simulator is ready before the first tap.
     if (versions.engine instanceof BrowserEngine) versions.engine.prepare();
+  }
+
+  /** @returns {GroupChapter} */
+  openChapter() {
+    return (this.chapter ??= new GroupChapter(this.setup.chapter, this.versions.engine, () => {
+      this.isAtChapter = true;
+      this.address.changed();
+    }));
   }
 
   /** Takes over the address. Returns whether it said what to show. */
   async follow() {
     const link = await followedLink(this.versions);
+    if (link.scene === 'group') {
+      await this.openChapter().follow(link);
+      byId('group').scrollIntoView();
+      return false;
+    }
     const variant = this.setup.variants[link.variant ?? -1];
     if (variant) await this.open(variant);
     else if (link.scenario) await this.versions.write(link.scenario, link.what ?? '');

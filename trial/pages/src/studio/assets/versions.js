@@ -10,7 +10,7 @@
 class Versions {
   /**
    * @param {Engine | null} engine null if scenarios cannot run here
-   * @param {string | null} lesson
+   * @param {LessonText | null} lesson
    */
   constructor(engine, lesson) {
     this.engine = engine;

@@ -1,0 +1,74 @@
+// The scenes of the picture in `trial view` and in the studio, for runs that no lesson has.
+
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+
+import { Chromium } from './chromium.mjs';
+import { Results } from './pages.mjs';
+import { contradiction, shown } from './steps.mjs';
+import { Studio } from './studio.mjs';
+
+const results = new Results();
+let browser;
+before(async () => (browser = await Chromium.start()));
+after(async () => {
+  await browser?.stop();
+  results.remove();
+});
+
+const VIEW = 'trial.beside.picture';
+const view = (name, scenario, ...set) => browser.open(results.view(name, scenario, ...set.flatMap(it => ['--set', it])), { ready: 'Boolean(window.trial)' });
+const offered = tab => tab.value('[...document.querySelector("[aria-label=Scene]").options].map(it => it.value)');
+const choose = (tab, scene) => tab.value(`(it => { it.value = '${scene}'; it.dispatchEvent(new Event('change')); })(document.querySelector('[aria-label=Scene]'))`);
+
+async function assertShows(tab, seconds, statements, picture = VIEW) {
+  await tab.value(`${picture}.go(${seconds * 1e6})`);
+  const drawn = await shown(tab, picture);
+  assert.deepEqual(statements.map(it => contradiction(drawn, it)).filter(Boolean), []);
+}
+
+test('a cut link and a slow link are visible in every scene', async () => {
+  const faults = [
+    { id: 'cut', when: { at: '4s' }, do: { cut: { sides: [['broker-3'], ['broker-1']] } }, for: '500ms' },
+    { id: 'slow', when: { at: '5s' }, do: { slow_link: { from: 'billing-1', to: 'broker-1', by: '50ms' } }, for: '500ms' },
+  ];
+  const tab = await view('links', 'lessons/18-two-producers-one-transactional-id', `faults=${JSON.stringify(faults)}`, 'workload.1.processor.count=2', 'topology.request_costs={"others":{"each":"100us"}}');
+  assert.deepEqual(await offered(tab), ['replicas', 'topic', 'group', 'quorum', 'broker', 'transactions', 'operations']);
+  for (const scene of await offered(tab)) {
+    await choose(tab, scene);
+    await assertShows(tab, 4.2, ['trouble: link cut', 'trouble: broker-3', 'trouble: broker-1']);
+    await assertShows(tab, 5.2, ['trouble: link slow', 'trouble: billing-1', 'trouble: !link cut']);
+    assert.equal(await tab.value(`${VIEW}.kind.name`), scene);
+  }
+  assert.deepEqual(tab.complaints, []);
+});
+
+test('a disk that fails is seen with its replicas', async () => {
+  const tab = await view('disks', 'operators/a-log-directory-fails');
+  await choose(tab, 'operations');
+  const [at, , node, disk] = await tab.value(`${VIEW}.reel.facts.find(row => row[1] === 'dir.offline')`);
+  const broker = await tab.value(`${VIEW}.reel.nameOf(${node})`);
+  await assertShows(tab, at / 1e6 - 0.01, [`${broker}: disk 1`, `${broker}: disk 2`, `${broker}: !failed`]);
+  await assertShows(tab, at / 1e6 + 0.01, [`${broker}: disk ${disk + 1} failed`]);
+});
+
+test('a large group says what the scene leaves out', async () => {
+  const tab = await view('large', 'lessons/12-a-group-rebalances', 'topology.topics.0.partitions=30', 'workload.1.consumer.count=12');
+  await choose(tab, 'group');
+  assert.match(await tab.value('document.querySelector(".foot span").textContent'), /^Not in the picture: 7 members, 22 partitions\./);
+});
+
+test('the studio offers the scenes that its run has, and its address keeps the choice', async () => {
+  const server = await Studio.start(results.path, 'lessons/12-a-group-rebalances');
+  try {
+    const tab = await server.open(browser);
+    assert.deepEqual(await offered(tab), ['replicas', 'topic', 'group', 'quorum', 'operations']);
+    await choose(tab, 'group');
+    await assertShows(tab, 6, ['worker-2: crashed', 'orders-2: no reader'], 'studio.picture');
+    await tab.until('location.hash.includes("scene=group")');
+    assert.ok(await tab.value('Boolean(document.querySelector(".target[data-node=worker-3]"))'));
+    assert.deepEqual(tab.complaints, []);
+  } finally {
+    await server.stop();
+  }
+});
