@@ -155,7 +155,8 @@ fn every_bug_is_caught_by_a_check_of_the_catalogue() {
 fn the_page_of_the_museum_is_up_to_date() {
     let results = trial::museum::results::read(&root().join("museum/results.json"))
         .expect("museum/results.json can be read");
-    assert_committed(&root().join("MUSEUM.md"), &trial::museum::page::page(&results));
+    let no_hint = trial::museum::results::read(&root().join("museum/no-hint.json")).expect("it has results");
+    assert_committed(&root().join("MUSEUM.md"), &trial::museum::page::page(&results, &no_hint));
     assert!(Bug::ALL.len() >= 56);
 }
 

@@ -33,7 +33,7 @@ use crate::{
     search::{
         fuzz::{
             Corpus, StrategyKind,
-            hunt::{FailingRun, Hunt, ShrunkRun, essence, hunt},
+            hunt::{FailingRun, Hint, Hunt, ShrunkRun, essence, hunt},
         },
         shrink::{SEEDS, written},
     },
@@ -66,6 +66,9 @@ pub struct Bench {
     /// Put consumer groups into every random cluster, instead of one in six. On by itself for a planted bug of groups.
     #[arg(long)]
     groups: bool,
+    /// Search as plain `trial fuzz` does outside a checkout: without the area of the bug, and without kept failures.
+    #[arg(long, conflicts_with = "groups")]
+    no_hint: bool,
     /// Number of parallel searches.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: u16,
@@ -135,6 +138,9 @@ pub struct StrategyFigures {
     /// Why the repro needs many faults or fails with few other seeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+    /// Whether the search had `--no-hint`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_hint: bool,
 }
 
 /// The results by name of the bug and name of the strategy.
@@ -151,6 +157,12 @@ fn bench(it: &Bench, common: &Common, output: &mut Output) -> Result<Exit, Exit>
         Some(path) => read(path).map_err(|why| output.fail(Exit::Usage, &why))?,
         None => Results::new(),
     };
+    if results.values().flat_map(BTreeMap::values).any(|row| row.no_hint != it.no_hint) {
+        let how = if it.no_hint { "without" } else { "with" };
+        let why =
+            format!("the file of --save has results that were measured {how} --no-hint; name another one");
+        return Err(output.fail(Exit::Usage, &why));
+    }
     if let Some(dir) = &it.repros {
         fs::create_dir_all(dir)
             .map_err(|error| output.fail(Exit::Usage, &format!("{} cannot be made: {error}", dir.shown())))?;
@@ -169,7 +181,7 @@ fn bench(it: &Bench, common: &Common, output: &mut Output) -> Result<Exit, Exit>
             Some(manners) => manners,
             None => StrategyKind::ALL.to_vec(),
         };
-    let corpus = Arc::new(regressions::corpus(output)?);
+    let corpus = Arc::new(if it.no_hint { Corpus::default() } else { regressions::corpus(output)? });
     let human = common.format == Format::Human;
     if human {
         output.say(&table::head());
@@ -247,7 +259,12 @@ impl Bench {
         corpus: &Arc<Corpus>,
         output: &mut Output,
     ) -> Result<Vec<(StrategyKind, Vec<Hunt>)>, Exit> {
-        let Bench { bases, groups, budget, .. } = *self;
+        let Bench { bases, groups, budget, no_hint, .. } = *self;
+        let hint = match (no_hint, groups) {
+            (true, _) => Hint::None,
+            (_, true) => Hint::AreaAndGroups,
+            _ => Hint::Area,
+        };
         let of = |manner: &StrategyKind| {
             let manner = *manner;
             (0..bases).map(move |nth| (manner, nth_seed(self.base.0.0, nth)))
@@ -261,7 +278,7 @@ impl Bench {
             let without = found().iter().filter(|((of, _), it)| *of == manner && it.found.is_none()).count();
             // The remaining base seeds cannot change the median, and unsuccessful searches take longest.
             if !median_finds_nothing(without as u64, bases) {
-                let hunt = hunt(bug, groups, manner, &corpus, base, budget.0, || {
+                let hunt = hunt(bug, hint, manner, &corpus, base, budget.0, || {
                     is_alive();
                     !interrupt::interrupted()
                 });
@@ -298,7 +315,8 @@ impl Bench {
             }
         }
         for (manner, hunts) in hunts {
-            rows.insert(manner.name().into(), row(hunts, self.bases, self.budget.0));
+            let row = row(hunts, self.bases, self.budget.0);
+            rows.insert(manner.name().into(), StrategyFigures { no_hint: self.no_hint, ..row });
         }
         smallest.map_or(Ok(()), |find| self.shrink(bug, &find, rows))
     }
@@ -492,6 +510,7 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("trial-bench-{}", std::process::id()));
         fs::create_dir_all(&dir).expect("a directory for tests");
         let bench = Bench {
+            no_hint: false,
             bugs: Vec::new(),
             listed: Vec::new(),
             budget: Span(Duration::ZERO),

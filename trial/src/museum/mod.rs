@@ -35,6 +35,9 @@ pub struct Story {
     pub file: String,
     /// The function in that file.
     pub function: String,
+    /// The drill that has the outline of its trigger: a function in `search/fuzz/drill`.
+    #[serde(default)]
+    pub drill: Option<String>,
     /// The scenario that fails with the bug and passes without it, if there is one. That of an unfixed bug shows it as it is.
     #[serde(default)]
     pub scenario: Option<String>,
@@ -155,6 +158,14 @@ mod tests {
                 let whole = text.len() > 15 && text.ends_with('.');
                 assert!(whole, "{slug}: its {what} is not a sentence: {text:?}");
             }
+        }
+    }
+
+    #[test]
+    fn a_story_names_only_a_drill_that_exists() {
+        let drills = include_str!("../search/fuzz/drill.rs");
+        for drill in stories().into_iter().filter_map(|story| story.drill) {
+            assert!([',', ']'].iter().any(|end| drills.contains(&format!("::{drill}{end}"))), "{drill}");
         }
     }
 

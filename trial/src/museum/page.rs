@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::{
     Story,
-    results::{Results, StrategyFigures, best},
+    results::{Results, best},
     stories,
 };
 
@@ -19,9 +19,14 @@ prints this page.
 
 /// The text above the figures.
 const LEGEND: &str = "\
-A star marks a bug with a scenario in `scenarios/museum/`. The figure is the median of the processor seconds that the best strategy
-needs to find the bug, [if it is told the bug's area](docs/search.md#how-soon-is-a-bug-found). A dash means not measured or not found.
-The machines differed by a factor of three. `museum/results.json` has every strategy, and the shrunk cases.
+A star marks a bug with a scenario in `scenarios/museum/`. The figures are [processor seconds until the bug is
+found](docs/search.md#how-soon-is-a-bug-found). A dash means not measured or not found. The machines differed by a factor of three.
+
+- *With its area* is the median of the best strategy, which is told the bug's area. `museum/results.json` has every strategy.
+- *Without a hint* is plain `trial fuzz` from one base, for at most 30 s: `museum/no-hint.json`.
+- A *drill* was written with this bug in mind, so its figures flatter the search. The column is model-labelled, from the triggers.
+
+The search was built with these bugs. [Mutants](docs/search.md#mutants) tell better what it does with a new one.
 
 ";
 
@@ -35,24 +40,26 @@ Every run has these bugs, as Kafka has. Where one breaks a promise, the report s
 |---|---|---|---|
 ";
 
-/// The page with the figures of `results`.
-pub fn page(results: &Results) -> String {
+/// The page with the figures of searches that had the hint of the area, and of those that had none.
+pub fn page(results: &Results, no_hint: &Results) -> String {
     let mut page = HEAD.to_owned();
     let (unfixed, stories): (Vec<Story>, Vec<Story>) =
         stories().into_iter().partition(|story| story.unfixed.is_some());
-    let found = |story: &&Story| row(results, story).is_some_and(|(_, row)| row.median_cpu_s.is_some());
+    let found = |results| stories.iter().filter(|story| seconds(results, story).is_some()).count();
     let staged = stories.iter().filter(|story| story.scenario.is_some()).count();
     // Writing to a string does not fail.
     let _ = write!(page, "{} bugs, {staged} with a scenario of their own", stories.len());
     if !results.is_empty() {
-        let found = stories.iter().filter(found).count();
-        let _ = write!(page, "; {found} found by random search from most bases of seeds");
+        let _ = write!(page, "; {} found by random search from most bases of seeds", found(results));
+    }
+    if !no_hint.is_empty() {
+        let _ = write!(page, ", and {} without a hint", found(no_hint));
     }
     page += ".\n\n";
     page += LEGEND;
-    page += "| bug | ticket | what it breaks | found in, s |\n|---|---|---|--:|\n";
+    page += "| bug | ticket | what it breaks | drill | with its area | without a hint |\n|---|---|---|---|--:|--:|\n";
     for story in &stories {
-        page += &line(story, results);
+        page += &line(story, [results, no_hint]);
     }
     if !unfixed.is_empty() {
         page += UNFIXED;
@@ -64,24 +71,24 @@ pub fn page(results: &Results) -> String {
     page
 }
 
-/// The strategy that found a bug soonest, with its figures.
-fn row<'a>(results: &'a Results, story: &Story) -> Option<(&'a str, &'a StrategyFigures)> {
-    results.get(story.bug.0.slug()).and_then(best)
+/// The median time of the strategy that found a bug soonest.
+fn seconds(results: &Results, story: &Story) -> Option<f64> {
+    results.get(story.bug.0.slug()).and_then(best)?.1.median_cpu_s
 }
 
-fn line(story: &Story, results: &Results) -> String {
+fn line(story: &Story, results: [&Results; 2]) -> String {
     let bug = story.bug.0;
     let star = if story.scenario.is_some() { " *" } else { "" };
-    let median = row(results, story).and_then(|(_, row)| row.median_cpu_s);
-    let seconds = median.map_or("-".into(), |seconds| format!("{seconds:.1}"));
-    format!("| `{}`{star} | {} | {} | {seconds} |\n", bug.slug(), bug.ticket(), bug.breaks())
+    let times = results.map(|it| seconds(it, story).map_or("-".into(), |seconds| format!("{seconds:.1}")));
+    let (drill, times) = (story.drill.as_deref().unwrap_or_default().replace('_', " "), times.join(" | "));
+    format!("| `{}`{star} | {} | {} | {drill} | {times} |\n", bug.slug(), bug.ticket(), bug.breaks())
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
 
-    use super::*;
+    use super::{super::results::StrategyFigures, *};
 
     #[test]
     fn every_historical_bug_has_a_line_with_its_best_figure() {
@@ -89,9 +96,13 @@ mod tests {
             StrategyFigures { found_of: (5, 5), median_cpu_s: Some(1.25), ..StrategyFigures::default() };
         let never = StrategyFigures { found_of: (0, 3), budget_s: 30.0, ..StrategyFigures::default() };
         let rows = BTreeMap::from([("swarm".to_owned(), row), ("uniform".to_owned(), never)]);
-        let page = page(&Results::from([("truncate-to-local-hw".to_owned(), rows)]));
+        let page = page(&Results::from([("truncate-to-local-hw".to_owned(), rows)]), &Results::new());
         assert_eq!(page.lines().filter(|line| line.starts_with("| `")).count(), stories().len());
-        assert!(page.contains("| KIP-101 | a follower truncates committed records | 1.2 |\n"), "{page}");
+        assert!(
+            page.contains("| KIP-101 | a follower truncates committed records |  | 1.2 | - |\n"),
+            "{page}"
+        );
+        assert!(page.contains("can be elected | slow return | - | - |\n"), "{page}");
         assert!(page.contains("; 1 found by random search"), "{page}");
     }
 }

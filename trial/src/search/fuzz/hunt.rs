@@ -37,6 +37,17 @@ pub struct Hunt {
     pub foreign: u64,
 }
 
+/// What a search is told about the bug.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hint {
+    /// Nothing: it draws the runs of plain `trial fuzz`.
+    None,
+    /// Every cluster has the areas that the bug needs, such as transactions.
+    Area,
+    /// Every cluster has consumer groups, too.
+    AreaAndGroups,
+}
+
 /// A failing run.
 #[derive(Clone, Debug)]
 pub struct FailingRun {
@@ -49,12 +60,11 @@ pub struct FailingRun {
 }
 
 /// Searches for a planted bug with one run after another. The bug is found when a run fails in the bug's way, and passes
-/// without it. Ends early once `budget` of processor time is spent or `going_on` returns false. With
-/// `groups`, every cluster has consumer groups. Every cluster has transactions, or damaged files, if the bug needs them. The strategies
+/// without it. Ends early once `budget` of processor time is spent or `going_on` returns false. The strategies
 /// `corpus` and `portfolio` start from `corpus`.
 pub fn hunt(
     bug: Bug,
-    groups: bool,
+    hint: Hint,
     manner: StrategyKind,
     corpus: &Corpus,
     base: u64,
@@ -68,7 +78,7 @@ pub fn hunt(
         corpus: corpus.clone(),
         strategy: manner,
         unlimited: false,
-        areas: groups.then_some(&area::groups::AREA).into_iter().collect(),
+        areas: (hint == Hint::AreaAndGroups).then_some(&area::groups::AREA).into_iter().collect(),
         wire: false,
         museum,
         without: BTreeSet::new(),
@@ -77,7 +87,7 @@ pub fn hunt(
         limits,
     };
     let (planted, plain) = (campaign(Museum::CLOSED.with(bug)), campaign(Museum::CLOSED));
-    let mut search = planted.search();
+    let mut search = if hint == Hint::None { plain.search() } else { planted.search() };
     let mut it = Hunt { runs: 0, cpu: Duration::ZERO, found: None, others: Vec::new(), foreign: 0 };
     while it.cpu < budget && going_on() {
         let here = ThreadTime::now();
@@ -160,7 +170,7 @@ mod tests {
     fn an_easy_bug_is_found_by_a_run_that_passes_without_it() {
         let hunt = hunt(
             Bug::TruncateToLocalHw,
-            false,
+            Hint::Area,
             StrategyKind::Swarm,
             &Corpus::default(),
             nth_seed(1, 0),
@@ -172,10 +182,21 @@ mod tests {
     }
 
     #[test]
+    fn without_the_hint_a_bug_of_zookeeper_needs_more_runs() {
+        let runs = |hint| {
+            let (corpus, budget) = (Corpus::default(), Duration::from_secs(120));
+            let hunt =
+                hunt(Bug::BouncedBrokerUnnoticed, hint, StrategyKind::Swarm, &corpus, 1, budget, || true);
+            hunt.found.map(|_| hunt.runs).expect("the bug is found")
+        };
+        assert!(runs(Hint::Area) < runs(Hint::None));
+    }
+
+    #[test]
     fn a_search_without_time_finds_nothing() {
         let hunt = hunt(
             Bug::TruncateToLocalHw,
-            true,
+            Hint::AreaAndGroups,
             StrategyKind::Portfolio,
             &Corpus::default(),
             1,

@@ -186,6 +186,8 @@ class Reel {
     SHARED_ROWS.set(film, this.shared);
     this.nodeRows = this.shared.nodeRows;
     this.facts = this.shared.facts;
+    /** Retries, duplicates and proposals for the ISR. */
+    this.news = this.facts.filter(row => row[3] === name && ['produce.retry', 'produce.duplicate', 'isr.propose'].includes(row[1]));
     /** @type {number | undefined} */
     this.troubleRows = undefined;
     const having = (/** @type {FilmRow[]} */ all, /** @type {string} */ kinds) =>

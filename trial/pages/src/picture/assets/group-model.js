@@ -58,7 +58,9 @@ class GroupModel {
   /** @param {GroupMoment} state @param {Fact} row */
   take(state, [at, kind, node, ...values]) {
     if (kind.startsWith('group.')) return this.ofCoordinator(state, at, kind, node, values.slice(1));
-    const member = /** @type {GroupMember} */ (state.members.get(node));
+    // A client may commit for a group without being a member.
+    const member = state.members.get(node);
+    if (!member) return;
     if (kind.startsWith('consume.')) this.ofLane(/** @type {GroupLane} */ (state.lanes.get(values[0])), member, [at, kind, node, ...values.slice(1)]);
     else if (kind === 'member.own') this.owns(state, node, member, values.slice(1), at);
     else if (kind === 'JoinGroup') member.hasJoined = true;

@@ -69,7 +69,7 @@ function drawClients({ sheet, brush, layout, reel, state, time }) {
 
 /** What a node has just reported about the partition, if anything. @param {Reel} reel @param {string} kind @param {number} node @param {number} time */
 function lately(reel, kind, node, time) {
-  return reel.facts.findLast(row => row[1] === kind && row[2] === node && row[3] === reel.name && row[0] <= time && time - row[0] < 300_000);
+  return reel.news.findLast(row => row[1] === kind && row[2] === node && row[0] <= time && time - row[0] < 300_000);
 }
 
 /** A spot on the way between two others, on an arc that rises by `lift`. @param {Spot} from @param {Spot} to @param {number} part @param {number} lift */

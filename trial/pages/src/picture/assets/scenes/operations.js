@@ -101,7 +101,7 @@ SCENES.push({
     ['Pill', 'The version of Kafka that a node runs. The newest one is green.'],
     ['Card', 'A replica. It is filled as far as it has the records. The crown marks the leader.'],
     ['Arrow', 'A new replica copies from the leader.'],
-    ['Disk', 'A broker with several disks has a box for each.'],
+    ['Disk', 'A broker with several disks has a box for each. The first one may have only the metadata.'],
   ],
   facts: ['partition.reassign', 'log.place', 'log.move', 'broker.state'],
   subjects: reel => (reel.withRole('broker').length ? ['cluster'] : []),
