@@ -24,7 +24,7 @@ found](docs/search.md#how-soon-is-a-bug-found). A dash means not measured or not
 
 - *With its area* is the median of the best strategy, which is told the bug's area. `museum/results.json` has every strategy.
 - *Without a hint* is plain `trial fuzz` from one base, for at most 30 s: `museum/no-hint.json`.
-- A *drill* was written with this bug in mind, so its figures flatter the search. The column is model-labelled, from the triggers.
+- A *drill* has the outline of this bug's trigger, so the bug's figures flatter the search. The column is model-labelled.
 
 The search was built with these bugs. [Mutants](docs/search.md#mutants) tell better what it does with a new one.
 

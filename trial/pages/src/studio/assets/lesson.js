@@ -57,8 +57,8 @@ class LessonSteps {
     return [...this.lesson.variants, this.lesson.guessed];
   }
 
-  /** @param {number} to */
-  go(to) {
+  /** If it `glides`, the picture shows the way from the step before. @param {number} to */
+  go(to, glides = true) {
     const { versions, picture, text } = this;
     this.at = Math.max(0, Math.min(this.count - 1, Math.floor(to)));
     const [isTold, step] = [this.at <= text.steps.length, text.steps[this.at - 1]];
@@ -74,7 +74,7 @@ class LessonSteps {
     else if (step) {
       const [at, event] = run.steps[this.at - 1];
       this.scale.row = this.rowOf(event);
-      picture.go(momentOf(step, at), true);
+      picture.go(momentOf(step, at), glides);
       this.scale.go(momentOf(step, at));
     }
     picture.said = isTold ? '' : null;

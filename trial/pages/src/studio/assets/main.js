@@ -83,7 +83,7 @@ class Studio {
   /** Shows what a link leads to. @param {PageLink} link */
   async enter({ step, time, scene, partition, variant, scenario, what }) {
     const { steps, versions } = this;
-    if (steps && step) steps.go(step);
+    if (steps && step) steps.go(step, false);
     const offered = steps?.variants[variant ?? -1];
     if (steps && offered) await steps.show(offered);
     else if (scenario) await versions.write(scenario, what ?? '');
