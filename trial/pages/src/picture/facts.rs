@@ -38,6 +38,8 @@ pub struct Facts {
     pub rows: Rows<&'static str, FactValue>,
     /// The kinds that have too many facts, and the time of the first one that is missing.
     pub ends: BTreeMap<&'static str, u64>,
+    /// Whether the film begins in the middle of its run. Then it lacks the earlier facts.
+    pub is_late: bool,
 }
 
 fn count(value: impl TryInto<i64>) -> FactValue {
@@ -58,7 +60,7 @@ pub fn of(run: &FilmedRun<'_>, excerpt: &Excerpt, nodes: &mut NodeNumbers) -> Fa
     let (members, keys, counts) = Default::default();
     let mut it = Collector { run, excerpt, nodes, members, keys, counts, facts: Facts::default() };
     it.inputs();
-    for entry in &run.record.entries[..run.range.end] {
+    for entry in &run.record.entries[run.range.clone()] {
         let Some((node, event)) = entry.event().filter(|(node, _)| !BuiltInClients::include(*node)) else {
             continue;
         };
@@ -71,7 +73,7 @@ pub fn of(run: &FilmedRun<'_>, excerpt: &Excerpt, nodes: &mut NodeNumbers) -> Fa
             it.add(entry.at, kind, node, values);
         }
     }
-    it.facts
+    Facts { is_late: run.range.start > 0, ..it.facts }
 }
 
 struct Collector<'a> {
@@ -120,7 +122,8 @@ impl Collector<'_> {
     /// What no event tells: the keys of records, an application that hangs, and a member that asks to join.
     fn inputs(&mut self) {
         let run = self.run;
-        for step in run.record.steps.iter().filter(|step| step.at <= self.excerpt.to) {
+        let times = run.record.entries[run.range.start].at..=self.excerpt.to;
+        for step in run.record.steps.iter().filter(|step| times.contains(&step.at)) {
             match (step.input, step.got.first()) {
                 (_, Some(MessageContent::Key { tag, key })) => drop(self.keys.insert((step.node, *tag), key)),
                 (_, Some(MessageContent::Stall(time))) => {

@@ -6,7 +6,7 @@
 /** A time, a kind of event, a node, and the values that facts.rs gives it. @typedef {[number, string, number, ...any[]]} Fact */
 /** @typedef {{ at: number, ended: number | null, what: string, sides: number[][], ends: number[][] }} FilmFault */
 /**
- * @typedef {{ nodes: FilmNode[], newest: string, faults: FilmFault[], rows: FilmRow[], facts: { rows: Fact[], ends: Record<string, number> },
+ * @typedef {{ nodes: FilmNode[], newest: string, faults: FilmFault[], rows: FilmRow[], facts: { rows: Fact[], ends: Record<string, number>, is_late: boolean },
  *   partitions: { name: string, rows: FilmRow[], flights: FilmRow[] }[], more_partitions: number,
  *   window: [number, number] | null, end: number }} Film
  */

@@ -142,6 +142,7 @@ class ClusterPicture {
     const parts = this.sheets[0].scene.leftOut();
     const end = Math.min(...Object.entries(facts.ends).flatMap(([kind, at]) => (this.kind.facts.some(it => kind.startsWith(it)) ? [at] : [])));
     if (window) parts.push(`records before ${(window[0] / 1e6).toFixed(1)} s and after ${(window[1] / 1e6).toFixed(1)} s`);
+    if (facts.is_late && this.kind.facts.length) parts.push('owners, roles, versions and disks from before the window');
     if (end < Infinity) parts.push(`some events after ${(end / 1e6).toFixed(1)} s`);
     return parts.length ? `Not in the picture: ${parts.join(', ')}.` : '';
   }

@@ -44,7 +44,7 @@ class OperationsScene {
   draw(sheet) {
     const { brush, unit, width, height, time, reel, state } = sheet;
     const known = this.replay.at(time);
-    const version = (/** @type {number} */ node) => known.get(`${node} node.version`)?.[0] ?? reel.film.newest;
+    const version = (/** @type {number} */ node) => known.get(`${node} node.version`)?.[0] ?? (reel.film.facts.is_late ? '?' : reel.film.newest);
     const face = Math.min(width * 0.27, unit * 9);
     const producer = reel.siblings().flatMap(it => it.producers)[0];
     if (producer !== undefined) sheet.client(producer, { x: 0, y: 0, width: face, height: unit * 6.7 }, true, sheet.produced(producer));
