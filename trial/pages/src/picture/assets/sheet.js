@@ -19,9 +19,9 @@
 const SCENES = [];
 
 /** `3 records`. @param {number} number @param {string} what */
-const several = (number, what) => `${grouped(number)} ${what}${number === 1 ? '' : 's'}`;
+const counted = (number, what) => `${grouped(number)} ${what}${number === 1 ? '' : 's'}`;
 /** For `leftOut`: nothing, or how many are missing. @param {number} number @param {string} what */
-const lacking = (number, what) => (number > 0 ? [several(number, what)] : []);
+const lacking = (number, what) => (number > 0 ? [counted(number, what)] : []);
 /** A length of time that can be read at a glance. @param {number} micros */
 const shortTime = micros => (micros >= 95_000 ? `${(micros / 1e6).toFixed(1)} s` : `${micros >= 950 ? Math.round(micros / 1000) : (micros / 1000).toFixed(1)} ms`);
 /** @param {Box} box @returns {Spot} */

@@ -67,7 +67,7 @@ function drawTroubles(sheet) {
     }
     if (nth >= MOST_TROUBLES) return;
     const [y, x] = [sheet.height + unit * TROUBLE_ROW * (nth + 0.55), width / 2];
-    const more = nth === MOST_TROUBLES - 1 && all.length > MOST_TROUBLES ? ` (${several(all.length - MOST_TROUBLES, 'more fault')})` : '';
+    const more = nth === MOST_TROUBLES - 1 && all.length > MOST_TROUBLES ? ` (${counted(all.length - MOST_TROUBLES, 'more fault')})` : '';
     brush.about('trouble');
     if (!trouble) return brush.write(fault.what + more, { x, y }, unit, brush.colours.warn, { bold: true, most: width });
     const [colour, words] = [troubleColour(brush, trouble), trouble === 'loses messages' ? trouble : `link ${trouble}`];

@@ -1,9 +1,6 @@
 'use strict';
 // The run in words: its result, what a change did to it, and the moments that matter.
 
-/** @param {number} number @param {string} what */
-const counted = (number, what) => `${grouped(number)} ${what}${number === 1 ? '' : 's'}`;
-
 /** How many acknowledged records are lost. @param {ShownRun} run */
 const lostRecords = run => run.lost.reduce((sum, lost) => sum + lost.records, 0);
 

@@ -125,7 +125,7 @@ class GroupScene {
     const isSilent = (/** @type {[number, GroupMember]} */ [node, { ids, stale }]) => stale.size > 0 || (ids.size > 0 && (sheet.state.down.has(node) || reel.isCut(node, now.coordinator, time)));
     const [silent] = members.find(isSilent) ?? [];
     const late = members.filter(([, it]) => (now.phase === 'PreparingRebalance' ? it.ids.size && !it.hasJoined : it.revoking.length)).map(([node]) => reel.nameOf(node));
-    const does = silent !== undefined ? `misses ${sheet.state.down.has(silent) || !now.members.get(silent)?.stale.size ? '' : 'the old '}${reel.nameOf(silent)}` : late.length ? `waits for ${late.length > 2 ? several(late.length, 'member') : late.join(', ')}` : '';
+    const does = silent !== undefined ? `misses ${sheet.state.down.has(silent) || !now.members.get(silent)?.stale.size ? '' : 'the old '}${reel.nameOf(silent)}` : late.length ? `waits for ${late.length > 2 ? counted(late.length, 'member') : late.join(', ')}` : '';
     brush.about('group');
     if (title) {
       brush.line({ x: 0, y: 1 }, { x: width, y: 1 }).paint(null, brush.colours.line);

@@ -52,7 +52,7 @@ class TopicScene {
     if (consumer !== undefined) sheet.client(consumer, { x: width - face, y: 0, width: face, height: unit * 6.7 }, false, [[`has read ${grouped(read.get(consumer) ?? 0)}`]]);
     const partitions = shelves.partitions.filter(it => it.at(time).assigned !== null || it.at(time).leader >= 0);
     brush.about('topic');
-    sheet.text([[`topic ${this.topic}`, 'name'], [partitions.length ? several(partitions.length, 'partition') : 'does not exist yet', 'soft']], { x: face, y: unit, width: width - face * 2, height: unit * 2.6 });
+    sheet.text([[`topic ${this.topic}`, 'name'], [partitions.length ? counted(partitions.length, 'partition') : 'does not exist yet', 'soft']], { x: face, y: unit, width: width - face * 2, height: unit * 2.6 });
     const cell = Math.min(width / shelves.partitions.length, unit * 15);
     const across = cell > unit * 7 ? 2 : 1;
     const [top, chipTop] = [unit * 6.9, unit * (6.9 + 1.45 * 3 + 0.9)];
