@@ -50,7 +50,7 @@ test('every failure is there and leads to its run, also when the folder was move
     tab.requests.filter(url => !url.startsWith('file:')),
     [],
   );
-  await tab.value('document.querySelector(".failures a").click()');
+  await tab.leave(() => tab.value('document.querySelector(".failures a").click()'));
   await tab.until('Boolean(window.trial)');
   // A kind of failure has the name of its cause.
   const check = buckets[0].check || buckets[0].kind.split('/')[0];

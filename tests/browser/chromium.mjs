@@ -140,6 +140,22 @@ class Tab {
     }
   }
 
+  /** Does what leads to another page, and waits for that page. Chromium refuses a question that meets the change. */
+  async leave(act) {
+    let hasLeft = false;
+    this.browser.listeners.push(({ sessionId, method, params }) => {
+      hasLeft ||= sessionId === this.sessionId && method === 'Page.frameNavigated' && !params.frame.parentId;
+    });
+    await act().catch(error => {
+      if (!/navigated|context was destroyed/.test(error.message)) throw error;
+    });
+    const end = Date.now() + PATIENCE;
+    while (!hasLeft) {
+      if (Date.now() > end) throw new Error('the page has not changed');
+      await new Promise(resume => setTimeout(resume, 20));
+    }
+  }
+
   /** Presses a key, as a keyboard does, and waits for the next picture. */
   async press(key) {
     const codes = {
