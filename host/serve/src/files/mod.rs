@@ -5,6 +5,8 @@ pub mod home;
 pub mod cluster_id;
 pub mod directory_id;
 pub mod disk;
+mod operations;
+mod order;
 pub mod volume;
 pub mod trouble;
 pub mod named_links;
