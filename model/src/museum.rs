@@ -806,6 +806,36 @@ museum! {
     /// A mutant: a candidate sets no timer for its election.
     CandidateNeverTimesOut = "candidate-never-times-out", "none: a mutant", "quorum_elects_leader",
         "after a split vote the quorum has no leader";
+    /// A mutant: the controller does not set the timer for unclean elections again.
+    UncleanElectionTimerStaysDue = "unclean-election-timer-stays-due", "none: a mutant", "nodes_do_not_spin",
+        "the controller is busy without a pause";
+    /// A mutant: a leader does not notice that its followers have deleted records.
+    DeleteRecordsWaitsForTimeout = "delete-records-waits-for-timeout", "none: a mutant", "requests_are_answered",
+        "DeleteRecords ends only with its timeout";
+    /// A mutant: the controller writes no record for a setting that an operator removes from a topic.
+    RemovedTopicSettingStays = "removed-topic-setting-stays", "none: a mutant", "accepted_requests_take_effect",
+        "the topic keeps the setting";
+    /// A mutant: the controller refuses every move that changes the number of replicas.
+    MoreReplicasRefused = "more-replicas-refused", "none: a mutant", "refusals_have_a_cause",
+        "an operator cannot add a replica";
+    /// A mutant: a broker renames the segments that it has compacted, and never removes them.
+    CleanedSegmentsStay = "cleaned-segments-stay", "none: a mutant", "files_match_logs",
+        "compaction frees no disk space";
+    /// A mutant: a broker does not set the timer for its checkpoint of high watermarks again.
+    HighWatermarksSavedOnce = "high-watermarks-saved-once", "none: a mutant", "logs_are_maintained",
+        "after a crash the replicas start with an old high watermark";
+    /// A mutant: the controller does not set the timer for preferred elections again.
+    LeadersBalancedOnce = "leaders-balanced-once", "none: a mutant", "preferred_leaders_return",
+        "a restarted broker never leads again";
+    /// A mutant: the coordinator does not note when a transaction begins.
+    TransactionStartNotNoted = "transaction-start-not-noted", "none: a mutant", "transactions_time_out",
+        "a transaction never times out";
+    /// A mutant: a search by time passes over the records that have exactly this time.
+    TimeSearchSkipsExactTime = "time-search-skips-exact-time", "none: a mutant", "records_are_found_by_time",
+        "a consumer that seeks to a time skips records";
+    /// A mutant: the mirror does not set the timer for storing its offsets again.
+    MirrorStoresOnce = "mirror-stores-once", "none: a mutant", "mirror_keeps_up",
+        "after a crash the mirror copies nearly everything again";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

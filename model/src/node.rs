@@ -8,7 +8,7 @@ use crate::{
     broker::Broker,
     config::{BrokerConfig, ConsumerConfig, ControllerConfig, ProducerConfig, ZooKeeperConfig},
     consumer::Consumer,
-    controller::Controller,
+    controller::{ActiveController, Controller},
     machine::{Effects, Input, Machine},
     mirror::{Mirror, MirrorSetup, Relay},
     processor::{Processor, ProcessorConfig},
@@ -140,6 +140,24 @@ impl Node {
         match self {
             Node::Broker(broker) => broker.is_listening(),
             _ => true,
+        }
+    }
+
+    /// Whether no request waits for a simulated thread, or is worked on by one. For checks.
+    pub fn has_idle_threads(&self) -> bool {
+        match self {
+            Node::Controller(controller) => controller.threads().is_none_or(|it| it.are_idle()),
+            Node::Broker(broker) => broker.threads().is_none_or(|it| it.are_idle()),
+            _ => true,
+        }
+    }
+
+    /// The active controller, if this process takes itself for it. For checks.
+    pub fn active_controller(&self) -> Option<ActiveController<'_>> {
+        match self {
+            Node::Controller(controller) => controller.active_controller(),
+            Node::Broker(broker) => broker.active_controller(),
+            _ => None,
         }
     }
 

@@ -148,6 +148,10 @@ impl Broker {
         if core::mem::take(&mut self.checkpoints.high_watermarks_changed) {
             self.save_each(Partition::high_watermark, |files| &mut files.high_watermarks, effects);
         }
+        // BUG(high-watermarks-saved-once, none: a mutant): sets no new timer.
+        if self.museum().has(Bug::HighWatermarksSavedOnce) {
+            return;
+        }
         self.set_timer(now, self.config.replica_high_watermark_checkpoint_interval_ms, Timer::HighWatermarks);
     }
 

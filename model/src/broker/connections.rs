@@ -50,6 +50,11 @@ impl Connections {
         self.free.clear();
     }
 
+    /// Whether requests may begin.
+    pub fn is_serving(&self) -> bool {
+        self.serving
+    }
+
     /// A request has arrived. Returns whether it may begin now; if not, hand it to [`wait`](Self::wait).
     pub fn try_begin(&mut self, id: ConnectionId) -> bool {
         let connection = self.open.get_or_insert_with(id, Connection::default);

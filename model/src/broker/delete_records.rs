@@ -18,6 +18,7 @@ use crate::{
     config::CleanupPolicy,
     event::LogStartReason,
     machine::{Caller, Effects},
+    museum::Bug,
     protocol::{
         ErrorCode, PartitionRef, Response,
         topics::{DeleteRecordsRequest, DeleteRecordsResponse},
@@ -41,7 +42,9 @@ impl Broker {
             let result = match self.delete_before(now, &named, before, effects) {
                 Ok((slot, until)) if self.low_watermark(slot) < until => {
                     left += 1;
-                    if let Some(replica) = self.replicas.get_mut(slot) {
+                    // BUG(delete-records-waits-for-timeout, none: a mutant): the replica does not know that a request waits.
+                    let is_noted = !self.museum().has(Bug::DeleteRecordsWaitsForTimeout);
+                    if let Some(replica) = self.replicas.get_mut(slot).filter(|_| is_noted) {
                         replica.until_deleted.push(Waiter { parked, index, until });
                     }
                     // The result if the replicas do not follow in time.

@@ -304,6 +304,16 @@ impl Broker {
         &self.metadata.image
     }
 
+    /// This broker as an observer of the metadata log. `None` on ZooKeeper. For checks.
+    pub fn quorum(&self) -> Option<&Quorum> {
+        self.zookeeper.is_none().then_some(&self.quorum)
+    }
+
+    /// Whether it has started, and has not begun to close its logs. For checks.
+    pub fn is_serving(&self) -> bool {
+        self.connections.is_serving()
+    }
+
     /// The group coordinators hosted here. For checks, metrics and tests.
     pub fn coordinators(&self) -> impl Iterator<Item = &Coordinator> {
         self.coordinators.iter()

@@ -580,7 +580,11 @@ impl Broker {
                 fetcher.out_of_range.insert(partition, OffsetSpec::Earliest);
                 return;
             }
-            _ if theirs > ours => held.reset(now, theirs, &mut effects.disk, &mut effects.events),
+            _ if theirs > ours => {
+                held.reset(now, theirs, &mut effects.disk, &mut effects.events);
+                self.checkpoints.recovery_points_changed = true;
+                self.checkpoints.log_starts_changed = true;
+            }
             // Meanwhile the leader has appended records, and its log contains the follower's offset.
             _ => {}
         }

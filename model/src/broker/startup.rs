@@ -69,6 +69,8 @@ pub struct Startup {
     loaders: FlatMap<TopicPartition, LogLoader>,
     /// The high watermarks from the checkpoint.
     high_watermarks: FlatMap<TopicPartition, Offset>,
+    /// The recovery points from the checkpoint.
+    recovery_points: FlatMap<TopicPartition, Offset>,
 }
 
 /// The content of the clean-shutdown marker: the broker epoch of the process that ended (KIP-966).
@@ -190,6 +192,7 @@ impl Broker {
                     recovery_point: recovery_points.get(&partition).copied().unwrap_or_default(),
                     log_start: log_starts.get(&partition).copied().unwrap_or_default(),
                 };
+                startup.recovery_points.insert(partition, hints.recovery_point);
                 let loader =
                     LogLoader::begin(partition, config.clone(), hints, files, museum, &mut effects.disk);
                 startup.loaders.insert(partition, loader);
@@ -239,7 +242,11 @@ impl Broker {
         let Some(startup) = &mut self.startup else { return };
         startup.loaders.remove(&partition);
         let saved = startup.high_watermarks.get(&partition).copied().unwrap_or_default();
+        // A recovery flushes what it has read. The next checkpoint must say so, also if no other flush follows.
+        let point = startup.recovery_points.get(&partition).copied().unwrap_or_default();
+        self.checkpoints.recovery_points_changed |= loaded.log.flushed() != point;
         let replica = Partition::new(loaded.log, saved, min_isr);
+        self.checkpoints.high_watermarks_changed |= replica.high_watermark() != saved;
         effects.note(Event::HighWatermarkRestored { partition, to: replica.high_watermark() });
         let slot = self.replicas.add(Replica::new(replica));
         self.schedule_producer_expiration(now, slot);

@@ -18,6 +18,7 @@ use super::{
 use crate::{
     config::{BrokerConfig, ConfigKey, ConfigType, TopicConfig},
     flat::{FlatMap, FlatSet},
+    museum::Bug,
     protocol::{
         ErrorCode, TopicName,
         configs::{
@@ -205,7 +206,9 @@ fn alter_topic(
     for (key, value) in after.iter().filter(|(key, value)| before.get(*key) != Some(*value)) {
         state(key, Some(value));
     }
-    for key in before.keys().filter(|key| !after.contains_key(*key)) {
+    // BUG(removed-topic-setting-stays, none: a mutant): writes only the settings that have a value.
+    let removes = !view.museum.has(Bug::RemovedTopicSettingStays);
+    for key in before.keys().filter(|key| removes && !after.contains_key(*key)) {
         state(key, None);
     }
     if before.get(min_insync::KEY) != after.get(min_insync::KEY) {

@@ -129,6 +129,19 @@ struct Active {
     next_own_producer_id: ProducerId,
 }
 
+/// What checks see of the active controller, under KRaft and on ZooKeeper.
+#[derive(Clone, Copy, Debug)]
+pub struct ActiveController<'a> {
+    /// The metadata. Under KRaft it is the committed one.
+    pub image: &'a Image,
+    /// Its settings.
+    pub config: &'a ControllerConfig,
+    /// The epoch in which it is active.
+    pub epoch: LeaderEpoch,
+    /// Whether all its decisions are committed.
+    pub is_idle: bool,
+}
+
 /// The bytes of records that were committed since the last snapshot, and the time of that snapshot.
 #[derive(Clone, Copy, Debug, Default)]
 struct SnapshotDue {
@@ -186,6 +199,12 @@ impl Controller {
     /// True while this controller considers itself active.
     pub fn is_active(&self) -> bool {
         self.active.is_some()
+    }
+
+    /// See [`Node::active_controller`](crate::node::Node::active_controller).
+    pub(crate) fn active_controller(&self) -> Option<ActiveController<'_>> {
+        let (epoch, is_idle) = (self.active.as_ref()?.epoch, self.shard.applied() == self.next_offset());
+        Some(ActiveController { image: self.shard.committed(), config: &self.config, epoch, is_idle })
     }
 
     /// This controller's member of the metadata quorum.
@@ -416,14 +435,19 @@ impl Controller {
         let due = |at: Option<Instant>| at.is_some_and(|at| at <= now.monotonic);
         if self.active.as_ref().is_some_and(|active| active.elect_uncleanly_at <= now.monotonic) {
             self.elect_all(now, &ControllerTask::ElectUncleanly, effects);
-            if let Some(active) = &mut self.active {
+            // BUG(unclean-election-timer-stays-due, none: a mutant): leaves the timer as it is.
+            if let Some(active) = &mut self.active
+                && !self.setup.museum.has(Bug::UncleanElectionTimerStaysDue)
+            {
                 active.elect_uncleanly_at = now.monotonic + self.config.unclean_leader_election_interval_ms;
             }
         }
         if self.active.as_ref().is_some_and(|active| due(active.balance_at)) {
             self.elect_all(now, &ControllerTask::BalanceLeaders, effects);
+            // BUG(leaders-balanced-once, none: a mutant): sets no new timer.
+            let is_last = self.setup.museum.has(Bug::LeadersBalancedOnce);
             if let Some(active) = &mut self.active {
-                active.balance_at = balance_at(&self.config, now);
+                active.balance_at = balance_at(&self.config, now).filter(|_| !is_last);
             }
         }
         if self.active.as_ref().is_some_and(|active| due(active.no_op_at)) {
@@ -618,7 +642,10 @@ impl Machine for Controller {
         self.handle_input(now, input, effects);
         self.follow_quorum(now, effects);
         self.serve_next(now, first_new, effects);
+        // A new version may answer parked fetches, behind which other requests wait.
+        let first_new = effects.mail.len();
         self.register_version(now, effects);
+        self.serve_next(now, first_new, effects);
         let stops = self.shutdown_deadline.is_some_and(|at| self.quorum.may_stop() || at <= now.monotonic);
         if stops {
             halt(HaltReason::Shutdown, effects);

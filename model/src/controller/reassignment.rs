@@ -124,6 +124,8 @@ fn begun(
         return Err(ErrorCode::InvalidReplicaAssignment);
     }
     let before = state.moving.as_deref().cloned().unwrap_or_default();
+    // BUG(more-replicas-refused, none: a mutant): does not read what the request permits.
+    let may_change = may_change && !view.museum.has(Bug::MoreReplicasRefused);
     if !may_change && present.minus(&before.removing).len() != wanted.len() {
         return Err(ErrorCode::InvalidReplicationFactor);
     }

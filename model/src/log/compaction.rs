@@ -549,7 +549,10 @@ impl Log {
             self.disk_queue.ask(tag, snapshot, DiskOp::Remove, disk);
         }
         let deleted = originals.iter().map(|file| file.with(Suffix::Deleted)).collect();
-        self.deleted_files.push_back((now.monotonic + self.config.file_delete_delay_ms, deleted));
+        // BUG(cleaned-segments-stay, none: a mutant): does not plan their removal.
+        if !self.museum.has(Bug::CleanedSegmentsStay) {
+            self.deleted_files.push_back((now.monotonic + self.config.file_delete_delay_ms, deleted));
+        }
         job.stage = CleaningStage::Replacing { base, goes_on: true };
     }
 

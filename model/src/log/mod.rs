@@ -56,9 +56,9 @@ mod tests;
 use alloc::{collections::VecDeque, vec::Vec};
 use core::ops::Range;
 
-pub use self::compaction::Cleanable;
+pub use self::{compaction::Cleanable, segment::Segment};
 use self::{
-    config::LogConfig, epochs::EpochHistory, producers::Producers, segment::Segment, tail::Tail,
+    config::LogConfig, epochs::EpochHistory, producers::Producers, tail::Tail,
     transactions::EndedTransaction, underway::DiskQueue,
 };
 use crate::{
@@ -356,6 +356,11 @@ impl Log {
     /// The base offset of each segment, oldest first.
     pub fn segments(&self) -> impl Iterator<Item = Offset> {
         self.segments.iter().map(|segment| segment.base)
+    }
+
+    /// The segments, the oldest first. For checks.
+    pub fn whole_segments(&self) -> &[Segment] {
+        &self.segments
     }
 
     /// The leader epoch and the CRC of the last batch; `None` for an empty log, and while they are not known

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     disk::{DiskOp, DiskTag, DiskWork, Extent, FileKind},
+    museum::Bug,
     protocol::ErrorCode,
     record::{
         batch::{Batch, Batches},
@@ -186,6 +187,8 @@ impl Log {
     /// Suppose its late records are all before the log start, or the cleaner has removed them and left an empty batch:
     /// then the result is `None`, even if a later segment has such a record.
     pub fn find_time(&self, time: Timestamp, bound: Offset) -> TimeLookup {
+        // BUG(time-search-skips-exact-time, none: a mutant): looks for a later time.
+        let time = if self.museum.has(Bug::TimeSearchSkipsExactTime) { Timestamp(time.0 + 1) } else { time };
         let is_late = |segment: &&Segment| segment.newest_time().is_some_and(|newest| newest >= time);
         match self.segments.iter().find(is_late) {
             Some(segment) => self.search_segment(segment, self.start, time, bound),

@@ -40,8 +40,12 @@ impl Log {
         }
         self.tail.advance(to);
         events.push(Event::LogStartMoved { partition: self.partition, from, to, why });
-        // The active segment is never deleted.
-        let gone = self.segments.iter().skip(1).take_while(|next| next.base <= to).count();
+        self.delete_segments_before_start(now, disk);
+    }
+
+    /// The active segment is never deleted.
+    fn delete_segments_before_start(&mut self, now: Now, disk: &mut DiskWork) {
+        let gone = self.segments.iter().skip(1).take_while(|next| next.base <= self.start).count();
         if gone > 0 {
             self.stop_cleaning(disk);
         }
@@ -102,7 +106,12 @@ impl Log {
                 self.roll(disk, events);
             }
         }
-        self.advance_start(now, end, LogStartReason::Retention, disk, events);
+        if end > self.start {
+            self.advance_start(now, end, LogStartReason::Retention, disk, events);
+        } else {
+            // DeleteRecords has moved the start to the end of a segment that was still active.
+            self.delete_segments_before_start(now, disk);
+        }
     }
 
     /// Forgets the producers that have been silent for `producer.id.expiration.ms`.

@@ -38,7 +38,7 @@ use crate::{
     consumer::Consumer,
     event::{Event, HaltReason},
     machine::{Channel, Effects, Input, Machine, NodeSetup, Relayed},
-    museum::Museum,
+    museum::{Bug, Museum},
     time::{Deadlines, Instant, Now, earliest},
     units::NodeSet,
 };
@@ -158,7 +158,10 @@ impl Mirror {
             later.into_iter().for_each(|chore| self.repeat(now, chore));
         }
         while let Some(chore) = self.chores.pop_due(now.monotonic) {
-            self.repeat(now, chore);
+            // BUG(mirror-stores-once, none: a mutant): sets no new timer for its offsets.
+            if chore != Chore::StoreOffsets || !self.museum.has(Bug::MirrorStoresOnce) {
+                self.repeat(now, chore);
+            }
             match chore {
                 Chore::FindTopics => self.topics.due.finds = true,
                 Chore::CopySettings => self.topics.due.configures = true,

@@ -194,6 +194,13 @@ impl RequestThreads {
         earliest(network, working.min())
     }
 
+    /// Whether the server has got every request that may begin, and every response is sent.
+    pub fn are_idle(&self) -> bool {
+        let are_free = self.handlers.iter().all(|handler| matches!(handler, Handler::Idle));
+        let are_read = self.connections.values().all(|it| it.muted || it.unread.is_empty());
+        are_free && are_read && self.queue.is_empty() && self.deadline().is_none()
+    }
+
     /// Takes an input of the server. `work` is the server without threads: it gets a request when a handler has worked on
     /// it, and everything else at once.
     pub fn step(

@@ -430,7 +430,8 @@ impl TransactionalIds {
         }
         next.partitions.extend(partitions.iter().cloned());
         next.client_version = version;
-        if !goes_on {
+        // BUG(transaction-start-not-noted, none: a mutant): keeps the beginning of the state before.
+        if !goes_on && !cx.museum.has(Bug::TransactionStartNotNoted) {
             next.started = Some(cx.now);
         }
         Ok((Some(next), ChangeReply::Added))

@@ -131,6 +131,16 @@ mod coordinators_decide_once;
 mod leaders_guard_transactions;
 mod broken_transactions_abort;
 mod pending_offsets_are_fenced;
+mod nodes_do_not_spin;
+mod requests_are_answered;
+mod accepted_requests_take_effect;
+mod refusals_have_a_cause;
+mod files_match_logs;
+mod logs_are_maintained;
+mod preferred_leaders_return;
+mod transactions_time_out;
+mod records_are_found_by_time;
+pub(crate) mod mirror_keeps_up;
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
@@ -141,7 +151,7 @@ pub use crate::judge::{
     found::{Found, Label, Name, Violation},
     inspector::Inspector,
     mistake::Mistake,
-    scene::{Check, CheckInfo, Hears, Inside, Inspect, Kind, Scene, Unsettled},
+    scene::{Answer, Check, CheckInfo, Hears, Inside, Inspect, Kind, Rest, Scene, Unsettled},
     setup::{
         ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, RackInfo, TopicRules, TransactionInfo,
         WorkPlan, WorkResult,
@@ -347,6 +357,16 @@ checks! {
     dynamic_settings_apply
     failed_directory_takes_only_its_replicas
     brokers_support_the_features
+    nodes_do_not_spin
+    requests_are_answered
+    accepted_requests_take_effect
+    refusals_have_a_cause
+    files_match_logs
+    logs_are_maintained
+    preferred_leaders_return
+    transactions_time_out
+    records_are_found_by_time
+    mirror_keeps_up
     programs_can_run
     programs_do_not_fail
     verify_passes

@@ -1,26 +1,64 @@
 //! Runs the checks that look into a node's memory, right after its steps.
 
+use std::time::Duration;
+
 use trial_model::{
-    event::{Event, EventKind, EventNames},
+    disk::DiskError,
+    event::{Event, EventKind, EventNames, HaltReason},
+    machine::{Effects, Input, Outgoing},
+    protocol::ApiKey,
     time::Instant,
+    units::{NodeId, NodeRole, NodeSet},
 };
 
 use super::{
     found::{EarlyViolation, Found},
-    scene::{CheckInfo, Inside, Inspect, Watch},
+    requests::OpenRequests,
+    scene::{Answer, CheckInfo, Inside, Inspect, Rest, Watch},
     setup::JudgeSetup,
 };
-use crate::trace::world_event::WorldEvent;
+use crate::trace::world_event::{Stop, WorldEvent};
+
+/// The least time between two looks at a server at rest.
+const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
+/// A node spins if it is woken in every microsecond for so long.
+pub(crate) const SPIN: Duration = Duration::from_millis(20);
+
+/// A node right after its step, as the world shows it.
+pub(crate) trait Stepped {
+    /// What checks see of it.
+    fn inside<'a>(&'a self, at: Instant, events: &'a [Event]) -> Inside<'a>;
+    /// Whether it is at [`Rest`], if the step has asked nothing of its disks.
+    fn is_at_rest(&self, at: Instant) -> bool;
+}
 
 /// Runs the enabled checks that look into a node's memory.
 ///
 /// An inspector sees one node at a time and nothing of the cluster, so it need not wait for the judge. The judge takes
-/// over its violations.
+/// over its violations. The nodes of one instant may be inspected in any order.
 pub struct Inspector {
     found: Found,
     checks: Vec<Box<dyn Inspect>>,
     /// For each kind of event, the checks that it concerns: a bit for each.
     of_kind: Vec<u64>,
+    /// The checks that judge the responses of an API, by their indexes.
+    of_api: Vec<(ApiKey, usize)>,
+    /// By the index of the node in its world.
+    nodes: Vec<Watched>,
+    programs: Vec<NodeId>,
+    damaged: NodeSet,
+    crashed: NodeSet,
+}
+
+/// What is followed of a node's process.
+#[derive(Default)]
+struct Watched {
+    requests: OpenRequests,
+    next_look: Instant,
+    /// From when until when it was woken in every microsecond.
+    woken: (Instant, Instant),
+    /// Whether an operation of its disks has failed, also for an earlier process.
+    has_disk_failed: bool,
 }
 
 impl Inspector {
@@ -30,27 +68,86 @@ impl Inspector {
         setup: &JudgeSetup,
         names: Box<dyn EventNames>,
     ) -> Inspector {
-        let mut checks = Vec::new();
+        let (mut checks, mut of_api) = (Vec::new(), Vec::new());
         let mut of_kind = vec![0; EventKind::ALL.len()];
         for (info, watch) in all {
             let Watch::Inside(check) = watch else { continue };
             if setup.enables(info.name) && info.applies_under(setup.coordination) {
                 check.inspects().iter().for_each(|kind| of_kind[*kind as usize] |= 1 << checks.len());
+                let apis = check.judges().iter().filter(|_| setup.threads.is_empty());
+                of_api.extend(apis.map(|api| (*api, checks.len())));
                 checks.push(check);
                 assert!(checks.len() <= 64, "the set of checks of a step has 64 bits");
             }
         }
-        Inspector { found: Found::new(names, setup.keep), checks, of_kind }
+        Inspector {
+            found: Found::new(names, setup.keep),
+            checks,
+            of_kind,
+            of_api,
+            nodes: Vec::new(),
+            programs: setup.programs.clone(),
+            damaged: NodeSet::new(),
+            crashed: NodeSet::new(),
+        }
     }
 
-    /// The checks that want to see a node after a step with these events, a bit for each.
-    pub fn concerned(&self, events: &[Event]) -> u64 {
-        events.iter().fold(0, |concerned, event| concerned | self.of_kind[event.kind() as usize])
+    /// Takes the input of a node, before its step.
+    #[inline]
+    pub(crate) fn takes(&mut self, at: Instant, index: usize, input: &Input) {
+        if self.nodes.len() <= index {
+            self.nodes.resize_with(index + 1, Watched::default);
+        }
+        let node = &mut self.nodes[index];
+        match input {
+            Input::Start => *node = Watched { has_disk_failed: node.has_disk_failed, ..Watched::default() },
+            Input::Request { from, connection, correlation, request } => {
+                node.requests.arrived(*from, *connection, *correlation, request);
+            }
+            Input::Closed { connection } => node.requests.closed(*connection),
+            Input::Disk(reply) => {
+                node.has_disk_failed |= reply.outcome.as_ref().is_err_and(|it| *it != DiskError::NotFound);
+            }
+            Input::Deadline => {
+                let goes_on = at <= node.woken.1 + Duration::from_micros(1);
+                node.woken = (if goes_on { node.woken.0 } else { at }, at);
+            }
+            _ => {}
+        }
     }
 
-    /// Runs the `concerned` checks on a node right after its step. The nodes of one instant may be inspected in any
-    /// order. The steps of one node must come in the order in which they happened.
-    pub fn inspect(&mut self, at: Instant, concerned: u64, inside: Inside<'_>) {
+    /// Runs the checks that a step concerns, before its effects are carried out. Returns whether the run must end.
+    #[inline]
+    pub(crate) fn stepped(
+        &mut self,
+        at: Instant,
+        index: usize,
+        effects: &Effects,
+        node: impl Stepped,
+    ) -> bool {
+        let inside = || node.inside(at, &effects.events);
+        let concerned = effects.events.iter().fold(0, |all, event| all | self.of_kind[event.kind() as usize]);
+        if concerned != 0 {
+            self.inspect(at, concerned, inside());
+        }
+        for mail in &effects.mail {
+            self.sends(at, index, mail, &inside);
+        }
+        let watched = &mut self.nodes[index];
+        if at >= watched.next_look && effects.disk.is_empty() && effects.halt.is_none() && node.is_at_rest(at)
+        {
+            self.look(at, index, inside());
+        }
+        let woken = &mut self.nodes[index].woken;
+        if woken.1 < woken.0 + SPIN {
+            return false;
+        }
+        woken.0 = at;
+        self.found.aside(at, inside().node);
+        self.checks.iter_mut().any(|check| check.spins(inside(), &mut self.found))
+    }
+
+    fn inspect(&mut self, at: Instant, concerned: u64, inside: Inside<'_>) {
         self.found.aside(at, inside.node);
         let mut asked = concerned;
         while asked != 0 {
@@ -59,8 +156,54 @@ impl Inspector {
         }
     }
 
+    #[inline]
+    fn sends<'a>(&mut self, at: Instant, index: usize, mail: &Outgoing, inside: &impl Fn() -> Inside<'a>) {
+        let requests = &mut self.nodes[index].requests;
+        let (open, response) = match mail {
+            Outgoing::Reply { connection, correlation, response, .. } => {
+                (requests.answered(*connection, *correlation), response.throttle_and_rest().1)
+            }
+            Outgoing::Close { connection } => return requests.closed(*connection),
+            Outgoing::Mute { connection, muted } => return requests.mute(*connection, *muted),
+            _ => return,
+        };
+        let Some(open) = open else { return };
+        let Some(request) = open.request() else { return };
+        for (_, check) in self.of_api.iter().filter(|(api, _)| *api == open.api) {
+            let (to, has_lost_rival) = (open.from, open.has_lost_rival);
+            let is_for_program = self.programs.contains(&to);
+            let inside = inside();
+            let (by, others) = (inside.node, &*requests);
+            let answer = Answer { by, to, is_for_program, request, response, others, has_lost_rival };
+            self.found.aside(at, inside.node);
+            self.checks[*check].answered(inside, answer, &mut self.found);
+        }
+    }
+
+    fn look(&mut self, at: Instant, index: usize, inside: Inside<'_>) {
+        let watched = &mut self.nodes[index];
+        if inside.node.role() == NodeRole::Client {
+            return watched.next_look = Instant::FOREVER;
+        }
+        watched.next_look = at + BETWEEN_LOOKS;
+        let rest = Rest {
+            requests: &watched.requests,
+            are_disks_sound: !watched.has_disk_failed && !self.damaged.contains(inside.node),
+            has_crashed: self.crashed.contains(inside.node),
+        };
+        self.found.aside(at, inside.node);
+        self.checks.iter_mut().for_each(|check| check.at_rest(inside, rest, &mut self.found));
+    }
+
     /// Takes an event of the simulated world.
     pub fn world(&mut self, event: &WorldEvent) {
+        match *event {
+            WorldEvent::DiskDamaged { node, .. } => drop(self.damaged.insert(node)),
+            WorldEvent::NodeStopped { node, how, .. } if how != Stop::Halted(HaltReason::Shutdown) => {
+                self.crashed.insert(node);
+            }
+            _ => {}
+        }
         self.checks.iter_mut().for_each(|check| check.world(event));
     }
 

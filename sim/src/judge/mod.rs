@@ -2,6 +2,7 @@
 //!
 //! - `scene`: what a check is and what it sees. The checks themselves are in [`crate::check`].
 //! - `judging`, `inspector`: pass events and the memory of nodes to the checks.
+//! - `requests`, `overdue`: the requests that a server has not answered, and duties that it leaves undone.
 //! - `state`, `history`, `transactions`: the state of the cluster, and what clients did and learned.
 //! - `excuse`: what Kafka does not promise, one file for each thing that can happen.
 //! - `found`, `findings`: a violation, and the ways in which a check can fail.
@@ -25,6 +26,8 @@ pub(crate) mod findings;
 pub(crate) mod found;
 pub(crate) mod inspector;
 mod judging;
+pub(crate) mod requests;
+pub(crate) mod overdue;
 pub(crate) mod scene;
 pub(crate) mod lag;
 pub mod losses;

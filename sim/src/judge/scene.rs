@@ -3,7 +3,7 @@
 use trial_model::{
     event::{Event, EventKind, ReplicaRole},
     node::Node,
-    protocol::ApiKey,
+    protocol::{ApiKey, Request, Response},
     time::{Instant, Now},
     units::{NodeId, TopicPartition},
 };
@@ -15,6 +15,7 @@ use super::{
     found::{Found, Violation},
     history::{History, SentRecord},
     mistake::Mistake,
+    requests::OpenRequests,
     setup::{ClientKind, JudgeSetup},
     state::{Cluster, Partition},
 };
@@ -151,6 +152,37 @@ pub struct Inside<'a> {
     pub events: &'a [Event],
 }
 
+/// A server at rest: no input waits, no timer is due, and its disks and threads have nothing to do. So no fault and no
+/// latency explains work that it has left undone.
+#[derive(Clone, Copy)]
+pub struct Rest<'a> {
+    /// The requests that it has not answered.
+    pub requests: &'a OpenRequests,
+    /// Whether its disks have never been damaged, and have carried out every operation.
+    pub are_disks_sound: bool,
+    /// Whether one of its processes has ended in another way than by a shutdown.
+    pub has_crashed: bool,
+}
+
+/// A response with its request. Neither has the wrapping of a forwarded request or of a throttle time.
+#[derive(Clone, Copy)]
+pub struct Answer<'a> {
+    /// The server.
+    pub by: NodeId,
+    /// The node that has asked.
+    pub to: NodeId,
+    /// Whether that node runs a user's program.
+    pub is_for_program: bool,
+    /// The request.
+    pub request: &'a Request,
+    /// The response.
+    pub response: &'a Response,
+    /// The other requests that the server has not answered.
+    pub others: &'a OpenRequests,
+    /// Whether such a request has lost its connection while this one was open.
+    pub has_lost_rival: bool,
+}
+
 impl<'a> Inside<'a> {
     /// The disk that has the log of a partition.
     pub fn disk_of(&self, partition: TopicPartition) -> &'a Disk {
@@ -244,11 +276,26 @@ pub trait Check: Send {
 /// A check that judges a node's memory, right after its steps.
 pub trait Inspect: Send {
     /// The events after which to look into the node.
-    fn inspects(&self) -> &'static [EventKind];
+    fn inspects(&self) -> &'static [EventKind] {
+        &[]
+    }
+    /// The APIs whose responses it judges. Not Produce, Fetch or those of ZooKeeper.
+    fn judges(&self) -> &'static [ApiKey] {
+        &[]
+    }
     /// An event of the simulated world.
     fn world(&mut self, _event: &WorldEvent) {}
     /// Looks into a node right after a step with one of those events. Sees this node only.
-    fn inspect(&mut self, inside: Inside<'_>, found: &mut Found);
+    fn inspect(&mut self, _inside: Inside<'_>, _found: &mut Found) {}
+    /// Looks into a server right after a step in which it has answered a request. Not called if threads are simulated: a
+    /// response then leaves later than it was made.
+    fn answered(&mut self, _inside: Inside<'_>, _answer: Answer<'_>, _found: &mut Found) {}
+    /// Looks into a server at rest, up to four times a second.
+    fn at_rest(&mut self, _inside: Inside<'_>, _rest: Rest<'_>, _found: &mut Found) {}
+    /// A node has asked to be woken in every microsecond for long. Returns whether that ends the run.
+    fn spins(&mut self, _inside: Inside<'_>, _found: &mut Found) -> bool {
+        false
+    }
 }
 
 /// What a check looks at.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{
-    config::AutoOffsetReset,
+    config::{AutoOffsetReset, MirrorConfig},
     protocol::produce::Acks,
     quota::QuotaWindows,
     threads::ThreadCounts,
@@ -339,6 +339,8 @@ pub struct JudgeSetup {
     pub shutdowns: BTreeSet<String>,
     /// The ids of the faults that stall a client's thread for a moment, as every busy machine does. They excuse nothing.
     pub hiccups: BTreeSet<String>,
+    /// The settings of MirrorMaker, if the cluster is its source or its target.
+    pub mirror: Option<MirrorConfig>,
     /// Checks to leave out.
     pub except: BTreeSet<String>,
     /// The time limits.

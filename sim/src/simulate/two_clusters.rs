@@ -13,7 +13,7 @@ use trial_model::{
 use super::{AllNodes, overtime};
 use crate::judge::excuse::Excused;
 use crate::{
-    check::{Judge, Violation},
+    check::{CATALOGUE, Judge, Violation, mirror_keeps_up},
     judge::{
         found::Label,
         totals::{MirrorTotal, Switch, mirrored},
@@ -72,7 +72,7 @@ pub(super) fn options_of_other(options: &Options) -> Options {
     }
 }
 
-/// Compares the clusters' records. Returns the totals, and the requirements that they break.
+/// Compares the clusters' records. Returns the totals, and the requirements and checks that they break.
 pub(super) fn compare(
     scenario: &Scenario,
     judges: [Option<&Judge>; 2],
@@ -81,7 +81,9 @@ pub(super) fn compare(
     let (source, target) = if scenario.is_target() { (second, first) } else { (first, second) };
     let config = scenario.second_cluster.as_ref()?.mirror.settings();
     let switch = scenario.failover().map(|it| Switch { stopped: (!it.keep_mirror).then(|| it.done()) });
-    Some(mirrored(source.books(), target.books(), &config, switch))
+    let (total, mut broken) = mirrored(source.books(), target.books(), &config, switch);
+    broken.extend(mirror_keeps_up::across(source.books(), target.books(), &config));
+    Some((total, broken))
 }
 
 /// Adds the run of the other cluster to that of the first, and what the comparison has found.
@@ -111,9 +113,11 @@ pub(super) fn add_other(
     let Some((total, broken)) = compared.filter(|_| run.complete) else { return };
     run.clients.mirror = Some(Box::new(MirrorTotal { other: alias, clients: other.clients, ..total }));
     let broken = broken.into_iter().filter(|it| !options.without.contains(it.check));
-    let (required, usual): (Vec<Violation>, Vec<Violation>) = broken
-        .map(|it| Violation { at: run.ended, ..it })
-        .partition(|broken| scenario.require.iter().any(|it| it.info().name == broken.check));
+    let (required, usual): (Vec<Violation>, Vec<Violation>) =
+        broken.map(|it| Violation { at: run.ended, ..it }).partition(|broken| {
+            let mut judged = scenario.require.iter().map(|it| it.info()).chain(CATALOGUE.iter().copied());
+            judged.any(|it| it.name == broken.check)
+        });
     // What is said of both clusters together comes before what is said of one.
     let first = run.violations.iter().position(|it| required.iter().any(|new| new.check == it.check));
     let first = first.unwrap_or(run.violations.len());

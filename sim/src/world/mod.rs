@@ -62,7 +62,7 @@ use self::{
     agenda::Agenda,
     batch::Batch,
     pair::{Gate, Partner, Signal},
-    slot::Slot,
+    slot::{Slot, SteppedNode},
 };
 pub use self::{
     kafka::prepare_kafka,
@@ -72,7 +72,7 @@ pub use self::{
 };
 
 use crate::{
-    check::{Inside, Inspector, Judge},
+    check::{Inspector, Judge},
     run::Progress,
     trace::{
         InputKind,
@@ -404,21 +404,13 @@ impl World {
             scribe.stepped(self.now, slot.id, slot.nth);
         }
         let sends = slot.sends.take();
+        if let (Some(inspector), Some(node)) = (&mut self.inspector, node) {
+            self.ended |= inspector.stepped(self.now, index, effects, SteppedNode { slot, node });
+        }
         if effects.events.is_empty() {
             // A producer reports the record once it is in a batch.
             self.batch.blocked.extend(sends.map(|tag| (self.now, slot.id, tag)));
             return;
-        }
-        if let Some(inspector) = &mut self.inspector
-            && let concerned = inspector.concerned(&effects.events)
-            && concerned != 0
-            && let Some(node) = node
-        {
-            let now = slot.clock.now(self.now);
-            let (disk, other_disks) = (&slot.disks.first, &slot.disks.others[..]);
-            let inside =
-                Inside { node: slot.id, state: node, disk, other_disks, now, events: &effects.events };
-            inspector.inspect(self.now, concerned, inside);
         }
         self.batch.add(self.now, slot.id, slot.nth, input, &mut effects.events);
     }
@@ -457,6 +449,9 @@ impl World {
     #[inline]
     pub fn note_input(&mut self, index: NodeIndex, input: &Input) {
         self.slots[index].chain.step(self.now, input);
+        if let Some(inspector) = &mut self.inspector {
+            inspector.takes(self.now, index, input);
+        }
         if let Input::Told(command) = input
             && let NodeCommand::Send(record) = &**command
         {

@@ -5,8 +5,8 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use trial_model::{
     config::Release,
     disk::{DiskId, DiskReply},
-    event::RecordTag,
-    machine::{Input, NodeSetup},
+    event::{Event, RecordTag},
+    machine::{Input, Machine, NodeSetup},
     node::{Node, Role},
     quota::QuotaSetup,
     rng::Rng,
@@ -17,6 +17,8 @@ use trial_model::{
 
 use super::SimulatedNode;
 use crate::{
+    check::Inside,
+    judge::inspector::Stepped,
     trace::digest::Chain,
     world::{clock::NodeClock, disk::Disks},
 };
@@ -67,6 +69,28 @@ pub struct Slot {
     busy_until: Instant,
     /// When the process last got `Input::Deadline`.
     deadline_taken: Option<Instant>,
+}
+
+/// A node right after its step.
+pub struct SteppedNode<'a> {
+    pub slot: &'a Slot,
+    pub node: &'a Node,
+}
+
+impl Stepped for SteppedNode<'_> {
+    fn inside<'a>(&'a self, at: Instant, events: &'a [Event]) -> Inside<'a> {
+        let Slot { id, clock, disks, .. } = self.slot;
+        let (disk, other_disks) = (&disks.first, &disks.others[..]);
+        Inside { node: *id, state: self.node, disk, other_disks, now: clock.now(at), events }
+    }
+
+    fn is_at_rest(&self, at: Instant) -> bool {
+        let SteppedNode { slot, node } = self;
+        slot.inbox.is_empty()
+            && slot.disks.next_due().is_none()
+            && node.has_idle_threads()
+            && slot.deadline_due(node.deadline()).is_none_or(|due| due > at + super::TICK)
+    }
 }
 
 /// The order of inputs that are due in the same instant.

@@ -9,6 +9,7 @@ mod known;
 mod plan;
 mod pool;
 pub mod regressions;
+mod standstill;
 mod watch;
 mod wire;
 pub mod worker;
@@ -592,6 +593,7 @@ fn line(tried: &FinishedRun) -> String {
         "took_ms": tried.took.as_millis() as u64,
         "trace": tried.digest.get(..8),
         "failure": tried.kind(),
+        "headline": tried.failure.as_ref().map(|it| it.headline()),
     });
     format!("{document}\n")
 }

@@ -100,6 +100,11 @@ impl Broker {
         }));
     }
 
+    /// See [`Node::active_controller`](crate::node::Node::active_controller).
+    pub(crate) fn active_controller(&self) -> Option<crate::controller::ActiveController<'_>> {
+        self.zookeeper.as_ref()?.controller.active_controller()
+    }
+
     /// A step on ZooKeeper. What the broker sends to itself is handled in the same step, and never reaches the network.
     pub(super) fn step_on_zookeeper(&mut self, now: Now, input: Input, effects: &mut Effects) {
         let mut inputs = VecDeque::from([input]);

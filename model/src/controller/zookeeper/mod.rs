@@ -223,6 +223,12 @@ impl ZooKeeperController {
         earliest(self.client.deadline(), earliest(self.registers_at, active))
     }
 
+    pub fn active_controller(&self) -> Option<super::ActiveController<'_>> {
+        let Active { image, epoch, .. } = &**self.active.as_ref().filter(|it| it.loads_since.is_none())?;
+        let is_idle = self.then.is_none() && self.tasks.is_empty();
+        Some(super::ActiveController { image, config: &self.config, epoch: *epoch, is_idle })
+    }
+
     /// Queues a request that only the active controller can answer. The response appears in `replies`.
     pub fn serve(&mut self, caller: Caller, request: Request) {
         match self.active {

@@ -97,14 +97,16 @@ pub struct MovedGroup {
 
 /// What the mirror reports in the target, and the history does not keep.
 #[derive(Debug, Default)]
-pub(super) struct Copies {
+pub(crate) struct Copies {
     /// Each copy, and what identifies its original.
     sent: Vec<(RecordTag, Payload)>,
     /// The topics of the source that the mirror has read, with the numbers of their partitions.
-    read: Vec<(String, u32)>,
-    translated: Vec<GroupId>,
-    synced: Vec<GroupId>,
-    failed: Option<ErrorCode>,
+    pub(crate) read: Vec<(String, u32)>,
+    pub(crate) translated: Vec<GroupId>,
+    pub(crate) synced: Vec<GroupId>,
+    pub(crate) failed: Option<ErrorCode>,
+    /// When its last process began.
+    pub(crate) began: Instant,
 }
 
 impl Copies {

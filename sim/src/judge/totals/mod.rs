@@ -91,7 +91,7 @@ pub(crate) struct Accounts {
     queues: Queues,
     throttles: Throttles,
     requests: RequestHistory,
-    copies: Copies,
+    pub(crate) copies: Copies,
     controller_gaps: ControllerGaps,
     failed_calls: Vec<FailedCall>,
     chronicle: Option<Box<timeline::Chronicle>>,
@@ -152,6 +152,9 @@ impl Accounts {
         self.chronicle.iter_mut().for_each(|it| it.world(at, event));
         self.disturbances.world(at, event);
         self.controller_gaps.world(at, event);
+        if let WorldEvent::NodeStarted { node: MIRROR } = event {
+            self.copies.began = at;
+        }
         if let WorldEvent::NodeStopped { node, .. } = event
             && node.role() == NodeRole::Client
         {

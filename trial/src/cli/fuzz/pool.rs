@@ -158,6 +158,9 @@ impl Worker {
             Ok(status) => status,
             Err(error) => return WorkerReply::Broken(error.to_string()),
         };
+        if status.code() == Some(super::standstill::EXIT_CODE) {
+            return WorkerReply::TooLong;
+        }
         // The thread that reads standard error may need a moment for the last bytes.
         let mut stderr = String::new();
         for _ in 0..10 {

@@ -11,7 +11,10 @@ use clap::Args;
 use trial_model::museum::Museum;
 use trial_sim::run::{Engine, Scheduling};
 
-use super::wire::{Explanation, JudgeEngine, RunOutcome, ShrunkScenario, WorkerRequest, WorkerResponse};
+use super::{
+    standstill::Watchdog,
+    wire::{Explanation, JudgeEngine, RunOutcome, ShrunkScenario, WorkerRequest, WorkerResponse},
+};
 use crate::{
     cli::{Exit, Output},
     explain::Case,
@@ -63,10 +66,11 @@ pub fn main(it: &FuzzWorker, output: &mut Output) -> Exit {
         jobs: 1,
         limits: Limits { runs: 0, time: None, kinds: None, run: it.run_timeout.0 },
     };
+    let watchdog = Watchdog::start();
     for line in io::stdin().lock().lines() {
         let Ok(line) = line else { break };
         let answer = match serde_json::from_str(&line) {
-            Ok(ask) => respond(&campaign, ask),
+            Ok(ask) => watchdog.during(is_drawn_run(&ask), || respond(&campaign, ask)),
             Err(error) => WorkerResponse::Refused(format!("invalid request: {error}")),
         };
         let response = serde_json::to_string(&answer).map_err(io::Error::other);
@@ -94,6 +98,11 @@ pub fn limit_memory(most: Size) -> Result<(), String> {
         let _ = most;
         Ok(())
     }
+}
+
+/// Whether a request is one run of a drawn cluster. One instant of a user's scenario may take any time.
+fn is_drawn_run(ask: &WorkerRequest) -> bool {
+    matches!(ask, WorkerRequest::Try(it, ..) | WorkerRequest::Judge(it, ..) if it.name == "drawn" && !it.starts_commands() && it.kafka.is_none())
 }
 
 fn respond(campaign: &Campaign, ask: WorkerRequest) -> WorkerResponse {

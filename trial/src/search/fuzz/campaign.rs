@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
         mpsc,
     },
     time::{Duration, Instant as RealTime},
@@ -36,6 +36,9 @@ use crate::{
     search::{bucket::Signature, shrink::mend::count_faults},
 };
 use crate::{explain::is_requirement, report::campaign::OF_EXCUSE};
+
+/// How often the simulated time of a run has advanced by a tenth of a second in this process.
+pub(crate) static ADVANCES: AtomicU64 = AtomicU64::new(0);
 
 /// The settings of a campaign.
 #[derive(Clone, Debug)]
@@ -324,6 +327,7 @@ impl Campaign {
             without: self.without.clone(),
             readers: watcher.map(Watcher::reader).into_iter().collect(),
             progress: Some(Box::new(move |_| {
+                ADVANCES.fetch_add(1, Ordering::Relaxed);
                 let over = began.elapsed() > limit;
                 timed_out.fetch_or(over, Ordering::Relaxed);
                 !over

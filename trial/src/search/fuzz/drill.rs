@@ -4,11 +4,13 @@
 //! follower loses its disk meanwhile. Faults that are drawn one by one hardly ever line up like this. A drill fixes the outline
 //! of such a race, and draws its times, its faults and its settings. The outlines come from the history of Kafka's bugs.
 //!
-//! A new drill is one function, and one row in one of the three lists.
+//! A new drill is one function, and one row in one of the lists.
 
 mod clients;
 mod groups;
 mod log;
+mod mirror;
+mod operators;
 mod quorum;
 mod replicas;
 mod transactions;
@@ -61,6 +63,10 @@ const GROUP_DRILLS: &[Outline] = &[
 const TRANSACTION_DRILLS: &[Outline] =
     &[transactions::given_up, transactions::replaced_coordinator, transactions::replaced_instance];
 
+/// The drills with an operator or a second cluster.
+const OPERATOR_DRILLS: &[Outline] =
+    &[operators::steps_meet, operators::steps_meet, operators::logs_move, mirror::quiet_clusters];
+
 const BROKERS: &str = "all:brokers";
 const CONTROLLERS: &str = "all:controllers";
 const CLIENTS: &str = "all:clients";
@@ -76,6 +82,7 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let outlines = match (is_about_transactions, is_about_groups) {
         (true, _) => TRANSACTION_DRILLS,
         (_, true) => GROUP_DRILLS,
+        _ if !options.are_troubled() && Dice::new(seed, "drill/operators").one_in(6) => OPERATOR_DRILLS,
         _ => DRILLS,
     };
     let mut drill = dice.one(outlines)(dice);
@@ -98,6 +105,7 @@ struct Drill {
     faults: Vec<Value>,
     /// The length of the chaos phase, in seconds.
     chaos: u64,
+    second_cluster: Option<Value>,
 }
 
 impl Drill {
@@ -118,7 +126,8 @@ impl Drill {
         });
         let consumer = json!({ "consumer": { "name": "c", "topic": "orders", "config": {} } });
         let steps = vec![(500, json!({ "elect_leaders": {} }))];
-        Drill { topology, workload: vec![producer("p", 40), consumer], steps, faults: Vec::new(), chaos }
+        let workload = vec![producer("p", 40), consumer];
+        Drill { topology, workload, steps, faults: Vec::new(), chaos, second_cluster: None }
     }
 
     fn set_topic(&mut self, key: &str, value: impl Into<Value>) {
@@ -163,7 +172,7 @@ impl Drill {
         self.workload.push(json!({ "admin": { "name": "admin", "steps": steps } }));
         let count = |nodes: &str| self.topology[nodes].as_u64().map_or(1, |many| many as u32);
         let shape = Shape::drill(count("controllers"), count("brokers"), self.chaos);
-        let scenario = json!({
+        let mut scenario = json!({
             "version": 1,
             "name": "drawn",
             "seed": format!("{seed:#x}"),
@@ -171,6 +180,9 @@ impl Drill {
             "workload": self.workload,
             "phases": { "start": "under_load", "chaos": format!("{}s", self.chaos), "settle": "60s" },
         });
+        if let Some(second) = self.second_cluster {
+            scenario["second_cluster"] = second;
+        }
         let faults = self
             .faults
             .into_iter()
@@ -244,7 +256,9 @@ mod tests {
 
     #[test]
     fn every_fault_of_a_drill_is_valid() {
-        for (nth, outline) in DRILLS.iter().chain(GROUP_DRILLS).chain(TRANSACTION_DRILLS).enumerate() {
+        for (nth, outline) in
+            [DRILLS, GROUP_DRILLS, TRANSACTION_DRILLS, OPERATOR_DRILLS].concat().iter().enumerate()
+        {
             for seed in 0..30 {
                 let drill = outline(&mut Dice::new(seed, "drill"));
                 let faults = drill.faults.clone();

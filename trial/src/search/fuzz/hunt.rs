@@ -183,13 +183,16 @@ mod tests {
 
     #[test]
     fn without_the_hint_a_bug_of_zookeeper_needs_more_runs() {
-        let runs = |hint| {
-            let (corpus, budget) = (Corpus::default(), Duration::from_secs(120));
+        let runs = |hint, most: u64| {
+            let (corpus, budget, runs) =
+                (Corpus::default(), Duration::from_secs(120), std::cell::Cell::new(0));
+            let going_on = || runs.replace(runs.get() + 1) < most;
             let hunt =
-                hunt(Bug::BouncedBrokerUnnoticed, hint, StrategyKind::Swarm, &corpus, 1, budget, || true);
-            hunt.found.map(|_| hunt.runs).expect("the bug is found")
+                hunt(Bug::BouncedBrokerUnnoticed, hint, StrategyKind::Swarm, &corpus, 2, budget, going_on);
+            hunt.found.map(|_| runs.get())
         };
-        assert!(runs(Hint::Area) < runs(Hint::None));
+        let with_hint = runs(Hint::Area, u64::MAX).expect("the bug is found");
+        assert_eq!(runs(Hint::None, with_hint), None);
     }
 
     #[test]

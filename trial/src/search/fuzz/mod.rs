@@ -40,7 +40,7 @@ mod interesting;
 // How soon a strategy finds a planted bug.
 pub mod hunt;
 
-pub(crate) use self::campaign::Findings;
+pub(crate) use self::campaign::{ADVANCES, Findings};
 pub use self::{
     area::{Area, Areas},
     campaign::{BestRun, Campaign, Failure, FinishedRun, FoundFailure, Limits},

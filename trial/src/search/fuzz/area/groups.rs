@@ -1,6 +1,7 @@
 //! Adds consumer groups, and draws what their members do. A group replaces the consumer of the first topic.
 
 mod forgetting;
+mod variety;
 
 use trial_model::protocol::ApiKey;
 
@@ -98,6 +99,9 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
             member.topic = None;
             member.topics = shape.topics.iter().map(|topic| topic.name.into()).collect();
         }
+    }
+    if !is_minimal {
+        variety::add(scenario, shape, &mut drawing.dice("groups/variety"));
     }
     if has_modern_group(scenario) {
         let interval = drawing.dice("assignments").one(&[0, 50, 300, 1_000]);

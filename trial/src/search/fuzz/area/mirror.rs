@@ -32,7 +32,7 @@ pub static AREA: Area = Area {
     dice: "mirror",
     stage: Stage::Last,
     applies: |_, drawing| drawing.usually(),
-    is_needed: |planted| planted.bugs().any(|bug| bug.caught_by() == "mirror_skips_nothing"),
+    is_needed: |planted| planted.bugs().any(|bug| bug.caught_by().starts_with("mirror_")),
     fits: |scenario| scenario.second_cluster.is_some(),
     add,
 };

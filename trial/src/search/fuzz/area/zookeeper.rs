@@ -3,6 +3,7 @@
 //! The strategies draw their faults as for KRaft, and [`adapt`] gives each the meaning that it has here.
 
 use trial_model::{event::EventKind, protocol::ApiKey};
+use trial_sim::scenario::operations::reassign::Reassign;
 
 use super::{Applies, Area, Drawing, Stage, groups::CLASSIC_SETTINGS, operators};
 use crate::{
@@ -17,8 +18,8 @@ use crate::{
     search::fuzz::{
         dice::Dice,
         typed::{
-            ANY_BROKER, BROKERS, Settings, at, crash, cut, fault, late, members, on, pause, power_loss,
-            shutdown, slow_disk,
+            ANY_BROKER, BROKERS, Settings, admin, at, crash, cut, fault, late, members, on, pause,
+            power_loss, shutdown, slow_disk,
         },
     },
 };
@@ -69,18 +70,38 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
         dice.config(3, &[("snapCount", &[4, 10, 40]), ("commitLogCount", &[0, 0, 5])]);
     let topics_stay = !scenario.admin_actions().any(|it| matches!(it, AdminAction::DeleteTopic(_)));
     if topics_stay && dice.one_in(3) {
-        move_groups(scenario, session, dice);
+        move_groups(scenario, drawing.shape.topics[0].name, session, dice);
     }
     if !dice.one_in(3) {
         scenario.faults.extend(incident(drawing.time(dice), session, dice));
     }
+    let dice = &mut drawing.dice("zookeeper/moves");
+    if !drawing.is_plain && dice.one_in(3) {
+        let moves = (0..dice.between(1, 3)).map(|_| (drawing.time(dice), reassignment(drawing, dice)));
+        let mut moves: Vec<_> = moves.collect();
+        moves.sort_by_key(|it| it.0);
+        scenario.workload.push(admin("mover", moves));
+    }
+}
+
+/// Moves a partition to as many other brokers.
+fn reassignment(drawing: &Drawing<'_>, dice: &mut Dice) -> AdminAction {
+    let (shape, partition) = (drawing.shape, drawing.shape.partition(dice));
+    let count =
+        shape.topics.iter().find(|topic| topic.name == partition.topic).map_or(1, |it| it.replication);
+    let mut free: Vec<u32> = (1..=shape.brokers()).collect();
+    let replicas = (0..count).map(|_| free.remove(dice.below(free.len() as u64) as usize)).collect();
+    AdminAction::Reassign(Reassign { partition, replicas, throttle: None })
 }
 
 /// The members of all groups become high-level consumers of Kafka 0.8.
-fn move_groups(scenario: &mut Scenario, session: u64, dice: &mut Dice) {
+fn move_groups(scenario: &mut Scenario, topic: &str, session: u64, dice: &mut Dice) {
     let backoff = dice.one(&[20, 200]);
     for member in members(scenario) {
         member.instance = None;
+        if member.pattern.take().is_some() {
+            member.topic = Some(topic.into());
+        }
         let config = &mut member.config;
         config.retain(|key, _| !CLASSIC_SETTINGS.contains(&key.as_str()) && key != "group.remote.assignor");
         config.set("group.protocol", "zookeeper");

@@ -205,7 +205,7 @@ fn use_modern_protocol(it: &mut Drill, member: &mut Value) {
     it.set_brokers("group.consumer.session.timeout.ms", 1_500);
 }
 
-fn member(name: &str, dice: &mut Dice) -> Value {
+pub(super) fn member(name: &str, dice: &mut Dice) -> Value {
     let config = json!({
         "session.timeout.ms": 3_000,
         "heartbeat.interval.ms": 50,

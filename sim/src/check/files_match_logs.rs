@@ -1,0 +1,203 @@
+//! Does a server at rest have the files that its logs need, and no others? (`WB-Files`)
+//!
+//! A recovery rebuilds most files that are missing, and removes most that are left over. So no client notices them, until a
+//! start takes long or a disk is full.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use trial_model::{
+    disk::{Dir, FileKind, FileName, Suffix},
+    event::{Event, EventKind},
+    log::{Log, epochs::EpochHistory, producers::Producers},
+    node::Node,
+    time::Instant,
+    units::{NodeId, NodeSet, Offset, TopicPartition},
+};
+
+use super::{Finding, Found, Inside, Inspect, Label, Name, Rest, Violation, declare};
+use crate::{
+    trace::world_event::{Stop, WorldEvent},
+    world::disk::Disk,
+};
+
+declare! {
+    safety(files_match_logs, "WB-Files").early();
+    about "A server whose disk has nothing to do has a whole file for each segment, an index for each full one, its leader epochs and readable producer snapshots. It has removed the files that it no longer needs. It reports damage only after a crash or a fault of its disk.";
+    judged_by Inspect: FilesMatchLogs::default();
+    leads_to [];
+    finds FileMissing "{node} lacks a file: {detail}";
+    finds FileLeftOver "{node} leaves a file behind: {detail}";
+    finds FileDiffers "a file of {node} is not as its memory says: {detail}";
+    finds DamageWithoutCause "{node} reports damage that {partition} does not have";
+}
+
+/// A look at a file costs about as much as a step. So a server with many files is looked at less often.
+const REST_PER_FILE: Duration = Duration::from_millis(10);
+
+#[derive(Default)]
+struct FilesMatchLogs {
+    next_look: BTreeMap<NodeId, Instant>,
+    /// The servers that have crashed, or whose disks were damaged.
+    harmed: NodeSet,
+}
+
+type Files<'a> = &'a [(FileName, u64)];
+/// What is wrong, with which file, and why that is wrong.
+type Wrong = (Finding, FileName, &'static str);
+
+impl Inspect for FilesMatchLogs {
+    fn inspects(&self) -> &'static [EventKind] {
+        &[EventKind::Recovered]
+    }
+
+    fn world(&mut self, event: &WorldEvent) {
+        match *event {
+            WorldEvent::NodeStarted { node } => drop(self.next_look.remove(&node)),
+            WorldEvent::NodeStopped {
+                how: Stop::Halted(trial_model::event::HaltReason::Shutdown), ..
+            } => {}
+            WorldEvent::NodeStopped { node, .. } | WorldEvent::DiskDamaged { node, .. } => {
+                self.harmed.insert(node);
+            }
+            _ => {}
+        }
+    }
+
+    fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
+        for event in inside.events.iter().filter(|_| !self.harmed.contains(inside.node)) {
+            if let Event::Recovered { partition, damage, clean: true, .. } = event
+                && !damage.is_empty()
+            {
+                found.report(INFO.name, |n| {
+                    let what = format!("reports damage in {}", Name(n, *partition));
+                    let but = "it has never crashed, and no file was damaged".into();
+                    Violation::of(Finding::DamageWithoutCause, n, inside.node, what, but)
+                        .in_partition(*partition)
+                });
+            }
+        }
+    }
+
+    fn at_rest(&mut self, inside: Inside<'_>, rest: Rest<'_>, found: &mut Found) {
+        let next_look = self.next_look.entry(inside.node).or_default();
+        if !rest.are_disks_sound || inside.now.monotonic < *next_look {
+            return;
+        }
+        let files: Vec<_> = [inside.disk].into_iter().chain(inside.other_disks).map(Disk::files).collect();
+        let count: usize = files.iter().map(Vec::len).sum();
+        *next_look = inside.now.monotonic + REST_PER_FILE * count as u32;
+        let Some((finding, file, why)) = first_wrong(inside, rest, &files) else { return };
+        *next_look = Instant::FOREVER;
+        let partition = if let Dir::Log(id) = file.dir { Some(id) } else { None };
+        let what = match finding {
+            Finding::FileMissing => "lacks a file",
+            Finding::FileLeftOver => "leaves a file behind",
+            _ => "has a file that is not as its memory says",
+        };
+        found.report(INFO.name, |n| {
+            Violation::of(finding, n, inside.node, what.into(), why.into())
+                .in_partition(partition)
+                .detailed(why)
+                .line(Label::File, file.to_string())
+        });
+    }
+}
+
+/// `files` has the sorted files of each disk.
+fn first_wrong(inside: Inside<'_>, rest: Rest<'_>, files: &[Vec<(FileName, u64)>]) -> Option<Wrong> {
+    let of_log = |log: &Log, disk: &Disk, files: Files<'_>| {
+        let dir = Dir::Log(log.partition());
+        let files =
+            &files[files.partition_point(|it| it.0.dir < dir)..files.partition_point(|it| it.0.dir <= dir)];
+        missing(log, files).or_else(|| left_over(log, files, rest)).or_else(|| unreadable(log, files, disk))
+    };
+    match inside.state {
+        Node::Controller(controller) if controller.quorum().is_loaded() => {
+            of_log(controller.quorum().log(), inside.disk, &files[0])
+        }
+        Node::Broker(broker) if broker.is_serving() => {
+            let metadata = broker.quorum().and_then(|it| of_log(it.log(), inside.disk, &files[0]));
+            let of_replica = |it: &trial_model::partition::Partition| {
+                of_log(&it.log, inside.disk_of(it.id()), &files[broker.disk_of(it.id()).index()])
+            };
+            let is_stray = |id: TopicPartition| !id.is_metadata() && broker.replica(id).is_none();
+            let stray = || {
+                let mut files = files[0].iter().filter(|_| files.len() == 1 && broker.quorum().is_some());
+                let (file, _) = files.find(|(file, _)| matches!(file.dir, Dir::Log(id) if is_stray(id)))?;
+                Some((Finding::FileLeftOver, *file, "it has no replica of this partition"))
+            };
+            metadata.or_else(|| broker.replicas().find_map(of_replica)).or_else(stray)
+        }
+        // A crash may come between the new snapshot and the removal of the old one.
+        Node::ZooKeeper(_) if !rest.has_crashed => {
+            let first_two = |is_it: fn(FileKind) -> bool| {
+                let mut files =
+                    files[0].iter().filter(|(file, _)| is_it(file.kind) && file.suffix == Suffix::None);
+                files.next().zip(files.next()).map(|(old, _)| old.0)
+            };
+            let old = first_two(|it| matches!(it, FileKind::ZooKeeperSnapshot(_)))
+                .or_else(|| first_two(|it| matches!(it, FileKind::ZooKeeperLog(_))))?;
+            Some((Finding::FileLeftOver, old, "a newer snapshot has replaced it"))
+        }
+        _ => None,
+    }
+}
+
+fn missing(log: &Log, files: Files<'_>) -> Option<Wrong> {
+    let length = |file| files.binary_search_by_key(&file, |it| it.0).ok().map(|at| files[at].1);
+    let name = |kind| FileName::of_log(log.partition(), kind);
+    let segments = log.whole_segments();
+    segments.iter().enumerate().find_map(|(nth, it)| {
+        let file = name(FileKind::Segment(it.base));
+        if length(file).unwrap_or(0) != u64::from(it.size) {
+            return Some((Finding::FileDiffers, file, "the segment has another size"));
+        }
+        // The last full segment may get its indexes only with the next flush.
+        let is_full = nth + 2 < segments.len() && it.end < log.flushed();
+        let aborted = Some(FileKind::TransactionIndex(it.base)).filter(|_| !it.aborted.is_empty());
+        let indexes =
+            [FileKind::OffsetIndex(it.base), FileKind::TimeIndex(it.base)].into_iter().chain(aborted);
+        let index = indexes.map(name).find(|file| is_full && length(*file).is_none())?;
+        Some((Finding::FileMissing, index, "a full segment that is flushed has its indexes"))
+    })
+}
+
+fn left_over(log: &Log, files: Files<'_>, rest: Rest<'_>) -> Option<Wrong> {
+    let is_gone = |base: Offset| log.whole_segments().binary_search_by_key(&base, |it| it.base).is_err();
+    let is_orphan =
+        |kind| matches!(kind, FileKind::OffsetIndex(base) | FileKind::TimeIndex(base) if is_gone(base));
+    let orphans =
+        files.iter().filter(|(file, _)| file.suffix == Suffix::None && is_orphan(file.kind)).count();
+    files.iter().find_map(|(file, _)| {
+        let why = match (file.suffix, file.kind) {
+            (Suffix::Deleted, _) if log.deadline().is_none() => "it does not plan to remove it",
+            (Suffix::Cleaned | Suffix::Swap, _) if !log.is_cleaning() => "no cleaning needs it",
+            (Suffix::None, FileKind::Segment(base)) if is_gone(base) => "the log has no such segment",
+            // A power loss brings small files back, and nothing looks for them.
+            _ if rest.has_crashed => return None,
+            // The two indexes that a shutdown has written for the active segment may stay until the next start.
+            (Suffix::None, kind) if is_orphan(kind) && orphans > 2 => "the segment of this index is gone",
+            (Suffix::None, FileKind::MetadataSnapshot(end, _)) if end < log.start() => {
+                "the log no longer reaches back to this snapshot"
+            }
+            _ => return None,
+        };
+        Some((Finding::FileLeftOver, *file, why))
+    })
+}
+
+/// Reads the leader epochs and the newest producer snapshot, as the next process would.
+fn unreadable(log: &Log, files: Files<'_>, disk: &Disk) -> Option<Wrong> {
+    let epochs = FileName::of_log(log.partition(), FileKind::LeaderEpochs);
+    let stored =
+        disk.read_raw(epochs).map_or(Some(EpochHistory::new()), |bytes| EpochHistory::decode(&bytes));
+    if stored.is_none_or(|it| it.entries() != log.epochs().entries()) {
+        return Some((Finding::FileDiffers, epochs, "the log has other leader epochs"));
+    }
+    let (file, end) = files.iter().rev().find_map(|(file, _)| match (file.kind, file.suffix) {
+        (FileKind::ProducerSnapshot(end), Suffix::None) => Some((*file, end)),
+        _ => None,
+    })?;
+    let is_readable = Producers::decode(&disk.read_raw(file)?, end).is_some();
+    (!is_readable).then_some((Finding::FileDiffers, file, "the producer snapshot cannot be read"))
+}

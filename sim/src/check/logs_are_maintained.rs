@@ -1,0 +1,163 @@
+//! Does a broker do the chores of its logs in the time that its settings give it? (`WB-Chores`)
+//!
+//! Other checks ask that retention, compaction and expiry take nothing too early. This one asks that they happen.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use trial_model::{
+    broker::Broker,
+    config::BrokerConfig,
+    disk::{FileKind, FileName},
+    event::{Event, EventKind},
+    flat::FlatMap,
+    log::checkpoints::decode_offsets,
+    node::Node,
+    partition::Partition,
+    time::{Now, Timestamp},
+    units::{NodeId, Offset, TopicPartition},
+};
+
+use super::{Finding, Found, Inside, Inspect, Label, Name, Rest, Violation, declare};
+use crate::{judge::overdue::Overdue, trace::world_event::WorldEvent, world::disk::Disk};
+
+declare! {
+    safety(logs_are_maintained, "WB-Chores").early();
+    about "Within the intervals of its settings, a broker writes its checkpoints, flushes its logs, deletes old segments, compacts dirty logs and forgets silent producers.";
+    judged_by Inspect: LogsAreMaintained::default();
+    leads_to [];
+    finds ChoreUndone "{node} does not {detail} of {partition}";
+}
+
+/// A log, what is to be done with it, and a number that changes once that is done.
+type Chore = (TopicPartition, &'static str, Option<u64>);
+
+#[derive(Default)]
+struct LogsAreMaintained {
+    overdue: Overdue<(Chore, u64)>,
+    /// The longest `log.cleaner.backoff.ms` of each broker so far. A change does not shorten a wait that has begun.
+    backoffs: BTreeMap<NodeId, Duration>,
+    /// How often each broker has begun a cleaning, or cut a log at either end. After that a chore may look the same,
+    /// although it was not due all the time.
+    changes: BTreeMap<NodeId, u64>,
+}
+
+impl Inspect for LogsAreMaintained {
+    fn inspects(&self) -> &'static [EventKind] {
+        &[EventKind::LogCleaning, EventKind::Truncated, EventKind::LogStartMoved]
+    }
+
+    fn inspect(&mut self, inside: Inside<'_>, _: &mut Found) {
+        let is_of_topic = |it: &Event| it.partition().is_some_and(|id| id != TopicPartition::METADATA);
+        let changes =
+            inside.events.iter().filter(|it| self.inspects().contains(&it.kind()) && is_of_topic(it));
+        *self.changes.entry(inside.node).or_default() += changes.count() as u64;
+    }
+
+    fn world(&mut self, event: &WorldEvent) {
+        self.overdue.world(event);
+    }
+
+    fn at_rest(&mut self, inside: Inside<'_>, rest: Rest<'_>, found: &mut Found) {
+        let (node, Node::Broker(broker)) = (inside.node, inside.state) else { return };
+        let backoff = self.backoffs.entry(node).or_insert(broker.first_config().log_cleaner_backoff_ms);
+        *backoff = broker.config().log_cleaner_backoff_ms.max(*backoff);
+        let mut due = Vec::new();
+        if broker.is_serving() {
+            broker.replicas().for_each(|it| of_log(it, broker.config(), *backoff, inside.now, &mut due));
+            for (nth, disk) in [inside.disk].into_iter().chain(inside.other_disks).enumerate() {
+                of_checkpoints(broker, nth, Some(disk).filter(|_| rest.are_disks_sound), &mut due);
+            }
+        }
+        let changes = self.changes.get(&node).copied().unwrap_or(0);
+        let due = due.into_iter().map(|(chore, patience)| ((chore, changes), patience));
+        let Some((((id, chore, _), _), waited)) = self.overdue.look(node, inside.now.monotonic, due) else {
+            return;
+        };
+        found.report(INFO.name, |n| {
+            let what = format!("does not {chore} of {}", Name(n, id));
+            Violation::of(Finding::ChoreUndone, n, node, what, "the time for that is over".into())
+                .in_partition(id)
+                .detailed(chore)
+                .line(Label::Waited, format!("at least {} ms", waited.as_millis()))
+        });
+    }
+}
+
+fn of_log(
+    it: &Partition,
+    config: &BrokerConfig,
+    backoff: Duration,
+    now: Now,
+    due: &mut Vec<(Chore, Duration)>,
+) {
+    let (log, committed) = (&it.log, it.high_watermark());
+    let mut add = |is_due: bool, chore, mark: u64, patience| {
+        due.extend(is_due.then_some(((it.id(), chore, Some(mark)), patience)));
+    };
+    let is_older =
+        |time: Timestamp, age: Duration| i128::from(now.wall.0 - time.0) > age.as_millis().cast_signed();
+    let (own, Some(first)) = (log.config(), log.whole_segments().first()) else { return };
+    // These go on with each reply of the disk.
+    add(log.is_cleaning(), "finish the cleaning", log.cleaned().0, Duration::ZERO);
+    add(log.is_truncating(), "finish the truncation", log.end().0, Duration::ZERO);
+    add(log.written() < log.end(), "write the records", log.written().0, Duration::ZERO);
+    add(log.cleanable(now, committed).is_some(), "compact the records", log.cleaned().0, backoff);
+
+    let is_old = first.newest_time().zip(own.retention_ms).is_some_and(|(time, age)| is_older(time, age));
+    let is_excess = own.retention_bytes.is_some_and(|most| log.size() - u64::from(first.size) >= most);
+    let may_go =
+        own.cleanup_policy.deletes() && first.size > 0 && first.end <= committed && !log.is_uncleanable();
+    let interval =
+        if own.cleanup_policy.compacts() { backoff } else { config.log_retention_check_interval_ms };
+    add(may_go && (is_old || is_excess), "delete the oldest segment", first.base.0, interval);
+
+    if let Some((wait, interval)) = own.flush_ms.zip(config.log_flush_scheduler_interval()) {
+        let patience = wait.saturating_add(interval).saturating_add(config.log_initial_task_delay_ms);
+        add(log.flushed() < log.end(), "flush the records", log.flushed().0, patience);
+    }
+    for (id, producer) in log.producers().iter() {
+        let is_silent = is_older(producer.last_timestamp, own.producer_id_expiration_ms)
+            && log.producers().transactions.open(id).is_none();
+        add(is_silent, "forget a silent producer", id.0, config.producer_id_expiration_check_interval_ms);
+    }
+}
+
+/// Compares the checkpoint files of the disk with this index with the logs there.
+fn of_checkpoints(broker: &Broker, index: usize, disk: Option<&Disk>, due: &mut Vec<(Chore, Duration)>) {
+    let (config, Some(disk)) = (broker.config(), disk) else { return };
+    let files: [(FileKind, &'static str, fn(&Partition) -> Offset, Duration); 3] = [
+        (
+            FileKind::HighWatermarks,
+            "save the high watermark",
+            Partition::high_watermark,
+            config.replica_high_watermark_checkpoint_interval_ms,
+        ),
+        (
+            FileKind::RecoveryPoints,
+            "save the recovery point",
+            |it| it.log.flushed(),
+            config.log_flush_offset_checkpoint_interval_ms,
+        ),
+        (
+            FileKind::LogStarts,
+            "save the log start",
+            // The name of the first segment tells a start there.
+            |it| {
+                Some(it.log.start())
+                    .filter(|start| it.log.segments().next() < Some(*start))
+                    .unwrap_or_default()
+            },
+            config.log_flush_start_offset_checkpoint_interval_ms,
+        ),
+    ];
+    for (kind, chore, value, interval) in files {
+        let saved = disk.read_raw(FileName::of_root(kind)).and_then(|bytes| decode_offsets(&bytes));
+        let saved: FlatMap<TopicPartition, Offset> = saved.unwrap_or_default();
+        for it in broker.replicas().filter(|it| broker.disk_of(it.id()).index() == index) {
+            let saved = saved.get(&it.id()).copied();
+            if saved.unwrap_or_default() < value(it) {
+                due.push(((it.id(), chore, saved.map(|it| it.0)), interval));
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Does a search by time find the right record? (`WB-Time`)
+
+use trial_model::{
+    broker::Broker,
+    node::Node,
+    partition::Partition,
+    protocol::{ApiKey, PartitionRef, Request, Response, TopicRef, list_offsets::OffsetSpec},
+    record::batch::Batch,
+    time::Timestamp,
+    units::{Offset, TopicPartition},
+};
+
+use super::{Answer, Finding, Found, Inside, Inspect, Name, Rest, Violation, declare};
+
+declare! {
+    safety(records_are_found_by_time, "WB-Time").early();
+    about "A search by time finds the first record that is not older (KIP-79). A batch states the greatest timestamp of its records, by which brokers search and retain.";
+    judged_by Inspect: RecordsAreFoundByTime;
+    leads_to [];
+    finds WrongRecordByTime "{node} finds the wrong record of {partition} by time";
+    finds WrongTimeOfBatch "a batch of {partition} on {node} states the wrong time";
+}
+
+/// The records come from the batches that a log still has in memory.
+struct RecordsAreFoundByTime;
+
+impl Inspect for RecordsAreFoundByTime {
+    fn judges(&self) -> &'static [ApiKey] {
+        &[ApiKey::ListOffsets]
+    }
+
+    fn answered(&mut self, inside: Inside<'_>, answer: Answer<'_>, found: &mut Found) {
+        let (Node::Broker(broker), Request::ListOffsets(request), Response::ListOffsets(response)) =
+            (inside.state, answer.request, answer.response)
+        else {
+            return;
+        };
+        for (asked, told) in request.partitions.iter().zip(&response.partitions) {
+            let (OffsetSpec::Time(time), Ok(told)) = (&asked.spec, &told.result) else { continue };
+            let Some(replica) = replica(broker, &asked.partition) else { continue };
+            let Some(but) = wrong(replica, *time, told.as_ref().map(|it| it.offset)) else { continue };
+            found.report(INFO.name, |n| {
+                let told = told.as_ref().map_or("no record".into(), |it| format!("@{}", it.offset));
+                let what = format!("finds {told} in {} for the time {}", Name(n, replica.id()), time.0);
+                Violation::of(Finding::WrongRecordByTime, n, inside.node, what, but)
+                    .in_partition(replica.id())
+            });
+        }
+    }
+
+    /// Reads the newest batch of each log that the broker leads.
+    fn at_rest(&mut self, inside: Inside<'_>, _: Rest<'_>, found: &mut Found) {
+        let Node::Broker(broker) = inside.state else { return };
+        for replica in broker.replicas().filter(|it| it.leader().is_some()) {
+            let Some(batch) = replica.log.cached().next_back().filter(|it| it.header().record_count > 1)
+            else {
+                continue;
+            };
+            let (stated, offset) = (batch.header().max_timestamp, batch.base_offset());
+            let Some(newest) = times(batch).map(|(_, time)| time).max().filter(|it| *it != stated) else {
+                continue;
+            };
+            found.report(INFO.name, |n| {
+                let what =
+                    format!("has a batch @{offset} in {} with the time {}", Name(n, replica.id()), stated.0);
+                let but = format!("its newest record has {}", newest.0);
+                Violation::of(Finding::WrongTimeOfBatch, n, inside.node, what, but).in_partition(replica.id())
+            });
+        }
+    }
+}
+
+fn replica<'a>(broker: &'a Broker, named: &PartitionRef) -> Option<&'a Partition> {
+    let topic = match &named.topic {
+        TopicRef::Id(id) => *id,
+        TopicRef::Name(name) => broker.image().topic_id(name)?,
+    };
+    broker.replica(TopicPartition::new(topic, named.partition))
+}
+
+fn times(batch: &Batch) -> impl Iterator<Item = (Offset, Timestamp)> {
+    batch.decode_records().flatten().map(|it| (it.offset, it.timestamp))
+}
+
+/// The record that contradicts an answer.
+fn wrong(replica: &Partition, time: Timestamp, told: Option<Offset>) -> Option<String> {
+    let log = &replica.log;
+    // Kafka searches one segment, and finds nothing if its late records were deleted or compacted away.
+    if told.is_none() && (log.start() > Offset::ZERO || log.config().cleanup_policy.compacts()) {
+        return None;
+    }
+    let end = told.map_or(log.last_stable_offset(replica.high_watermark()), Offset::next);
+    let records = log.cached().take_while(|it| it.base_offset() < end).flat_map(times);
+    let mut records = records.filter(|(offset, _)| (log.start()..end).contains(offset));
+    let (offset, has) = records.find(|(offset, has)| (*has >= time) != (Some(*offset) == told))?;
+    Some(format!("the record @{offset} has the time {}", has.0))
+}

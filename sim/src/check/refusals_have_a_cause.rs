@@ -1,0 +1,149 @@
+//! Is the reason true for which a server refuses a request? (`WB-Refusal`)
+
+use trial_model::{
+    controller::image::Image,
+    protocol::{ApiKey, ErrorCode, Request, Response},
+};
+
+use super::{
+    Answer, Finding, Found, Inside, Inspect, Name, Violation,
+    accepted_requests_take_effect::{OF_METADATA, decided_from, has_rival, partition, partitions},
+    declare,
+};
+
+declare! {
+    safety(refusals_have_a_cause, "WB-Refusal").early();
+    about "A controller refuses an operator only for a reason that its metadata shows. No server calls a request of Trial's own servers, members or producers invalid.";
+    judged_by Inspect: RefusalsHaveACause;
+    leads_to [];
+    finds RefusalWithoutCause "{node} answers {detail} without a cause";
+}
+
+struct RefusalsHaveACause;
+
+impl Inspect for RefusalsHaveACause {
+    fn judges(&self) -> &'static [ApiKey] {
+        use ApiKey::*;
+        &[
+            CreateTopics,
+            DeleteTopics,
+            CreatePartitions,
+            AlterPartitionReassignments,
+            ElectLeaders,
+            UnregisterBroker,
+            JoinGroup,
+            SyncGroup,
+            Heartbeat,
+            LeaveGroup,
+            ConsumerGroupHeartbeat,
+            OffsetCommit,
+            InitProducerId,
+            AddOffsetsToTxn,
+            EndTxn,
+            BrokerRegistration,
+            BrokerHeartbeat,
+        ]
+    }
+
+    fn answered(&mut self, inside: Inside<'_>, answer: Answer<'_>, found: &mut Found) {
+        let untrue =
+            || untrue(decided_from(inside, answer)?, answer).filter(|_| !has_rival(answer, OF_METADATA));
+        let Some((error, but)) = undeserved(answer).or_else(untrue) else { return };
+        found.report(INFO.name, |n| {
+            let api = answer.request.api().name();
+            let what = format!("answers the {api} request of {} with {error}", Name(n, answer.to));
+            Violation::of(Finding::RefusalWithoutCause, n, inside.node, what, but.into()).detailed(error)
+        });
+    }
+}
+
+/// An error that no setting and no fault explains. Either the server or the node that asks has a bug.
+fn undeserved(answer: Answer<'_>) -> Option<(ErrorCode, &'static str)> {
+    let error = match answer.response {
+        Response::JoinGroup(it) => it.error,
+        Response::SyncGroup(it) => it.error,
+        Response::Heartbeat(it) => it.error,
+        Response::LeaveGroup(it) => it.error,
+        Response::ConsumerGroupHeartbeat(it) => it.error,
+        Response::OffsetCommit(it) => it.partitions.iter().find_map(|(_, error)| *error),
+        Response::InitProducerId(it) => it.result.err(),
+        Response::AddOffsetsToTxn(it) => it.error,
+        Response::EndTxn(it) => it.result.err(),
+        Response::BrokerRegistration(it) => it.result.err(),
+        Response::BrokerHeartbeat(it) => it.result.err(),
+        _ => None,
+    };
+    let is_undeserved = |it: &ErrorCode| matches!(it, ErrorCode::InvalidRequest | ErrorCode::InvalidGroupId);
+    Some((
+        error.filter(is_undeserved).filter(|_| !answer.is_for_program)?,
+        "one of the two has the protocol wrong",
+    ))
+}
+
+/// An error that the controller's metadata contradicts.
+fn untrue(image: &Image, answer: Answer<'_>) -> Option<(ErrorCode, &'static str)> {
+    use ErrorCode::*;
+    let unless = |is_true: bool, error, but| (!is_true).then_some((error, but));
+    let is_kraft = answer.by.role() == trial_model::units::NodeRole::Controller;
+    match (answer.request, answer.response) {
+        // ZooKeeper still has a topic that is being deleted.
+        (_, Response::CreateTopics(done)) => done.topics.iter().find_map(|(name, result)| match result {
+            Err(TopicAlreadyExists) if is_kraft => {
+                unless(image.topic_id(name).is_some(), TopicAlreadyExists, "there is no such topic")
+            }
+            _ => None,
+        }),
+        (_, Response::DeleteTopics(done)) => done.topics.iter().find_map(|(name, result)| match result {
+            Err(UnknownTopicOrPartition) => {
+                unless(image.topic_id(name).is_none(), UnknownTopicOrPartition, "the topic exists")
+            }
+            _ => None,
+        }),
+        (Request::CreatePartitions(it), Response::CreatePartitions(done)) => {
+            it.topics.iter().zip(&done.topics).find_map(|((name, total), (_, result))| {
+                match result.err()? {
+                    error @ InvalidPartitions => unless(
+                        partitions(image, name)? >= *total || *total > 10_000,
+                        error,
+                        "the topic has fewer",
+                    ),
+                    error @ UnknownTopicOrPartition => {
+                        unless(image.topic_id(name).is_none(), error, "the topic exists")
+                    }
+                    _ => None,
+                }
+            })
+        }
+        (Request::AlterPartitionReassignments(it), Response::AlterPartitionReassignments(done)) => {
+            done.partitions.iter().find_map(|(named, result)| match result.err()? {
+                error @ InvalidReplicationFactor => unless(
+                    !it.may_change_replication_factor,
+                    error,
+                    "the request may change the number of replicas",
+                ),
+                error @ UnknownTopicOrPartition => {
+                    unless(partition(image, named).is_none(), error, "the partition exists")
+                }
+                error @ NoReassignmentInProgress if is_kraft => {
+                    unless(partition(image, named)?.moving.is_none(), error, "the partition moves")
+                }
+                _ => None,
+            })
+        }
+        (_, Response::ElectLeaders(done)) => {
+            done.partitions.iter().find_map(|(named, result)| match result.err()? {
+                error @ UnknownTopicOrPartition => {
+                    unless(partition(image, named).is_none(), error, "the partition exists")
+                }
+                _ => None,
+            })
+        }
+        (Request::UnregisterBroker(it), Response::UnregisterBroker(done)) => match done.error? {
+            error @ BrokerIdNotRegistered => {
+                unless(image.broker(it.broker).is_none(), error, "the broker is registered")
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}

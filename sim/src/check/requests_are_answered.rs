@@ -1,0 +1,170 @@
+//! Does a server answer each request that has nothing left to wait for? (`WB-Answer`)
+//!
+//! Without this check a lost response only costs time: its client times out, and asks again.
+
+use std::{cell::OnceCell, collections::BTreeSet, time::Duration};
+
+use trial_model::{
+    broker::Broker,
+    event::{EventKind, GroupState},
+    machine::ConnectionId,
+    node::Node,
+    partition::Partition,
+    protocol::{ApiKey, Request},
+    units::{CorrelationId, GroupId, NodeId, NodeRole},
+};
+
+use super::{Finding, Found, Inside, Inspect, Label, Name, Rest, Violation, declare};
+use crate::{
+    judge::{
+        overdue::Overdue,
+        requests::{Content, OpenRequest},
+    },
+    trace::world_event::WorldEvent,
+};
+
+declare! {
+    safety(requests_are_answered, "WB-Answer").early();
+    about "A server answers a request once it has nothing left to wait for: the replicas have its records, its group has got on, or its timeout is over.";
+    judged_by Inspect: RequestsAreAnswered::default();
+    leads_to [];
+    finds RequestUnanswered "{node} does not answer {detail}";
+}
+
+/// A request, with the reason why it must be answered.
+type Duty = (ConnectionId, CorrelationId, ApiKey, NodeId, &'static str);
+
+#[derive(Default)]
+struct RequestsAreAnswered {
+    overdue: Overdue<Duty>,
+    /// The brokers that have begun a leader epoch while a DeleteRecords request may have waited. If the new epoch has
+    /// fewer replicas, nothing makes the broker look at the request again.
+    in_new_epoch: BTreeSet<NodeId>,
+}
+
+const AT_ONCE: (Duration, &str) = (Duration::ZERO, "it needs no other node");
+const COMMITTED: (Duration, &str) = (Duration::ZERO, "all that the server has written is committed");
+
+fn after(timeout: Duration) -> Option<(Duration, &'static str)> {
+    Some((timeout, "its timeout is over"))
+}
+
+impl Inspect for RequestsAreAnswered {
+    fn inspects(&self) -> &'static [EventKind] {
+        &[EventKind::LeaderStarted]
+    }
+
+    fn inspect(&mut self, inside: Inside<'_>, _: &mut Found) {
+        self.in_new_epoch.insert(inside.node);
+    }
+
+    fn world(&mut self, event: &WorldEvent) {
+        self.overdue.world(event);
+    }
+
+    fn at_rest(&mut self, inside: Inside<'_>, rest: Rest<'_>, found: &mut Found) {
+        if !rest.requests.in_turn().any(|(_, open)| open.api == ApiKey::DeleteRecords) {
+            self.in_new_epoch.remove(&inside.node);
+        }
+        let (is_committed, is_in_new_epoch) = (OnceCell::new(), self.in_new_epoch.contains(&inside.node));
+        let due = rest.requests.in_turn().filter_map(|(connection, open)| {
+            let (patience, why) = match inside.state {
+                Node::Broker(broker) if broker.is_serving() => {
+                    let is_committed = || {
+                        *is_committed
+                            .get_or_init(|| led(broker).all(|it| it.high_watermark() == it.log.end()))
+                    };
+                    at_broker(broker, open, is_committed, is_in_new_epoch)?
+                }
+                Node::Controller(_) => at_controller(inside.state, open)?,
+                _ => return None,
+            };
+            Some(((connection, open.correlation, open.api, open.from, why), patience))
+        });
+        let node = inside.node;
+        let Some(((.., api, from, why), waited)) = self.overdue.look(node, inside.now.monotonic, due) else {
+            return;
+        };
+        found.report(INFO.name, |n| {
+            let what = format!("does not answer the {} request of {}", api.name(), Name(n, from));
+            Violation::of(Finding::RequestUnanswered, n, node, what, why.into())
+                .detailed(api.name())
+                .line(Label::Waited, format!("at least {} ms", waited.as_millis()))
+        });
+    }
+}
+
+fn led(broker: &Broker) -> impl Iterator<Item = &Partition> {
+    broker.replicas().filter(|it| it.leader().is_some())
+}
+
+/// How long a broker may still take, and why no longer. `None` if the request may wait for something else.
+fn at_broker(
+    broker: &Broker,
+    open: &OpenRequest,
+    is_committed: impl Fn() -> bool,
+    is_in_new_epoch: bool,
+) -> Option<(Duration, &'static str)> {
+    let request = match &open.content {
+        Content::Fetch(max_wait) => return after(*max_wait),
+        // A coordinator must verify the transaction first.
+        Content::Produce(_, true) => return None,
+        Content::Produce(timeout, _) => {
+            return if is_committed() { Some(COMMITTED) } else { after(*timeout) };
+        }
+        Content::Whole(request) => &**request,
+    };
+    let is_in = |group: &GroupId, state| {
+        broker.coordinators().any(|it| it.classic(group).is_some_and(|group| group.state == state))
+    };
+    let is_modern =
+        |group: &GroupId| broker.coordinators().any(|it| it.committed().consumer(group).is_some());
+    let has_got_on = |group: &GroupId, state| {
+        let has = !is_in(group, state) && !is_modern(group) && is_committed();
+        has.then_some((Duration::ZERO, "its group has got on"))
+    };
+    let is_for_controller = open.api.routes().iter().any(|(_, to)| to.name() == "controllers");
+    match request {
+        Request::JoinGroup(it) => has_got_on(&it.group, GroupState::PreparingRebalance),
+        Request::SyncGroup(it) => has_got_on(&it.group, GroupState::CompletingRebalance),
+        Request::DeleteRecords(it) => {
+            let have_deleted = |it: &Partition| {
+                it.leader()
+                    .is_some_and(|leader| leader.low_watermark(it.log.start(), |_| true) == it.log.start())
+            };
+            let are_done = !is_in_new_epoch && led(broker).all(have_deleted);
+            if are_done {
+                Some((Duration::ZERO, "all replicas have deleted the records"))
+            } else {
+                after(it.timeout)
+            }
+        }
+        Request::Heartbeat(_)
+        | Request::LeaveGroup(_)
+        | Request::ConsumerGroupHeartbeat(_)
+        | Request::OffsetCommit(_)
+        | Request::OffsetDelete(_)
+        | Request::DeleteGroups(_)
+        | Request::AddPartitionsToTxn(_)
+        | Request::AddOffsetsToTxn(_)
+        | Request::EndTxn(_)
+        | Request::WriteTxnMarkers(_) => is_committed().then_some(COMMITTED),
+        // These wait for the controller's producer ids, and for another coordinator.
+        Request::InitProducerId(_) | Request::TxnOffsetCommit(_) => None,
+        // The controller on ZooKeeper waits for ZooKeeper.
+        _ if open.from.role() == NodeRole::Broker && (is_for_controller || open.api.is_of_zookeeper()) => {
+            None
+        }
+        _ if is_for_controller => after(broker.config().request_timeout_ms),
+        _ => Some(AT_ONCE),
+    }
+}
+
+fn at_controller(node: &Node, open: &OpenRequest) -> Option<(Duration, &'static str)> {
+    match (&open.content, open.api) {
+        (Content::Fetch(max_wait), _) => after(*max_wait),
+        // A change of the voters waits for the new voter, and for a leader that is not active yet.
+        (_, ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter) => None,
+        _ => node.active_controller().map_or(Some(AT_ONCE), |it| it.is_idle.then_some(COMMITTED)),
+    }
+}
