@@ -111,7 +111,7 @@ pub(crate) fn across(source: Books<'_>, target: Books<'_>, config: &MirrorConfig
     let is_over = |since: Instant, patience: Duration| ended.since(since.max(copies.began)) > patience;
     let is_copied = |id: trial_model::units::TopicPartition| {
         let name = cluster.topic_name(id.topic).unwrap_or_default();
-        // The default takes every ordinary topic, whatever the mirror makes of its patterns.
+        // The default patterns match every ordinary topic. So a bug in `copies` cannot hide one.
         let is_ordinary = !name.contains('.') && !cluster.is_internal(id.topic);
         let has_defaults = (&config.topics, &config.topics_exclude)
             == (&MirrorConfig::default().topics, &MirrorConfig::default().topics_exclude);
