@@ -75,7 +75,8 @@ def search(mutants: list[Site], chosen: list[int], options: argparse.Namespace) 
     with tempfile.TemporaryDirectory(prefix="trial-mutants-") as place:
         # Another build may replace the program meanwhile.
         program, reached_file = Path(shutil.copy(PROGRAM, place)), Path(place, "reached")
-        clean = campaign(program, options.base, options.budget, {"TRIAL_REACHED": str(reached_file)})
+        words = ["--base", options.base, "--strategy", options.strategy]
+        clean = campaign(program, words, options.budget, {"TRIAL_REACHED": str(reached_file)})
         if clean.failure:
             sys.exit(f"run {len(clean.traces)} fails without a mutant: {clean.failure}. Mend that first")
         reached = set(map(int, reached_file.read_text().split()))
@@ -84,7 +85,7 @@ def search(mutants: list[Site], chosen: list[int], options: argparse.Namespace) 
         def one(number: int) -> dict[str, Any]:
             site, result = mutants[number], Outcome(UNREACHED)
             if number in reached:
-                mutated = campaign(program, options.base, options.budget, {"TRIAL_MUTANT": str(number)})
+                mutated = campaign(program, words, options.budget, {"TRIAL_MUTANT": str(number)})
                 result = outcome(mutated, clean, options.budget)
             place = f"{site.file}:{site.line}"
             row = {"number": number, "folder": site.folder, "at": place, "kind": site.kind, "text": site.text}
@@ -136,6 +137,7 @@ def main() -> None:
     parser.add_argument("--only", type=int, nargs="+", metavar="N", help="searches only for these of the sample")
     parser.add_argument("--budget", type=float, default=30, help="processor seconds for each")
     parser.add_argument("--base", default="1", help="of the campaigns")
+    parser.add_argument("--strategy", default="portfolio", help="of the campaigns")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="searches at the same time")
     parser.add_argument("--save", type=Path, metavar="FILE", help="keeps the outcomes, one a line")
     parser.add_argument("--table", type=Path, metavar="FILE", help="prints the table of saved outcomes, and ends")

@@ -47,10 +47,10 @@ def processes(session: int) -> dict[int, float]:
     return found
 
 
-def campaign(program: Path, base: str, budget: float, variables: dict[str, str]) -> Campaign:
+def campaign(program: Path, options: list[str], budget: float, variables: dict[str, str]) -> Campaign:
     """One job in an empty directory, so that no repro of a checkout gives a hint."""
     with tempfile.TemporaryDirectory(prefix="trial-mutant-") as place:
-        words = ["fuzz", "--base", base, "--seeds", "1000000", "--jobs", "1", "--stop-after", "1"]
+        words = ["fuzz", *options, "--seeds", "1000000", "--jobs", "1", "--stop-after", "1"]
         words += ["--shrink-time", "0s", "--format", "jsonl", "--out", "out"]
         fuzz = subprocess.Popen(
             [program, *words],

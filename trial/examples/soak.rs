@@ -98,7 +98,7 @@ fn drawn(taste: DrawOptions, index: u64, seed: u64) -> Scenario {
         StrategyKind::Pct,
         StrategyKind::Story,
         StrategyKind::Ambush,
-        StrategyKind::Sprint,
+        StrategyKind::Tour,
     ];
     let manner = MANNERS[(index % MANNERS.len() as u64) as usize];
     manner.draws(taste, seed)

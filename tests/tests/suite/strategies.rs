@@ -94,7 +94,7 @@ fn the_same_runs_are_tried_whatever_the_number_of_threads() {
 
 #[test]
 fn the_shards_together_try_the_runs_of_the_whole_campaign() {
-    for strategy in [StrategyKind::Uniform, StrategyKind::Swarm, StrategyKind::Pct, StrategyKind::Sprint] {
+    for strategy in [StrategyKind::Uniform, StrategyKind::Swarm, StrategyKind::Pct, StrategyKind::Tour] {
         let whole = proposals(strategy, Shard::WHOLE, 31);
         let parts = (1..=4).flat_map(|nth| proposals(strategy, Shard { nth, of: 4 }, 31));
         let parts: BTreeMap<u64, Proposal> = parts.map(|it| (it.index, it)).collect();

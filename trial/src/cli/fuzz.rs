@@ -26,10 +26,7 @@ use std::{
 
 use clap::Args;
 use trial_model::printable::printable;
-use trial_sim::{
-    check::{CATALOGUE, Kind},
-    simulate::looked_at,
-};
+use trial_sim::{check::CATALOGUE, simulate::looked_at};
 
 use super::{
     Common, Exit, Format, Output, campaign_reports,
@@ -451,7 +448,8 @@ fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: Durat
 fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
     let drawn = plan.campaign.scenarios.is_empty().then(|| {
         let looks = |name: &str| !plan.campaign.without.contains(name);
-        let all = CATALOGUE.iter().filter(|check| !plan.campaign.unlimited || check.kind == Kind::Safety);
+        let is_unconditional = |name| crate::fuzz::unconditional_checks().any(|it| it == name);
+        let all = CATALOGUE.iter().filter(|check| !plan.campaign.unlimited || is_unconditional(check.name));
         let all = all.filter(|check| looks(check.name)).map(|check| check.name.to_string());
         seen.ran("drawn", None, all.collect())
     });

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use trial_sim::{
-    check::{CATALOGUE, Kind},
+    check::{CATALOGUE, Finding, Kind},
     world::director::nemesis,
 };
 
@@ -24,9 +24,7 @@ use super::{
     faults::FaultTargets,
     hurried,
     kinds::FaultKind,
-    spared,
-    sprint::Corner,
-    stalling,
+    spared, stalling,
     tempo::Tempo,
     workload::workload,
 };
@@ -51,8 +49,8 @@ pub struct DrawOptions {
     pub unlimited: bool,
     /// How short the cluster's timeouts are.
     pub tempo: Tempo,
-    /// Tests only this part of a minimal cluster, for a few seconds.
-    pub corner: Option<Corner>,
+    /// Has no effect.
+    pub corner: Option<std::convert::Infallible>,
     /// The areas that every cluster has; otherwise some have each.
     pub areas: Areas,
     /// The same as `groups` in `areas`.
@@ -120,33 +118,33 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
 
 /// Draws the cluster and the clients of a seed, with no faults but those of its areas. Also returns what faults can hit there.
 pub fn cluster(seed: u64, options: DrawOptions) -> (Scenario, FaultTargets) {
-    let mut shape = Shape::of(&mut Dice::new(seed, "shape"));
-    if let Some(corner) = options.corner {
-        shape.narrow(corner, &mut Dice::new(seed, "corner/shape"));
-    }
-    shape.pace = options.tempo.pace();
+    cluster_of(seed, options, &Shape::of(&mut Dice::new(seed, "shape")))
+}
+
+/// The same with a given shape.
+pub(super) fn cluster_of(seed: u64, options: DrawOptions, shape: &Shape) -> (Scenario, FaultTargets) {
     let mut scenario = json!({
         "version": 1,
         "name": "drawn",
         "seed": format!("{seed:#x}"),
-        "topology": topology(&shape, options, &mut Dice::new(seed, "topology")),
-        "workload": workload(&shape, options, &mut Dice::new(seed, "workload")),
-        "phases": { "start": start(seed, options), "chaos": format!("{}s", shape.chaos), "settle": "60s" },
+        "topology": topology(shape, options, &mut Dice::new(seed, "topology")),
+        "workload": workload(shape, options, &mut Dice::new(seed, "workload")),
+        "phases": { "start": start(seed, shape), "chaos": format!("{}s", shape.chaos), "settle": if shape.is_brief { "20s" } else { "60s" } },
     });
-    let drawing = Drawing { seed, options, shape: &shape, is_plain: options.corner.is_some() };
-    cleaning::add_cleaning(&mut scenario, &shape, groups::are_drawn(&drawing), &mut drawing.dice("cleaning"));
-    defaults::of_created_topics(&mut scenario, &shape, &mut drawing.dice("created topics"));
-    altering::add_altering(&mut scenario, &shape, &mut drawing.dice("altering"));
-    shorten_first_election(&mut scenario, options, &mut drawing.dice("first election"));
+    let drawing = Drawing { seed, options, shape, is_plain: false };
+    cleaning::add_cleaning(&mut scenario, shape, groups::are_drawn(&drawing), &mut drawing.dice("cleaning"));
+    defaults::of_created_topics(&mut scenario, shape, &mut drawing.dice("created topics"));
+    altering::add_altering(&mut scenario, shape, &mut drawing.dice("altering"));
+    shorten_first_election(&mut scenario, shape, &mut drawing.dice("first election"));
     hurried::shorten_clocks(&mut scenario, &mut drawing.dice("hurried"));
     let scenario = with_areas(&scenario, &drawing, true);
     let targets = FaultTargets::of(&scenario);
     (scenario, targets)
 }
 
-/// Most drawn clusters start under load, because bugs live there. A minimal cluster has no time to wait.
-fn start(seed: u64, options: DrawOptions) -> ClusterStart {
-    let waits = options.corner.is_none() && Dice::new(seed, "cluster start").one_in(8);
+/// Most drawn clusters start under load, because bugs live there. A brief run has no time to wait.
+fn start(seed: u64, shape: &Shape) -> ClusterStart {
+    let waits = !shape.is_brief && Dice::new(seed, "cluster start").one_in(8);
     if waits { ClusterStart::Running } else { ClusterStart::UnderLoad }
 }
 
@@ -197,10 +195,15 @@ pub fn with(mut scenario: Scenario, faults: impl IntoIterator<Item = Fault>) -> 
     scenario
 }
 
-/// All safety checks: what must never happen, whatever fails.
+/// The checks of what must never happen, whatever fails. The audit can read every record only from a cluster that has recovered.
+pub(crate) fn unconditional_checks() -> impl Iterator<Item = &'static str> {
+    let safety = CATALOGUE.iter().filter(|info| info.kind == Kind::Safety).map(|info| info.name);
+    safety.filter(|name| *name != Finding::AckedRecordUnread.check())
+}
+
+/// These checks as the properties of a scenario.
 pub fn safety() -> Vec<Property> {
-    let safety = CATALOGUE.iter().filter(|info| info.kind == Kind::Safety);
-    let named = safety.map(|info| json!({ "check": info.name })).collect();
+    let named = unconditional_checks().map(|name| json!({ "check": name })).collect();
     serde_json::from_value(named).expect("the names are those of the catalogue")
 }
 
@@ -219,8 +222,8 @@ pub struct Shape {
     pub chaos: u64,
     /// When clients begin to do more than read and write, in milliseconds. The cluster has started by then.
     pub begins: u64,
-    /// The factor by which the timeouts of group members are shortened.
-    pub pace: u64,
+    /// Whether the run must be cheap: the cluster starts at once, has few records, and must settle sooner.
+    pub is_brief: bool,
     /// Whether the network is slow. Producers then send less, because a consumer gets one tiny segment with
     /// each fetch and would not reach the end in time.
     pub far: bool,
@@ -281,7 +284,7 @@ impl Shape {
             topics: TOPICS[..topics].iter().map(|name| topic(name, dice)).collect(),
             chaos: dice.one(&[6, 8, 12]),
             begins: 1_500,
-            pace: 1,
+            is_brief: false,
             far: dice.one_in(4),
         };
         if let Some(last) = shape.topics.last_mut() {
@@ -300,7 +303,7 @@ impl Shape {
             topics: vec![topic],
             chaos: dice.one(&[60, 100, 150]),
             begins: 10_000,
-            pace: 1,
+            is_brief: false,
             far: false,
         }
     }
@@ -308,7 +311,7 @@ impl Shape {
     /// A cluster with one partition on all brokers, for some seconds.
     pub(super) fn drill(controllers: u32, brokers: u32, chaos: u64) -> Shape {
         let topic = Topic::plain(1, brokers);
-        Shape { controllers, brokers, topics: vec![topic], chaos, begins: 500, pace: 1, far: false }
+        Shape { controllers, brokers, topics: vec![topic], chaos, begins: 500, is_brief: false, far: false }
     }
 
     /// The number of controllers.
@@ -316,24 +319,11 @@ impl Shape {
         self.controllers
     }
 
-    /// Reduces the cluster to what a test of `corner` needs.
-    fn narrow(&mut self, corner: Corner, dice: &mut Dice) {
-        (self.controllers, self.brokers) = match corner {
-            Corner::Log => (1, 1),
-            Corner::Partition => (dice.one(&[1, 1, 3]), dice.one(&[2, 3, 3])),
-            Corner::Quorum => (3, 1),
-            Corner::Group => (1, dice.one(&[1, 2])),
-        };
-        self.chaos = 3;
-        self.begins = 500;
-        self.far = false;
-        self.topics.truncate(1);
-        for topic in &mut self.topics {
-            topic.partitions = if corner == Corner::Group { dice.one(&[1, 2, 3]) } else { 1 };
-            topic.replication = self.brokers;
-            topic.min_insync = dice.one(&[1, (self.brokers - 1).max(1)]);
-            topic.flushes |= corner == Corner::Log && dice.one_in(2);
-        }
+    /// A small cluster on a fast network, for five seconds.
+    pub(super) fn tour(dice: &mut Dice) -> Shape {
+        let mut shape = Shape { chaos: 5, begins: 1_000, far: false, is_brief: true, ..Shape::of(dice) };
+        (shape.controllers, shape.brokers) = (shape.controllers.min(3), shape.brokers.clamp(2, 3));
+        shape
     }
 
     /// The number of brokers.
@@ -357,10 +347,7 @@ const SHORTEST_FAR_SESSION: u64 = 900;
 
 fn topology(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Value {
     let times = options.tempo.times();
-    // A minimal cluster nearly always has a short quorum fetch timeout: only one in 1000 keeps the default.
-    let left_out = if options.corner.is_some() { 1_000 } else { 3 };
-    let fetch_timeout =
-        dice.settings(left_out, &[("controller.quorum.fetch.timeout.ms", times.quorum_fetch)]);
+    let fetch_timeout = dice.settings(3, &[("controller.quorum.fetch.timeout.ms", times.quorum_fetch)]);
     let heartbeat = match times.heartbeat {
         [only] => *only,
         several => dice.one(several),
@@ -421,9 +408,9 @@ fn topology(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Value {
 const FIRST_ELECTION: &str = "controller.quorum.first.election.timeout.ms";
 
 /// One in eight clusters has a short timeout for the first election, like a cluster on real sockets.
-fn shorten_first_election(scenario: &mut Value, options: DrawOptions, dice: &mut Dice) {
+fn shorten_first_election(scenario: &mut Value, shape: &Shape, dice: &mut Dice) {
     if let Some(config) = scenario["topology"]["controller_config"].as_object_mut()
-        && (dice.one_in(8) || options.corner.is_some())
+        && (dice.one_in(8) || shape.is_brief)
     {
         config.insert(FIRST_ELECTION.into(), dice.one(&[5, 50]).into());
     }
@@ -540,7 +527,7 @@ mod tests {
                     uniform: index % 3 == 0,
                     timed: index % 6 == 0,
                     unlimited: index % 5 == 0,
-                    tempo: [Tempo::Usual, Tempo::Brisk, Tempo::Hasty][(index % 7 % 3) as usize],
+                    tempo: [Tempo::Usual, Tempo::Brisk][(index % 7 % 2) as usize],
                     areas: Area::named("mirror").filter(|_| index % 13 == 0).into_iter().collect(),
                     groups: index % 2 == 0,
                     transactions: index % 9 < 2,
@@ -551,7 +538,7 @@ mod tests {
                     racks: index % 11 == 0,
                     quotas: index % 11 == 0,
                     wire: index % 11 == 0,
-                    corner: (index % 4 == 0).then(|| Corner::of(index, false)),
+                    corner: None,
                 },
             );
             assert!(scenario.nemesis.is_none(), "every fault is written out");
@@ -610,7 +597,7 @@ mod tests {
     #[test]
     fn no_drawn_cluster_has_times_that_kafka_refuses() {
         for index in 0..300 {
-            let options = DrawOptions { tempo: Tempo::Hasty, ..DrawOptions::default() };
+            let options = DrawOptions { tempo: Tempo::Brisk, ..DrawOptions::default() };
             let topology = draw(nth_seed(5, index), options).topology;
             let config = trial_sim::simulate::broker_config(&topology, trial_model::units::NodeId::broker(1));
             let wrong = config.time_orders().into_iter().find(|order| !order.holds());

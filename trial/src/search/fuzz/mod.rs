@@ -25,7 +25,7 @@ mod faults;
 // The other strategies.
 mod pct;
 mod story;
-mod sprint;
+mod tour;
 mod calm;
 mod drill;
 mod corpus;
@@ -40,7 +40,6 @@ mod interesting;
 // How soon a strategy finds a planted bug.
 pub mod hunt;
 
-pub(crate) use self::campaign::{ADVANCES, Findings};
 pub use self::{
     area::{Area, Areas},
     campaign::{BestRun, Campaign, Failure, FinishedRun, FoundFailure, Limits},
@@ -52,6 +51,10 @@ pub use self::{
     search::{LAG, Search, Series},
     shard::Shard,
     strategy::{Proposal, Proposed, RunFeedback, Strategy, StrategyKind},
+};
+pub(crate) use self::{
+    campaign::{ADVANCES, Findings},
+    draw::unconditional_checks,
 };
 
 /// The amount of random search in a test: `short` by default, `long` if `TRIAL_LONG` is set, as in `.ci/nightly`.

@@ -7,8 +7,6 @@
 //! then lets one to three failures follow each other (`b1` to `b3`). The rest of the cluster stays calm. The
 //! scenario file lists every fault.
 
-use std::ops::Range;
-
 use trial_model::{
     event::EventKind, group::OFFSETS_TOPIC, protocol::ApiKey, transaction::TRANSACTIONS_TOPIC,
 };
@@ -17,7 +15,7 @@ use super::{
     area::{groups, transactions::TRANSACTION_MESSAGES},
     dice::Dice,
     draw::{DrawOptions, cluster, with},
-    faults::{self, FaultTargets, Messages},
+    faults::{self, Messages},
     tempo::Tempo,
 };
 use crate::scenario::{
@@ -107,28 +105,6 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let (scenario, targets) = cluster(seed, DrawOptions { tempo: Tempo::Brisk, ..options });
     let dice = &mut Dice::new(seed, "story");
     let ends = targets.chaos().saturating_sub(1_000).max(3_500);
-    add_story(scenario, &targets, StoryTimes { begins: 2_500..ends - 1_000, ends, pace: 1 }, options, dice)
-}
-
-/// The times of a story, in milliseconds.
-pub struct StoryTimes {
-    /// When the first fault may begin.
-    pub begins: Range<u64>,
-    /// The latest time of a failure that is not triggered by an event or another fault.
-    pub ends: u64,
-    /// The factor by which delays and faults are shortened.
-    pub pace: u64,
-}
-
-/// Adds a story about one of the partitions, or about a group, to a scenario.
-pub fn add_story(
-    scenario: Scenario,
-    targets: &FaultTargets,
-    times: StoryTimes,
-    options: DrawOptions,
-    dice: &mut Dice,
-) -> Scenario {
-    let StoryTimes { begins, ends, pace } = times;
     let Some(partition) = targets.replicated_partition(dice) else { return scenario };
     let members = targets.members().to_vec();
     // At least half of the stories with groups are about the group coordinator.
@@ -144,14 +120,13 @@ pub fn add_story(
         members,
         modern: targets.are_modern(),
         transactions,
-        pace,
     };
-    let mut at = dice.between(begins.start, begins.end);
+    let mut at = dice.between(2_500, ends - 1_000);
     let mut faults: Vec<Fault> = Vec::new();
     let delays = dice.one(&[0, 1, 1, 1, 2]);
     for nth in 1..=delays {
         faults.push(story.late_messages(format!("g{nth}"), at, dice));
-        at += dice.one(&[0, 0, 100, 500, 1_000]) / pace;
+        at += dice.one(&[0, 0, 100, 500, 1_000]);
     }
     let failures = dice.between(if delays == 0 { 2 } else { 1 }, if options.unlimited { 5 } else { 3 });
     for nth in 1..=failures {
@@ -161,7 +136,7 @@ pub fn add_story(
         let one = faults.last().is_some_and(|fault| !matches!(fault.act, Action::Cut(_)));
         let same = last.filter(|last| one && last.starts_with('b') && dice.one_in(2));
         faults.push(story.failure(format!("b{nth}"), when, same.as_deref(), dice));
-        at = (at + dice.one(&GAPS) / pace).min(ends);
+        at = (at + dice.one(&GAPS)).min(ends);
     }
     with(scenario, faults)
 }
@@ -177,8 +152,6 @@ struct Story {
     modern: bool,
     /// Whether there are transactions.
     transactions: bool,
-    /// The factor by which delays and faults are shortened.
-    pace: u64,
 }
 
 impl Story {
@@ -189,11 +162,6 @@ impl Story {
             Place::One => self.one.clone(),
             Place::All(kind) => Selector::All(kind),
         }
-    }
-
-    /// A time in milliseconds, shortened by the story's factor.
-    fn time(&self, millis: u64) -> Span {
-        Span::micros(millis * 1_000 / self.pace)
     }
 
     /// A fault that delays or drops messages from `at` on, in milliseconds, or cuts a link.
@@ -219,11 +187,11 @@ impl Story {
                 if kind == 2 {
                     messages.lost()
                 } else {
-                    messages.late(Spread::fixed(self.time(dice.one(&[50, 200, 500, 1_000, 2_000]))))
+                    messages.late(Spread::fixed(Span::millis(dice.one(&[50, 200, 500, 1_000, 2_000]))))
                 }
             }
         };
-        let lasts = Some(self.time(dice.one(&[300, 700, 1_500, 3_000, 5_000])));
+        let lasts = Some(Span::millis(dice.one(&[300, 700, 1_500, 3_000, 5_000])));
         Fault { id, when: When::at(Span::millis(at)), act, lasts, times: None }
     }
 
@@ -231,7 +199,7 @@ impl Story {
     /// events are a new leader, a change of the ISR, a new log segment, or the return of a node.
     fn when(&self, last: Option<&str>, at: u64, dice: &mut Dice) -> When {
         let Some(last) = last else { return When::at(Span::millis(at)) };
-        let gap = self.time(dice.one(&GAPS));
+        let gap = Span::millis(dice.one(&GAPS));
         let after = Some(last.to_owned());
         match dice.below(4) {
             0 => When::at(Span::millis(at)),
@@ -270,8 +238,8 @@ impl Story {
             return self.member_failure(id, when, dice);
         }
         let node = same.map_or_else(|| self.node(place), |last| Selector::Victim(last.into()));
-        let short = self.time(dice.one(&[50, 300, 300, 1_000, 3_000]));
-        let long = self.time(dice.one(&[500, 1_500, 3_000, 6_000]));
+        let short = Span::millis(dice.one(&[50, 300, 300, 1_000, 3_000]));
+        let long = Span::millis(dice.one(&[500, 1_500, 3_000, 6_000]));
         let [brokers, controllers] = [NodeKind::Brokers, NodeKind::Controllers].map(Selector::All);
         let (act, lasts) = match dice.below(12) {
             0 | 1 => (Action::Crash(Crash { node, lose_unsynced: false }), short),
@@ -304,7 +272,7 @@ impl Story {
             3 => Action::Pause(OnNode { node }),
             _ => cut(node, Selector::All(NodeKind::Brokers)),
         };
-        let lasts = Some(self.time(dice.one(&[1, 300, 1_000, 2_500, 5_000])));
+        let lasts = Some(Span::millis(dice.one(&[1, 300, 1_000, 2_500, 5_000])));
         Fault { id, when, act, lasts, times: None }
     }
 }

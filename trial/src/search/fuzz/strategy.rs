@@ -13,8 +13,9 @@ use super::{
     pct,
     portfolio::Portfolio,
     search::Series,
-    sprint, story,
-    turns::Turns,
+    story,
+    tour::Tours,
+    turns::{Opening, Turns},
 };
 use crate::scenario::Scenario;
 
@@ -95,6 +96,9 @@ impl RunFeedback {
     }
 }
 
+/// A portfolio begins with so many tours. They have every area twice.
+const OPENING: u64 = 16;
+
 /// What a strategy begins with.
 struct Start<'a> {
     kind: StrategyKind,
@@ -108,12 +112,14 @@ impl Start<'_> {
         Box::new(SeededStrategy { by: self.kind, draw, options: self.options })
     }
 
-    fn portfolio_with_drills(self) -> Box<dyn Strategy> {
+    fn portfolio(self) -> Box<dyn Strategy> {
         let Start { options, corpus, series, .. } = self;
         let whole: Box<dyn Strategy> = Box::new(Portfolio::new(options, corpus, series));
         // A drill costs a sixth of another run. No drill is about a part that brings trouble.
         let drills = (!options.are_troubled()).then(|| StrategyKind::Drill.begin(options, corpus, series));
-        Box::new(Turns([whole].into_iter().chain(drills).collect()))
+        let tours = || StrategyKind::Tour.begin(options, corpus, series);
+        let then = Box::new(Turns([whole].into_iter().chain(drills).chain([tours()]).collect()));
+        Box::new(Opening { runs: OPENING, first: tours(), then })
     }
 }
 
@@ -170,9 +176,10 @@ strategies! {
     /// Delays messages at one partition, then lets one to three nodes fail there. The rest of the cluster
     /// stays calm.
     Story "story" => |it| it.seeded(story::draw),
-    /// Runs a minimal cluster for a few seconds, with all faults at one log, one partition, one group or the
-    /// quorum.
-    Sprint "sprint" => |it| it.seeded(sprint::draw),
+    /// Runs small clusters for a few seconds, with one area after the other.
+    Tour "tour" => |it| Box::new(Tours { options: it.options, series: it.series }),
+    /// Tries every order of three messages and a crash, around one event in a smallest cluster.
+    Orders "orders" => |it| Box::new(drill::Orders { options: it.options, series: it.series }),
     /// Runs a cluster with Kafka's timeouts for minutes, with planned operations and single faults.
     Calm "calm" => |it| it.seeded(calm::draw),
     /// Draws one kind of race at a time, in the smallest cluster that has it.
@@ -181,13 +188,17 @@ strategies! {
     Corpus "corpus" => |it| Box::new(CorpusStrategy::new(it.options, it.corpus, it.series)),
     /// Coverage guidance, as in AFL: varies runs that reached something new.
     Guided "guided" => |it| Box::new(Guided::new(it.options)),
-    /// Divides the runs among the other strategies, except `uniform` and `sprint`. Every second run is a
-    /// drill. Of the others, most go to the strategy that recently found most for its cost.
+    /// Divides the runs among the other strategies, except `uniform` and `orders`. It begins with tours. Then one run in
+    /// three is a drill, and one a tour. Of the others, most go to the strategy that recently found most for its cost.
     #[default]
-    Portfolio "portfolio" => |it| it.portfolio_with_drills(),
+    Portfolio "portfolio" => |it| it.portfolio(),
 }
 
 impl StrategyKind {
+    /// The former name of [`StrategyKind::Tour`].
+    #[allow(non_upper_case_globals, reason = "it was a variant")]
+    pub const Sprint: StrategyKind = StrategyKind::Tour;
+
     /// Starts this strategy for a series. It begins with `corpus` and without results of earlier runs.
     pub fn begin(self, options: DrawOptions, corpus: &Corpus, series: Series) -> Box<dyn Strategy> {
         let uniform = matches!(self, StrategyKind::Uniform | StrategyKind::Ambush);
@@ -223,6 +234,7 @@ impl FromStr for StrategyKind {
     type Err = String;
     fn from_str(text: &str) -> Result<StrategyKind, String> {
         let named = StrategyKind::ALL.iter().copied().find(|kind| kind.name() == text);
+        let named = named.or((text == "sprint").then_some(StrategyKind::Sprint));
         named.ok_or_else(|| format!("there is no strategy `{text}`; the strategies are {}", Self::names()))
     }
 }

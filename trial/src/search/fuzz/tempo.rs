@@ -12,8 +12,6 @@ pub enum Tempo {
     /// A silent leader is replaced within a second, the admin client often moves leadership back, and clients
     /// refresh their metadata often.
     Brisk,
-    /// About four times as fast as `Brisk`.
-    Hasty,
 }
 
 /// The values from which settings are drawn, in milliseconds unless they name their unit.
@@ -42,14 +40,7 @@ impl Tempo {
         match self {
             Tempo::Usual => &USUAL,
             Tempo::Brisk => &BRISK,
-            Tempo::Hasty => &HASTY,
         }
-    }
-
-    /// The factor that shortens the times that `Times` does not list: the timeouts and steps of group members, and
-    /// the delays and faults of a story.
-    pub fn pace(self) -> u64 {
-        if self == Tempo::Hasty { 4 } else { 1 }
     }
 
     /// Whether timeouts are shorter than usual.
@@ -76,15 +67,4 @@ const BRISK: Times = Times {
     metadata_age: &[50, 50, 500],
     admin: &["100ms", "300ms", "700ms"],
     ..USUAL
-};
-
-const HASTY: Times = Times {
-    heartbeat: &[20, 30, 60],
-    session: &[5, 6, 6],
-    lag: &[100, 200, 400],
-    quorum_fetch: &[100, 200, 400],
-    election: &[50, 100],
-    request: &[100, 300, 1_000],
-    metadata_age: &[20, 20, 300],
-    admin: &["30ms", "80ms", "200ms"],
 };

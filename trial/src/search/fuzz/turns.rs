@@ -30,3 +30,29 @@ impl Strategy for Turns {
         self.0.iter().any(|strategy| strategy.listens())
     }
 }
+
+/// Asks one strategy for the first runs, and another one for all later runs. Only the later one learns.
+pub struct Opening {
+    pub runs: u64,
+    pub first: Box<dyn Strategy>,
+    pub then: Box<dyn Strategy>,
+}
+
+impl Strategy for Opening {
+    fn propose(&mut self, nth: u64, seed: u64) -> Proposed {
+        match nth.checked_sub(self.runs) {
+            None => self.first.propose(nth, seed),
+            Some(nth) => self.then.propose(nth, seed),
+        }
+    }
+
+    fn learn(&mut self, nth: u64, learned: &RunFeedback) {
+        if let Some(nth) = nth.checked_sub(self.runs) {
+            self.then.learn(nth, learned);
+        }
+    }
+
+    fn listens(&self) -> bool {
+        self.then.listens()
+    }
+}

@@ -40,6 +40,7 @@ fn producer(shape: &Shape, topic: &Topic, nth: u64, options: DrawOptions, dice: 
     // A batch must fit into a segment: Kafka does not split batches.
     config.insert("batch.size".into(), dice.one(&[200, 1_000, 1_200]).into());
     let rate = dice.one(if shape.far { &[5, 10, 20, 30] } else { &[10, 30, 60, 120] });
+    let rate = if shape.is_brief { rate.min(10) } else { rate };
     // Each single record must fit below `max.message.bytes`.
     let size =
         if topic.refuses_large { dice.one(&["16B", "100B"]) } else { dice.one(&["16B", "100B", "900B"]) };

@@ -5,7 +5,7 @@
 
 use trial_model::units::NodeId;
 
-use super::{Applies, Area, Drawing, Stage};
+use super::{Area, Drawing, Stage};
 use crate::{
     museum,
     scenario::{
@@ -28,10 +28,7 @@ pub static AREA: Area = Area {
     excludes: None,
     dice: "damage",
     stage: Stage::Last,
-    // A minimal cluster has a log to damage, too.
-    applies: |_, drawing| {
-        if drawing.options.corner.is_some() { Applies::ByChance } else { drawing.usually() }
-    },
+    applies: |_, drawing| drawing.usually(),
     is_needed: museum::need_damage,
     fits: |_| true,
     add,

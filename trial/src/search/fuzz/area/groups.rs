@@ -21,7 +21,6 @@ use crate::{
         dice::Dice,
         draw::Shape,
         faults::FaultTargets,
-        sprint::Corner,
         story::{LateMessage, Place},
         typed::{Settings, fetch_several_batches, has_modern_group, is_slow, members},
     },
@@ -36,7 +35,7 @@ pub static AREA: Area = Area {
     excludes: None,
     dice: "groups",
     stage: Stage::Clients,
-    applies: |_, drawing| applies(drawing),
+    applies: |_, _| Applies::ByChance,
     is_needed: museum::need_groups,
     fits: |scenario| !FaultTargets::of(scenario).members().is_empty(),
     add,
@@ -57,23 +56,11 @@ const UNSUBSCRIBE: ConsumerAction = ConsumerAction::Unsubscribe(Nothing {});
 
 /// Whether the cluster gets groups.
 pub fn are_drawn(drawing: &Drawing<'_>) -> bool {
-    AREA.roll(drawing, applies(drawing)).is_some()
-}
-
-fn applies(drawing: &Drawing<'_>) -> Applies {
-    match drawing.options.corner {
-        None => Applies::ByChance,
-        Some(Corner::Group) => Applies::Always,
-        Some(_) => Applies::Never,
-    }
+    AREA.roll(drawing, Applies::ByChance).is_some()
 }
 
 fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
-    let (shape, is_minimal) = (drawing.shape, drawing.options.corner.is_some());
-    // A minimal cluster has not rolled for its groups, so it begins at the first random number.
-    if is_minimal {
-        *dice = drawing.dice(AREA.dice);
-    }
+    let shape = drawing.shape;
     let (protocols, unsteady) = (&mut drawing.dice("groups/protocol"), &mut drawing.dice("groups/unsteady"));
     configure_brokers(&mut scenario.topology.broker_config, shape, dice, protocols);
     let first = member("m", "group", shape, dice, protocols);
@@ -100,16 +87,12 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
             member.topics = shape.topics.iter().map(|topic| topic.name.into()).collect();
         }
     }
-    if !is_minimal {
-        variety::add(scenario, shape, &mut drawing.dice("groups/variety"));
-    }
+    variety::add(scenario, shape, &mut drawing.dice("groups/variety"));
     if has_modern_group(scenario) {
         let interval = drawing.dice("assignments").one(&[0, 50, 300, 1_000]);
         scenario.topology.broker_config.set("group.consumer.assignment.interval.ms", interval);
     }
-    if !is_minimal {
-        forgetting::add(scenario, shape, &mut drawing.dice("forgetting"));
-    }
+    forgetting::add(scenario, shape, &mut drawing.dice("forgetting"));
 }
 
 /// `protocols` draws everything about KIP-848.
@@ -125,9 +108,9 @@ fn configure_brokers(config: &mut Config, shape: &Shape, dice: &mut Dice, protoc
     fetch_several_batches(config);
     config.set("offsets.topic.num.partitions", dice.one(&[1, 1, 2]));
     config.set("offsets.topic.replication.factor", shape.brokers().min(3));
-    config.set("group.min.session.timeout.ms", 500 / shape.pace);
-    config.set("group.consumer.session.timeout.ms", protocols.one(&[700, 1_500, 3_000]) / shape.pace);
-    config.set("group.consumer.heartbeat.interval.ms", protocols.one(&[100, 300]) / shape.pace);
+    config.set("group.min.session.timeout.ms", 500);
+    config.set("group.consumer.session.timeout.ms", protocols.one(&[700, 1_500, 3_000]));
+    config.set("group.consumer.heartbeat.interval.ms", protocols.one(&[100, 300]));
 }
 
 /// Keeps a member from waiting for a commit after every single record. On a slow disk or network, a thousand commits
@@ -171,12 +154,11 @@ fn member(name: &str, group: &str, shape: &Shape, dice: &mut Dice, protocols: &m
     config.set("fetch.max.wait.ms", dice.one(&[10, 100]));
     // These timeouts bound how long a member waits for a lost JoinGroup response, and how long a rebalance
     // waits for a missing member.
-    let pace = shape.pace;
-    let interval = dice.one(&[1_000, 3_000, 6_000]) / pace;
+    let interval = dice.one(&[1_000, 3_000, 6_000]);
     config.set("max.poll.interval.ms", interval);
-    config.set("session.timeout.ms", dice.one(&[700, 1_500, 3_000]) / pace);
-    config.set("heartbeat.interval.ms", dice.one(&[100, 300]) / pace);
-    config.set("auto.commit.interval.ms", dice.one(&[50, 300, 1_000]) / pace);
+    config.set("session.timeout.ms", dice.one(&[700, 1_500, 3_000]));
+    config.set("heartbeat.interval.ms", dice.one(&[100, 300]));
+    config.set("auto.commit.interval.ms", dice.one(&[50, 300, 1_000]));
     config.set("default.api.timeout.ms", dice.one(&[2_000, 10_000]));
     let strategies =
         ["range", "roundrobin", "sticky", "cooperative-sticky", "cooperative-sticky", "range,sticky"];
@@ -227,20 +209,20 @@ fn stall(millis: u64) -> ConsumerAction {
 /// rejoins.
 fn steps(shape: &Shape, dice: &mut Dice) -> Vec<ConsumerStep> {
     let mut steps = Vec::new();
-    let mut at = dice.between(shape.begins, shape.begins + 2_500 / shape.pace);
+    let mut at = dice.between(shape.begins, shape.begins + 2_500);
     while at < shape.chaos * 1_000 {
         let act = match dice.below(6) {
             0 | 1 => ConsumerAction::Commit(CommitNow { sync: dice.one_in(2) }),
-            2 | 3 => stall(dice.one(&[300, 1_000, 2_500, 4_000]) / shape.pace),
+            2 | 3 => stall(dice.one(&[300, 1_000, 2_500, 4_000])),
             4 => UNSUBSCRIBE,
             _ => ConsumerAction::Commit(CommitNow { sync: false }),
         };
         let left = act == UNSUBSCRIBE;
         steps.push(step(at, act));
-        at += dice.between(100, 2_000) / shape.pace;
+        at += dice.between(100, 2_000);
         if left {
             steps.push(step(at, SUBSCRIBE));
-            at += dice.between(100, 2_000) / shape.pace;
+            at += dice.between(100, 2_000);
         }
     }
     steps
@@ -251,10 +233,10 @@ fn unsteady_members(steady: &Consumer, shape: &Shape, dice: &mut Dice) -> Consum
     let (count, mut config) = (dice.between(1, 2) as u32, steady.config.clone());
     if config.contains_key("session.timeout.ms") && dice.one_in(2) {
         // The coordinator then keeps the member for longer than a rebalance waits for it.
-        config.set("session.timeout.ms", 6_000 / shape.pace);
+        config.set("session.timeout.ms", 6_000);
     }
     let mut steps = Vec::new();
-    let mut at = dice.between(shape.begins - 500, shape.begins + 1_500 / shape.pace);
+    let mut at = dice.between(shape.begins - 500, shape.begins + 1_500);
     while at < shape.chaos * 1_000 {
         for _ in 0..dice.between(1, 4) {
             steps.push(step(at, UNSUBSCRIBE));
@@ -262,12 +244,12 @@ fn unsteady_members(steady: &Consumer, shape: &Shape, dice: &mut Dice) -> Consum
             steps.push(step(at, SUBSCRIBE));
             at += dice.one(&[1, 3, 10, 50, 300]);
             if dice.one_in(3) {
-                let long = dice.one(&[300, 1_500, 4_000]) / shape.pace;
+                let long = dice.one(&[300, 1_500, 4_000]);
                 steps.push(step(at, stall(long)));
                 at += dice.one(&[1, long, long]);
             }
         }
-        at += dice.between(200, 3_000) / shape.pace;
+        at += dice.between(200, 3_000);
     }
     let instance = steady.instance.as_ref().map(|_| "u".into());
     Consumer { name: "u".into(), count, instance, steps, config, ..steady.clone() }

@@ -85,7 +85,6 @@ enum Applies {
     OnRequest,
     /// If the options ask for it, or the seed draws it.
     ByChance,
-    Always,
 }
 
 /// What an area knows about the draw, besides the scenario.
@@ -154,7 +153,6 @@ impl Area {
             Applies::Never => false,
             Applies::OnRequest => drawing.options.has(self),
             Applies::ByChance => is_drawn || drawing.options.has(self),
-            Applies::Always => true,
         };
         gets.then_some(dice)
     }

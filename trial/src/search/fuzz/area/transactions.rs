@@ -70,10 +70,7 @@ pub fn are_drawn(seed: u64) -> bool {
 
 fn add(scenario: &mut Scenario, drawing: &Drawing<'_>) {
     add_writers(scenario, drawing.shape, &mut drawing.dice("transactions"));
-    // A minimal cluster has no room for more clients.
-    if drawing.options.corner.is_none() {
-        processors::add(scenario, drawing.shape, &mut drawing.dice("processors"));
-    }
+    processors::add(scenario, drawing.shape, &mut drawing.dice("processors"));
     older_clients::add(scenario, &mut drawing.dice("older clients"));
     upgrading::add(scenario, &mut drawing.dice("upgrading"));
     impatient::add(scenario, &mut drawing.dice("impatient"));

@@ -23,8 +23,8 @@ pub fn add(scenario: &mut Scenario, shape: &Shape, dice: &mut Dice) {
     if !dice.one_in(FORGOTTEN_ONE_IN) {
         return;
     }
-    let leaves = dice.between(shape.begins + 500, shape.begins + 4_000 / shape.pace);
-    let returns = leaves + dice.one(&[200, 1_000, 3_000]) / shape.pace;
+    let leaves = dice.between(shape.begins + 500, shape.begins + 4_000);
+    let returns = leaves + dice.one(&[200, 1_000, 3_000]);
     let mut groups = BTreeSet::new();
     for member in members(scenario) {
         groups.extend(member.group.clone());

@@ -44,17 +44,17 @@ fn of_other_protocol(mut member: Consumer, shape: &Shape, dice: &mut Dice) -> Co
     let config = &mut member.config;
     if config.is("group.protocol", "consumer") {
         config.retain(|key, _| !key.starts_with("group."));
-        config.set("session.timeout.ms", dice.one(&[1_500, 3_000]) / shape.pace);
-        config.set("heartbeat.interval.ms", 100 / shape.pace);
+        config.set("session.timeout.ms", dice.one(&[1_500, 3_000]));
+        config.set("heartbeat.interval.ms", 100);
         config.set("partition.assignment.strategy", dice.one(&["range", "cooperative-sticky"]));
     } else {
         use_modern_protocol(config, dice);
     }
     let (mut steps, mut at) = (Vec::new(), dice.one(&[1, shape.begins + 1_000]));
     while at < shape.chaos * 1_000 - 1_000 {
-        let returns = at + dice.between(200, 3_000) / shape.pace;
+        let returns = at + dice.between(200, 3_000);
         steps.extend([step(at, UNSUBSCRIBE), step(returns.min(shape.chaos * 1_000 - 500), SUBSCRIBE)]);
-        at = returns + dice.between(500, 4_000) / shape.pace;
+        at = returns + dice.between(500, 4_000);
     }
     let instance = member.instance.as_ref().map(|_| "other".into());
     Consumer { name: "other".into(), count: dice.between(1, 2) as u32, instance, steps, ..member }
