@@ -11,14 +11,12 @@ mod groups;
 mod log;
 mod mirror;
 mod operators;
-mod orders;
 mod quorum;
 mod replicas;
 mod transactions;
 
 use serde_json::{Value, json};
 
-pub use self::orders::Orders;
 use super::{
     area,
     dice::Dice,

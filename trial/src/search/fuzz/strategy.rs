@@ -178,8 +178,6 @@ strategies! {
     Story "story" => |it| it.seeded(story::draw),
     /// Runs small clusters for a few seconds, with one area after the other.
     Tour "tour" => |it| Box::new(Tours { options: it.options, series: it.series }),
-    /// Tries every order of three messages and a crash, around one event in a smallest cluster.
-    Orders "orders" => |it| Box::new(drill::Orders { options: it.options, series: it.series }),
     /// Runs a cluster with Kafka's timeouts for minutes, with planned operations and single faults.
     Calm "calm" => |it| it.seeded(calm::draw),
     /// Draws one kind of race at a time, in the smallest cluster that has it.
@@ -188,7 +186,7 @@ strategies! {
     Corpus "corpus" => |it| Box::new(CorpusStrategy::new(it.options, it.corpus, it.series)),
     /// Coverage guidance, as in AFL: varies runs that reached something new.
     Guided "guided" => |it| Box::new(Guided::new(it.options)),
-    /// Divides the runs among the other strategies, except `uniform` and `orders`. It begins with tours. Then one run in
+    /// Divides the runs among the other strategies, except `uniform`. It begins with tours. Then one run in
     /// three is a drill, and one a tour. Of the others, most go to the strategy that recently found most for its cost.
     #[default]
     Portfolio "portfolio" => |it| it.portfolio(),

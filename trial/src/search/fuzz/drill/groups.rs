@@ -139,7 +139,7 @@ pub(super) fn deleted_topic(dice: &mut Dice) -> Drill {
 }
 
 /// The members `m1` and `m2` are stable until the guest joins. Also returns that time, in milliseconds.
-pub(super) fn with_rebalance(dice: &mut Dice) -> (Drill, u64) {
+fn with_rebalance(dice: &mut Dice) -> (Drill, u64) {
     let mut it = with_groups(&[1, 2]);
     it.set_partitions(3);
     it.producer()["rate"] = "20/s".into();

@@ -86,7 +86,7 @@ pub(super) fn add_writer(it: &mut Drill) {
 }
 
 /// The producer `p` writes transactions. Most follow the older rules, under which all transactions have one epoch.
-pub(super) fn with_writer(replicas: &[u32], dice: &mut Dice) -> Drill {
+fn with_writer(replicas: &[u32], dice: &mut Dice) -> Drill {
     let mut it = Drill::on(replicas, 4);
     allow_transactions(&mut it, 1);
     it.workload[1]["consumer"]["config"]["isolation.level"] = "read_committed".into();
@@ -109,7 +109,7 @@ fn allow_transactions(it: &mut Drill, partitions: u32) {
 }
 
 /// Some milliseconds after a client has asked for the end of its `nth` transaction.
-pub(super) fn after_end(client: &str, nth: u64, millis: u64) -> Value {
+fn after_end(client: &str, nth: u64, millis: u64) -> Value {
     let event = json!({ "kind": "produce.end", "node": client, "nth": nth });
     json!({ "event": event, "delay": format!("{}us", millis * 1_000 + 1) })
 }
