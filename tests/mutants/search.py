@@ -23,17 +23,19 @@ class Campaign:
     failure: str | None
     seconds: float
     is_foreign: bool = False
+    strategy: str | None = None
 
 
 @dataclass
 class Outcome:
-    """What became of a mutant. `changed` of the `compared` runs had another digest."""
+    """What became of a mutant. `changed` of the `compared` runs had another digest, and `strategy` drew the last."""
 
     sort: str
     seconds: float = 0
     failure: str | None = None
     changed: int = 0
     compared: int = 0
+    strategy: str | None = None
 
 
 def processes(session: int) -> dict[int, float]:
@@ -82,6 +84,7 @@ def campaign(program: Path, options: list[str], budget: float, variables: dict[s
                 result.traces.append(str(run.get("trace")))
                 if run["failure"]:
                     result.seconds, result.failure = sum(processes(fuzz.pid).values()), str(run["failure"])
+                    result.strategy = run["strategy"]
         ended.set()
         watcher.join()
         errors = fuzz.communicate()[1].strip()
@@ -99,7 +102,7 @@ def outcome(mutated: Campaign, clean: Campaign, budget: float) -> Outcome:
     changed = sum(one != other for one, other in pairs)
     if mutated.failure and mutated.seconds <= budget:
         sort = FOREIGN if mutated.is_foreign else FOUND
-        return Outcome(sort, mutated.seconds, mutated.failure, changed, len(pairs))
+        return Outcome(sort, mutated.seconds, mutated.failure, changed, len(pairs), mutated.strategy)
     # A run that does not end within the budget has no digest.
     is_stuck = len(mutated.traces) * 2 < len(clean.traces)
     return Outcome(CHANGES if changed or is_stuck else SAME, budget, None, changed, len(pairs))

@@ -1,7 +1,6 @@
 //! Small files: offset checkpoints, `partition.metadata`, and how a file is replaced atomically.
 
-use alloc::format;
-use core::fmt::Write as _;
+use alloc::{format, vec::Vec};
 
 use bytes::Bytes;
 
@@ -14,12 +13,24 @@ use crate::{
 /// Spells an offset checkpoint as Kafka does: a version, the number of entries, and a line for each
 /// partition. Topics are named by id, because a broker learns their names only from the metadata log.
 pub fn encode_offsets(offsets: &FlatMap<TopicPartition, Offset>) -> Bytes {
-    let mut text = format!("0\n{}\n", offsets.len());
+    let mut text = format!("0\n{}\n", offsets.len()).into_bytes();
     for (partition, offset) in offsets {
-        // Writing to a string does not fail.
-        let _ = writeln!(text, "{} {} {offset}", partition.topic, partition.partition);
+        for (number, end) in
+            [(partition.topic.0, b' '), (partition.partition.into(), b' '), (offset.0, b'\n')]
+        {
+            push_number(&mut text, number);
+            text.push(end);
+        }
     }
     text.into()
+}
+
+/// Every move of a log writes a line for each log of its broker. A formatter would take several times as long.
+fn push_number(text: &mut Vec<u8>, number: u64) {
+    if number >= 10 {
+        push_number(text, number / 10);
+    }
+    text.push(b'0' + (number % 10) as u8);
 }
 
 /// Reads what [`encode_offsets`] wrote; `None` if it is damaged.

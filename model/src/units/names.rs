@@ -8,56 +8,61 @@ const LONGEST: usize = 48;
 /// A name.
 pub(super) struct Name {
     bytes: [u8; LONGEST],
-    len: usize,
+    start: usize,
 }
 
 impl Name {
+    /// It is written from its end, so no digits need counting.
+    const EMPTY: Name = Name { bytes: [0; LONGEST], start: LONGEST };
+
     #[inline]
-    fn new(begin: &str) -> Name {
-        Name { bytes: [0; LONGEST], len: 0 }.text(begin)
+    fn prepend<const N: usize>(&mut self, text: &[u8; N]) {
+        self.start -= N;
+        self.bytes[self.start..self.start + N].copy_from_slice(text);
     }
 
     #[inline]
-    fn text(mut self, text: &str) -> Name {
-        self.bytes[self.len..self.len + text.len()].copy_from_slice(text.as_bytes());
-        self.len += text.len();
-        self
-    }
-
-    #[inline]
-    fn number(mut self, mut number: u64) -> Name {
-        let digits = number.checked_ilog10().map_or(1, |log| log as usize + 1);
-        for digit in self.bytes[self.len..self.len + digits].iter_mut().rev() {
-            *digit = b'0' + (number % 10) as u8;
+    fn prepend_number(&mut self, mut number: u64) {
+        loop {
+            self.prepend(&[b'0' + (number % 10) as u8]);
             number /= 10;
+            if number == 0 {
+                return;
+            }
         }
-        self.len += digits;
-        self
     }
 
     pub(super) fn as_str(&self) -> &str {
-        str::from_utf8(&self.bytes[..self.len]).expect("a name is made of text and digits")
+        str::from_utf8(&self.bytes[self.start..]).expect("a name is made of text and digits")
     }
 }
 
 impl NodeId {
     pub(super) fn name(self) -> Name {
-        let role = match self.role() {
-            NodeRole::Broker => Name::new("broker-"),
-            NodeRole::Controller if self.is_zookeeper() => Name::new("zookeeper-"),
-            NodeRole::Controller => Name::new("controller-"),
-            NodeRole::Client => Name::new("client-"),
-        };
-        role.number(self.nth().into())
+        let mut name = Name::EMPTY;
+        name.prepend_number(self.nth().into());
+        match self.role() {
+            NodeRole::Broker => name.prepend(b"broker-"),
+            NodeRole::Controller if self.is_zookeeper() => name.prepend(b"zookeeper-"),
+            NodeRole::Controller => name.prepend(b"controller-"),
+            NodeRole::Client => name.prepend(b"client-"),
+        }
+        name
     }
 }
 
 impl TopicPartition {
     pub(super) fn name(self) -> Name {
+        let mut name = Name::EMPTY;
         if self.is_metadata() {
-            return Name::new("__cluster_metadata-0");
+            name.prepend(b"__cluster_metadata-0");
+        } else {
+            name.prepend_number(self.partition.into());
+            name.prepend(b"-");
+            name.prepend_number(self.topic.0);
+            name.prepend(b"topic#");
         }
-        Name::new("topic#").number(self.topic.0).text("-").number(self.partition.into())
+        name
     }
 }
 

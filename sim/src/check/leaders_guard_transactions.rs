@@ -72,10 +72,11 @@ impl LeadersGuardTransactions {
                 let led =
                     scene.cluster.partition(id).and_then(|it| it.replica(scene.node)).map(|it| it.epoch);
                 self.open.insert((id, producer), (epoch, led));
-                // A new coordinator reports only what it changes.
+                // A new coordinator reports only what it changes. After a quick restart it has the epoch of the old one.
                 let known = scene.cluster.transactions.of_producer(producer)?;
                 let is_known = known.partitions.contains(&id)
-                    || scene.cluster.groups.is_former(known.by, known.coordinator);
+                    || scene.cluster.groups.is_former(known.by, known.coordinator)
+                    || scene.cluster.groups.was_restarted(known.by, known.coordinator, known.at);
                 let but =
                     || format!("{} is {} at its coordinator, without this partition", known.id, known.state);
                 (!is_known).then(|| (id, producer, Finding::BeganEndedTransaction, but()))

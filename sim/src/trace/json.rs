@@ -204,6 +204,7 @@ impl fmt::Display for By<'_> {
 }
 
 /// Reads back the event of a kind from its data, `d`.
+#[inline] // Its code is large. So it is compiled with its callers, which are not optimised in a development build.
 pub fn event_of(kind: EventKind, data: Value) -> Result<Event, serde_json::Error> {
     let tagged = std::iter::once((format!("{kind:?}"), data)).collect();
     serde_json::from_value(Value::Object(tagged))

@@ -43,6 +43,10 @@ impl Broker {
     fn logs_on(&self, disk: DiskId, wanted: Option<&[NamedPartition]>) -> Vec<DescribedLog> {
         let logs = self.replicas.iter().filter_map(|(_, replica)| {
             let (id, log) = (replica.partition.id(), &replica.partition.log);
+            // An operator who waits for one move asks often, and the broker may have thousands of logs.
+            if wanted.is_some_and(|all| all.iter().all(|it| it.partition != id.partition)) {
+                return None;
+            }
             let topic = self.metadata.image.topic(id.topic)?.name.clone();
             let partition = Some(NamedPartition { topic, partition: id.partition });
             let partition = partition.filter(|named| wanted.is_none_or(|all| all.contains(named)))?;

@@ -41,6 +41,9 @@ impl Coordinator {
     ///
     /// Refuses with `GroupIdNotFound` a group that cannot be upgraded: the policy forbids it, the members are
     /// not consumers or too many, or an assignment contains user data that a modern group could not keep.
+    ///
+    /// Refuses with `UnknownServerError` a group in its first rebalance: it has agreed on no assignor yet. This is a bug of
+    /// Kafka, where `ConsumerGroup.fromClassicGroup` throws an exception.
     pub(super) fn upgrade<'a>(
         &self,
         id: &'a GroupId,
@@ -58,6 +61,9 @@ impl Coordinator {
         let fits = classic.members.len() < self.settings.modern_max_size as usize;
         if !self.settings.migration.upgrades() || !are_consumers || !fits {
             return Err(ErrorCode::GroupIdNotFound);
+        }
+        if classic.protocol.is_none() {
+            return Err(ErrorCode::UnknownServerError);
         }
         let mut standing = Vec::new();
         for (member, it) in &classic.members {

@@ -47,7 +47,9 @@ pub fn prepare_kafka(scenario: &Scenario, tell: &mut dyn FnMut(&str)) -> Result<
                 return Ok(());
             }
             tell(&format!("Kafka {} runs once, so that it starts faster from now on", kafka.version));
-            let mut scenario: Scenario = serde_json::from_str(SCENARIO).expect("it is a scenario");
+            // A scenario is read from a value elsewhere. To read it from text, too, would take seconds to compile.
+            let scenario = serde_json::from_str(SCENARIO).and_then(serde_json::from_value);
+            let mut scenario: Scenario = scenario.expect("it is a scenario");
             scenario.kafka = Some(Kafka::of(&kafka.wanted));
             let until = Some(trial_model::time::Instant::ZERO + std::time::Duration::from_secs(40));
             let options = &mut Options { until, unjudged: true, ..Options::default() };

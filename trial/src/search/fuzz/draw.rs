@@ -129,7 +129,7 @@ pub(super) fn cluster_of(seed: u64, options: DrawOptions, shape: &Shape) -> (Sce
         "seed": format!("{seed:#x}"),
         "topology": topology(shape, options, &mut Dice::new(seed, "topology")),
         "workload": workload(shape, options, &mut Dice::new(seed, "workload")),
-        "phases": { "start": start(seed, shape), "chaos": format!("{}s", shape.chaos), "settle": if shape.is_brief { "20s" } else { "60s" } },
+        "phases": { "start": start(seed, shape), "chaos": format!("{}s", shape.chaos), "settle": "60s" },
     });
     let drawing = Drawing { seed, options, shape, is_plain: false };
     cleaning::add_cleaning(&mut scenario, shape, groups::are_drawn(&drawing), &mut drawing.dice("cleaning"));
@@ -222,7 +222,7 @@ pub struct Shape {
     pub chaos: u64,
     /// When clients begin to do more than read and write, in milliseconds. The cluster has started by then.
     pub begins: u64,
-    /// Whether the run must be cheap: the cluster starts at once, has few records, and must settle sooner.
+    /// Whether the run must be cheap: the cluster starts at once, and has few records.
     pub is_brief: bool,
     /// Whether the network is slow. Producers then send less, because a consumer gets one tiny segment with
     /// each fetch and would not reach the end in time.

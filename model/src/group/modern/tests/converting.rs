@@ -84,6 +84,14 @@ impl Bench {
 }
 
 #[test]
+fn a_group_in_its_first_rebalance_is_not_upgraded() {
+    let mut bench = Bench::new();
+    bench.coordinator.settings.initial_delay = Duration::from_secs(3);
+    bench.joins(1);
+    assert_eq!(bench.heartbeat(2, joining(2)), Err(ErrorCode::UnknownServerError));
+}
+
+#[test]
 fn a_group_is_upgraded_without_stopping_its_members() {
     let mut bench = Bench::new();
     bench.has_topic("orders", ORDERS, 3);
