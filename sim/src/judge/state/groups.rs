@@ -356,8 +356,13 @@ impl Groups {
                 self.left.retain(|it| *it != node);
                 // In a modern group, members learn only what the coordinator has committed to its log.
                 if let Some(known) = self.group_mut(group).filter(|known| known.is_modern()) {
-                    // A late response may still name an epoch of a deleted group with this name.
-                    if *generation <= known.generation || known.assigned_before_deletion.is_empty() {
+                    // A late response may still name an epoch of a deleted group with this name. And a replaced
+                    // coordinator may have made it a classic group, whose generations begin before they are written.
+                    let is_of_former =
+                        known.rosters.iter().any(|it| it.0 < known.coordinator.1 && it.1 == *generation);
+                    if *generation <= known.generation
+                        || known.assigned_before_deletion.is_empty() && !is_of_former
+                    {
                         known.settled = known.settled.max(*generation);
                     }
                     if !known.written.contains(member) {
