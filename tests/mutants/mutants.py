@@ -107,24 +107,31 @@ def line_of(row: dict[str, Any]) -> str:
     return f"{row['number']:>4}  {row['sort']}{detail}  {row['at']}  {KINDS[row['kind']]}: {row['text']}"
 
 
+def percent(part: int, whole: int) -> str:
+    return f"{round(100 * part / whole)} %" if whole else ""
+
+
 def table(rows: list[dict[str, Any]]) -> str:
-    """By folder of the model. Folders with fewer than five mutants share a row."""
+    """By folder of the model. Folders with fewer than five mutants share a row.
+
+    Whoever has read a survivor may give its saved outcome the key `harmless`, with the reason.
+    """
     sizes = Counter(row["folder"] for row in rows)
     groups: dict[str, list[dict[str, Any]]] = defaultdict(list)
     for row in sorted(rows, key=lambda it: (sizes[it["folder"]] < 5, it["folder"])):
         groups[f"`{row['folder']}`" if sizes[row["folder"]] >= 5 else "the others"].append(row)
     sorts = [FOUND, CHANGES, SAME, UNREACHED] + [FOREIGN] * any(row["sort"] == FOREIGN for row in rows)
-    lines = [
-        ["folder", "mutants", *sorts, "found of those that change runs", "median time"],
-        ["---"] + ["--:"] * (len(sorts) + 3),
-    ]
+    figures = ["found of those that change runs", "harmless", "found of the harmful", "median time"]
+    lines = [["folder", "mutants", *sorts, *figures], ["---"] + ["--:"] * (1 + len(sorts) + len(figures))]
     for name, own in (groups | {"all": rows}).items():
         counts = Counter(row["sort"] for row in own)
         times = [row["seconds"] for row in own if row["sort"] == FOUND]
         changing = counts[FOUND] + counts[CHANGES] + counts[FOREIGN]
-        share = f"{round(100 * counts[FOUND] / changing)} %" if changing else ""
+        harmless = sum("harmless" in row for row in own)
+        harmful = len(own) - counts[UNREACHED] - harmless
+        shares = [percent(counts[FOUND], changing), str(harmless), percent(counts[FOUND], harmful)]
         median = f"{statistics.median(times):.1f} s" if times else ""
-        lines.append([name, str(len(own)), *(str(counts[it]) for it in sorts), share, median])
+        lines.append([name, str(len(own)), *(str(counts[it]) for it in sorts), *shares, median])
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 

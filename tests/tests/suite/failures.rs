@@ -205,7 +205,8 @@ fn steps_that_do_not_fit_are_refused_with_the_nearest_name() {
 fn three_bugs_make_three_buckets() {
     let it = Repository::new("three");
     let bugs = ["epoch-start-not-recorded-on-election", "lso-off-by-one", "truncate-to-local-hw"];
-    let planted = bugs.iter().flat_map(|bug| ["--plant", bug]);
+    // In larger clusters, some consequences of these bugs get buckets of their own.
+    let planted = bugs.iter().flat_map(|bug| ["--plant", bug]).chain(["--strategy", "drill"]);
     let campaign = ["fuzz", "--seeds", "40", "--shrink-time", "0s", "--no-progress", "--format", "json"];
     let output = it.trial(&campaign.into_iter().chain(planted).collect::<Vec<_>>());
     let summary: Value = serde_json::from_slice(&output.stdout).expect("the summary is JSON");
@@ -254,7 +255,18 @@ fn a_known_bug_does_not_hide_another_one() {
     let it = Repository::new("hides");
     let (known, new) = ("unclean-election-any-replica", "stale-broker-epoch-joins-isr");
     let code = |bugs: &[&str]| {
-        let campaign = ["fuzz", "--base", "2", "--seeds", "100", "--shrink-time", "0s", "--no-progress"];
+        let campaign = [
+            "fuzz",
+            "--base",
+            "2",
+            "--strategy",
+            "drill",
+            "--seeds",
+            "250",
+            "--shrink-time",
+            "0s",
+            "--no-progress",
+        ];
         it.trial(
             &campaign.into_iter().chain(bugs.iter().flat_map(|bug| ["--plant", bug])).collect::<Vec<_>>(),
         )

@@ -116,9 +116,10 @@ impl Start<'_> {
         let Start { options, corpus, series, .. } = self;
         let whole: Box<dyn Strategy> = Box::new(Portfolio::new(options, corpus, series));
         // A drill costs a sixth of another run. No drill is about a part that brings trouble.
-        let drills = (!options.are_troubled()).then(|| StrategyKind::Drill.begin(options, corpus, series));
+        let drills = || (!options.are_troubled()).then(|| StrategyKind::Drill.begin(options, corpus, series));
         let tours = || StrategyKind::Tour.begin(options, corpus, series);
-        let then = Box::new(Turns([whole].into_iter().chain(drills).chain([tours()]).collect()));
+        let then =
+            Box::new(Turns([Some(whole), drills(), Some(tours()), drills()].into_iter().flatten().collect()));
         Box::new(Opening { runs: OPENING, first: tours(), then })
     }
 }
@@ -186,8 +187,8 @@ strategies! {
     Corpus "corpus" => |it| Box::new(CorpusStrategy::new(it.options, it.corpus, it.series)),
     /// Coverage guidance, as in AFL: varies runs that reached something new.
     Guided "guided" => |it| Box::new(Guided::new(it.options)),
-    /// Divides the runs among the other strategies, except `uniform`. It begins with tours. Then one run in
-    /// three is a drill, and one a tour. Of the others, most go to the strategy that recently found most for its cost.
+    /// Divides the runs among the other strategies, except `uniform`. It begins with tours. Then every second
+    /// run is a drill, and every fourth a tour. Of the others, most go to the strategy that recently found most for its cost.
     #[default]
     Portfolio "portfolio" => |it| it.portfolio(),
 }
