@@ -25,7 +25,7 @@ pub fn encode_offsets(offsets: &FlatMap<TopicPartition, Offset>) -> Bytes {
     text.into()
 }
 
-/// Every move of a log writes a line for each log of its broker. A formatter would take several times as long.
+/// Writes digits without a formatter, because every move of a log writes a line for each log of its broker.
 fn push_number(text: &mut Vec<u8>, number: u64) {
     if number >= 10 {
         push_number(text, number / 10);

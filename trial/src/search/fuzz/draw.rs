@@ -195,7 +195,7 @@ pub fn with(mut scenario: Scenario, faults: impl IntoIterator<Item = Fault>) -> 
     scenario
 }
 
-/// The checks of what must never happen, whatever fails. The audit can read every record only from a cluster that has recovered.
+/// The safety checks, except `acked_records_are_read`. That check needs a cluster that has recovered.
 pub(crate) fn unconditional_checks() -> impl Iterator<Item = &'static str> {
     let safety = CATALOGUE.iter().filter(|info| info.kind == Kind::Safety).map(|info| info.name);
     safety.filter(|name| *name != Finding::AckedRecordUnread.check())

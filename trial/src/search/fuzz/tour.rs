@@ -17,7 +17,7 @@ use super::{
 use crate::scenario::{Scenario, values::Selector};
 
 /// The intervals at which an idle or a stuck cluster works, and the timeouts that depend on them, in milliseconds. A run that fails
-/// may wait for minutes. With shorter intervals, that wait would cost ten times as much as the run before it.
+/// may wait for minutes. With shorter intervals, that wait would cost far more than the run before it.
 const SHORTEST: [(&str, u64); 17] = [
     ("broker.heartbeat.interval.ms", 400),
     ("broker.session.timeout.ms", 1_200),

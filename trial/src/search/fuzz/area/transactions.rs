@@ -260,7 +260,7 @@ mod tests {
         let options = DrawOptions { transactions: true, ..DrawOptions::default() };
         let (mut rivals, mut hits) = (0, 0);
         for index in 0..300 {
-            let kind = [StrategyKind::Swarm, StrategyKind::Story, StrategyKind::Pct, StrategyKind::Sprint];
+            let kind = [StrategyKind::Swarm, StrategyKind::Story, StrategyKind::Pct, StrategyKind::Tour];
             let scenario = kind[index as usize % 4].draws(options, nth_seed(1, index));
             assert!(is_sound(&scenario), "{scenario:?}");
             let (mut writes, mut reads) = (false, false);
