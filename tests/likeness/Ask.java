@@ -55,7 +55,9 @@ import org.apache.kafka.common.utils.Utils;
  * <p>Each line of the standard input is a JSON object: {@code port} and {@code connection} (a name; opened when it is
  * first used), {@code api} and {@code version}, {@code request} (its fields, all others have Kafka's defaults),
  * {@code wait} (whether the answer is read now) and {@code seconds} (for how long). Without {@code api} the next answer of
- * the connection is read. With {@code close} all connections end whose names begin with this text. Each line of the output
+ * the connection is read. {@code login} lists calls that a new connection makes first, and {@code once} ends the connection
+ * after the call. The API {@code Frame} is {@code bytes} without a header, after their {@code size} or another one.
+ * With {@code close} all connections end whose names begin with this text. Each line of the output
  * is {@code {"answer": ..}}, {@code {"outcome": ..}} if there is none, or {@code {"mistake": ..}} if the request cannot be
  * written.
  */
@@ -63,6 +65,7 @@ public class Ask {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final Map<String, ApiKeys> APIS = new HashMap<>();
 
+    /** {@code api} is null for a frame without a header. */
     private record Sent(ApiKeys api, short version, int correlation) { }
 
     private static class Connection {
@@ -97,6 +100,11 @@ public class Ask {
                 if (connection == null) {
                     connection = new Connection(words[0], call.get("port").asInt());
                     connections.put(name, connection);
+                    for (JsonNode step : call.path("login")) {
+                        send(connection, step);
+                        String error = receive(connection, 10).get("errorCode").asText();
+                        if (!error.equals("NONE")) throw new IllegalStateException("the login fails with " + error);
+                    }
                 }
                 if (call.has("api")) send(connection, call);
                 if (call.get("wait").asBoolean()) result.set("answer", receive(connection, call.get("seconds").asDouble()));
@@ -110,11 +118,19 @@ public class Ask {
                 Throwable cause = error.getCause() == null ? error : error.getCause();
                 result.removeAll().put("mistake", cause.toString());
             }
+            if (call.path("once").asBoolean() && connections.containsKey(name)) connections.remove(name).socket.close();
             System.out.println(JSON.writeValueAsString(result));
         }
     }
 
     private static void send(Connection connection, JsonNode call) throws Exception {
+        if (call.get("api").asText().equals("Frame")) {
+            byte[] bytes = bytes(call.get("request").path("bytes"));
+            int size = (int) number(call.get("request"), "size", bytes.length);
+            connection.unanswered.add(new Sent(null, (short) 0, 0));
+            connection.socket.getOutputStream().write(ByteBuffer.allocate(4 + bytes.length).putInt(size).put(bytes).array());
+            return;
+        }
         ApiKeys api = APIS.get(call.get("api").asText().toLowerCase());
         if (api == null) throw new IllegalArgumentException("Kafka has no API " + call.get("api").asText());
         short version = (short) call.get("version").asInt();
@@ -139,6 +155,10 @@ public class Ask {
         connection.socket.setSoTimeout(10_000);
         byte[] bytes = new byte[first << 24 | connection.in.readUnsignedShort() << 8 | connection.in.readUnsignedByte()];
         connection.in.readFully(bytes);
+        if (!connection.unanswered.isEmpty() && connection.unanswered.peek().api == null) {
+            connection.unanswered.remove();
+            return JSON.createObjectNode().put("bytes", text(ByteBuffer.wrap(bytes)));
+        }
         ByteBufferAccessor frame = new ByteBufferAccessor(ByteBuffer.wrap(bytes));
         int correlation = ByteBuffer.wrap(bytes).getInt();
         // A request with acks=0 has no answer: the next one belongs to a later request.
@@ -286,10 +306,17 @@ public class Ask {
 
     /**
      * Text, or what the consumers of a classic group tell each other: {subscription: [topics]}, and
-     * {assignment: {topic: [partitions]}}.
+     * {assignment: {topic: [partitions]}}. {plain: [words]} has a zero between the words, as a message of SASL PLAIN
+     * has, and {size: 32} is so many letters.
      */
     private static byte[] bytes(JsonNode json) {
         if (!json.isObject()) return json.asText().getBytes(StandardCharsets.UTF_8);
+        if (json.has("size")) return "x".repeat(json.get("size").asInt()).getBytes(StandardCharsets.UTF_8);
+        if (json.has("plain")) {
+            List<String> words = new ArrayList<>();
+            json.get("plain").forEach(word -> words.add(word.asText()));
+            return String.join("\0", words).getBytes(StandardCharsets.UTF_8);
+        }
         if (json.has("assignment")) {
             List<TopicPartition> partitions = new ArrayList<>();
             json.get("assignment").properties().forEach(topic ->

@@ -20,6 +20,9 @@ CHANGES = (
     "IncrementalAlterConfigs",
     "ElectLeaders",
     "UpdateFeatures",
+    "CreateAcls",
+    "DeleteAcls",
+    "AlterUserScramCredentials",
 )
 BARRIER = "barrier"
 # Numbers that are only names.
@@ -132,7 +135,7 @@ class Conversation:
                 objects[""] = {"outcome": f"always {again}" if again else f"never {call.until}"}
                 break
             time.sleep(0.05)
-        if call.api in CHANGES:
+        if call.api in CHANGES and not (self.cluster.secure and is_refusal(text)):
             self.settle()
         time.sleep(call.pause)
         return objects
@@ -176,9 +179,10 @@ class Conversation:
         self.learn(self.change("Metadata", "13", {"topics": None}))
 
     def change(self, api: str, version: str, request: Any) -> dict[str, Any]:
-        return self.cluster.ask(
-            connection=BARRIER, api=api, version=version, request=request, wait=True, seconds=SECONDS
-        )
+        call = {"api": api, "version": version, "request": request, "wait": True, "seconds": SECONDS}
+        said = self.cluster.ask(BARRIER, **call)
+        # The connection's SASL session may have ended.
+        return self.cluster.ask(BARRIER, **call) if said.get("outcome") == "connection closed" else said
 
     def begin(self) -> None:
         """Waits until the broker can create topics and has a group coordinator."""
@@ -196,6 +200,11 @@ class Conversation:
         self.settle()
 
 
+def is_refusal(answer: str) -> bool:
+    """Whether a request was refused as a whole, for lack of a right or of a login."""
+    return '"NONE"' not in answer and bool(re.search("AUTHORIZATION_FAILED|ILLEGAL_SASL_STATE|closed", answer))
+
+
 def find(answer: Any, field: str) -> Any:
     """The first value of this name in an answer."""
     if isinstance(answer, dict):
@@ -209,7 +218,8 @@ def find(answer: Any, field: str) -> Any:
 
 def ask_all(system: type[clusters.Cluster], asker: clusters.Asker, name: str, steps: script.Steps) -> sheet.Steps:
     """Starts a cluster and makes all calls of a script: `[(title, [(call, objects)])]`."""
-    with system(asker, more_settings=clusters.settings(f"calls/{name}")) as cluster:
+    secure = any("@" in call.connection for _, calls in steps for call in calls)
+    with system(asker, more_settings=clusters.settings(f"calls/{name}"), secure=secure) as cluster:
         conversation = Conversation(cluster)
         conversation.begin()
         return [(title, [(str(call), conversation.say(call)) for call in calls]) for title, calls in steps]

@@ -39,6 +39,17 @@ def free_port(after: int = 0) -> int:
 
 # Trial has no such thread: it assigns partitions at once.
 ONLY_KAFKA = ["group.consumer.assignor.offload.enable=false"]
+# Trial reads the settings that begin like this from the file of `--secure`.
+SECURITY = (
+    "security.",
+    "sasl.",
+    "listener.name.",
+    "authorizer.",
+    "super.users",
+    "allow.everyone.",
+    "connections.max.reauth.ms",
+    "connection.failed.authentication.",
+)
 # Neither lives long.
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
 
@@ -75,6 +86,19 @@ def settings(name: str) -> list[str]:
     return [line for line in lines if line and not line.startswith("#")]
 
 
+def login(connection: str) -> dict[str, Any]:
+    """How Ask.java opens a connection of this name to a secure cluster. README.md lists the forms of names."""
+    name, at, user = connection.partition("@")
+    user = user if at else "admin"
+    calls = [
+        {"api": "SaslHandshake", "version": 1, "request": {"mechanism": "PLAIN"}},
+        {"api": "SaslAuthenticate", "version": 2, "request": {"authBytes": {"plain": ["", user, f"{user}-secret"]}}},
+    ]
+    if user in ("", "PLAIN"):
+        return {"login": calls[:1] if user else [], "once": not name}
+    return {"login": calls}
+
+
 class Asker:
     """The program that speaks Kafka's frames. It serves all clusters."""
 
@@ -108,14 +132,15 @@ class Cluster:
 
     name: str
 
-    def __init__(self, asker: Asker, port: int = 0, more_settings: Sequence[str] = ()) -> None:
-        self.asker, self.port = asker, port or free_port()
-        self.settings = [*settings("settings"), *more_settings]
+    def __init__(self, asker: Asker, port: int = 0, more_settings: Sequence[str] = (), secure: bool = False) -> None:
+        self.asker, self.port, self.secure = asker, port or free_port(), secure
+        self.settings = [*settings("settings"), *(settings("secure") if secure else []), *more_settings]
         # A new cluster has new connections.
         asker.clusters += 1
         self.number = asker.clusters
 
     def ask(self, connection: str, **call: Any) -> dict[str, Any]:
+        call |= login(connection) if self.secure else {}
         return self.asker.ask(port=self.port, connection=f"{self.number} {connection}", **call)
 
     def close(self, connections: str) -> None:
@@ -162,16 +187,22 @@ def server_properties(data: pathlib.Path, port: int, own: Sequence[str]) -> path
     """Writes the settings of one process of Apache Kafka that is broker and controller."""
     file = data / "server.properties"
     broker, controller = f"{HOST}:{port}", f"{HOST}:{port + 1}"
+    values = dict(line.split("=", 1) for line in own)
+    protocol = values.pop("security.protocol", "PLAINTEXT")
+    if protocol != "PLAINTEXT":
+        values |= {"inter.broker.listener.name": protocol, "sasl.mechanism.inter.broker.protocol": "PLAIN"}
+        # The broker has no name on the controller's listener.
+        values["super.users"] += ";User:ANONYMOUS"
     lines = [
-        *own,
+        *(f"{key}={value}" for key, value in values.items()),
         "process.roles=broker,controller",
         "node.id=1",
         f"controller.quorum.voters=1@{controller}",
-        f"listeners=PLAINTEXT://{broker},CONTROLLER://{controller}",
+        f"listeners={protocol}://{broker},CONTROLLER://{controller}",
         "controller.listener.names=CONTROLLER",
-        f"advertised.listeners=PLAINTEXT://{broker}",
+        f"advertised.listeners={protocol}://{broker}",
         f"log.dirs={data / 'log'}",
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+        f"listener.security.protocol.map={protocol}:{protocol},CONTROLLER:PLAINTEXT",
     ]
     file.write_text("".join(f"{line}\n" for line in lines))
     return file
@@ -218,4 +249,8 @@ class Trial(Cluster):
             "--listen",
             f"{HOST}:{self.port}",
         ]
-        return words + [word for setting in self.settings for word in ("--set", setting)]
+        if self.secure:
+            file = self.data / "secure.properties"
+            file.write_text("".join(f"{line}\n" for line in self.settings if line.startswith(SECURITY)))
+            words.append(f"--secure={file}")
+        return words + [word for line in self.settings if not line.startswith(SECURITY) for word in ("--set", line)]

@@ -13,19 +13,19 @@ FOLDER = clusters.ROOT / "target" / "likeness"
 SETTINGS = ["broker.session.timeout.ms=600000"]
 
 
-def run(seed: str, sequences: list[int], goes_on: bool, is_known: Callable[[str, str], bool]) -> int:
+def run(seed: str, sequences: list[int], with_acls: bool, goes_on: bool, is_known: Callable[[str, str], bool]) -> int:
     """Plays these sequences of a seed. Gives the exit code."""
     asker = clusters.Asker()
     port = clusters.free_port()
     kinds: dict[str, int] = {}
     unsteady: list[str] = []
     calls = played = 0
-    kafka_cluster = clusters.Kafka(asker, port, SETTINGS)
-    trial_cluster = clusters.Trial(asker, clusters.free_port(port), SETTINGS)
+    kafka_cluster = clusters.Kafka(asker, port, SETTINGS, secure=with_acls)
+    trial_cluster = clusters.Trial(asker, clusters.free_port(port), SETTINGS, secure=with_acls)
     with kafka_cluster as kafka, trial_cluster as trial:
         pair = sidebyside.Pair(kafka, trial, is_known)
         for number in sequences:
-            actions = draws.sequence(f"{seed} {number}")
+            actions = draws.sequence(f"{seed} {number}", with_acls)
             before = pair.calls
             found = pair.play(actions)
             calls, played = calls + pair.calls - before, played + 1
@@ -36,7 +36,7 @@ def run(seed: str, sequences: list[int], goes_on: bool, is_known: Callable[[str,
             if kinds[kind] > 1:
                 continue
             if shortest := pair.shrink(actions, found):
-                print(report(seed, number, shortest), flush=True)
+                print(report(f"{seed} with ACLs" if with_acls else seed, number, shortest), flush=True)
             else:
                 del kinds[kind]
                 unsteady.append(f"sequence {number}: {kind}")

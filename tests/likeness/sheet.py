@@ -29,9 +29,17 @@ KEYS = (
     "memberId",
     "transactionalId",
     "resourceName",
+    "user",
 )
 # Other lists without an order, with the fields that name their elements.
-NAMED_BY = {"activeProducers": "producerId", "abortedTransactions": "firstOffset", "entity": "entityType"}
+NAMED_BY = {
+    "activeProducers": "producerId",
+    "abortedTransactions": "firstOffset",
+    "entity": "entityType",
+    "credentialInfos": "mechanism",
+}
+# Kafka keeps ACLs in hash maps. An ACL, or a resource with ACLs, is named by all of these fields that it has.
+ACL = ("resourceType", "patternType", "resourceName", "principal", "host", "operation", "permissionType")
 # Lists of plain values that have no order.
 SETS = ("partitions", "subscribedTopicNames")
 
@@ -52,6 +60,8 @@ def flatten(answer: dict[str, Any], path: str = "") -> Objects:
                 if "entity" in element:
                     parts = sorted(f"{it['entityType']}:{it['entityName']}" for it in element["entity"])
                     key = ",".join(parts) or "empty"
+                if "patternType" in element or "permissionType" in element:
+                    key = ",".join(str(element[field]) for field in ACL if field in element)
                 if key is None:
                     key = "''" if "" in map(element.get, KEYS) else at
                 seen[key] = seen.get(key, 0) + 1

@@ -66,6 +66,8 @@ class Side(asking.Conversation):
     def finish(self) -> None:
         """Removes what the next sequences would have to carry along."""
         self.cluster.close(self.prefix)
+        if self.cluster.secure:
+            self.change("DeleteAcls", "3", {"filters": [script.value(script.EVERY_ACL, "")]})
         self.change("DeleteTopics", "5", {"topicNames": [name + self.end for name in draws.NAMES], "timeoutMs": "5000"})
         self.change(
             "UpdateFeatures",
@@ -128,8 +130,10 @@ class Play:
             if found := self.compare(call, *(side.say(call) for side in self.sides)):
                 return found
         else:
-            call.connection = f"member{self.calls}"
-            self.lines.append(f"    {call.connection}> {text.splitlines()[0].strip()} &\n    pause 0.2")
+            user = call.connection if "@" in call.connection else ""
+            call.connection = f"member{self.calls}{user}"
+            request = text.splitlines()[0].strip().removeprefix(f"{user}> ")
+            self.lines.append(f"    {call.connection}> {request} &\n    pause 0.2")
             self.due[call.connection] = call, text
             for side in self.sides:
                 side.send(call, False, 0)

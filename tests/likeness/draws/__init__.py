@@ -1,6 +1,6 @@
 """Draws sequences of calls from a seed. Each file draws the calls of one kind, and has one row here."""
 
-from draws import admin, classic, ending, idempotence, logs, modern, offsets, transactions
+from draws import acls, admin, classic, ending, idempotence, logs, modern, offsets, transactions
 from draws.draw import NAMES, TOPICS, Draw, call
 
 __all__ = ["NAMES", "TOPICS", "Action", "sequence"]
@@ -15,8 +15,8 @@ LENGTH = 25
 Action = list[str]
 
 
-def sequence(seed: str) -> list[Action]:
-    """The actions of a sequence."""
+def sequence(seed: str, with_acls: bool) -> list[Action]:
+    """The actions of a sequence. With ACLs, users make most of its calls, and the super user looks at the end."""
     draw = Draw(seed)
     level = draw.transaction_version
     first = (
@@ -35,5 +35,9 @@ def sequence(seed: str) -> list[Action]:
     kinds = [kind for kind, percent in KINDS.items() if draw.chance(percent)] or [transactions]
     draw.mixes_protocols = {classic, modern} <= set(kinds)
     actions = {action: weight for kind in kinds for action, weight in kind.ACTIONS.items()}
+    actions |= acls.actions(sum(actions.values())) if with_acls else {}
     chosen = draw.random.choices(list(actions), list(actions.values()), k=draw.random.randint(5, LENGTH))
-    return [first, *(action(draw) for action in chosen), *ending.look()]
+    middle = [action(draw) for action in chosen]
+    if with_acls:
+        return [first, *acls.first(draw), *(acls.by_users(draw, it) for it in middle + ending.look()), *ending.look()]
+    return [first, *middle, *ending.look()]
