@@ -9,9 +9,10 @@ from aiokafka.admin.config_resource import ConfigResource
 from aiokafka.errors import KafkaError, MessageSizeTooLargeError
 
 import aiokafka_transactions
-from trying import BOOTSTRAP, CREATES, Commits, expect, kill, topic, tries
+from trying import BOOTSTRAP, CREATES, SECURITY, Commits, expect, kill, topic, tries
 
 NAME = topic("aiokafka")
+CLUSTER = {"bootstrap_servers": BOOTSTRAP, **SECURITY}
 TIMEOUT = 30
 print(f"version|{aiokafka.__version__}")
 
@@ -21,7 +22,7 @@ def waits(feature, what):
 
 
 async def with_admin(what):
-    admin = AIOKafkaAdminClient(bootstrap_servers=BOOTSTRAP)
+    admin = AIOKafkaAdminClient(**CLUSTER)
     await admin.start()
     try:
         return await what(admin)
@@ -41,7 +42,7 @@ async def create():
 
 
 async def sent(values, key=None, headers=(), timestamp=None, partition=0, name=NAME, **settings):
-    producer = AIOKafkaProducer(**{"bootstrap_servers": BOOTSTRAP, "max_request_size": 4_000_000, **settings})
+    producer = AIOKafkaProducer(**{**CLUSTER, "max_request_size": 4_000_000, **settings})
     await producer.start()
     try:
         futures = [
@@ -55,7 +56,7 @@ async def sent(values, key=None, headers=(), timestamp=None, partition=0, name=N
 
 
 async def with_consumer(partition, what):
-    it = AIOKafkaConsumer(bootstrap_servers=BOOTSTRAP, group_id=None, max_partition_fetch_bytes=4 << 20)
+    it = AIOKafkaConsumer(**CLUSTER, group_id=None, max_partition_fetch_bytes=4 << 20)
     await it.start()
     try:
         it.assign([TopicPartition(NAME, partition)])
@@ -143,7 +144,7 @@ async def asked():
 
 
 async def survives():
-    producer = AIOKafkaProducer(bootstrap_servers=BOOTSTRAP, enable_idempotence=True, acks="all")
+    producer = AIOKafkaProducer(**CLUSTER, enable_idempotence=True, acks="all")
     await producer.start()
     values, futures = [b"survivor %d" % n for n in range(3_000)], []
     for n, value in enumerate(values):
@@ -177,7 +178,7 @@ class Listener(ConsumerRebalanceListener):
 
 async def member(group, listener=None, **settings):
     it = AIOKafkaConsumer(
-        bootstrap_servers=BOOTSTRAP, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+        **CLUSTER, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
         session_timeout_ms=6_000, heartbeat_interval_ms=500, **settings,
     )
     it.subscribe([GROUPED], listener=listener)

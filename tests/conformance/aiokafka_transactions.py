@@ -8,7 +8,7 @@ from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.errors import InvalidProducerEpoch, ProducerFenced
 
 import transactions
-from trying import BOOTSTRAP
+from trying import BOOTSTRAP, SECURITY
 
 TIMEOUT = 30
 loop = asyncio.new_event_loop()
@@ -19,7 +19,7 @@ def wait(what):
 
 
 async def started(made, *arguments, **settings):
-    it = made(*arguments, bootstrap_servers=BOOTSTRAP, **settings)
+    it = made(*arguments, bootstrap_servers=BOOTSTRAP, **SECURITY, **settings)
     await it.start()
     return it
 

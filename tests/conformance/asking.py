@@ -3,6 +3,9 @@
     asking.py create TOPIC        three partitions, three replicas; waits until there are brokers for them
     asking.py coordinator GROUP   prints the number of the broker that looks after it
     asking.py transactions ID     the same for a transactional id
+    asking.py describer USER      allows the user to describe the settings of brokers
+
+With SECURE it connects as admin: see secured.py.
 """
 
 import os
@@ -11,9 +14,32 @@ import struct
 import sys
 import time
 
+import secured
+
 
 def string(text):
     return struct.pack(">h", len(text)) + text.encode()
+
+
+def exchange(peer: socket.socket, key: int, version: int, body: bytes) -> bytes:
+    """The response to a request, without the correlation id."""
+    frame = struct.pack(">hhi", key, version, 1) + string("asking") + body
+    peer.sendall(struct.pack(">i", len(frame)) + frame)
+    with peer.makefile("rb") as stream:
+        return stream.read(struct.unpack(">i", stream.read(4))[0])[4:]
+
+
+def connected(host: str, port: int) -> socket.socket:
+    peer = socket.create_connection((host, port), 10)
+    if secured.protocol():
+        peer = secured.tls_context("admin").wrap_socket(peer, server_hostname=host)
+    if secured.protocol() == "SASL_SSL":
+        plain = f"\0admin\0{secured.password_of('admin')}".encode()
+        # SaslHandshake and SaslAuthenticate. Both responses begin with the error.
+        for key, version, body in ((17, 1, string("PLAIN")), (36, 0, struct.pack(">i", len(plain)) + plain)):
+            if error := struct.unpack_from(">h", exchange(peer, key, version, body))[0]:
+                sys.exit(f"admin cannot authenticate: error {error}")
+    return peer
 
 
 def one_that_answers(key, version, body):
@@ -21,11 +47,8 @@ def one_that_answers(key, version, body):
     for address in os.environ["BOOTSTRAP"].split(","):
         host, port = address.rsplit(":", 1)
         try:
-            with socket.create_connection((host, int(port)), 10) as peer:
-                frame = struct.pack(">hhi", key, version, 1) + string("asking") + body
-                peer.sendall(struct.pack(">i", len(frame)) + frame)
-                size = struct.unpack(">i", peer.recv(4, socket.MSG_WAITALL))[0]
-                return peer.recv(size, socket.MSG_WAITALL)[4:]
+            with connected(host, int(port)) as peer:
+                return exchange(peer, key, version, body)
         except (OSError, struct.error):
             continue
     return None
@@ -48,6 +71,14 @@ def create(topic):
         if error in (0, 36):
             return
     sys.exit(f"error {error}")
+
+
+def describer(user: str) -> None:
+    # One ACL: the cluster, by its literal name; the user, from any host; DescribeConfigs is allowed.
+    body = struct.pack(">ib", 1, 4) + string("kafka-cluster") + b"\3" + string(f"User:{user}") + string("*") + b"\12\3"
+    # Throttle time, one result: its error.
+    if error := struct.unpack_from(">h", ask(30, 1, body), 4 + 4)[0]:
+        sys.exit(f"error {error}")
 
 
 def coordinator_of(name, kind):
@@ -92,4 +123,4 @@ def leaders(topic):
 
 
 if __name__ == "__main__":
-    {"create": create, "coordinator": coordinator, "transactions": transactions}[sys.argv[1]](sys.argv[2])
+    {"create": create, "coordinator": coordinator, "transactions": transactions, "describer": describer}[sys.argv[1]](sys.argv[2])

@@ -11,11 +11,11 @@ from confluent_kafka.admin import (
 
 import confluent_kafka_racks
 import confluent_kafka_transactions
-from trying import BOOTSTRAP, CREATES, Commits, expect, kill, topic, tries
+from trying import CLUSTER, CREATES, Commits, expect, kill, topic, tries
 
 NAME = topic("confluent-kafka")
 TIMEOUT = 30
-admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
+admin = AdminClient(CLUSTER)
 print(f"version|{confluent_kafka.__version__}")
 
 
@@ -31,7 +31,7 @@ def create():
 def send(values, key=None, headers=None, timestamp=0, partition=0, name=NAME, **settings):
     """Sends values one by one, and gives back the offsets and the errors that were told."""
     settings = {key.replace("_", "."): value for key, value in settings.items()}
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "message.max.bytes": 4_000_000, **settings})
+    producer = Producer({**CLUSTER, "message.max.bytes": 4_000_000, **settings})
     told = []
     for value in values:
         producer.produce(
@@ -49,7 +49,7 @@ def sent(values, **settings):
 
 
 def read(count, offset, partition=0):
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": NAME, "enable.auto.commit": False})
+    consumer = Consumer({**CLUSTER, "group.id": NAME, "enable.auto.commit": False})
     consumer.assign([TopicPartition(NAME, partition, offset)])
     messages = []
     while len(messages) < count:
@@ -71,7 +71,7 @@ def codec(which):
     def one():
         values = [b"%s %d " % (which.encode(), n) * 50 for n in range(50)]
         sent(values, compression_type=which, acks="all", partition=1, linger_ms=20)
-        low, high = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": NAME}).get_watermark_offsets(
+        low, high = Consumer({**CLUSTER, "group.id": NAME}).get_watermark_offsets(
             TopicPartition(NAME, 1), TIMEOUT
         )
         expect([message.value() for message in read(50, high - 50, 1)], values)
@@ -101,7 +101,7 @@ def from_offset():
 
 def from_time():
     sent([b"later"], timestamp=1_700_000_000_000, partition=2)
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": NAME})
+    consumer = Consumer({**CLUSTER, "group.id": NAME})
     found = consumer.offsets_for_times([TopicPartition(NAME, 2, 1_650_000_000_000)], TIMEOUT)
     expect(found[0].offset, 1)
 
@@ -125,11 +125,11 @@ def unknown():
 
 def asked():
     sent([b"x"], name=NAME, bootstrap_servers=CREATES)
-    expect(len(AdminClient({"bootstrap.servers": CREATES}).list_topics(NAME, TIMEOUT).topics[NAME].partitions), 1)
+    expect(len(AdminClient({**CLUSTER, "bootstrap.servers": CREATES}).list_topics(NAME, TIMEOUT).topics[NAME].partitions), 1)
 
 
 def survives():
-    settings = {"bootstrap.servers": BOOTSTRAP, "acks": "all", "enable.idempotence": True, "linger.ms": 1}
+    settings = {**CLUSTER, "acks": "all", "enable.idempotence": True, "linger.ms": 1}
     producer, told, values = Producer(settings), [], [b"survivor %d" % n for n in range(3_000)]
     for n, value in enumerate(values):
         producer.produce(NAME, value, partition=1, on_delivery=lambda error, message: told.append((error, message.offset())))
@@ -149,7 +149,7 @@ MANY = [b"%d" % n for n in range(90)]
 def member(group, listeners=None, **settings):
     settings = {key.replace("_", "."): value for key, value in settings.items()}
     it = Consumer({
-        "bootstrap.servers": BOOTSTRAP, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
+        **CLUSTER, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
         "session.timeout.ms": 6_000, "heartbeat.interval.ms": 500, **settings,
     })
     it.subscribe([GROUPED], **listeners or {})
@@ -329,7 +329,7 @@ def modern(group, listeners=None, topics=(GROUPED,), **settings):
     """A member by KIP-848: the coordinator says how often it is heard of, and who has what."""
     settings = {key.replace("_", "."): value for key, value in settings.items()}
     it = Consumer({
-        "bootstrap.servers": BOOTSTRAP, "group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest",
+        **CLUSTER, "group.id": group, "group.protocol": "consumer", "auto.offset.reset": "earliest",
         "enable.auto.commit": False, **settings,
     })
     it.subscribe(list(topics), **listeners or {})
@@ -499,7 +499,7 @@ def configurations():
         expect(error.args[0].code(), KafkaError.INVALID_CONFIG)
     broker = ConfigResource(ConfigResource.Type.BROKER, "1")
     # `admin` may have forgotten the broker while it was paused or killed, and looks for it again only after minutes.
-    fresh = AdminClient({"bootstrap.servers": BOOTSTRAP})
+    fresh = AdminClient(CLUSTER)
     expect(fresh.describe_configs([broker])[broker].result(TIMEOUT)["min.insync.replicas"].value, "2")
 
 

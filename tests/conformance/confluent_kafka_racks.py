@@ -5,7 +5,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from trying import BOOTSTRAP, expect, kill, topic
+from trying import CLUSTER, expect, kill, topic
 
 TIMEOUT = 60
 LEADER, FOLLOWER = 1, 3
@@ -15,7 +15,7 @@ RECORDS, SIZE = 100, 10_000
 def until_all_are_in_sync(name: str) -> None:
     end = time.monotonic() + TIMEOUT
     while time.monotonic() < end:
-        found = AdminClient({"bootstrap.servers": BOOTSTRAP}).list_topics(name, TIMEOUT).topics[name].partitions
+        found = AdminClient(CLUSTER).list_topics(name, TIMEOUT).topics[name].partitions
         if found and len(found[0].isrs) == 3:
             return
         time.sleep(0.2)
@@ -24,10 +24,10 @@ def until_all_are_in_sync(name: str) -> None:
 
 def reads_from_a_follower() -> None:
     """Old and new records come from the follower. When it is killed, the consumer goes on without a gap."""
-    name, admin = topic("confluent-kafka-racks"), AdminClient({"bootstrap.servers": BOOTSTRAP})
+    name, admin = topic("confluent-kafka-racks"), AdminClient(CLUSTER)
     admin.create_topics([NewTopic(name, 1, replica_assignment=[[LEADER, 2, FOLLOWER]])])[name].result(TIMEOUT)
     until_all_are_in_sync(name)
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True})
+    producer = Producer({**CLUSTER, "enable.idempotence": True})
     received: dict[int, int] = {}
 
     def count(statistics: str) -> None:
@@ -35,7 +35,7 @@ def reads_from_a_follower() -> None:
 
     consumer = Consumer(
         {
-            "bootstrap.servers": BOOTSTRAP,
+            **CLUSTER,
             "group.id": name,
             "enable.auto.commit": False,
             "client.rack": f"rack-of-broker-{FOLLOWER}",

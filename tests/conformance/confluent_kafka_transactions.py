@@ -6,7 +6,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import transactions
-from trying import BOOTSTRAP, expect
+from trying import CLUSTER, expect
 
 TIMEOUT = 30
 
@@ -19,7 +19,7 @@ def delivered(producer, topic, values, partition):
 
 class Transactional:
     def __init__(self, transactional_id):
-        self.producer = Producer({"bootstrap.servers": BOOTSTRAP, "transactional.id": transactional_id, "linger.ms": 1})
+        self.producer = Producer({**CLUSTER, "transactional.id": transactional_id, "linger.ms": 1})
         self.producer.init_transactions(TIMEOUT)
         self.begin = self.producer.begin_transaction
 
@@ -40,7 +40,7 @@ class Transactional:
 class Member:
     def __init__(self, group, topic):
         self.consumer = Consumer({
-            "bootstrap.servers": BOOTSTRAP, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
+            **CLUSTER, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
         })
         self.consumer.subscribe([topic])
         self.partitions = [TopicPartition(topic, partition) for partition in range(3)]
@@ -57,7 +57,7 @@ class Client:
     fenced = KafkaException
     producer, member = Transactional, Member
     finds_coordinators = True
-    admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
+    admin = AdminClient(CLUSTER)
 
     def create(self, topic, replicas):
         for future in self.admin.create_topics([NewTopic(topic, 3, replicas)], request_timeout=TIMEOUT).values():
@@ -66,12 +66,12 @@ class Client:
         return {number: it.leader for number, it in self.admin.list_topics(topic, TIMEOUT).topics[topic].partitions.items()}
 
     def send(self, topic, values, partition):
-        delivered(Producer({"bootstrap.servers": BOOTSTRAP}), topic, values, partition)
+        delivered(Producer(CLUSTER), topic, values, partition)
 
     def read(self, topic, committed):
         isolation = "read_committed" if committed else "read_uncommitted"
         consumer = Consumer({
-            "bootstrap.servers": BOOTSTRAP, "group.id": topic, "isolation.level": isolation, "enable.partition.eof": True,
+            **CLUSTER, "group.id": topic, "isolation.level": isolation, "enable.partition.eof": True,
         })
         consumer.assign([TopicPartition(topic, partition, 0) for partition in range(3)])
         messages, ends = [], set()

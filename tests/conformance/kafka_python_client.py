@@ -11,17 +11,17 @@ from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssi
 from kafka.errors import FencedInstanceIdError, KafkaError, MessageSizeTooLargeError
 
 import kafka_python_transactions
-from trying import BOOTSTRAP, CREATES, Commits, expect, kill, topic, tries
+from trying import BOOTSTRAP, CREATES, SECURITY, Commits, expect, kill, topic, tries
 
 NAME = topic("kafka-python")
-SERVERS = BOOTSTRAP.split(",")
+CLUSTER = {"bootstrap_servers": BOOTSTRAP.split(","), **SECURITY}
 TIMEOUT = 30
 print(f"version|{kafka.__version__}")
 
 
 def metadata():
     global admin
-    admin = KafkaAdminClient(bootstrap_servers=SERVERS)
+    admin = KafkaAdminClient(**CLUSTER)
     expect(len(admin.describe_cluster()["brokers"]), 3)
 
 
@@ -32,7 +32,7 @@ def create():
 
 def sent(values, key=None, headers=(), timestamp=None, partition=0, name=NAME, **settings):
     """Sends values, and gives back what was told of each."""
-    settings = {"bootstrap_servers": SERVERS, "acks": "all", "enable_idempotence": False, "max_request_size": 4_000_000, **settings}
+    settings = {**CLUSTER, "acks": "all", "enable_idempotence": False, "max_request_size": 4_000_000, **settings}
     producer = KafkaProducer(**settings)
     try:
         futures = [
@@ -45,7 +45,7 @@ def sent(values, key=None, headers=(), timestamp=None, partition=0, name=NAME, *
 
 
 def consumer(partition=0):
-    it = KafkaConsumer(bootstrap_servers=SERVERS, group_id=None, consumer_timeout_ms=20_000, max_partition_fetch_bytes=4 << 20)
+    it = KafkaConsumer(**CLUSTER, group_id=None, consumer_timeout_ms=20_000, max_partition_fetch_bytes=4 << 20)
     it.assign([TopicPartition(NAME, partition)])
     return it
 
@@ -127,7 +127,7 @@ def asked():
 
 
 def survives():
-    producer = KafkaProducer(bootstrap_servers=SERVERS, acks="all", enable_idempotence=True)
+    producer = KafkaProducer(**CLUSTER, acks="all", enable_idempotence=True)
     values, futures = [b"survivor %d" % n for n in range(3_000)], []
     for n, value in enumerate(values):
         futures.append(producer.send(NAME, value, partition=1))
@@ -165,7 +165,7 @@ class Listener(ConsumerRebalanceListener):
 
 def member(group, listener=None, **settings):
     it = KafkaConsumer(
-        bootstrap_servers=SERVERS, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+        **CLUSTER, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
         session_timeout_ms=6_000, heartbeat_interval_ms=500, consumer_timeout_ms=20_000, **settings,
     )
     it.subscribe([GROUPED], listener=listener)

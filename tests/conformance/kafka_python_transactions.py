@@ -7,9 +7,9 @@ from kafka.admin import NewTopic
 from kafka.errors import InvalidProducerEpochError, ProducerFencedError
 
 import transactions
-from trying import BOOTSTRAP
+from trying import BOOTSTRAP, SECURITY
 
-SERVERS = BOOTSTRAP.split(",")
+CLUSTER = {"bootstrap_servers": BOOTSTRAP.split(","), **SECURITY}
 TIMEOUT = 30
 
 
@@ -32,7 +32,7 @@ def polled(consumer, done):
 
 class Transactional:
     def __init__(self, transactional_id):
-        self.producer = KafkaProducer(bootstrap_servers=SERVERS, transactional_id=transactional_id)
+        self.producer = KafkaProducer(**CLUSTER, transactional_id=transactional_id)
         self.producer.init_transactions()
         self.begin, self.commit = self.producer.begin_transaction, self.producer.commit_transaction
         self.abort = self.producer.abort_transaction
@@ -48,7 +48,7 @@ class Transactional:
 class Member:
     def __init__(self, group, topic):
         self.consumer = KafkaConsumer(
-            topic, bootstrap_servers=SERVERS, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+            topic, **CLUSTER, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
         )
         self.partitions = [TopicPartition(topic, partition) for partition in range(3)]
         self.close = self.consumer.close
@@ -67,7 +67,7 @@ class Client:
     finds_coordinators = False
 
     def create(self, topic, replicas):
-        admin = KafkaAdminClient(bootstrap_servers=SERVERS)
+        admin = KafkaAdminClient(**CLUSTER)
         admin.create_topics([NewTopic(name=topic, num_partitions=3, replication_factor=replicas)])
         time.sleep(0.5)
         (found,) = admin.describe_topics([topic])
@@ -75,13 +75,13 @@ class Client:
         return {it["partition_index"]: it["leader_id"] for it in found["partitions"]}
 
     def send(self, topic, values, partition):
-        producer = KafkaProducer(bootstrap_servers=SERVERS)
+        producer = KafkaProducer(**CLUSTER)
         delivered(producer, topic, values, partition)
         producer.close()
 
     def read(self, topic, committed):
         isolation = "read_committed" if committed else "read_uncommitted"
-        consumer = KafkaConsumer(bootstrap_servers=SERVERS, group_id=None, isolation_level=isolation)
+        consumer = KafkaConsumer(**CLUSTER, group_id=None, isolation_level=isolation)
         partitions = [TopicPartition(topic, partition) for partition in range(3)]
         consumer.assign(partitions)
         consumer.seek_to_beginning()

@@ -2,10 +2,17 @@
 const { execFileSync, spawn } = require('child_process')
 const path = require('path')
 const { Kafka, CompressionTypes, logLevel } = require('kafkajs')
+const security = require('./security.js')
 const transactions = require('./kafkajs_transactions.js')
 
 const brokers = process.env.BOOTSTRAP.split(',')
-const kafka = new Kafka({ clientId: 'conformance', brokers, logLevel: logLevel.NOTHING, retry: { retries: 3 } })
+const secured = (...login) => {
+  const { tls, sasl } = security.settings(...login)
+  const oauthBearerProvider = async () => ({ value: sasl.token() })
+  // By default it authenticates again ten seconds before a session ends.
+  return { ssl: tls, sasl: sasl && { ...sasl, oauthBearerProvider }, reauthenticationThreshold: 1000 }
+}
+const kafka = new Kafka({ ...secured(), clientId: 'conformance', brokers, logLevel: logLevel.NOTHING, retry: { retries: 3 } })
 const topic = `kafkajs-${process.pid}-${Date.now()}`
 const admin = kafka.admin()
 
@@ -88,6 +95,12 @@ const committed = async (groupId) => {
 
 const main = async () => {
   console.log(`version|${require('kafkajs/package.json').version}`)
+  await security.tried(tries, (retries, ...login) => {
+    const producer = new Kafka({ ...secured(...login), brokers: [process.env.CREATES], logLevel: logLevel.NOTHING, retry: { retries } }).producer()
+    const send = () => producer.connect().then(() => producer.send({ topic: `${topic}-security`, messages: [{ value: 'x' }] }))
+    return { send, close: () => producer.disconnect() }
+  })
+  if (process.env.ONLY) return
   await tries('metadata', async () => {
     await admin.connect()
     expect((await admin.describeCluster()).brokers.length, 3)
@@ -131,7 +144,7 @@ const main = async () => {
   await tries('900 kB message', () => send([{ partition: 0, value: Buffer.alloc(900000, 1) }]))
   await tries('unknown topic', () => fails(() => send([{ value: 'x' }], { to: topic + '-unknown' })))
   await tries('topic created by asking', async () => {
-    const producer = new Kafka({ brokers: [process.env.CREATES], logLevel: logLevel.NOTHING }).producer()
+    const producer = new Kafka({ ...secured(), brokers: [process.env.CREATES], logLevel: logLevel.NOTHING }).producer()
     await producer.connect()
     const [{ baseOffset }] = await producer.send({ topic, messages: [{ value: 'x' }] })
     await producer.disconnect()
@@ -211,7 +224,7 @@ const main = async () => {
   })
   // A partition whose only broker is paused has no leader for a while.
   const retry = { initialRetryTime: 100, maxRetryTime: 500, retries: 40 }
-  const patient = new Kafka({ clientId: 'conformance', brokers, logLevel: logLevel.NOTHING, retry })
+  const patient = new Kafka({ ...secured(), clientId: 'conformance', brokers, logLevel: logLevel.NOTHING, retry })
   await transactions.tried({ kafka: patient, admin, tries, expect, until, topic })
   await tries('configurations', async () => {
     const described = async () => {

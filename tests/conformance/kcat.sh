@@ -13,6 +13,35 @@ consume() { timeout 20 kcat -C -q -b "$BOOTSTRAP" -t "$topic" -e "$@"; }
 same() { [ "$1" == "$2" ] || { echo "'$1' instead of '$2'"; return 1; }; }
 
 echo "version|$(kcat -V | sed -n 's/.*Version \([0-9.]*\).*/\1/p')"
+refused() {
+  local reason=$1 said
+  shift
+  if said=$("$@" 2>&1); then echo "it was taken"; return 1; fi
+  grep -q "$reason" <<<"$said" || { echo "$said"; return 1; }
+}
+# Writes a user's settings with a mechanism and a password, and prints the file's name. The file wins over -X.
+settings() {
+  local file=$DATA/kcat-$1-$2-${3:-right}.conf password=${3:-$(sed -n "s/^$1=//p" "$SECURITY/users.properties")}
+  sed -e "s/^\(sasl.mechanisms\?\)=.*/\1=$2/" -e "s/^sasl.password=.*/sasl.password=$password/" "$SECURITY/$1.conf" >"$file"
+  echo "$file"
+}
+as() { KCAT_CONFIG=$(settings "$@") BOOTSTRAP=$CREATES topic=$topic-security produce <<<x; }
+if [ -n "${SECURE:-}" ]; then
+  KCAT_CONFIG=$(settings alice PLAIN)
+  export KCAT_CONFIG
+  tries "missing right" refused "Topic authorization failed" as bob PLAIN
+fi
+if [ "${SECURE:-}" == SASL_SSL ]; then
+  tries PLAIN as alice PLAIN
+  tries "wrong password" refused "Authentication failed" as alice PLAIN wrong
+  # Before 2.6.1, librdkafka repeats its nonce in the last message of SCRAM. Kafka 4 refuses that.
+  for which in SCRAM-SHA-256 SCRAM-SHA-512; do
+    if { echo 2.6.1 && kcat -V | sed -n 's/.*librdkafka \([0-9.]*\) .*/\1/p'; } | sort -CV; then tries $which as alice $which; else echo "$which|-"; fi
+  done
+  # It cannot be given a signed token, and librdkafka before 2.2 does not authenticate again.
+  for what in OAUTHBEARER "authenticates again"; do echo "$what|-"; done
+fi
+[ -z "${ONLY:-}" ] || exit 0
 tries "metadata" bash -c 'timeout 20 kcat -L -b "$BOOTSTRAP" | grep -q "3 brokers"'
 echo "create topic|-"
 asking() { python3 "$(dirname "$0")/asking.py" "$@"; }

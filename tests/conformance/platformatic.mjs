@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
+import security from './security.js'
 import { tried } from './platformatic_transactions.mjs'
 
 // It lies with the other clients, where this file's own directory does not lead to.
@@ -13,6 +14,7 @@ const {
 
 // It asks a fixed number of times, whatever is to be waited for: often, then, so that a broker may be away for a while.
 const common = {
+  ...security.settings(),
   clientId: 'conformance', bootstrapBrokers: process.env.BOOTSTRAP.split(','), strict: true, retries: 50, retryDelay: 100, metadataMaxAge: 500
 }
 const topic = `platformatic-${process.pid}-${Date.now()}`
@@ -249,6 +251,11 @@ const coordinatorDies = async (groupId, made) => {
 
 const main = async () => {
   console.log(`version|${clientSoftwareVersion}`)
+  await security.tried(tries, (retries, ...login) => {
+    const producer = new Producer({ ...common, ...security.settings(...login), bootstrapBrokers: [process.env.CREATES], retries, retryDelay: 500, autocreateTopics: true })
+    return { send: () => producer.send({ messages: [{ topic: `${topic}-security`, value: Buffer.from('x') }] }), close: () => producer.close() }
+  })
+  if (process.env.ONLY) return
   await tries('metadata', async () => expect([...(await admin.metadata({})).brokers.keys()].sort(), [1, 2, 3]))
   await tries('create topic', () => create(topic))
   for (const [which, acks] of [['0', ProduceAcks.NO_RESPONSE], ['1', ProduceAcks.LEADER], ['all', ProduceAcks.ALL]]) {

@@ -16,7 +16,7 @@ FEATURES = [
     "delete topic",
 ]
 # Features that only these clients try. The cells of the others stay empty.
-TRIED_BY = {"reads from a follower": ("confluent-kafka", "java")}
+TRIED_BY = {"reads from a follower": ("confluent-kafka", "java"), "no certificate": ("confluent-kafka", "franz-go", "java")}
 # The programs that come with Kafka, which are tried along with its own client.
 PROGRAMS = [
     "kafka-topics", "kafka-topics --describe", "kafka-verifiable-producer, -consumer", "kafka-console-producer, -consumer", "kafka-consumer-groups",
@@ -33,6 +33,14 @@ if not os.environ.get("SHORT"):
         "reassignment during kill -9", "kafka-log-dirs", "kafka-reassign-partitions, log_dirs",
         "kafka-metadata-quorum add-controller", "kafka-metadata-quorum remove-controller", "kafka-cluster unregister",
     ]
+if os.environ.get("ONLY"):
+    FEATURES, PROGRAMS = [], []
+if os.environ.get("SECURE") == "SASL_SSL":
+    FEATURES += ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "wrong password", "authenticates again", "missing right"]
+    PROGRAMS += ["kafka-acls", "kafka-configs, SCRAM"]
+if os.environ.get("SECURE") == "SSL":
+    FEATURES += ["no certificate", "missing right"]
+    PROGRAMS += ["kafka-acls", "keytool, PKCS12"]
 
 
 def read(path):

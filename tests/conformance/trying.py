@@ -9,8 +9,13 @@ import traceback
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+import secured
+
 BOOTSTRAP = os.environ["BOOTSTRAP"]
 CREATES = os.environ["CREATES"]
+# How librdkafka connects to the cluster, and the keywords for security of kafka-python and aiokafka.
+CLUSTER = {**secured.librdkafka(), "bootstrap.servers": BOOTSTRAP}
+SECURITY = secured.pure_python()
 
 
 def topic(client):

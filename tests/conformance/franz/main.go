@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,10 @@ var (
 
 func main() {
 	fmt.Println("version|" + version())
+	triesSecurity()
+	if os.Getenv("ONLY") != "" {
+		return
+	}
 	tries("metadata", metadata)
 	tries("create topic", createTopic)
 	tries("acks 0", acks("0", kgo.RequiredAcks(kgo.NoAck())))
@@ -143,7 +148,7 @@ func connected(options ...kgo.Opt) *kgo.Client {
 		// A connection that ends before anything was answered is one to a broker that was killed, and no mistaken SASL.
 		kgo.AlwaysRetryEOF(),
 	}
-	return must(kgo.NewClient(append(common, options...)...))
+	return must(kgo.NewClient(slices.Concat(common, secured("alice"), options)...))
 }
 
 // Kills a broker with kill -9, and starts it again a second later. What is given back waits until it answers again.

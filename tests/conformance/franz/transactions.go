@@ -140,11 +140,11 @@ func offsetsInTransaction(ctx context.Context) {
 	from, to, group := created(ctx, "input"), created(ctx, "output"), "processor "+name
 	check(send(ctx, records(from, 0, ninety)))
 	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
-		session := must(kgo.NewGroupTransactSession(
+		session := must(kgo.NewGroupTransactSession(append(secured("alice"),
 			kgo.SeedBrokers(bootstrap...), kgo.TransactionalID(to), kgo.ConsumerGroup(group), kgo.ConsumeTopics(from),
 			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.AlwaysRetryEOF(),
 			kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(),
-		))
+		)...))
 		check(session.Begin())
 		for count := 0; count < 90; {
 			fetches := session.PollFetches(ctx)

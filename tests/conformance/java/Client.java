@@ -85,7 +85,7 @@ class Client {
     }
 
     static Properties settings(Object... more) {
-        Properties settings = new Properties();
+        Properties settings = Security.of("alice");
         settings.put("bootstrap.servers", BOOTSTRAP);
         for (int n = 0; n < more.length; n += 2) settings.put(more[n], more[n + 1]);
         return settings;
@@ -598,6 +598,8 @@ class Client {
 
     public static void main(String[] arguments) throws Exception {
         System.out.println("version|" + AppInfoParser.getVersion());
+        Security.tried();
+        if (System.getenv("ONLY") != null) return;
         admin = Admin.create(settings());
         tries("metadata", () -> expect(admin.describeCluster().nodes().get().size(), 3));
         tries("create topic", () -> admin.createTopics(List.of(new NewTopic(NAME, 3, (short) 3))).all().get());

@@ -7,6 +7,7 @@ export PREFIX=maintained- DATA=$DATA/maintained PORT=$((PORT + 70))
 BOOTSTRAP=127.0.0.1:$PORT,127.0.0.1:$((PORT + 1))
 # Throttles are measured over ten minutes. So a throttled move stands still after its first fetch, also on a slow machine.
 export OPTIONS="--brokers 4 --set log.dirs=/a,/b --set controller.quorum.initial.controllers=2 --set replication.quota.window.num=600"
+[ -z "${SECURE:-}" ] || { mkdir "$DATA" && cp -r "$SECURITY" "$DATA"; }
 node=$(dirname "$0")/../node
 for name in controller-{1,2,3} broker-{1,2,3,4}; do OPTIONS="$OPTIONS --set kafka.version=3.9" "$node" start "$name"; done
 
@@ -16,28 +17,6 @@ reassign() { tool reassign.ReassignPartitionsCommand --bootstrap-server "$BOOTST
 quorum() { tool MetadataQuorumCommand --bootstrap-server "$BOOTSTRAP" "$@"; }
 cluster() { tool ClusterTool "$1" --bootstrap-server "$BOOTSTRAP" "${@:2}"; }
 
-# Repeats a command until it prints this, for at most a minute.
-becomes() {
-  local wanted=$1 found end=$((SECONDS + 60))
-  shift
-  until found=$("$@") && [ "$found" == "$wanted" ]; do
-    [ $SECONDS -lt $end ] || { echo "'$found' instead of '$wanted'"; return 1; }
-    sleep 0.5
-  done
-}
-# The command must fail, and its message must match the pattern.
-refused() {
-  local pattern=$1
-  shift
-  if "$@" >"$work/refused"; then echo "$* was accepted"; return 1; fi
-  grep -q "$pattern" "$work/refused" || { cat "$work/refused"; return 1; }
-}
-# The command must succeed, and its output must match the pattern.
-prints() {
-  local pattern=$1
-  shift
-  { "$@" >"$work/printed" && grep -q "$pattern" "$work/printed"; } || { cat "$work/printed"; return 1; }
-}
 restart() { for name in "$@"; do "$node" stop "$name" && "$node" start "$name" || return 1; done; }
 serving() { cluster list-endpoints | grep -c 127.0.0.1; }
 # Each registered broker with its state. Kafka 3.9 cannot tell it.
@@ -228,6 +207,7 @@ metadata.log.dir=$DATA/controller-$1
 controller.listener.names=CONTROLLER
 listeners=CONTROLLER://127.0.0.1:$((PORT + 3 + $1))
 END
+  [ -z "${SECURE:-}" ] || cat "$SECURITY/admin.properties" >>"$work/controller.properties"
   quorum --command-config "$work/controller.properties" add-controller
 }
 directory_id() { sed -n 's/^directory.id=//p' "$DATA/controller-$1/meta.properties"; }

@@ -25,6 +25,7 @@ emit.checkpoints.interval.seconds = 1
 offset.lag.max = 0
 plugin.discovery = service_load
 EOF
+[ -z "${SECURE:-}" ] || sed -n 's/^\(s[a-z.]*=.*\)/main.\1\ncopy.\1/p' "$SECURITY/admin.properties" >>"$work/mirror.properties"
 # Its messages stay, to find the reason of a failure.
 java $JAVA_OPTIONS -cp "$WORK/jars/*" org.apache.kafka.connect.mirror.MirrorMaker "$work/mirror.properties" >"$WORK/mirror.out" 2>&1 &
 mirror=$!

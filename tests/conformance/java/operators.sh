@@ -41,5 +41,6 @@ replicas() {
   grep -q "max lag is 0 for partition $topic" "$work/replicas" || { cat "$work/replicas" "$work/err"; return 1; }
   ! grep -v -e "max lag is 0" -e "verification process is started" "$work/replicas"
 }
-tries "kafka-replica-verification" replicas
+# It has no settings for TLS or SASL.
+if [ -z "${SECURE:-}" ]; then tries "kafka-replica-verification" replicas; else echo "kafka-replica-verification|-"; fi
 topics --delete --topic "$topic.*" >/dev/null

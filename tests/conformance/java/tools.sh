@@ -54,7 +54,7 @@ tries "kafka-consumer-groups" consumer_groups
 modern() {
   local group=$topic-new reader
   java $JAVA_OPTIONS -cp "$WORK/jars/*" org.apache.kafka.tools.VerifiableConsumer --bootstrap-server "$BOOTSTRAP" --topic "$topic" \
-    --group-id "$group" --group-protocol consumer --reset-policy earliest >"$work/modern" 2>"$work/err" &
+    ${SECURE:+--command-config "$SECURITY/admin.properties"} --group-id "$group" --group-protocol consumer --reset-policy earliest >"$work/modern" 2>"$work/err" &
   reader=$!
   for _ in $(seq 60); do
     [ "$(sed -n 's/.*"records_consumed","count":\([0-9]*\).*/\1/p' "$work/modern" | total 1)" == 1000 ] && break
