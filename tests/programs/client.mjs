@@ -1,9 +1,13 @@
 // A correct program with one of two client libraries: it sends 100 numbers, and reads them in a group meanwhile.
 // usage: node client.mjs kafkajs|platformatic
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
 const brokers = (process.env.BOOTSTRAP ?? '').split(',');
+const { SECURITY, SASL_USER: username, SASL_PASSWORD: password } = process.env;
+const pem = (/** @type {string} */ name) => readFileSync(`${SECURITY}/${name}`);
+const tls = SECURITY ? { ca: pem('ca.pem'), cert: pem('client.crt'), key: pem('client.key') } : undefined;
+const sasl = username ? { mechanism: 'SCRAM-SHA-512', username, password } : undefined;
 const numbers = Array.from({ length: 100 }, (_, number) => String(number));
 const missing = new Set(numbers);
 
@@ -29,7 +33,8 @@ async function sendAll(send) {
 
 if (process.argv[2] === 'kafkajs') {
   const { Kafka, logLevel } = (await import('kafkajs')).default;
-  const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING });
+  // With the default threshold of 10 s, a short session is renewed before every request.
+  const kafka = new Kafka({ brokers, ssl: tls, sasl, reauthenticationThreshold: 1000, logLevel: logLevel.NOTHING });
   const producer = kafka.producer();
   const consumer = kafka.consumer({ groupId: 'readers' });
   consumer.on(consumer.events.CRASH, ({ payload }) => console.log(`${payload.error.message}; restart: ${payload.restart}`));
@@ -43,7 +48,7 @@ if (process.argv[2] === 'kafkajs') {
   await insist(() => consumer.disconnect());
 } else {
   const { Consumer, Producer } = await import('@platformatic/kafka');
-  const settings = { clientId: 'numbers', bootstrapBrokers: brokers };
+  const settings = { clientId: 'numbers', bootstrapBrokers: brokers, tls, sasl };
   const producer = new Producer({ ...settings, acks: -1 });
   // A stream ends with an error when the library gives up. Its user makes a new consumer.
   const receive = async () => {

@@ -5,12 +5,15 @@ usage: python client.py confluent-kafka|kafka-python|aiokafka
 
 import asyncio
 import os
+import ssl
 import sys
 import threading
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 BOOTSTRAP = os.environ["BOOTSTRAP"]
+SECURITY = os.environ.get("SECURITY")
 NUMBERS = [str(number).encode() for number in range(100)]
 PAUSE = 0.15
 missing = set(NUMBERS)
@@ -29,18 +32,41 @@ def beside(send: Callable[[], None]) -> threading.Thread:
     return sender
 
 
+def security() -> dict[str, object]:
+    """The settings for TLS and SASL, as kafka-python and aiokafka name them."""
+    if not SECURITY:
+        return {}
+    context = ssl.create_default_context(cafile=f"{SECURITY}/ca.pem")
+    if "SASL_USER" not in os.environ:
+        context.load_cert_chain(f"{SECURITY}/client.pem")
+        return {"security_protocol": "SSL", "ssl_context": context}
+    return {
+        "security_protocol": "SASL_SSL",
+        "ssl_context": context,
+        "sasl_mechanism": "SCRAM-SHA-512",
+        "sasl_plain_username": os.environ["SASL_USER"],
+        "sasl_plain_password": os.environ["SASL_PASSWORD"],
+    }
+
+
 def with_confluent_kafka() -> None:
     from confluent_kafka import Consumer, Producer
 
+    settings = {"bootstrap.servers": BOOTSTRAP}
+    if SECURITY:
+        for line in Path(SECURITY, "client.conf").read_text().splitlines():
+            key, value = line.split("=", 1)
+            settings[key] = value
+
     def send() -> None:
-        producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True})
+        producer = Producer({**settings, "enable.idempotence": True})
         for number in NUMBERS:
             producer.produce("numbers", number, key=number)
             time.sleep(PAUSE)
         producer.flush()
 
     sender = beside(send)
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": "readers", "auto.offset.reset": "earliest"})
+    consumer = Consumer({**settings, "group.id": "readers", "auto.offset.reset": "earliest"})
     consumer.subscribe(["numbers"])
     while missing:
         record = consumer.poll(1)
@@ -53,15 +79,17 @@ def with_confluent_kafka() -> None:
 def with_kafka_python() -> None:
     from kafka import KafkaConsumer, KafkaProducer
 
+    settings = {"bootstrap_servers": BOOTSTRAP, **security()}
+
     def send() -> None:
-        producer = KafkaProducer(bootstrap_servers=BOOTSTRAP, acks="all", enable_idempotence=True)
+        producer = KafkaProducer(**settings, acks="all", enable_idempotence=True)
         for number in NUMBERS:
             producer.send("numbers", number, key=number)
             time.sleep(PAUSE)
         producer.close()
 
     sender = beside(send)
-    consumer = KafkaConsumer("numbers", bootstrap_servers=BOOTSTRAP, group_id="readers", auto_offset_reset="earliest")
+    consumer = KafkaConsumer("numbers", **settings, group_id="readers", auto_offset_reset="earliest")
     while missing:
         record = next(consumer)
         read(record.partition, record.offset, record.value)
@@ -72,17 +100,18 @@ def with_kafka_python() -> None:
 async def with_aiokafka() -> None:
     from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 
-    servers = BOOTSTRAP.split(",")
+    settings = {"bootstrap_servers": BOOTSTRAP.split(","), **security()}
 
     async def send() -> None:
-        async with AIOKafkaProducer(bootstrap_servers=servers, enable_idempotence=True) as producer:
+        async with AIOKafkaProducer(**settings, enable_idempotence=True) as producer:
             for number in NUMBERS:
                 await producer.send("numbers", number, key=number)
                 await asyncio.sleep(PAUSE)
 
     async def receive() -> None:
-        settings = {"bootstrap_servers": servers, "group_id": "readers", "auto_offset_reset": "earliest"}
-        async with AIOKafkaConsumer("numbers", **settings) as consumer:
+        async with AIOKafkaConsumer(
+            "numbers", **settings, group_id="readers", auto_offset_reset="earliest"
+        ) as consumer:
             while missing:
                 record = await consumer.getone()
                 read(record.partition, record.offset, record.value)

@@ -3,6 +3,8 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log"
 	"os"
@@ -11,11 +13,36 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
+
+// The options for TLS and SASL.
+func security() []kgo.Opt {
+	folder := os.Getenv("SECURITY")
+	if folder == "" {
+		return nil
+	}
+	authority, err := os.ReadFile(folder + "/ca.pem")
+	if err != nil {
+		log.Fatal(err)
+	}
+	own, err := tls.LoadX509KeyPair(folder+"/client.crt", folder+"/client.key")
+	if err != nil {
+		log.Fatal(err)
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{own}}
+	config.RootCAs.AppendCertsFromPEM(authority)
+	options := []kgo.Opt{kgo.DialTLSConfig(config)}
+	if user := os.Getenv("SASL_USER"); user != "" {
+		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: os.Getenv("SASL_PASSWORD")}.AsSha512Mechanism()))
+	}
+	return options
+}
 
 func main() {
 	brokers := kgo.SeedBrokers(strings.Split(os.Getenv("BOOTSTRAP"), ",")...)
-	client, err := kgo.NewClient(brokers, kgo.DefaultProduceTopic("numbers"), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("numbers"))
+	options := append(security(), brokers, kgo.DefaultProduceTopic("numbers"), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("numbers"))
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		log.Fatal(err)
 	}

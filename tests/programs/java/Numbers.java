@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -15,8 +16,9 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /** A correct program with Kafka's own client: it sends 100 numbers, and reads them in a group meanwhile. */
 class Numbers {
     public static void main(String[] arguments) throws Exception {
-        Map<String, Object> settings =
-            Map.of("bootstrap.servers", System.getenv("BOOTSTRAP"), "group.id", "readers", "auto.offset.reset", "earliest");
+        var settings = new Properties();
+        settings.putAll(Map.of("bootstrap.servers", System.getenv("BOOTSTRAP"), "group.id", "readers", "auto.offset.reset", "earliest"));
+        if (System.getenv("SECURITY") != null) settings.load(Files.newBufferedReader(Path.of(System.getenv("SECURITY"), "client.properties")));
         var sender = new Thread(() -> {
             try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
                 for (int number = 0; number < 100; number++) {
