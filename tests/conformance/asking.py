@@ -3,7 +3,7 @@
     asking.py create TOPIC        three partitions, three replicas; waits until there are brokers for them
     asking.py coordinator GROUP   prints the number of the broker that looks after it
     asking.py transactions ID     the same for a transactional id
-    asking.py describer USER      allows the user to describe the settings of brokers
+    asking.py operator USER       allows the user to describe and change the settings of brokers
 
 With SECURE it connects as admin: see secured.py.
 """
@@ -73,9 +73,9 @@ def create(topic):
     sys.exit(f"error {error}")
 
 
-def describer(user: str) -> None:
-    # One ACL: the cluster, by its literal name; the user, from any host; DescribeConfigs is allowed.
-    body = struct.pack(">ib", 1, 4) + string("kafka-cluster") + b"\3" + string(f"User:{user}") + string("*") + b"\12\3"
+def operator(user: str) -> None:
+    # One ACL: the cluster, by its literal name; the user, from any host; AlterConfigs, which implies DescribeConfigs.
+    body = struct.pack(">ib", 1, 4) + string("kafka-cluster") + b"\3" + string(f"User:{user}") + string("*") + b"\x0b\3"
     # Throttle time, one result: its error.
     if error := struct.unpack_from(">h", ask(30, 1, body), 4 + 4)[0]:
         sys.exit(f"error {error}")
@@ -123,4 +123,4 @@ def leaders(topic):
 
 
 if __name__ == "__main__":
-    {"create": create, "coordinator": coordinator, "transactions": transactions, "describer": describer}[sys.argv[1]](sys.argv[2])
+    {"create": create, "coordinator": coordinator, "transactions": transactions, "operator": operator}[sys.argv[1]](sys.argv[2])

@@ -494,7 +494,9 @@ const main = async () => {
     opened.add(producer)
     return producer
   }
-  await tried({ admin, common, create, expect, join, kill, made, name, send, take, tries, until, values })
+  // It sends AddPartitionsToTxn in version 5, which is for brokers: Kafka asks for ClusterAction from version 4 on.
+  const privileged = { ...common, ...security.settings('admin') }
+  await tried({ admin, common: privileged, create, expect, join, kill, made, name, send, take, tries, until, values })
   await tries('configurations', async () => {
     const described = async (resourceType, resourceName, key) => {
       const [{ configs }] = await admin.describeConfigs({ resources: [{ resourceType, resourceName, configurationKeys: [key] }] })
