@@ -144,9 +144,10 @@ macro_rules! config {
 }
 
 mod mirror;
+mod security;
 mod zookeeper;
 
-pub use self::{mirror::MirrorConfig, zookeeper::ZooKeeperConfig};
+pub use self::{mirror::MirrorConfig, security::SecurityConfig, zookeeper::ZooKeeperConfig};
 
 const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)

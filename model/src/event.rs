@@ -29,11 +29,12 @@ use crate::{
         transactions::{TransactionResult, TransactionState, TransactionVersion},
     },
     record::batch::ProducerStamp,
+    security::{AccessDecision, Acl, AuthFailure, Credentials, PasswordVersion, ScramMechanism},
     time::Timestamp,
     units::{
         BrokerEpoch, DirectoryId, GroupId, Incarnation, InstanceId, LeaderEpoch, MemberId, NodeId, NodeSet,
-        Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, TopicId, TopicPartition,
-        TransactionalId,
+        Offset, PartitionEpoch, Principal, ProducerEpoch, ProducerId, Sequence, TopicId, TopicPartition,
+        TransactionalId, UserName,
     },
 };
 
@@ -1253,6 +1254,89 @@ pub enum Event {
         /// The throttle time.
         time: Duration,
     } = 112,
+    /// `acl.change`: A committed metadata record adds or removes an ACL.
+    AclChanged {
+        /// The ACL.
+        acl: Box<Acl>,
+        /// Whether it is added.
+        is_added: bool,
+        /// The offset of the record.
+        at: Offset,
+        /// True if the active controller reports it.
+        active: bool,
+    } = 139,
+    /// `acl.allow`: A server allows an operation, for the first time since its ACLs have changed.
+    AccessAllowed {
+        /// Who has asked for what.
+        decision: Box<AccessDecision>,
+    } = 140,
+    /// `acl.deny`: A server refuses a request, or a part of it, for lack of a right.
+    AccessDenied {
+        /// Who has asked for what.
+        decision: Box<AccessDecision>,
+    } = 141,
+    /// `scram.change`: A committed metadata record sets or removes a password.
+    PasswordChanged {
+        /// The user.
+        user: UserName,
+        /// The mechanism.
+        mechanism: ScramMechanism,
+        /// Whether the user has a password now.
+        is_set: bool,
+        /// Which one, if it is that of a simulation.
+        version: Option<PasswordVersion>,
+        /// The offset of the record.
+        at: Offset,
+        /// True if the active controller reports it.
+        active: bool,
+    } = 142,
+    /// `auth.install`: A process starts with credentials, or they change.
+    CredentialsInstalled {
+        /// All that it has now.
+        credentials: Box<Credentials>,
+    } = 143,
+    /// `auth.ok`: A server accepts a connection, or a new authentication on it.
+    Authenticated {
+        /// The other node.
+        client: NodeId,
+        /// The connection.
+        connection: u64,
+        /// What it has proved to be.
+        principal: Principal,
+        /// How many milliseconds its token has left.
+        token_left: Option<i64>,
+        /// How long the server says that the session lasts.
+        lifetime: Option<Duration>,
+    } = 144,
+    /// `auth.fail`: The handshake of a connection that this node has opened fails.
+    AuthenticationFailed {
+        /// The other node.
+        server: NodeId,
+        /// The user of this node.
+        user: UserName,
+        /// The reason.
+        why: Box<AuthFailure>,
+        /// How long ago the handshake began.
+        took: Duration,
+    } = 145,
+    /// `auth.use`: A server reads a request of a session that is limited. It reports this at most once a second.
+    SessionUsed {
+        /// The other node.
+        client: NodeId,
+        /// The connection.
+        connection: u64,
+        /// The time since its last authentication.
+        age: Duration,
+    } = 146,
+    /// `auth.expire`: A server closes a connection, because a request comes after the end of its session.
+    SessionEnded {
+        /// The other node.
+        client: NodeId,
+        /// Its principal.
+        principal: Principal,
+        /// The time since its last authentication.
+        age: Duration,
+    } = 147,
     /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.
     ZooKeeperRoleChanged {
         /// Its role.

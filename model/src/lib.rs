@@ -39,6 +39,7 @@ pub mod partition;
 pub mod broker;
 pub mod threads;
 pub mod quota;
+pub mod security;
 
 // The metadata quorum and the controller.
 pub mod quorum;

@@ -836,6 +836,24 @@ museum! {
     /// A mutant: the mirror does not set the timer for storing its offsets again.
     MirrorStoresOnce = "mirror-stores-once", "none: a mutant", "mirror_keeps_up",
         "after a crash the mirror copies nearly everything again";
+    /// KAFKA-13474: a keystore that changes while the broker runs does not reach its connections to the controllers.
+    ControllerLinkKeepsOldCertificate = "controller-link-keeps-old-certificate", "KAFKA-13474", "valid_credentials_are_accepted",
+        "after a correct rotation the broker cannot reach the controller";
+    /// KAFKA-13848: the broker sets the end of a session only if its lifetime is positive.
+    ExpiredTokenGivesEndlessSession = "expired-token-gives-endless-session", "KAFKA-13848", "sessions_end",
+        "a client works on without a valid token";
+    /// KAFKA-13649: a starting broker decides by the ACLs that it has read so far.
+    AuthorizerDecidesBeforeLoading = "authorizer-decides-before-loading", "KAFKA-13649", "decisions_follow_acls",
+        "a restarted broker refuses clients that have the right";
+    /// KAFKA-13889: a broker that gets the creation and the removal of an ACL together fails to apply them.
+    AclCreatedAndRemovedInOneDelta = "acl-created-and-removed-in-one-delta", "KAFKA-13889", "servers_agree_on_acls",
+        "one broker misses other changes of ACLs for good";
+    /// KAFKA-13668: a producer whose InitProducerId is refused for lack of a right never asks again.
+    RefusedProducerIdIsFatal = "refused-producer-id-is-fatal", "KAFKA-13668", "refused_clients_recover",
+        "the producer stays dead although it has the right by now";
+    /// KAFKA-13697: the authorizer compares the operation `All` like any other.
+    AclForAllOperationsIgnored = "acl-for-all-operations-ignored", "KAFKA-13697", "decisions_follow_acls",
+        "an ACL for all operations neither allows nor denies";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

@@ -8,12 +8,13 @@ use crate::{
     broker::Broker,
     config::{BrokerConfig, ConsumerConfig, ControllerConfig, ProducerConfig, ZooKeeperConfig},
     consumer::Consumer,
-    controller::{ActiveController, Controller},
+    controller::{ActiveController, Controller, image::Image},
     machine::{Effects, Input, Machine},
     mirror::{Mirror, MirrorSetup, Relay},
     processor::{Processor, ProcessorConfig},
     producer::Producer,
     quota::QuotaSetup,
+    security::{Access, AccessSetup, AuthSetup, Credentials, Guarded},
     threads::{self, RequestCosts, Server, ThreadCounts},
     time::{Instant, Now},
     units::DirectoryId,
@@ -67,6 +68,8 @@ pub enum Node {
     Relay(Relay),
     /// A server of ZooKeeper.
     ZooKeeper(Box<ZooKeeperServer>),
+    /// One of these behind simulated TLS and SASL. See [`Node::unguarded`].
+    Guarded(Box<Guarded>),
 }
 
 impl Node {
@@ -123,6 +126,39 @@ impl Node {
             _ => {}
         }
         self
+    }
+
+    /// The same process in a cluster with security. Call it before the first step.
+    /// [`Authenticated`](crate::command::NodeCommand::Authenticated) tells a server who is behind its connections.
+    #[must_use]
+    pub fn with_access(mut self, setup: Arc<AccessSetup>) -> Node {
+        match &mut self {
+            Node::Controller(controller) => controller.use_access(setup),
+            Node::Broker(broker) => broker.use_access(&setup.config),
+            _ => {}
+        }
+        self
+    }
+
+    /// The same process behind simulated TLS and SASL. Call it before the first step, and after all other calls.
+    #[must_use]
+    pub fn guarded(self, of: &NodeSetup, setup: Arc<AuthSetup>, credentials: Credentials) -> Node {
+        Node::Guarded(Box::new(Guarded::new(self, of, setup, credentials)))
+    }
+
+    /// The process without its handshakes. All other methods that look at a process need this one.
+    #[inline]
+    pub fn unguarded(&self) -> &Node {
+        if let Node::Guarded(guarded) = self { guarded.node() } else { self }
+    }
+
+    /// The decisions of a server with an authorizer, and the metadata that it has applied.
+    pub fn access(&self) -> Option<(&Access, &Image)> {
+        match self {
+            Node::Controller(controller) => Some((controller.access()?, controller.image().0)),
+            Node::Broker(broker) => Some((broker.access()?, broker.image())),
+            _ => None,
+        }
     }
 
     /// The same process on a disk with this id, if it is a controller. Its voters can then change (KIP-853). Call it before
@@ -196,6 +232,7 @@ impl Machine for Node {
             Node::Mirror(mirror) => mirror.step(now, input, effects),
             Node::Relay(relay) => relay.step(now, input, effects),
             Node::ZooKeeper(server) => server.step(now, input, effects),
+            Node::Guarded(guarded) => guarded.step(now, input, effects),
         }
     }
 
@@ -210,6 +247,7 @@ impl Machine for Node {
             Node::Mirror(mirror) => mirror.deadline(),
             Node::Relay(relay) => relay.deadline(),
             Node::ZooKeeper(server) => server.deadline(),
+            Node::Guarded(guarded) => guarded.deadline(),
         }
     }
 }

@@ -530,6 +530,16 @@ names! {
     InstanceId
     /// The permanent name of a transactional producer: `transactional.id` (KIP-98).
     TransactionalId
+    /// Who sends a request, as ACLs write it: `User:alice`.
+    Principal
+    /// The name that a client gives in SASL, or the subject of its certificate: `alice`.
+    UserName
+    /// The address from which a client connects. In an ACL, `*` stands for all.
+    HostName
+    /// The name of a topic, a group or another resource, or the beginning of such names.
+    ResourceName
+    /// A certificate authority.
+    AuthorityName
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 mod calm;
 pub mod internal_topics;
 mod judging;
+mod security;
 mod links;
 mod two_clusters;
 mod work;
@@ -65,8 +66,8 @@ use crate::{
     },
 };
 
-pub use self::judging::setup_of;
 use self::links::network_of;
+pub use self::{judging::setup_of, security::auth_setup};
 
 /// Runs a scenario with a seed.
 ///
@@ -169,6 +170,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         |id: NodeId| NodeSetup { id, seed, museum, voters: voters.clone(), bootstrap: brokers.clone() };
     let disk = disk_config(&scenario.topology.disk);
     let quotas = scenario.quota_setup().map(Arc::new);
+    let security = security::of_nodes(scenario);
     let node_setups = nodes.iter().map(|id| SimulatedNode {
         id: *id,
         role: all_nodes.role(scenario, *id),
@@ -178,6 +180,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         level_changes: scenario.changes_features(),
         request_costs: scenario.topology.request_costs.as_ref().map(|costs| costs.in_model()),
         quotas: quotas.clone(),
+        security: security(*id),
     });
     let network = network_of(scenario, seed, &nodes);
     let mut faults = scenario.faults.clone();
@@ -387,7 +390,17 @@ fn member_info(it: &file::Consumer) -> Option<MemberInfo> {
     let from_start = config.auto_offset_reset == AutoOffsetReset::Earliest;
     let modern = config.group_protocol == GroupProtocolChoice::Consumer;
     let in_zookeeper = config.group_protocol == GroupProtocolChoice::ZooKeeper;
-    Some(MemberInfo { group, commits_before, commits, eager, modern, in_zookeeper, topics, from_start })
+    Some(MemberInfo {
+        group,
+        commits_before,
+        commits,
+        eager,
+        modern,
+        in_zookeeper,
+        topics,
+        from_start,
+        metadata_age: config.metadata_max_age_ms,
+    })
 }
 
 /// What a broker, a controller or a server of ZooKeeper runs, with its configuration.

@@ -99,7 +99,7 @@ impl Cluster {
         let (metrics_server, metrics) = MetricsServer::start(&layout)?.unzip();
         let shared = ProcessContext {
             admission: Arc::new(admission),
-            ..ProcessContext::new(book, data, watch, metrics, false)
+            ..ProcessContext::new(layout.secured(book), data, watch, metrics, false)
         };
         let brokers: NodeSet = layout.brokers.keys().copied().collect();
         let mut nodes = BTreeMap::new();
@@ -148,7 +148,7 @@ impl Cluster {
         let (metrics_server, metrics) = MetricsServer::start(&layout)?.unzip();
         let shared = ProcessContext {
             admission: Arc::new(admission),
-            ..ProcessContext::new(book, data, watch, metrics, true)
+            ..ProcessContext::new(layout.secured(book), data, watch, metrics, true)
         };
         let mut cluster = Cluster {
             layout,

@@ -1,6 +1,6 @@
 //! The layout of a cluster: its nodes, their settings and their ports.
 
-use std::{collections::BTreeMap, net::SocketAddr};
+use std::{collections::BTreeMap, net::SocketAddr, path::Path, sync::Arc};
 
 use trial_model::{
     config::{BrokerConfig, ControllerConfig, ZooKeeperConfig},
@@ -8,9 +8,10 @@ use trial_model::{
     protocol::topics::NewTopic,
     units::{NodeId, NodeSet},
 };
+use trial_secure::{Secure, Security};
 use trial_wire::{ClusterBook, Endpoint};
 
-use crate::{files::home::StartError, limits::Limits};
+use crate::{files::home::StartError, limits::Limits, net::streams::AddressBook};
 
 /// The description of a cluster, for [`Cluster::start`](crate::Cluster::start).
 #[derive(Clone, Debug)]
@@ -38,6 +39,8 @@ pub struct Layout {
     pub limits: Limits,
     /// The address of the metrics server; port 0 is any free port. Without an address no metrics are collected.
     pub metrics: Option<SocketAddr>,
+    /// TLS, SASL and ACLs. [`secure`](Layout::secure) sets it.
+    pub security: Option<Arc<Security>>,
 }
 
 /// The ZooKeeper of a cluster. One of the brokers is the controller then.
@@ -76,6 +79,7 @@ impl Layout {
             topics: Vec::new(),
             limits: Limits::default(),
             metrics: None,
+            security: None,
         }
     }
 
@@ -90,6 +94,20 @@ impl Layout {
             }
         }
         Ok(())
+    }
+
+    /// Gives the cluster TLS, SASL or ACLs. What is made for that goes into the folder `security` below `data`. Call it
+    /// after `host` is set. Fails with a sentence.
+    pub fn secure(&mut self, wanted: &Secure, data: &Path) -> Result<(), String> {
+        if self.zookeeper.is_some() {
+            return Err("a cluster on ZooKeeper cannot be secure here: use controllers".into());
+        }
+        self.security = Some(Arc::new(Security::open(wanted, data, &self.host)?));
+        Ok(())
+    }
+
+    pub(crate) fn secured(&self, book: ClusterBook) -> AddressBook {
+        AddressBook { book, security: self.security.clone() }
     }
 
     /// A sentence for each internal topic that needs more brokers than there are. It says what will not work.

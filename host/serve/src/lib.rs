@@ -38,6 +38,7 @@ mod limits;
 mod layout;
 pub mod existing;
 mod properties;
+mod secure;
 mod spelling;
 
 // Observing and disturbing a cluster.
@@ -95,5 +96,7 @@ pub use metrics::address as metrics_address;
 pub use net::refused_clients::RefusedClient;
 #[cfg(not(feature = "madsim"))]
 pub use node::RunningNode;
+pub use secure::secure_option;
+pub use trial_secure::{Secure, Security, Settings as SecuritySettings};
 pub use trial_wire::{Api, KafkaError};
 pub use watch::{Ended, Happened, Watch};

@@ -2,16 +2,20 @@
 //!
 //! It does not contain the simulator. `trial serve` and `trial node` do the same for the cluster of a scenario.
 
-use std::{ffi::OsString, path::PathBuf, process::ExitCode};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
 
 use lexopt::{Arg, Parser, ValueExt};
 use trial_model::{printable::printable, units::NodeId};
 use trial_serve::{
-    Ensemble, Layout, Watch,
+    Ensemble, Layout, SecuritySettings, Watch,
     command::{self, CommandContext, OrderSender},
     console::{self, Order},
     existing::ExistingCluster,
-    metrics_address,
+    metrics_address, secure_option,
 };
 
 const HELP: &str = "\
@@ -28,6 +32,8 @@ Options:
   --node NAME         run only this node, such as broker-2, and the others in processes of their own
   --properties FILE   settings from a server.properties, a compose or .env file, or resources of Strimzi
   --set KEY=VALUE     a setting for all brokers and controllers that have it; can be repeated
+  --secure[=HOW]      TLS, SASL and ACLs: SASL_SSL (the default), SSL or SASL_PLAINTEXT with users that are made in
+                      DIR/security, or a file with Kafka's settings. --set takes their keys, too
   --do COMMAND        carry out a command, such as \"next 3 Produce close\", once the cluster is ready; can be repeated
   --metrics ADDRESS   serve Prometheus metrics at http://ADDRESS/metrics; PORT (on 127.0.0.1) or HOST:PORT
   -h, --help          print this help
@@ -35,7 +41,7 @@ Options:
 
 While it runs it reads commands such as `crash broker-1` from standard input. Type `help` for their list.";
 
-const OPTIONS: [&str; 12] = [
+const OPTIONS: [&str; 13] = [
     "--data",
     "--brokers",
     "--controllers",
@@ -44,6 +50,7 @@ const OPTIONS: [&str; 12] = [
     "--node",
     "--properties",
     "--set",
+    "--secure",
     "--do",
     "--metrics",
     "--help",
@@ -97,11 +104,18 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
     let (mut host, mut port, mut zookeeper) = ("127.0.0.1".to_owned(), 9092, None);
     let (mut settings, mut commands, mut properties) = (Vec::new(), Vec::new(), None);
     let mut parser = Parser::from_args(words);
+    let mut secure = None;
     while let Some(argument) = parser.next().map_err(|error| error.to_string())? {
         let option = option_of(argument)?;
         match option.as_str() {
             "--help" => return Ok(Request::Help),
             "--version" => return Ok(Request::Version),
+            "--secure" => {
+                secure = Some(
+                    parser.optional_value().map_or("SASL_SSL".into(), |it| it.to_string_lossy().into_owned()),
+                );
+                continue;
+            }
             known if !OPTIONS.contains(&known) => return Err(unknown_option(known)),
             _ => {}
         }
@@ -143,6 +157,9 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
             eprintln!("note: {}", wrong(&note));
         }
     }
+    let of_security = settings
+        .extract_if(.., |(key, _)| secure.is_some() && SecuritySettings::is_about_security(key))
+        .collect();
     // The last setting wins. Sorted by key, `log.retention.ms` comes after `log.retention.hours`, and wins as in Kafka.
     settings.sort_by(|(one, _), (other, _)| one.cmp(other));
     for (key, value) in settings {
@@ -162,7 +179,21 @@ fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Request, String> {
     let nodes: Vec<NodeId> = layout.nodes().collect();
     let orders = console::understand_all(&commands, &nodes).map_err(|why| format!("--do: {why}"))?;
     let data = data.ok_or("--data is required: the directory for the nodes' files")?;
+    if let Some(how) = secure {
+        secure_layout(&mut layout, &how, of_security, &data).map_err(|why| format!("--secure: {why}"))?;
+    }
     Ok(Request::Run(Box::new(Arguments { layout, data, only, orders })))
+}
+
+fn secure_layout(
+    layout: &mut Layout,
+    how: &str,
+    changes: SecuritySettings,
+    data: &Path,
+) -> Result<(), String> {
+    let (wanted, notes) = secure_option(how, changes)?;
+    notes.iter().for_each(|note| eprintln!("note: --secure: {note}"));
+    layout.secure(&wanted, data)
 }
 
 fn unknown_option(option: &str) -> String {
@@ -201,8 +232,10 @@ fn run(Arguments { layout, data, only, orders: first }: Arguments) -> ExitCode {
         }),
         None => {
             console::listen(&sender, nodes);
+            let security = layout.security.clone();
             command::cluster(layout, &data, context, std::future::pending(), |bootstrap| {
                 println!("bootstrap.servers={bootstrap}");
+                security.iter().for_each(|it| print!("{}", it.described(bootstrap)));
             })
         }
     };

@@ -54,7 +54,7 @@ impl RunningNode {
         book.cluster = cluster_id::find(layout, data, Some(id));
         let endpoint = book.endpoints.get(&id).ok_or_else(|| StartError::NoSuchNode(id.to_string()))?;
         let listener = bind(&endpoint.host, endpoint.port)?;
-        let shared = ProcessContext::new(book, data, watch, None, true);
+        let shared = ProcessContext::new(layout.secured(book), data, watch, None, true);
         RunningNode::start_with(layout, id, Some(listener), shared, NodeSet::new())
     }
 

@@ -2,7 +2,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::io::AsyncWriteExt;
 use trial_model::{
     protocol::{
         ErrorCode, Request, Response, TopicName, TopicRef,
@@ -12,9 +11,16 @@ use trial_model::{
     },
     units::{NodeId, NodeRole, NodeSet},
 };
-use trial_wire::{ClusterBook, FetchSession, read_response, write_request};
+use trial_wire::{FetchSession, read_response, write_request};
 
-use crate::{files::home::StartError, net::frames::FrameReader, runtime::TcpStream};
+use crate::{
+    files::home::StartError,
+    net::{
+        frames::{self, FrameReader},
+        streams::{self, AddressBook},
+    },
+    runtime::TcpStream,
+};
 
 /// The client that sends these requests. Users' clients count from one.
 const SETUP: NodeId = NodeId::client(0);
@@ -26,14 +32,14 @@ pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(10);
 const MAX_RESPONSE: usize = 16 << 20;
 
 /// Waits until every broker serves requests, and creates the topics.
-pub(crate) async fn until_ready(book: Arc<ClusterBook>, topics: Vec<NewTopic>) -> Result<(), StartError> {
+pub(crate) async fn until_ready(book: Arc<AddressBook>, topics: Vec<NewTopic>) -> Result<(), StartError> {
     let brokers = brokers_of(&book);
     wait_for(&book, brokers.as_slice(), Some(Vec::new()), |it| it.brokers == brokers).await;
     let created = create_topics(&book, brokers.as_slice(), &topics).await;
     created.map_err(|(topic, error)| StartError::Topic { topic: topic.to_string(), error })
 }
 
-fn brokers_of(book: &ClusterBook) -> NodeSet {
+fn brokers_of(book: &AddressBook) -> NodeSet {
     book.endpoints.keys().copied().filter(|id| id.role() == NodeRole::Broker).collect()
 }
 
@@ -42,7 +48,7 @@ fn brokers_of(book: &ClusterBook) -> NodeSet {
 /// Retries without a time limit, since brokers may still be starting. Fails only if a topic is invalid, and returns its
 /// name and the error.
 pub(crate) async fn create_topics(
-    book: &ClusterBook,
+    book: &AddressBook,
     brokers: &[NodeId],
     topics: &[NewTopic],
 ) -> Result<(), (TopicName, ErrorCode)> {
@@ -78,7 +84,7 @@ pub(crate) async fn create_topics(
 
 /// Waits until every broker sees all brokers, and a leader and a full ISR for each partition.
 #[cfg(not(feature = "madsim"))]
-pub(crate) async fn wait_for_replicas(book: &ClusterBook) {
+pub(crate) async fn wait_for_replicas(book: &AddressBook) {
     let brokers = brokers_of(book);
     let is_whole = |it: &MetadataResponse| {
         let mut partitions = it.topics.iter().flat_map(|topic| topic.partitions.iter());
@@ -89,7 +95,7 @@ pub(crate) async fn wait_for_replicas(book: &ClusterBook) {
 
 /// Asks each broker for the metadata of these topics, or of all, until its response is as wanted.
 async fn wait_for(
-    book: &ClusterBook,
+    book: &AddressBook,
     brokers: &[NodeId],
     topics: Option<Vec<TopicRef>>,
     is_wanted: impl Fn(&MetadataResponse) -> bool,
@@ -106,7 +112,7 @@ async fn wait_for(
 /// Sets and removes quotas, and waits until every broker knows them. Retries without a time limit. Fails with the error of
 /// an entity that is refused.
 pub(crate) async fn alter_quotas(
-    book: &ClusterBook,
+    book: &AddressBook,
     brokers: &[NodeId],
     request: &AlterClientQuotasRequest,
 ) -> Result<(), ErrorCode> {
@@ -145,7 +151,7 @@ fn has_all(known: &DescribeClientQuotasResponse, request: &AlterClientQuotasRequ
 }
 
 /// All topics with their partitions. Empty if no broker responds.
-pub(crate) async fn topics(book: &ClusterBook, brokers: &[NodeId]) -> Vec<TopicMetadata> {
+pub(crate) async fn topics(book: &AddressBook, brokers: &[NodeId]) -> Vec<TopicMetadata> {
     let request = Request::Metadata(MetadataRequest { topics: None, allow_auto_topic_creation: false });
     match ask_any(book, brokers, &request).await {
         Some(Response::Metadata(response)) => response.topics,
@@ -154,7 +160,7 @@ pub(crate) async fn topics(book: &ClusterBook, brokers: &[NodeId]) -> Vec<TopicM
 }
 
 /// The response of the first of `brokers` that responds within a second.
-pub(crate) async fn ask_any(book: &ClusterBook, brokers: &[NodeId], request: &Request) -> Option<Response> {
+pub(crate) async fn ask_any(book: &AddressBook, brokers: &[NodeId], request: &Request) -> Option<Response> {
     for broker in brokers {
         let answer = tokio::time::timeout(Duration::from_secs(1), send_request(book, *broker, request));
         if let Ok(Some(response)) = answer.await {
@@ -165,18 +171,18 @@ pub(crate) async fn ask_any(book: &ClusterBook, brokers: &[NodeId], request: &Re
 }
 
 /// Sends one request to a broker. `None` if there is no valid response in time.
-async fn try_request(book: &ClusterBook, broker: NodeId, request: &Request) -> Option<Response> {
+async fn try_request(book: &AddressBook, broker: NodeId, request: &Request) -> Option<Response> {
     tokio::time::timeout(REQUEST_TIMEOUT, send_request(book, broker, request)).await.ok().flatten()
 }
 
-async fn send_request(book: &ClusterBook, broker: NodeId, request: &Request) -> Option<Response> {
+async fn send_request(book: &AddressBook, broker: NodeId, request: &Request) -> Option<Response> {
     let endpoint = book.endpoints.get(&broker)?;
     let mut stream = TcpStream::connect((endpoint.host.as_str(), endpoint.port)).await.ok()?;
     let mut session = FetchSession::default();
     let (frame, mut call) = write_request(SETUP, 1, request, None, &mut session, book).ok()?;
-    stream.write_all(&frame).await.ok()?;
-    stream.flush().await.ok()?;
-    let answer = FrameReader::new(MAX_RESPONSE).next(&mut stream).await.ok()?;
+    let (mut reader, mut writer) = streams::to_node(&mut stream, book).await.ok()?;
+    frames::send(&mut writer, &frame).await.ok()?;
+    let answer = FrameReader::new(MAX_RESPONSE).next(&mut reader).await.ok()?;
     read_response(&mut call, answer, &mut session).ok()
 }
 

@@ -39,6 +39,7 @@ use crate::{
         handlers::Handlers,
         network_threads::NetworkThreads,
         refused_clients::RefusedClients,
+        streams::AddressBook,
         view::{MetadataView, Registrations},
     },
     runtime::{NodeDisk, TcpListener},
@@ -56,7 +57,7 @@ const OUTSTANDING: u32 = 1_000;
 /// What all nodes of a process share.
 #[derive(Clone, Debug)]
 pub(crate) struct ProcessContext {
-    pub(crate) book: Arc<ClusterBook>,
+    pub(crate) book: Arc<AddressBook>,
     /// The parent of the nodes' data directories.
     pub(crate) data: PathBuf,
     pub(crate) watch: Watch,
@@ -73,7 +74,7 @@ pub(crate) struct ProcessContext {
 
 impl ProcessContext {
     pub(crate) fn new(
-        book: ClusterBook,
+        book: AddressBook,
         data: &Path,
         watch: Watch,
         metrics: Option<Arc<Metrics>>,
@@ -130,7 +131,8 @@ impl Wiring {
         if id.role() == NodeRole::Broker {
             together.insert(id);
         }
-        let view = Arc::new(MetadataView::new(id, together, Arc::clone(&shared.registrations)));
+        let view = MetadataView::new(id, together, Arc::clone(&shared.registrations));
+        let view = Arc::new(view.with_access(shared.book.security.is_some()));
         let (messages, receiver) = unbounded_channel();
         let _ = messages.send(NodeMessage::Start);
         Wiring { id, shared, view, messages, receiver, halt: Arc::default(), life: Arc::default() }
@@ -161,7 +163,9 @@ impl Wiring {
         let ProcessContext { book, watch, faults, metrics, alone, .. } = shared;
         let (requests, arriving) = unbounded_channel();
         let (network, handlers) = threads(id, node.thread_counts(), metrics.as_deref());
-        let book = Arc::new(ClusterBook { names: view.names(), log_dir, ..(*book).clone() });
+        let own = ClusterBook { names: view.names(), log_dir, ..book.book.clone() };
+        let book = Arc::new(AddressBook { book: own, security: book.security.clone() });
+        let node = book.security.iter().fold(node, |node, it| node.with_access(Arc::clone(&it.access)));
         watch.happened(id, Happened::Started);
         let hooks = NodeHooks {
             handlers,

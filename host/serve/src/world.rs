@@ -21,7 +21,6 @@ use trial_model::{
     time::{Instant, Now},
     units::{CorrelationId, NodeId, NodeRole},
 };
-use trial_wire::ClusterBook;
 
 use crate::{
     clock::Clock,
@@ -38,6 +37,7 @@ use crate::{
         peer::{self, OutgoingConnection, OutgoingEvent},
         quotas::needs_thread_time,
         stopwatch::{Stopwatch, TimePart},
+        streams::AddressBook,
         view::MetadataView,
     },
     runtime::NodeDisk,
@@ -124,7 +124,7 @@ pub(crate) struct NodeHooks {
 pub(crate) struct TcpWorld {
     pub(crate) node: NodeId,
     pub(crate) clock: Clock,
-    pub(crate) book: Arc<ClusterBook>,
+    pub(crate) book: Arc<AddressBook>,
     pub(crate) disk: NodeDisk,
     pub(crate) messages: UnboundedReceiver<NodeMessage>,
     /// The sender of `messages`, for the tasks of outgoing connections.
@@ -154,7 +154,7 @@ pub(crate) struct TcpWorld {
 impl TcpWorld {
     pub(crate) fn new(
         node: NodeId,
-        book: Arc<ClusterBook>,
+        book: Arc<AddressBook>,
         disk: NodeDisk,
         messages: UnboundedReceiver<NodeMessage>,
         events: UnboundedSender<NodeMessage>,

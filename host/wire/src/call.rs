@@ -2,14 +2,15 @@
 
 use kacrab_protocol::{KafkaString, KafkaUuid, generated::describe_configs_response::DescribeConfigsResult};
 use trial_model::{
-    protocol::{NamedPartition, PartitionRef, Request, TopicName, TopicRef, quotas::Requester},
+    protocol::{ApiKey, NamedPartition, PartitionRef, Request, TopicName, TopicRef},
+    security::{Authorizer, Peer},
     units::{GroupId, MemberId, TopicId, TransactionalId},
 };
 
 use crate::{
     book::ClusterBook,
     quotas::EntityParts,
-    throttle,
+    throttle::{self, ForwardedFor},
     topic_ids::{LearnedTopicIds, ListedTopicIds, TopicIds},
     versions::Listener,
 };
@@ -32,7 +33,9 @@ pub struct Call {
     /// A request that changes or describes topics or settings. Error messages name the value that was wrong.
     pub(crate) administrative: Option<Box<Request>>,
     /// The client for which a broker forwards the request.
-    pub(crate) forwarded_for: Option<Box<Requester>>,
+    pub(crate) forwarded_for: Option<Box<ForwardedFor>>,
+    /// The client with the ACLs that decide about it, for responses that list its operations.
+    pub(crate) rights: Option<Box<(Authorizer, Peer)>>,
 }
 
 /// The parts of a request that the responses of some APIs repeat or depend on.
@@ -123,6 +126,7 @@ impl Call {
             wants_cluster_operations: false,
             administrative: None,
             forwarded_for: None,
+            rights: None,
         }
     }
 
@@ -173,6 +177,20 @@ impl Call {
     /// Gives the response to a DescribeLogDirs the size of the volume. Without this it says that the size is unknown.
     pub fn set_volume(&mut self, volume: Volume) {
         self.echo = Echo::Volume(volume);
+    }
+
+    /// Lets the response list only the operations that these ACLs allow the client (KIP-430), and refuse the settings
+    /// that no node is asked for.
+    pub fn set_rights(&mut self, rights: impl FnOnce() -> Option<(Authorizer, Peer)>) {
+        let needs_them =
+            [ApiKey::DescribeTopicPartitions, ApiKey::DeleteTopics].map(ApiKey::code).contains(&self.key);
+        if needs_them
+            || matches!(self.echo, Echo::Configs { .. })
+            || self.wants_operations
+            || self.wants_cluster_operations
+        {
+            self.rights = rights().map(Box::new);
+        }
     }
 
     /// The API key.

@@ -67,7 +67,7 @@ pub fn write_request_as(
     let mut call = Call::new(key, version, correlation).within(book);
     let request = match request {
         Request::Forwarded(forwarded) => {
-            call.forwarded_for = Some(Box::new(forwarded.client.clone()));
+            call.forwarded_for = Some(Box::new((forwarded.client.clone(), forwarded.peer.clone())));
             &forwarded.request
         }
         request => request,

@@ -8,7 +8,6 @@ use kacrab_protocol::{
     generated::{request_header::RequestHeaderData, response_header::ResponseHeaderData},
     version::{request_header_version, response_header_version},
 };
-use trial_model::protocol::quotas::Requester;
 
 use crate::{call::Call, convert::string, throttle};
 
@@ -76,11 +75,11 @@ pub(crate) fn peek(frame: &[u8]) -> Result<(i16, i16, i32), FrameError> {
 /// Removes the header from a request's frame. Returns the client id, and the client for which the request is forwarded.
 pub(crate) fn read_request_header(
     frame: &mut Bytes,
-) -> Result<(Option<String>, Option<Requester>), FrameError> {
+) -> Result<(Option<String>, Option<throttle::ForwardedFor>), FrameError> {
     let (key, version, _) = peek(frame)?;
     let header = RequestHeaderData::read(frame, request_header_version(key, version))?;
     let client = header.client_id.map(|client| client.as_str().to_owned());
-    Ok((client, throttle::read_client(&header._unknown_tagged_fields)))
+    Ok((client, throttle::read_forwarded(&header._unknown_tagged_fields)))
 }
 
 /// A generated message.
@@ -173,9 +172,8 @@ pub(crate) fn write_request_frame(
             _unknown_tagged_fields: call
                 .forwarded_for
                 .as_deref()
-                .map(throttle::write_client)
-                .into_iter()
-                .collect(),
+                .map(throttle::write_forwarded)
+                .unwrap_or_default(),
         };
         let header_version = request_header_version(call.key, call.version);
         let size = header.encoded_len(header_version)? + message.size(call.version)?;

@@ -22,11 +22,14 @@ use kacrab_protocol::{
 };
 use trial_model::protocol::{
     ErrorCode,
-    api::{ApiVersions, DescribeClientQuotas, DescribeConfigs, DescribeQuorum, Metadata},
+    api::{ApiVersions, DescribeAcls, DescribeClientQuotas, DescribeConfigs, DescribeQuorum, Metadata},
+    security::DescribeAclsRequest,
 };
+use trial_model::security::{Acl, AclFilter};
 
 use crate::{
     api::{Codec, api_versions, describe_cluster::DescribeCluster},
+    book::ClusterBook,
     call::Call,
     configs::{BROKER, TOPIC},
     convert::string,
@@ -295,6 +298,24 @@ pub fn read_quotas(
         InventoryQuota { user: name(USER), client_id: name(CLIENT_ID), limits }
     });
     Ok(Ok(quotas.collect()))
+}
+
+/// Asks for all ACLs.
+pub fn ask_acls(abilities: &BrokerAbilities) -> Result<Question, FrameError> {
+    let mut call = Call::new(DescribeAcls::KEY, abilities.version(DescribeAcls::KEY)?, 0);
+    let request = DescribeAcls::write_request(
+        &DescribeAclsRequest { filter: AclFilter::default() },
+        &mut call,
+        &ClusterBook::default(),
+    );
+    question(call, &request)
+}
+
+/// The ACLs, or why the cluster does not show them.
+pub fn read_acls(question: &Question, mut frame: Bytes) -> Result<Result<Vec<Acl>, ErrorCode>, FrameError> {
+    read_response_header(&question.call, &mut frame)?;
+    let data = Message::read(&mut frame, question.call.version)?;
+    Ok(DescribeAcls::read_response(data, &mut question.call.clone())?.acls)
 }
 
 /// Asks for the voters of the metadata quorum.

@@ -26,6 +26,9 @@ mod vocabulary;
 // A client that asks other clusters what they have.
 pub mod inventory;
 
+// Authentication.
+pub mod sasl;
+
 // ZooKeeper's protocol, and the frames of a cluster on it.
 pub mod zookeeper;
 

@@ -43,6 +43,14 @@ pub(crate) fn general(error: ErrorCode) -> String {
         ErrorCode::NotEnoughReplicasAfterAppend => {
             "The records are written, but fewer replicas are in sync than min.insync.replicas asks for."
         }
+        ErrorCode::TopicAuthorizationFailed => "No ACL gives the client this right on the topic.",
+        ErrorCode::GroupAuthorizationFailed => "No ACL gives the client this right on the group.",
+        ErrorCode::ClusterAuthorizationFailed => "No ACL gives the client this right on the cluster.",
+        ErrorCode::SecurityDisabled => "The brokers have no authorizer: all clients may do everything.",
+        ErrorCode::UnsupportedSaslMechanism => "The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512.",
+        ErrorCode::ResourceNotFound => "The user has no such credential.",
+        ErrorCode::DuplicateResource => "The request mentions the user twice.",
+        ErrorCode::UnacceptableCredential => "A credential needs a user, and 4096 to 16384 iterations.",
         ErrorCode::BrokerIdNotRegistered => "The broker is not registered.",
         ErrorCode::InvalidRequiredAcks => "acks must be 0, 1 or -1 (all).",
         ErrorCode::InvalidGroupId => "The group id is not allowed.",
@@ -69,7 +77,6 @@ pub(crate) fn general(error: ErrorCode) -> String {
         ErrorCode::InvalidTxnState => "The transaction is in a state that does not allow this.",
         ErrorCode::ConcurrentTransactions => "The last change of the transaction is not complete yet.",
         ErrorCode::ProducerFenced => "Another producer with the same transactional.id has replaced this one.",
-        ErrorCode::TopicAuthorizationFailed => "Only the brokers may write to this topic.",
         ErrorCode::TopicDeletionDisabled => {
             "The controllers do not delete topics: delete.topic.enable is false."
         }

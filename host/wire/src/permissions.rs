@@ -1,38 +1,32 @@
-//! The operations that a client may carry out (KIP-430). There is no authorization, so these are all that exist, as
-//! with Kafka without an authorizer.
+//! The operations that a client may carry out (KIP-430). Without an authorizer these are all that exist.
 
-/// Kafka's `AclOperation`.
-const READ: i32 = 3;
-const WRITE: i32 = 4;
-const CREATE: i32 = 5;
-const DELETE: i32 = 6;
-const ALTER: i32 = 7;
-const DESCRIBE: i32 = 8;
-const CLUSTER_ACTION: i32 = 9;
-const DESCRIBE_CONFIGS: i32 = 10;
-const ALTER_CONFIGS: i32 = 11;
-const IDEMPOTENT_WRITE: i32 = 12;
+use trial_model::security::{Operation, Resource, ResourceType};
 
-/// One bit for each operation (`AclEntry.supportedOperations`).
-const fn all<const N: usize>(operations: [i32; N]) -> i32 {
-    let (mut bits, mut nth) = (0, 0);
-    while nth < N {
-        bits |= 1 << operations[nth];
-        nth += 1;
+use crate::call::Call;
+
+/// The field of a response: one bit for each operation. If the request did not ask for them, it has the protocol's default.
+pub(crate) fn field(call: &Call, resource: impl FnOnce() -> Resource, is_requested: bool) -> i32 {
+    use Operation::{
+        Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs, IdempotentWrite, Read,
+        Write,
+    };
+    if !is_requested {
+        return i32::MIN;
     }
-    bits
+    let resource = resource();
+    let all: &[Operation] = match resource.kind {
+        ResourceType::Topic => &[Read, Write, Create, Describe, Delete, Alter, DescribeConfigs, AlterConfigs],
+        ResourceType::Group => &[Read, Describe, Delete, DescribeConfigs, AlterConfigs],
+        _ => &[Create, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite, Alter, Describe],
+    };
+    let is_allowed = |operation: Operation| allows(call, operation, &resource);
+    if resource.kind == ResourceType::Cluster && !is_allowed(Describe) {
+        return 0;
+    }
+    all.iter().filter(|it| is_allowed(**it)).fold(0, |bits, it| bits | 1 << *it as i8)
 }
 
-/// The operations on a topic.
-pub(crate) const ON_TOPICS: i32 =
-    all([READ, WRITE, CREATE, DESCRIBE, DELETE, ALTER, DESCRIBE_CONFIGS, ALTER_CONFIGS]);
-/// The operations on a group.
-pub(crate) const ON_GROUPS: i32 = all([READ, DESCRIBE, DELETE, DESCRIBE_CONFIGS, ALTER_CONFIGS]);
-/// The operations on the cluster.
-pub(crate) const ON_CLUSTER: i32 =
-    all([CREATE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE, ALTER, DESCRIBE]);
-
-/// The field of a response. If the request did not ask for the operations, it has the protocol's default.
-pub(crate) fn field(operations: i32, requested: bool) -> i32 {
-    if requested { operations } else { i32::MIN }
+/// Whether the client of a call has a right. See [`Call::set_rights`].
+pub(crate) fn allows(call: &Call, operation: Operation, resource: &Resource) -> bool {
+    call.rights.as_deref().is_none_or(|(by, peer)| by.allows(peer, operation, resource))
 }

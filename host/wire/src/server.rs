@@ -65,7 +65,7 @@ pub fn read_request(
     match (api.read_request)(&mut frame, &mut call, caller) {
         Ok(request) => {
             let request = match forwarded_for.filter(|_| listener == Listener::Controller || is_inside) {
-                Some(client) => Request::Forwarded(Box::new(Forwarded { client, request })),
+                Some((client, peer)) => Request::Forwarded(Box::new(Forwarded { client, request, peer })),
                 None => request,
             };
             Ok(ReceivedRequest::Node { call: Box::new(call), from, request })

@@ -85,7 +85,7 @@ fn body(frame: &Bytes) -> Bytes {
 
 #[test]
 fn every_api_of_the_model_has_samples() {
-    for api in ApiKey::ALL.iter().filter(|api| !api.is_of_zookeeper()) {
+    for api in ApiKey::ALL.iter().filter(|api| api.has_frames()) {
         let entry = entry::find(api.code()).expect("the list has every API of the model");
         assert!(!(entry.samples)().is_empty(), "{} has no samples", api.name());
     }

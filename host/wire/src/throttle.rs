@@ -2,7 +2,10 @@
 
 use bytes::{BufMut, BytesMut};
 use kacrab_protocol::RawTaggedField;
-use trial_model::protocol::{ApiKey, quotas::Requester};
+use trial_model::{
+    protocol::{ApiKey, quotas::Requester},
+    security::Peer,
+};
 
 use crate::frame;
 
@@ -31,6 +34,21 @@ const REFUSED_SINCE: [(ApiKey, i16); 3] =
 
 /// The tag of Trial's own field in the header of a forwarded request. Kafka wraps such a request in an Envelope.
 const CLIENT_TAG: u32 = 10_000;
+/// The same for the client's principal.
+const PEER_TAG: u32 = 10_001;
+
+/// What a header says of the client for which its request is forwarded.
+pub(crate) type ForwardedFor = (Option<Requester>, Option<Peer>);
+
+/// The first versions of forwarded requests whose headers have tagged fields, if the oldest version has none.
+const TAGGED_SINCE: [(ApiKey, i16); 6] = [
+    (ApiKey::CreateAcls, 2),
+    (ApiKey::DeleteAcls, 2),
+    (ApiKey::AlterConfigs, 2),
+    (ApiKey::ElectLeaders, 2),
+    (ApiKey::IncrementalAlterConfigs, 1),
+    (ApiKey::AlterClientQuotas, 1),
+];
 
 fn is_since(first_versions: &[(ApiKey, i16)], key: i16, version: i16) -> bool {
     first_versions.iter().all(|(api, first)| api.code() != key || version >= *first)
@@ -43,7 +61,7 @@ pub(crate) fn has_throttle_time(key: i16, version: i16) -> bool {
 
 /// The first version of a request that can be forwarded with its client.
 pub(crate) fn forwarded_since(api: ApiKey) -> i16 {
-    REFUSED_SINCE.iter().find(|(known, _)| *known == api).map_or(0, |(_, first)| *first)
+    REFUSED_SINCE.iter().chain(&TAGGED_SINCE).find(|(known, _)| *known == api).map_or(0, |(_, first)| *first)
 }
 
 /// The sender of a request on a connection without authentication, if it is another one than `known`. `frame` does not
@@ -61,8 +79,25 @@ pub fn new_requester(frame: &[u8], known: Option<&Requester>) -> Option<Requeste
     (!is_known).then(new)
 }
 
+/// The tagged fields of a forwarded request.
+pub(crate) fn write_forwarded((client, peer): &ForwardedFor) -> Vec<RawTaggedField> {
+    let peer = peer.as_ref().and_then(|it| postcard::to_allocvec(it).ok());
+    client
+        .iter()
+        .map(write_client)
+        .chain(peer.map(|it| RawTaggedField { tag: PEER_TAG, data: it.into() }))
+        .collect()
+}
+
+/// The reverse of [`write_forwarded`]. `None` if the request is not forwarded.
+pub(crate) fn read_forwarded(fields: &[RawTaggedField]) -> Option<ForwardedFor> {
+    let peer =
+        fields.iter().find(|field| field.tag == PEER_TAG).and_then(|it| postcard::from_bytes(&it.data).ok());
+    Some((read_client(fields), peer)).filter(|it| *it != (None, None))
+}
+
 /// The field of a header that names a client: whether it may be refused, the length of its user, the user, the client id.
-pub(crate) fn write_client(client: &Requester) -> RawTaggedField {
+fn write_client(client: &Requester) -> RawTaggedField {
     let mut data = BytesMut::new();
     data.put_u8(client.may_be_refused.into());
     data.put_u32(client.user.len() as u32);
@@ -72,7 +107,7 @@ pub(crate) fn write_client(client: &Requester) -> RawTaggedField {
 }
 
 /// The client that the fields of a header name.
-pub(crate) fn read_client(fields: &[RawTaggedField]) -> Option<Requester> {
+fn read_client(fields: &[RawTaggedField]) -> Option<Requester> {
     let (may_be_refused, rest) = fields.iter().find(|field| field.tag == CLIENT_TAG)?.data.split_first()?;
     let (length, names) = rest.split_first_chunk()?;
     let (user, id) = str::from_utf8(names).ok()?.split_at_checked(u32::from_be_bytes(*length) as usize)?;
@@ -125,8 +160,14 @@ mod tests {
         let client = Requester { may_be_refused: false, ..Requester::new("änna", "tool") };
         for (api, _) in REFUSED_SINCE {
             let (request, _) = (entry::find(api.code()).expect("it is supported").samples)().remove(0);
-            let forwarded =
-                Request::Forwarded(Forwarded { client: client.clone(), request: request.clone() }.into());
+            let forwarded = Request::Forwarded(
+                Forwarded {
+                    client: Some(client.clone()),
+                    request: request.clone(),
+                    peer: Some(Peer::of("User:ann")),
+                }
+                .into(),
+            );
             assert_eq!(sent(&forwarded, None, Listener::Controller).0, forwarded);
             assert_eq!(sent(&forwarded, None, Listener::Broker).0, request);
         }

@@ -154,7 +154,7 @@ mod tests {
             let api = Api::of_key(supported.key).expect("it has a name");
             assert_eq!(api.name().parse(), Ok(api));
         }
-        for api in ApiKey::ALL.iter().filter(|api| !api.is_of_zookeeper()) {
+        for api in ApiKey::ALL.iter().filter(|api| api.has_frames()) {
             assert_eq!(api.name().parse(), Ok(Api::from(*api)));
         }
         assert_eq!("Produze".parse::<Api>(), Err(UnknownName));

@@ -67,6 +67,9 @@ impl Broker {
         for (at, slot) in changes.dropped {
             self.stop_reading(connection, at, slot);
         }
+        if self.access.is_some() {
+            self.authorize_session(caller, effects);
+        }
         let positions = self.attach_readers(connection, &changes.named, max_wait.is_zero());
         if let Some(state) = replica {
             for (slot, position) in positions {
@@ -114,6 +117,7 @@ impl Broker {
             let partition = &replica.partition;
             entry.was_all_committed = partition.high_watermark() == partition.log.end();
             if let Some(state) = state
+                && !entry.is_denied
                 && confirms_position(partition, &entry.asked, museum)
             {
                 let position = FollowerPosition {
@@ -424,6 +428,9 @@ impl PartitionReader<'_> {
         min_one: bool,
     ) -> ReadOutcome {
         let Some(entry) = session.entry(at) else { return ReadOutcome::NoNews };
+        if entry.is_denied {
+            return ReadOutcome::Refused(ErrorCode::TopicAuthorizationFailed);
+        }
         let Some(replica) = entry.slot.and_then(|slot| self.replicas.get(slot)) else {
             let unknown = resolve(self.replicas, self.image, &entry.asked.partition).err();
             return ReadOutcome::Refused(unknown.unwrap_or(ErrorCode::NotLeaderOrFollower));

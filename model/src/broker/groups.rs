@@ -195,6 +195,7 @@ impl HostedCoordinator for Coordinator {
             now,
             metadata: &broker.metadata.image,
             metadata_end: broker.metadata.end,
+            access: broker.access.as_deref(),
             journal: &mut OffsetsLogWriter { partition, now, museum, effects },
             events: &mut said.events,
             answers: &mut said.answers,

@@ -28,6 +28,7 @@ use crate::{
     partition::{Partition, RoleChange},
     protocol::{ErrorCode, TopicName, configs::ConfigOwner, metadata::PartitionMetadata},
     quorum::{Committed, QuorumContext},
+    security::Acl,
     time::{Instant, Now},
     transaction::TransactionCoordinator,
     units::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition},
@@ -66,7 +67,10 @@ impl Broker {
     /// Whether the broker has opened its port. Under KRaft it first applies the metadata up to its own registration. Under
     /// ZooKeeper the metadata comes through that port.
     pub(crate) fn is_listening(&self) -> bool {
-        self.metadata.has_own_registration || self.zookeeper.is_some() || self.config.listeners_open_at_start
+        self.metadata.has_own_registration
+            || self.zookeeper.is_some()
+            || self.config.listeners_open_at_start
+            || self.decides_early()
     }
 
     /// Applies committed metadata, once all logs are loaded.
@@ -74,10 +78,11 @@ impl Broker {
         if self.startup.is_some() || self.shutdown.is_some() || self.zookeeper.is_some() {
             return;
         }
+        let mut acls = Vec::new();
         while let Some(committed) = self.quorum.poll() {
             match committed {
                 Committed::Records { range, epoch, values } => {
-                    let changes = self.apply(range.start, &values);
+                    let changes = self.apply(range.start, &values, &mut acls);
                     self.metadata.end = range.end;
                     self.note_applied(epoch, false, effects);
                     if self.metadata.has_own_registration {
@@ -90,6 +95,8 @@ impl Broker {
                     self.metadata.described.clear();
                     self.metadata.applied_since_snapshot = (0, now.monotonic);
                     self.metadata.end = end;
+                    acls.clear();
+                    self.access.iter_mut().for_each(|access| access.load(&self.metadata.image, end));
                     self.note_applied(epoch, true, effects);
                     if self.metadata.has_own_registration {
                         self.reconcile_everything(now, effects);
@@ -99,6 +106,9 @@ impl Broker {
             if !self.config.kafka_version.can_read(&self.metadata.image) {
                 return self.halt(HaltReason::UnknownMetadataVersion, effects);
             }
+        }
+        if let Some(access) = &mut self.access {
+            access.apply(acls, self.metadata.end);
         }
         self.take_snapshot(now, effects);
         if !self.metadata.has_own_registration && self.contains_own_registration() {
@@ -135,8 +145,13 @@ impl Broker {
         known.is_some() && known >= self.lifecycle.epoch() && self.lifecycle.epoch().is_some()
     }
 
-    /// Applies committed records to the image, beginning at offset `start`.
-    fn apply(&mut self, start: Offset, values: &[bytes::Bytes]) -> MetadataChanges {
+    /// Applies committed records to the image, beginning at offset `start`. `acls` gets those that are added or removed.
+    fn apply(
+        &mut self,
+        start: Offset,
+        values: &[bytes::Bytes],
+        acls: &mut Vec<(Acl, bool)>,
+    ) -> MetadataChanges {
         let mut changes = MetadataChanges::default();
         self.metadata.described.clear();
         for (at, value) in (start.0..).map(Offset).zip(values) {
@@ -164,6 +179,8 @@ impl Broker {
                 }
                 // Coordinators look the level up whenever they need it.
                 Change::FeatureLevel { .. } | Change::Quota(_) | Change::Setting(..) => {}
+                Change::Acl(acl, is_added) => acls.push((*acl, is_added)),
+                Change::Password(..) => {}
                 // A change of the partition follows.
                 Change::Directory(..) => {}
                 Change::Nothing | Change::TopicCreated(_) | Change::ProducerIds { .. } => {}

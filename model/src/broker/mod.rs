@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `connections.rs` | the order of requests on each connection |
 //! | `throttling.rs` | quotas: what a request counts, and connections that are muted |
+//! | `access.rs` | the rights of requests, and the lists of ACLs and users |
 //! | `purgatory.rs` | requests that wait for replicas or the disk |
 //! | `replicas.rs` | the replicas of this broker, and what waits for each |
 //! | `sessions.rs` | fetch sessions (KIP-227): the partitions of each connection, and which of them have changed |
@@ -31,6 +32,7 @@
 
 mod connections;
 mod throttling;
+mod access;
 mod purgatory;
 mod replicas;
 mod sessions;
@@ -104,6 +106,7 @@ use crate::{
     quorum::{Quorum, QuorumContext},
     quota::QuotaSetup,
     rng::Rng,
+    security::Access,
     threads::{RequestThreads, has_threads},
     time::{Deadlines, Instant, Now, earliest},
     transaction::TransactionCoordinator,
@@ -177,6 +180,7 @@ enum Timer {
 /// | `replicas` | `replicas.rs` | the partitions stored here |
 /// | `connections` | `connections.rs` | one request at a time per connection |
 /// | `throttling` | `throttling.rs` | the use of quotas |
+/// | `access` | `access.rs` | present if the cluster has an authorizer |
 /// | `sessions` | `sessions.rs` | fetch sessions, and the fetches that wait in them |
 /// | `purgatory` | `purgatory.rs` | Produce, DeleteRecords and ListOffsets requests that wait |
 /// | `disk_reads`, `last_disk_read` | `disk_reads.rs` | reads of log segments in progress |
@@ -211,6 +215,7 @@ pub struct Broker {
     replicas: Replicas,
     connections: Connections,
     throttling: Throttling,
+    access: Option<Box<Access>>,
     sessions: Sessions,
     purgatory: Purgatory,
     /// The reads in progress, by number: the replica that is read, and what needs the records.
@@ -264,6 +269,7 @@ impl Broker {
             replicas: Replicas::default(),
             connections: Connections::default(),
             throttling: Throttling::default(),
+            access: None,
             sessions: Sessions::default(),
             purgatory: Purgatory::default(),
             disk_reads: FlatMap::new(),
@@ -363,7 +369,7 @@ impl Broker {
     fn on_request(&mut self, now: Now, caller: Caller, request: Box<Request>, effects: &mut Effects) {
         if self.connections.try_begin(caller.connection) {
             self.serve(now, caller, *request, effects);
-        } else {
+        } else if !self.refuses_early(caller, &request, effects) {
             self.connections.wait(caller, request);
         }
     }
@@ -372,6 +378,9 @@ impl Broker {
     fn serve(&mut self, now: Now, caller: Caller, mut request: Request, effects: &mut Effects) {
         if !self.metadata.image.quotas().is_empty() {
             self.begin_metering(caller, &mut request);
+        }
+        if self.access.is_some() && !self.admit(caller, &mut request, effects) {
+            return;
         }
         match request {
             Request::Produce(request) => self.produce(now, caller, request, effects),
@@ -385,6 +394,11 @@ impl Broker {
             Request::DescribeLogDirs(request) => self.describe_log_dirs(caller, request, effects),
             Request::AlterReplicaLogDirs(request) => self.alter_log_dirs(caller, request, effects),
             Request::DescribeClientQuotas(request) => self.describe_quotas(caller, &request, effects),
+            Request::DescribeAcls(_)
+            | Request::CreateAcls(_)
+            | Request::DeleteAcls(_)
+            | Request::DescribeUserScramCredentials(_)
+            | Request::AlterUserScramCredentials(_) => self.serve_access(now, caller, request, effects),
             Request::DeleteRecords(request) => self.delete_records(now, caller, request, effects),
             Request::InitProducerId(request) => {
                 self.init_transactional_producer(now, caller, request, effects);
@@ -459,9 +473,12 @@ impl Broker {
     }
 
     /// Answers a request. The next request of the same connection may begin.
-    fn answer(&mut self, caller: Caller, response: Response, effects: &mut Effects) {
+    fn answer(&mut self, caller: Caller, mut response: Response, effects: &mut Effects) {
         if caller.connection == LOOPBACK {
             return self.transactions.answer_self(caller.correlation, response);
+        }
+        if let Some(access) = &mut self.access {
+            access.complete(caller.connection, &mut response);
         }
         if !self.throttling.is_idle() {
             return self.finish_metered(caller, Some(response), effects);
@@ -473,6 +490,7 @@ impl Broker {
 
     fn on_closed(&mut self, connection: ConnectionId, effects: &mut Effects) {
         self.end_metering(connection, effects);
+        self.access.iter_mut().for_each(|access| access.closed(connection));
         if let Some(parked) = self.connections.closed(connection) {
             self.purgatory.take(parked);
         }
@@ -564,6 +582,9 @@ impl Broker {
                 drop(self.throttling.named.insert(connection, client))
             }
             NodeCommand::Worked(connection, time) => self.throttling.worked(connection, time),
+            NodeCommand::Authenticated(connection, peer) => {
+                self.access.iter_mut().for_each(|access| access.authenticated(connection, peer.clone()));
+            }
             _ => {}
         }
     }

@@ -275,7 +275,8 @@ impl Broker {
         if acks == Acks::None {
             // With acks=0 there is no response that could carry an error. Kafka closes the connection
             // instead, so that the producer refreshes its metadata.
-            if answers.iter().any(|answer| answer.result.is_err()) {
+            let is_denied = self.access.as_ref().is_some_and(|it| it.has_refused(caller.connection));
+            if is_denied || answers.iter().any(|answer| answer.result.is_err()) {
                 effects.mail.push(Outgoing::Close { connection: caller.connection });
                 self.on_closed(caller.connection, effects);
             } else {

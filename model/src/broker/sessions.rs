@@ -33,6 +33,8 @@ pub struct SessionPartition {
     pub slot: Option<Slot>,
     /// Whether everything was committed when the request arrived. Used by a planted bug only.
     pub was_all_committed: bool,
+    /// Whether the reader lacked the right to it when its last fetch arrived.
+    pub is_denied: bool,
 }
 
 /// The fetch session of one connection.
@@ -174,7 +176,7 @@ impl Session {
         }
         let at = self.free.pop().unwrap_or(self.entries.len() as u32);
         self.index.insert(asked.partition.clone(), at);
-        let entry = Some(SessionPartition { asked, slot: None, was_all_committed: false });
+        let entry = Some(SessionPartition { asked, slot: None, was_all_committed: false, is_denied: false });
         match self.entries.get_mut(at as usize) {
             Some(hole) => *hole = entry,
             None => self.entries.push(entry),

@@ -130,15 +130,17 @@ impl Broker {
         self.throttling.connections.insert(caller.connection, metered);
     }
 
-    /// A client's request as the controller gets it: with the client's names if it has a quota there.
+    /// A client's request as the controller gets it: with the client's names if it has a quota there, and its principal.
     pub(super) fn for_controller(&self, caller: Caller, request: Request) -> Request {
         let quotas = self.metadata.image.quotas();
         let mutates =
             matches!(request.api(), ApiKey::CreateTopics | ApiKey::DeleteTopics | ApiKey::CreatePartitions);
         let client = self.throttling.requester(caller, request.api());
-        match client.filter(|it| mutates && quotas.applied(it, QuotaKind::ControllerMutationRate).is_some()) {
-            Some(client) => Request::Forwarded(Box::new(Forwarded { client: client.clone(), request })),
-            None => request,
+        let client =
+            client.filter(|it| mutates && quotas.applied(it, QuotaKind::ControllerMutationRate).is_some());
+        match (client.cloned(), self.access.as_ref().map(|access| access.peer(caller.connection))) {
+            (None, None) => request,
+            (client, peer) => Request::Forwarded(Box::new(Forwarded { client, request, peer })),
         }
     }
 

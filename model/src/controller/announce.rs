@@ -66,6 +66,15 @@ pub fn announce(
             let setting = value.as_ref().map_or_else(|| key.clone(), |value| format!("{key}={value}"));
             events.push(Event::SettingChanged { of: owner.to_string(), setting, at, active });
         }
+        Change::Acl(acl, is_added) => {
+            events.push(Event::AclChanged { acl: acl.clone(), is_added: *is_added, at, active });
+        }
+        Change::Password(user, mechanism) => {
+            let (user, mechanism, now_has) =
+                (user.clone(), *mechanism, image.scram_credential(user, *mechanism));
+            let (is_set, version) = (now_has.is_some(), now_has.and_then(|it| it.version()));
+            events.push(Event::PasswordChanged { user, mechanism, is_set, version, at, active });
+        }
         Change::Quota(record) => {
             let (entity, quota, limit) = (record.entity.to_string(), record.kind, record.limit);
             events.push(Event::QuotaChanged { entity, quota, limit, at, active });

@@ -3,7 +3,7 @@
 use alloc::{string::String, sync::Arc, vec::Vec};
 
 use super::{
-    alter_partition, balance, brokers, configs, directories, features, group_partitions,
+    acls, alter_partition, balance, brokers, configs, directories, features, group_partitions,
     heartbeats::Sessions,
     image::{BrokerImage, Change, Image},
     leaders, producer_ids,
@@ -20,6 +20,7 @@ use crate::{
     quota::QuotaSetup,
     replicated::{self, Replicated},
     rng::Rng,
+    security::AccessSetup,
     time::Instant,
     units::{BrokerEpoch, NodeId, NodeSet, Offset, ProducerId, TopicId},
 };
@@ -43,6 +44,8 @@ pub enum ControllerTask {
     KeepGroupPartitions,
     /// This controller has become active in a cluster that has quotas from its start.
     WriteFirstQuotas(Arc<QuotaSetup>),
+    /// This controller has become active in a cluster that has ACLs or users from its start.
+    WriteFirstAccess(Arc<AccessSetup>),
 }
 
 /// The input of a decision besides the image.
@@ -115,6 +118,9 @@ impl Replicated for Image {
             ControllerTask::Activated => Decision { records: features::activate(view), reply: None },
             ControllerTask::WriteFirstQuotas(setup) => {
                 Decision { records: quotas::first(self, &setup.quotas), reply: None }
+            }
+            ControllerTask::WriteFirstAccess(setup) => {
+                Decision { records: acls::first(self, setup), reply: None }
             }
             ControllerTask::KeepGroupPartitions => {
                 Decision { records: group_partitions::decide(self), reply: None }
@@ -189,7 +195,7 @@ fn answer(
     })
 }
 
-/// Requests about the versions, the log directories and the registrations of nodes.
+/// Requests about the versions, the log directories and the registrations of nodes, and about who may use them.
 fn answer_about_nodes(
     view: View<'_>,
     context: &Context<'_>,
@@ -211,6 +217,18 @@ fn answer_about_nodes(
         Request::UnregisterBroker(request) if context.quorum.is_some() => {
             let (records, response) = brokers::unregister(view, request)?;
             (records, Response::UnregisterBroker(response))
+        }
+        Request::CreateAcls(request) => {
+            let (records, response) = acls::create(view.image, request);
+            (records, Response::CreateAcls(response))
+        }
+        Request::DeleteAcls(request) => {
+            let (records, response) = acls::delete(view.image, request);
+            (records, Response::DeleteAcls(response))
+        }
+        Request::AlterUserScramCredentials(request) if context.quorum.is_some() => {
+            let (records, response) = acls::alter_passwords(view.image, request);
+            (records, Response::AlterUserScramCredentials(response))
         }
         _ => return Err(ErrorCode::UnsupportedVersion),
     })

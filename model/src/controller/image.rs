@@ -3,6 +3,7 @@
 //! Controllers and brokers build the same image from the same records. The cost to apply a record depends on
 //! what the record changes, not on the size of the cluster.
 
+mod access;
 mod operated;
 mod replacing;
 
@@ -26,9 +27,10 @@ use crate::{
     flat::{FlatMap, FlatSet},
     protocol::{TopicName, configs::ConfigOwner, producer_ids::ProducerIdBlock},
     quota::QuotaTable,
+    security::{Acl, ScramMechanism},
     units::{
         BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch, ProducerId, TopicId,
-        TopicPartition,
+        TopicPartition, UserName,
     },
 };
 
@@ -277,6 +279,10 @@ pub enum Change {
     Directory(NodeId, TopicPartition, DiskId),
     /// A setting of a broker, of all brokers or of a group was set or removed.
     Setting(ConfigOwner, String, Option<String>),
+    /// An ACL was added (`true`) or removed.
+    Acl(Box<Acl>, bool),
+    /// The password of a user was set or removed.
+    Password(UserName, ScramMechanism),
 }
 
 /// The cluster's metadata at one offset.
@@ -296,6 +302,7 @@ pub struct Image {
     features: FlatMap<String, u16>,
     quotas: QuotaTable,
     operated: operated::Operated,
+    access: access::AccessImage,
     /// The sum of the hashes of all parts. So a change updates it without hashing the other parts again.
     fingerprint: u64,
 }
@@ -428,6 +435,11 @@ impl Image {
                 self.set_directory(*broker, *partition, *disk)
             }
             Record::Setting(owner, key, value) => self.set_setting(owner, key, value.as_ref()),
+            Record::Acl(acl, is_added) => self.set_acl(acl, *is_added),
+            Record::ScramCredential(user, mechanism, credential) => {
+                self.set_scram_credential(user, *mechanism, credential.as_deref())
+            }
+            Record::FirstAccess => self.mark_first_access(),
         }
     }
 

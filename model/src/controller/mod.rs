@@ -28,6 +28,7 @@ mod min_insync;
 mod features;
 mod directories;
 mod quotas;
+mod acls;
 mod reassignment;
 mod group_partitions;
 mod placement;
@@ -42,6 +43,7 @@ mod tests;
 
 // The machine.
 mod connections;
+mod access;
 mod versions;
 
 // The controller of a cluster on ZooKeeper.
@@ -72,6 +74,7 @@ use crate::{
     quota::QuotaSetup,
     replicated::{Replicated, shard::Shard},
     rng::Rng,
+    security::{Access, AccessSetup},
     threads::{RequestThreads, has_threads},
     time::{Instant, Now, earliest},
     units::{CorrelationId, DirectoryId, LeaderEpoch, Offset, ProducerId, TopicPartition},
@@ -107,6 +110,10 @@ pub struct Controller {
     register_at: Option<Instant>,
     /// The quotas that a simulated cluster has from its start.
     pub(crate) quota_setup: Option<Arc<QuotaSetup>>,
+    /// The ACLs and users that a cluster with security has from its start.
+    access_setup: Option<Arc<AccessSetup>>,
+    /// Present if it has an authorizer.
+    access: Option<Box<Access>>,
     /// How many partitions each client with a quota may still create and delete.
     mutations: MutationBuckets,
     /// Network threads, the request queue and request handlers, if they are simulated.
@@ -169,6 +176,8 @@ impl Controller {
             may_be_older: false,
             register_at: None,
             quota_setup: None,
+            access_setup: None,
+            access: None,
             mutations: MutationBuckets::default(),
             threads: None,
         }
@@ -223,6 +232,7 @@ impl Controller {
             Input::Closed { connection } => {
                 self.connections.closed(connection);
                 self.quorum.on_closed(connection);
+                self.access.iter_mut().for_each(|access| access.closed(connection));
             }
             Input::Deadline => {
                 self.quorum
@@ -251,18 +261,26 @@ impl Controller {
             Input::Disk(reply) => {
                 quorum.on_disk(now, &reply, cx);
             }
-            Input::Told(command) => {
-                if *command == NodeCommand::Shutdown {
+            Input::Told(command) => match (*command, &mut self.access) {
+                (NodeCommand::Shutdown, _) => {
                     self.shutdown_deadline = Some(now.monotonic + SHUTDOWN_TIMEOUT);
                     quorum.shut_down(now, cx);
                 }
-            }
+                (NodeCommand::Authenticated(connection, peer), Some(access)) => {
+                    access.authenticated(connection, peer)
+                }
+                _ => {}
+            },
             Input::Request { .. } | Input::Closed { .. } | Input::Deadline => {}
         }
     }
 
     /// Answers a request, now or once its records are committed. Refuses with `NotController` unless active.
     fn serve(&mut self, now: Now, caller: Caller, request: Request, effects: &mut Effects) {
+        let request = match self.admit(caller, request, effects) {
+            Ok(request) => request,
+            Err(response) => return effects.reply(caller, *response),
+        };
         let cx = &mut QuorumContext { effects, correlation: &mut self.correlation };
         if self.quorum.on_request(now, caller, &request, cx) {
             return;
@@ -315,7 +333,8 @@ impl Controller {
         let next = self.next_offset();
         let mutations = match task {
             ControllerTask::Request(Request::Forwarded(it)) => {
-                MutationQuota::of(&it.client, state, &self.config, &mut self.mutations, now.monotonic)
+                let (config, buckets) = (&self.config, &mut self.mutations);
+                it.client.as_ref().and_then(|it| MutationQuota::of(it, state, config, buckets, now.monotonic))
             }
             _ => None,
         };
@@ -482,6 +501,7 @@ impl Controller {
         if let Some((epoch, from_snapshot)) = applied {
             let (end, fingerprint) = (self.shard.applied(), self.shard.committed().fingerprint());
             effects.note(Event::MetadataApplied { end, epoch, fingerprint, from_snapshot });
+            self.publish_acls();
             while let Some((caller, reply)) = self.shard.pop_ready() {
                 answer(Some(caller), reply, effects);
             }
@@ -552,6 +572,9 @@ impl Controller {
         if let Some(setup) = self.quota_setup.clone() {
             self.decide(now, &ControllerTask::WriteFirstQuotas(setup), None, effects);
         }
+        if let Some(setup) = self.access_setup.clone() {
+            self.decide(now, &ControllerTask::WriteFirstAccess(setup), None, effects);
+        }
         if self.may_be_older {
             self.decide(now, &ControllerTask::KeepGroupPartitions, None, effects);
         }
@@ -591,11 +614,13 @@ impl Controller {
     /// the number of messages before this step.
     fn serve_next(&mut self, now: Now, first_new: usize, effects: &mut Effects) {
         let mut seen = first_new;
-        while let Some(mail) = effects.mail.get(seen) {
+        while let Some(mail) = effects.mail.get_mut(seen) {
             seen += 1;
-            if let Outgoing::Reply { connection, .. } = *mail
-                && let Some((caller, request)) = self.connections.answered(connection)
-            {
+            let Outgoing::Reply { connection, response, .. } = mail else { continue };
+            if let Some(access) = &mut self.access {
+                access.complete(*connection, response);
+            }
+            if let Some((caller, request)) = self.connections.answered(*connection) {
                 self.serve(now, caller, request, effects);
                 self.follow_quorum(now, effects);
             }

@@ -18,9 +18,10 @@ use crate::{
         producer_ids::ProducerIdBlock,
         quotas::{QuotaEntity, QuotaKind},
     },
+    security::{Acl, ScramCredential, ScramMechanism},
     units::{
         BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeSet, PartitionEpoch, ProducerId, TopicId,
-        TopicPartition,
+        TopicPartition, UserName,
     },
 };
 
@@ -67,6 +68,12 @@ pub enum Record {
     ReplicaDirectory(NodeId, TopicPartition, DiskId),
     /// A setting of a broker, of all brokers or of a group changed. `None` removes it. Kafka: a ConfigRecord.
     Setting(ConfigOwner, String, Option<String>),
+    /// An ACL was added (`true`) or removed. Kafka: AccessControlEntryRecord and RemoveAccessControlEntryRecord.
+    Acl(Box<Acl>, bool),
+    /// A password of SCRAM was set or removed. Kafka: UserScramCredentialRecord and RemoveUserScramCredentialRecord.
+    ScramCredential(UserName, ScramMechanism, Option<Box<ScramCredential>>),
+    /// The cluster has got its first ACLs and users. Kafka writes them when it formats the disks.
+    FirstAccess,
 }
 
 /// What only some brokers have in their registration.

@@ -70,6 +70,7 @@ impl Image {
             records.extend(quotas::records(entity, &limits));
         }
         records.extend(self.directory_records());
+        records.extend(self.access_records());
         if self.next_producer_id().0 > 0 {
             records.push(Record::ProducerIds(ProducerIdsRecord {
                 broker: NodeId::default(),

@@ -217,6 +217,15 @@ kinds! {
     QuotaChanged = "quota.change" by Server, "A committed metadata record sets or removes a quota.";
     QuotaUsed = "quota.use" by Server, "A broker counts a request of a client with a quota.";
     ClientThrottled = "quota.throttle" by Server, "A broker tells a client above its quota to wait, and reads nothing from its connection meanwhile.";
+    AclChanged = "acl.change" by Server, "A committed metadata record adds or removes an ACL.";
+    AccessAllowed = "acl.allow" by Server, "A server allows an operation, for the first time since its ACLs have changed.";
+    AccessDenied = "acl.deny" by Server, "A server refuses a request, or a part of it, for lack of a right.";
+    PasswordChanged = "scram.change" by Server, "A committed metadata record sets or removes a password of SCRAM.";
+    CredentialsInstalled = "auth.install" by Server, "A process starts with a certificate, a truststore and a password, or they change.";
+    Authenticated = "auth.ok" by Server, "A server accepts a connection, or a new authentication on it.";
+    AuthenticationFailed = "auth.fail" by Server, "The handshake of a connection fails. The node that has opened it reports this.";
+    SessionUsed = "auth.use" by Server, "A server reads a request of a session that is limited. It reports this at most once a second.";
+    SessionEnded = "auth.expire" by Server, "A server closes a connection, because a request comes after the end of its session.";
     ZooKeeperRoleChanged = "zk.role" by Server, "A ZooKeeper server begins to look for a leader, or to serve clients.";
     ZooKeeperSynced = "zk.sync" by Server, "ZooKeeper's leader sends its history to a follower: DIFF, TRUNC or SNAP.";
     ZooKeeperProposed = "zk.propose" by Server, "ZooKeeper's leader orders a transaction.";

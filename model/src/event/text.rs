@@ -14,6 +14,7 @@ use super::{
 use crate::{
     disk::DiskError,
     protocol::{ErrorCode, features::NamedLevel, quotas::QuotaKind},
+    security::{AccessDecision, Credentials, Mechanism},
     units::{NodeId, Offset, TopicPartition},
 };
 
@@ -42,6 +43,27 @@ impl fmt::Display for Millis {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let micros = self.0.as_micros();
         write!(f, "{}.{:03}", micros / 1_000, micros % 1_000)
+    }
+}
+
+impl fmt::Display for Named<'_, AccessDecision> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let AccessDecision { client, peer, api, operation, resource, applied } = self.1;
+        write!(f, "{} {} on {resource}, {}", peer.principal, operation.name(), api.name())?;
+        client.map_or(Ok(()), |client| write!(f, " of {}", Named(self.0, &client)))?;
+        applied.map_or_else(|| f.write_str(", before the ACLs are loaded"), |_| Ok(()))
+    }
+}
+
+impl fmt::Display for Named<'_, Credentials> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Credentials { certificate, trusts, password, reaches_issuer, .. } = self.1;
+        write!(f, "{}: certificate from {}", certificate.subject, certificate.issuer)?;
+        let end = certificate.expires.into_iter().chain(certificate.issuer_expires).min();
+        end.map_or(Ok(()), |end| write!(f, " until {end}"))?;
+        f.write_str(", trusts")?;
+        trusts.iter().try_for_each(|authority| write!(f, " {authority}"))?;
+        write!(f, ", password {password}{}", if *reaches_issuer { "" } else { ", no new tokens" })
     }
 }
 
@@ -421,6 +443,33 @@ impl fmt::Display for EventText<'_> {
             }
             Event::ClientThrottled { of, time } => {
                 write!(f, "{} ms for {}", time.as_millis(), Named(n, &**of))
+            }
+            Event::AclChanged { acl, is_added, .. } => {
+                write!(f, "{} {acl}", if *is_added { "+" } else { "-" })
+            }
+            Event::AccessAllowed { decision } | Event::AccessDenied { decision } => {
+                write!(f, "{}", Named(n, &**decision))
+            }
+            Event::PasswordChanged { user, mechanism, is_set, version, .. } => {
+                write!(f, "{user} {}", Mechanism::Scram(*mechanism).name())?;
+                match version {
+                    Some(version) => write!(f, " has password {version}"),
+                    None => f.write_str(if *is_set { " has a new password" } else { " has no password" }),
+                }
+            }
+            Event::CredentialsInstalled { credentials } => write!(f, "{}", Named(n, &**credentials)),
+            Event::Authenticated { client, principal, lifetime, .. } => {
+                write!(f, "{} is {principal}", Named(n, client))?;
+                lifetime.map_or(Ok(()), |it| write!(f, " for {} ms", it.as_millis()))
+            }
+            Event::AuthenticationFailed { server, user, why, .. } => {
+                write!(f, "{user} at {}: {why}", Named(n, server))
+            }
+            Event::SessionUsed { client, age, .. } => {
+                write!(f, "{} after {} ms", Named(n, client), age.as_millis())
+            }
+            Event::SessionEnded { client, principal, age } => {
+                write!(f, "{} as {principal} after {} ms", Named(n, client), age.as_millis())
             }
             Event::AdminDone { what, error } => write!(f, "{what}{}", MaybeError(error)),
             Event::ReplicaThrottled { partition, reader } => {

@@ -87,6 +87,8 @@ pub struct CoordinatorContext<'a> {
     pub metadata: &'a Image,
     /// The offset in the metadata log up to which `metadata` was replayed.
     pub metadata_end: Offset,
+    /// The broker's authorizer, if it has one.
+    pub access: Option<&'a crate::security::Access>,
     /// The coordinator's partition of `__consumer_offsets`.
     pub journal: &'a mut dyn Journal,
     /// Events for the trace and the checks, in order.

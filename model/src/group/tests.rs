@@ -147,6 +147,7 @@ impl Bench {
             now,
             metadata: &self.image,
             metadata_end: Offset(44),
+            access: None,
             journal: &mut self.log,
             events: &mut self.events,
             answers: &mut self.answers,

@@ -16,6 +16,7 @@ use crate::{
         topics::{CreateTopicsRequest, NewTopic},
         transactions::TransactionResult,
     },
+    security::{CredentialChange, Peer},
     time::Timestamp,
     units::Offset,
 };
@@ -122,6 +123,10 @@ pub enum NodeCommand {
     LookUp(Vec<TopicName>),
     /// Client: its background thread stands still from now on (`true`), or goes on.
     StallThread(bool),
+    /// Server: the requests of a connection come from this peer. Without this command they are anonymous.
+    Authenticated(ConnectionId, Peer),
+    /// A simulated node with TLS or SASL: the next handshakes use other credentials.
+    ChangeCredentials(CredentialChange),
 }
 
 impl NodeCommand {

@@ -37,7 +37,7 @@ use crate::{
     machine::{Channel, Effects, Input, Machine, NodeSetup},
     museum::{Bug, Museum},
     protocol::{
-        ErrorCode, Request, Response,
+        ErrorCode, Request, Response, TopicRef,
         metadata::MetadataResponse,
         produce::Acks,
         producer_ids::{InitProducerIdRequest, InitProducerIdResponse},
@@ -109,6 +109,8 @@ pub struct Producer {
     flush_up_to: Option<BatchId>,
     /// Set by a shutdown command: the process ends once every batch has an outcome.
     closing: bool,
+    /// Only a planted bug sets it: every `send` fails.
+    is_dead: bool,
     /// The earliest end of a reconnect back-off among the brokers that have batches waiting.
     backoff_ends: Option<Instant>,
     /// The transactions, if there is a `transactional.id`.
@@ -155,6 +157,7 @@ impl Producer {
             waits_for_memory: false,
             flush_up_to: None,
             closing: false,
+            is_dead: false,
             backoff_ends: None,
             sender: BackgroundThread::default(),
             config,
@@ -205,6 +208,10 @@ impl Producer {
     /// Appends a record to a batch. Returns the record if its topic or partition is not known yet, or if
     /// memory is short.
     fn append(&mut self, now: Now, record: NewRecord, effects: &mut Effects) -> Option<NewRecord> {
+        if self.is_dead {
+            fail(&record, ErrorCode::ClusterAuthorizationFailed, effects);
+            return None;
+        }
         let size = size_bound(&record);
         if size > self.config.max_request_size as usize || size as u64 > self.config.buffer_memory {
             fail(&record, ErrorCode::MessageTooLarge, effects);
@@ -362,6 +369,17 @@ impl Producer {
         for (topic, partition) in &changed {
             self.leader_changed(now.monotonic, *topic, *partition);
         }
+        // A `send` that waits for a topic fails if the producer may not describe it.
+        let error = ErrorCode::TopicAuthorizationFailed;
+        let is_hidden = |record: &mut NewRecord| {
+            let topic = TopicRef::Name(record.topic.clone());
+            response.topics.iter().any(|it| it.error == Some(error) && it.topic == topic)
+        };
+        while let Some(record) = self.blocked.pop_front_if(is_hidden) {
+            fail(&record, error, effects);
+            self.doom(now, error, effects);
+            self.blocked_since = now.monotonic;
+        }
         if !self.blocked.is_empty() {
             self.unblock(now, effects);
         }
@@ -411,6 +429,16 @@ impl Producer {
                     self.restart_sequences(queue, effects);
                 }
                 self.update_all_queue_states(now.monotonic);
+            }
+            Err(error @ ErrorCode::ClusterAuthorizationFailed) => {
+                while let Some(oldest) = self.accumulator.oldest() {
+                    self.fail_batch(now, oldest, error, false, effects);
+                }
+                // BUG(refused-producer-id-is-fatal, KAFKA-13668): never asks again, and fails every later record.
+                self.is_dead = self.museum.has(Bug::RefusedProducerIdIsFatal);
+                if !self.is_dead {
+                    self.producer_id_request_failed(now.monotonic);
+                }
             }
             Err(_) => self.producer_id_request_failed(now.monotonic),
         }

@@ -205,21 +205,22 @@ impl Producer {
 /// that is deposed while it waits for its followers also answers with this error, although it has appended
 /// the records.
 fn is_refused(error: ErrorCode) -> bool {
-    matches!(
-        error,
-        ErrorCode::NotEnoughReplicas
-            | ErrorCode::MessageTooLarge
-            | ErrorCode::RecordListTooLarge
-            | ErrorCode::InvalidTopic
-            | ErrorCode::InvalidRequiredAcks
-            | ErrorCode::InvalidTimestamp
-            | ErrorCode::InvalidRecord
-            | ErrorCode::InvalidRequest
-            | ErrorCode::CorruptMessage
-            | ErrorCode::UnsupportedVersion
-            | ErrorCode::LeaderNotAvailable
-            | ErrorCode::OutOfOrderSequenceNumber
-            | ErrorCode::UnknownProducerId
-            | ErrorCode::InvalidProducerEpoch
-    )
+    error.is_denial()
+        || matches!(
+            error,
+            ErrorCode::NotEnoughReplicas
+                | ErrorCode::MessageTooLarge
+                | ErrorCode::RecordListTooLarge
+                | ErrorCode::InvalidTopic
+                | ErrorCode::InvalidRequiredAcks
+                | ErrorCode::InvalidTimestamp
+                | ErrorCode::InvalidRecord
+                | ErrorCode::InvalidRequest
+                | ErrorCode::CorruptMessage
+                | ErrorCode::UnsupportedVersion
+                | ErrorCode::LeaderNotAvailable
+                | ErrorCode::OutOfOrderSequenceNumber
+                | ErrorCode::UnknownProducerId
+                | ErrorCode::InvalidProducerEpoch
+        )
 }

@@ -128,4 +128,7 @@ admin_requests! {
     AlterClientQuotas,
     DescribeTopicPartitions,
     UnregisterBroker,
+    CreateAcls,
+    DeleteAcls,
+    AlterUserScramCredentials,
 }

@@ -96,8 +96,14 @@ codes! {
     InvalidCommitOffsetSize = 28 "INVALID_COMMIT_OFFSET_SIZE" false,
     /// The client may not use the topic.
     TopicAuthorizationFailed = 29 "TOPIC_AUTHORIZATION_FAILED" false,
+    /// The client may not use the group.
+    GroupAuthorizationFailed = 30 "GROUP_AUTHORIZATION_FAILED" false,
+    /// The client lacks a right on the cluster.
+    ClusterAuthorizationFailed = 31 "CLUSTER_AUTHORIZATION_FAILED" false,
     /// A record's timestamp is outside the range that the topic allows.
     InvalidTimestamp = 32 "INVALID_TIMESTAMP" false,
+    /// The server does not have this mechanism of SASL.
+    UnsupportedSaslMechanism = 33 "UNSUPPORTED_SASL_MECHANISM" false,
     /// The server does not support this version.
     UnsupportedVersion = 35 "UNSUPPORTED_VERSION" false,
     /// The topic already exists.
@@ -134,6 +140,8 @@ codes! {
     TransactionCoordinatorFenced = 52 "TRANSACTION_COORDINATOR_FENCED" false,
     /// The client may not use the transactional id, or has none.
     TransactionalIdAuthorizationFailed = 53 "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" false,
+    /// The server has no authorizer.
+    SecurityDisabled = 54 "SECURITY_DISABLED" false,
     /// Nothing was done because another part of the request was refused.
     OperationNotAttempted = 55 "OPERATION_NOT_ATTEMPTED" false,
     /// The disk of the log failed.
@@ -180,6 +188,12 @@ codes! {
     ThrottlingQuotaExceeded = 89 "THROTTLING_QUOTA_EXCEEDED" true,
     /// A newer producer has fenced this one.
     ProducerFenced = 90 "PRODUCER_FENCED" false,
+    /// The user has no such credential.
+    ResourceNotFound = 91 "RESOURCE_NOT_FOUND" false,
+    /// The request names a user twice.
+    DuplicateResource = 92 "DUPLICATE_RESOURCE" false,
+    /// The credential has no user, or a number of iterations that is not allowed.
+    UnacceptableCredential = 93 "UNACCEPTABLE_CREDENTIAL" false,
     /// The voter is not in the quorum, or the request names another voter.
     InconsistentVoterSet = 94 "INCONSISTENT_VOTER_SET" false,
     /// The partition epoch is not the current one.
@@ -222,6 +236,19 @@ codes! {
     VoterNotFound = 127 "VOTER_NOT_FOUND" false,
     /// The regular expression is not valid (KIP-848).
     InvalidRegularExpression = 128 "INVALID_REGULAR_EXPRESSION" false,
+}
+
+impl ErrorCode {
+    /// Whether the sender lacks a right.
+    pub const fn is_denial(self) -> bool {
+        matches!(
+            self,
+            ErrorCode::TopicAuthorizationFailed
+                | ErrorCode::GroupAuthorizationFailed
+                | ErrorCode::ClusterAuthorizationFailed
+                | ErrorCode::TransactionalIdAuthorizationFailed
+        )
+    }
 }
 
 impl fmt::Display for ErrorCode {

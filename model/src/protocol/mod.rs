@@ -10,6 +10,7 @@ pub mod error;
 pub mod field;
 pub mod admin;
 pub mod procedure;
+pub mod rights;
 
 // What several of them share. These modules also have the types of their APIs.
 /// Creating, changing and deleting topics. A broker forwards such requests to the active controller (KIP-590).
@@ -34,6 +35,14 @@ pub mod transactions;
 pub mod features;
 pub mod quotas;
 pub mod control;
+
+/// ACLs, the credentials of SCRAM, and the handshakes of simulated connections.
+pub mod security {
+    pub use super::api::{
+        alter_user_scram_credentials::*, authenticate::*, create_acls::*, delete_acls::*, describe_acls::*,
+        describe_user_scram_credentials::*,
+    };
+}
 
 /// Where producer ids come from.
 pub mod producer_ids {

@@ -1,12 +1,17 @@
 //! What requests, records and events say about quotas: their kinds, their entities, and throttled responses.
 
 use alloc::{format, string::String, sync::Arc};
-use core::{fmt, time::Duration};
+use core::{
+    fmt,
+    hash::{Hash, Hasher},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
 pub use super::api::{alter_client_quotas::*, describe_client_quotas::*};
 use super::{Request, Response, arc_str};
+use crate::security::Peer;
 
 /// What a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -138,13 +143,25 @@ impl Requester {
     }
 }
 
-/// A request that a broker forwards for a client with a `controller_mutation_rate`. Kafka: an Envelope request.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+/// A request that a broker forwards, with what the controller must know of its client. Kafka: an Envelope request.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Forwarded {
-    /// The client.
-    pub client: Requester,
+    /// The client, if it has a `controller_mutation_rate`.
+    pub client: Option<Requester>,
     /// Its request.
     pub request: Request,
+    /// Its principal, if the cluster has an authorizer.
+    pub peer: Option<Peer>,
+}
+
+/// Only the fields that are set count, so that a run without an authorizer keeps its digest.
+impl Hash for Forwarded {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let Forwarded { client, request, peer } = self;
+        client.iter().for_each(|it| it.hash(state));
+        request.hash(state);
+        peer.iter().for_each(|it| it.hash(state));
+    }
 }
 
 /// A response whose `throttle_time_ms` is not zero (KIP-219).

@@ -296,7 +296,7 @@ impl Quorum {
         cx: &mut QuorumContext<'_>,
     ) -> bool {
         let ours = match request {
-            Request::Fetch(fetch) => replication::is_metadata(fetch),
+            Request::Fetch(fetch) => fetch.is_for_metadata(),
             Request::Vote(_)
             | Request::BeginQuorumEpoch(_)
             | Request::EndQuorumEpoch(_)

@@ -18,7 +18,7 @@ use crate::{
     machine::{Caller, ConnectionId},
     museum::Bug,
     protocol::{
-        ErrorCode, LeaderHint, PartitionRef, Rare, Request, Response, TopicRef,
+        ErrorCode, LeaderHint, PartitionRef, Rare, Request, Response,
         fetch::{EpochEnd, FetchRequest, FetchResponse, PartitionFetch, PartitionFetched, ReplicaState},
         quorum::ReplicaFetches,
     },
@@ -73,14 +73,6 @@ enum LogComparison {
     /// The leader has a snapshot, and the member's log is empty or shares no record with the leader's log.
     /// The member must start from this snapshot.
     NeedsSnapshot(EpochEnd),
-}
-
-/// True if a request fetches the metadata log.
-pub(super) fn is_metadata(request: &FetchRequest) -> bool {
-    matches!(&request.partitions[..], [only] if match &only.partition.topic {
-        TopicRef::Id(_) => only.partition.by_id() == Some(TopicPartition::METADATA),
-        TopicRef::Name(name) => name.as_str() == "__cluster_metadata",
-    })
 }
 
 // The leader's side.

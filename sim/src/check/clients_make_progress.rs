@@ -300,7 +300,11 @@ impl Application {
             self.note_positions(scene);
         }
         // The throttle time may be over, and so may the application's work, before its patience is.
-        if self.clients.iter().any(|node| scene.excuses_throttled(INFO.name, *node)) {
+        if self
+            .clients
+            .iter()
+            .any(|node| scene.excuses_throttled(INFO.name, *node) || scene.excuses_refused(INFO.name, *node))
+        {
             return self.rests(scene.at);
         }
         match self.patience(scene) {

@@ -101,6 +101,11 @@ mod snapshot_covers_log_start;
 mod stable_groups_are_reconciled;
 mod stores_count_once;
 mod quotas_are_kept;
+mod decisions_follow_acls;
+mod servers_agree_on_acls;
+mod sessions_end;
+mod valid_credentials_are_accepted;
+mod refused_clients_recover;
 mod transactions_end_one_way;
 mod unclean_replica_is_excluded;
 mod voters_catch_up;
@@ -352,6 +357,10 @@ checks! {
     mirror_skips_nothing
     stores_count_once
     quotas_are_kept
+    decisions_follow_acls
+    servers_agree_on_acls
+    sessions_end
+    valid_credentials_are_accepted
     reassignments_keep_min_insync
     only_lagging_replicas_are_throttled
     dynamic_settings_apply
@@ -390,6 +399,7 @@ checks! {
     no_hanging_transactions
     groups_become_stable
     consumers_reach_the_end
+    refused_clients_recover
     clients_recover
     clients_make_progress
     operators_finish

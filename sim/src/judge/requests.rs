@@ -63,7 +63,7 @@ impl OpenRequests {
         let content = match request {
             // These need no response, or get it when something happens.
             Request::Produce(it) if it.acks == Acks::None => return,
-            Request::ZooKeeper(_) | Request::Zab(_) => return,
+            Request::ZooKeeper(_) | Request::Zab(_) | Request::Authenticate(_) => return,
             Request::Produce(it) => Content::Produce(it.timeout, it.transaction.is_some()),
             Request::Fetch(it) => Content::Fetch(it.max_wait),
             Request::Forwarded(it) => Content::Whole(Box::new(it.request.clone())),

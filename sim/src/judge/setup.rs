@@ -173,6 +173,8 @@ pub struct MemberInfo {
     pub topics: Vec<String>,
     /// Whether the group begins at the start of the log if it has no committed offset (`auto.offset.reset=earliest`).
     pub from_start: bool,
+    /// `metadata.max.age.ms`.
+    pub metadata_age: Duration,
 }
 
 /// The settings of a topic that decide what it is promised.
@@ -331,6 +333,8 @@ pub struct JudgeSetup {
     pub writes_back: bool,
     /// The brokers that measure quotas in other windows than Kafka's default ones.
     pub quota_windows: Vec<(NodeId, QuotaWindows)>,
+    /// The listeners, if the cluster has security.
+    pub security: Option<Box<trial_model::security::AuthSetup>>,
     /// The ids of the faults that end a process, such as `crash`. They have no end of their own.
     pub stops: BTreeSet<String>,
     /// The ids of those that restart nodes one after the other.

@@ -94,6 +94,7 @@ fn setup(check: &'static str) -> JudgeSetup {
             in_zookeeper: false,
             topics: vec!["orders".into()],
             from_start: true,
+            metadata_age: core::time::Duration::from_secs(300),
         }),
         transactions: (node == P1)
             .then(|| TransactionInfo { id: TXN.into(), timeout: core::time::Duration::from_secs(60) }),
@@ -104,6 +105,7 @@ fn setup(check: &'static str) -> JudgeSetup {
     };
     JudgeSetup {
         quota_windows: Vec::new(),
+        security: None,
         controllers: (1..=3).map(c).collect(),
         brokers: (1..=3).map(b).collect(),
         clients: vec![
@@ -122,6 +124,15 @@ impl Bench {
     /// A running cluster, judged by one check.
     pub fn of(check: &'static str) -> Bench {
         Bench::with(check, |_| ())
+    }
+
+    /// A running cluster whose clients have tokens.
+    pub fn secure(check: &'static str) -> Bench {
+        use trial_model::security::{AuthSetup, ListenerSecurity, Mechanism};
+        let clients = ListenerSecurity { tls: None, sasl: Some(Mechanism::OAuthBearer) };
+        Bench::with(check, |setup| {
+            setup.security = Some(Box::new(AuthSetup { clients, ..AuthSetup::default() }))
+        })
     }
 
     /// A running cluster with a changed setup.

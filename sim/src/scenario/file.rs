@@ -185,6 +185,9 @@ pub struct Topology {
     /// Quotas that the cluster has from its start, such as `{ "client_id": "shop", "producer_byte_rate": 50000 }`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub quotas: Vec<Quota>,
+    /// TLS, SASL and ACLs. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub security: Option<Box<super::security::Security>>,
     /// Nodes whose clocks are wrong. All other clocks are exact.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clocks: Vec<Clock>,

@@ -55,6 +55,14 @@ impl Kafka {
             RequestDone,
             QuotaUsed,
             SettingsApplied,
+            AclChanged,
+            AccessAllowed,
+            PasswordChanged,
+            CredentialsInstalled,
+            Authenticated,
+            AuthenticationFailed,
+            SessionUsed,
+            SessionEnded,
         ];
         kind.reporter() == Reporter::Client || !hidden.contains(&kind)
     }

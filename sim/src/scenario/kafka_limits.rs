@@ -138,6 +138,23 @@ impl Scenario {
         .into_iter()
         .flatten()
         .collect();
+        if let Some(security) = &topology.security {
+            let listeners = ["clients", "brokers", "controllers"].into_iter().zip(security.listeners());
+            for (key, _) in listeners.filter(|(_, it)| it.tls.is_some() || it.sasl.is_some()) {
+                all.push(refused(
+                    &["topology", "security", key],
+                    "a listener with TLS or SASL",
+                    "Trial runs Kafka with PLAINTEXT",
+                ));
+            }
+            if self.security_config().has_authorizer() && !security.config.contains_key("super.users") {
+                all.push(refused(
+                    &["topology", "security"],
+                    "an authorizer without `super.users`",
+                    "the servers know each other as ANONYMOUS, like their clients",
+                ));
+            }
+        }
         for (nth, fault) in self.faults.iter().enumerate() {
             let (nth, id) = (nth.to_string(), &fault.id);
             if matches!(&fault.act, Action::DiskError(it) if it.kind == DiskErrorKind::Read) {

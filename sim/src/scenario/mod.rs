@@ -7,6 +7,7 @@
 //! - `operations`: what operators do, one file each.
 //! - `request_costs`: how long servers work on requests.
 //! - `quotas`: the quotas of clients.
+//! - `security`: listeners, users, certificates and ACLs.
 //! - `expect`: the expected result.
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
 //! - `adding`: faults that tests add in code.
@@ -21,6 +22,7 @@ pub mod workload;
 pub mod transactions;
 pub mod request_costs;
 pub mod quotas;
+pub mod security;
 pub mod processor;
 pub mod program;
 pub mod kafka;

@@ -12,6 +12,7 @@ use trial_model::{
     museum::Bug,
     printable::printable,
     protocol::{ApiKey, NamedPartition, api::Party},
+    security::{Mechanism, Operation, SecurityProtocol},
     units::{NodeId, NodeRole},
 };
 
@@ -486,6 +487,39 @@ pub struct Api(pub ApiKey);
 in_a_list!(Api, "request", ApiKey::ALL.iter().copied().map(Api), |api: &Api| api.0.name());
 
 in_a_list!(Preset, "preset", Preset::all(), |preset: &Preset| preset.name());
+
+/// Kafka's `security.protocol`: `SASL_SSL`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProtocolName(pub SecurityProtocol);
+
+in_a_list!(
+    ProtocolName,
+    "protocol",
+    SecurityProtocol::ALL.into_iter().map(ProtocolName),
+    |it: &ProtocolName| it.0.name()
+);
+
+/// A mechanism of SASL: `SCRAM-SHA-512`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MechanismName(pub Mechanism);
+
+in_a_list!(
+    MechanismName,
+    "mechanism",
+    Mechanism::ALL.into_iter().map(MechanismName),
+    |it: &MechanismName| it.0.name()
+);
+
+/// An operation of an ACL, as `kafka-acls` takes it: `Write`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OperationName(pub Operation);
+
+in_a_list!(
+    OperationName,
+    "operation",
+    Operation::ALL.iter().copied().map(OperationName),
+    |it: &OperationName| it.0.name()
+);
 
 /// A historical bug by its name: `truncate-to-local-hw`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -18,7 +18,7 @@ use super::{
 pub struct Processor {
     /// Name of the application, and of its consumer group. If `count` is more than one, `sums` becomes sums-1, sums-2 …
     pub name: String,
-    /// The user that quotas know the clients as. Default: `"ANONYMOUS"`.
+    /// The user that ACLs and quotas know the clients as. Default: `name` with SASL or client certificates, else `"ANONYMOUS"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Number of instances. They share the partitions. Default: 1.

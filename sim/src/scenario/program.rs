@@ -29,6 +29,10 @@ pub struct Program {
     /// Number of instances, each on a machine of its own. Default: 1.
     #[serde(default = "one")]
     pub count: u32,
+    /// The user whose certificate and password it gets, if the cluster has `security`. `{user}` and `{password}` stand for
+    /// them, and `{security}` for the folder with its files. Default: `name`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
     /// Its environment variables, with the same placeholders. It gets none of yours.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
@@ -79,6 +83,7 @@ impl Verify {
             name: Verify::NAME.into(),
             run: self.run.clone(),
             count: 1,
+            user: None,
             env: self.env.clone(),
             hosts: Vec::new(),
             from: Span::default(),

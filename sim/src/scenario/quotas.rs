@@ -122,7 +122,7 @@ impl Scenario {
         let named = |config: Option<&Config>| {
             let id =
                 config.and_then(|it| it.get("client.id")).map(|it| it.0.trim()).filter(|it| !it.is_empty());
-            Requester::new(actor.user().unwrap_or(Requester::ANONYMOUS), id.unwrap_or(&client.name))
+            Requester::new(self.user_of(actor), id.unwrap_or(&client.name))
         };
         let (producing, otherwise) = match actor {
             Actor::Producer(it) => (Some(&it.config), Some(&it.config)),

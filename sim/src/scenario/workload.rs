@@ -50,7 +50,7 @@ impl Actor {
             Actor::Consumer(it) => it.user.as_deref(),
             Actor::Admin(it) => it.user.as_deref(),
             Actor::Processor(it) => it.user.as_deref(),
-            Actor::Program(_) => None,
+            Actor::Program(it) => it.user.as_deref(),
         }
     }
 
@@ -77,7 +77,7 @@ impl Actor {
 pub struct Producer {
     /// Name of the client. If `count` is more than one, `p` becomes p-1, p-2 …
     pub name: String,
-    /// The user that quotas know the clients as. Default: `"ANONYMOUS"`.
+    /// The user that ACLs and quotas know the clients as. Default: `name` with SASL or client certificates, else `"ANONYMOUS"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Number of clients. Default: 1.
@@ -246,7 +246,7 @@ pub struct Header {
 pub struct Consumer {
     /// Name of the client. If `count` is more than one, `c` becomes c-1, c-2 …
     pub name: String,
-    /// The user that quotas know the clients as. Default: `"ANONYMOUS"`.
+    /// The user that ACLs and quotas know the clients as. Default: `name` with SASL or client certificates, else `"ANONYMOUS"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Number of clients. Each reads all records, or its share if they are in a group. Default: 1.
@@ -432,7 +432,7 @@ pub struct Assign {
 pub struct Admin {
     /// Name of the client.
     pub name: String,
-    /// The user that quotas know the client as. Default: `"ANONYMOUS"`.
+    /// The user that ACLs and quotas know the client as. Default: `name` with SASL or client certificates, else `"ANONYMOUS"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Operations at given times.

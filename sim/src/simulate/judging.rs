@@ -79,6 +79,7 @@ pub(super) fn judge_setup(
         required: scenario.require.clone(),
         writes_back: topology.disk.writeback.is_some(),
         quota_windows: quota_windows(topology),
+        security: super::auth_setup(scenario).map(Box::new),
         stops: faults_that(scenario, |act| act.about().length == Length::Returns),
         rolls: faults_that(scenario, |act| matches!(act, Action::Roll(_) | Action::Upgrade(_))),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),

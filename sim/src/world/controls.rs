@@ -92,6 +92,10 @@ impl World {
                     self.instant.ready.push(index);
                 }
             }
+            Control::ChangeCredentials { node, change, on_restart } => {
+                self.change_credentials(node, change, on_restart)
+            }
+            Control::MendCredentials(passwords) => self.mend_credentials(&passwords),
             Control::Say(event) => self.say(event),
             Control::ReviveServersAndClients => self.revive(),
             Control::LookWhetherSettled => {

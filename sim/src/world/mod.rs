@@ -16,6 +16,7 @@
 //! - `agenda`: when each node needs attention next.
 //! - `batch`: steps that the observers have not seen yet.
 //! - `controls`: what the director does to processes, disks, clocks and links.
+//! - `credentials`: the certificates and passwords on the machines.
 //! - `observers`: readers, counters and checks, on this thread or another.
 //! - `pair`: the world of a second cluster, and the mirror between the two.
 //! - `programs`: the user's own programs.
@@ -31,6 +32,7 @@ pub mod engine;
 mod agenda;
 mod batch;
 mod controls;
+mod credentials;
 mod observers;
 mod pair;
 #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
@@ -65,6 +67,7 @@ use self::{
     slot::{Slot, SteppedNode},
 };
 pub use self::{
+    credentials::NodeSecurity,
     kafka::prepare_kafka,
     observers::{Observers, Observing},
     slot::Life,
@@ -173,6 +176,8 @@ pub struct SimulatedNode {
     pub request_costs: Option<RequestCosts>,
     /// The first quotas and the names of the clients, if the run has quotas.
     pub quotas: Option<std::sync::Arc<trial_model::quota::QuotaSetup>>,
+    /// Its credentials and the listeners, if the run has security.
+    pub security: Option<Box<NodeSecurity>>,
 }
 
 impl World {
@@ -379,7 +384,7 @@ impl World {
         if self.slots[index].id == MIRROR {
             self.mirror_stepped(node);
         }
-        let slot = &mut self.slots[index];
+        let (slot, node) = (&mut self.slots[index], node.unguarded());
         if slot.is_port_closed && node.is_listening() {
             slot.is_port_closed = false;
             self.network.process_started(self.now, slot.id);

@@ -15,7 +15,7 @@ use trial_model::{
     units::{DirectoryId, NodeId},
 };
 
-use super::SimulatedNode;
+use super::{NodeSecurity, SimulatedNode};
 use crate::{
     check::Inside,
     judge::inspector::Stepped,
@@ -61,6 +61,7 @@ pub struct Slot {
     level_changes: bool,
     request_costs: Option<RequestCosts>,
     quotas: Option<Arc<QuotaSetup>>,
+    pub security: Option<Box<NodeSecurity>>,
     role: Role,
     seed: u64,
     /// Inputs that wait, in the order in which the process takes them. A new input nearly always belongs at the end.
@@ -110,7 +111,8 @@ struct WaitingInput {
 
 impl Slot {
     pub fn new(node: SimulatedNode) -> Slot {
-        let SimulatedNode { id, role, clock, disk, setup, level_changes, request_costs, quotas } = node;
+        let SimulatedNode { id, role, clock, disk, setup, level_changes, request_costs, quotas, security } =
+            node;
         let first_drift = clock.drift_ppm();
         Slot {
             id,
@@ -130,6 +132,7 @@ impl Slot {
             level_changes,
             request_costs,
             quotas,
+            security,
             role,
             inbox: VecDeque::new(),
             busy_until: Instant::ZERO,
@@ -141,7 +144,7 @@ impl Slot {
     pub fn new_process(&mut self) -> Node {
         let mut life = Rng::named(self.seed, &format!("{}/life/{}", self.id, self.incarnation));
         let setup = NodeSetup { seed: life.next_u64(), ..self.setup.clone() };
-        let node = Node::new(setup, self.role.clone());
+        let node = Node::new(setup.clone(), self.role.clone());
         let node = match &self.request_costs {
             Some(costs) => node.with_request_threads(costs.clone()),
             None => node,
@@ -156,7 +159,9 @@ impl Slot {
             }
             _ => node,
         };
-        if self.level_changes { node.in_changing_cluster() } else { node }
+        let node = if self.level_changes { node.in_changing_cluster() } else { node };
+        let Some(it) = &self.security else { return node };
+        node.with_access(Arc::clone(&it.access)).guarded(&setup, Arc::clone(&it.auth), it.credentials.clone())
     }
 
     /// The next process runs this version of Kafka.

@@ -50,7 +50,7 @@ fn kept(name: &str) -> Option<Kept> {
         // These are too large.
         Some("bench") => None,
         // Their traces are too many and too long for a review.
-        Some("regressions" | "soak" | "outages") => Some(Kept::Digest),
+        Some("regressions" | "soak" | "outages" | "security") => Some(Kept::Digest),
         _ => Some(Kept::DigestAndTrace),
     }
 }

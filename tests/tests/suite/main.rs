@@ -39,6 +39,7 @@ mod reports;
 mod require;
 mod scenario_errors;
 mod schema;
+mod security;
 mod serve;
 mod shrink;
 mod start;

@@ -32,6 +32,8 @@ fn every_outage_has_a_remedy() {
         ("busy-controller", "wait", "num.io.threads=32 for controllers"),
         ("retention", "no_gaps", "retention.ms=604800000"),
         ("deployment", "lag", "group.instance.id for each member"),
+        ("expired-certificates", "wait", "renew the certificates in time"),
+        ("session-ends", "wait", "a client library that authenticates again"),
     ];
     for (name, requirement, remedy) in outages {
         let found = found(&scenario(&format!("outages/{name}")), searched(1, 20));

@@ -26,8 +26,8 @@ const SCHEMA: &str = "scenarios/schema/scenario-v1.json";
 /// `--from` takes the files that describe your cluster: a server.properties, a compose file or an .env file, resources of
 /// Strimzi (`kubectl get kafka,kafkanodepool,kafkatopic,kafkauser -o yaml`), Helm values, the output of `kafka-topics
 /// --describe`, and the settings of clients (producer.properties, Spring's application.yml). With HOST:PORT it asks a
-/// running cluster for its brokers, racks, topics, replicas, quotas and settings; it reads no records and changes
-/// nothing. The listener must be one without TLS and SASL. `--from` also copies a scenario: a file, or a name from
+/// running cluster for its brokers, racks, topics, replicas, quotas, ACLs and settings; it reads no records and changes
+/// nothing. No password, key or token goes into the scenario. `--from` also copies a scenario: a file, or a name from
 /// `trial list scenarios`.
 #[derive(Args)]
 pub struct New {
@@ -43,6 +43,9 @@ pub struct New {
     /// Further files for `--from`, as in `--from deploy/*.yaml`.
     #[arg(value_name = "FILE", requires = "from")]
     more: Vec<PathBuf>,
+    /// The settings of a client, for a cluster that wants TLS or SASL: the file that Kafka's tools take, or that of kcat.
+    #[arg(long, value_name = "FILE", requires = "from")]
+    command_config: Option<PathBuf>,
     /// Your own program, such as "python app.py", to run in the simulation under random faults. Can be repeated.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["template", "from"])]
     program: Vec<String>,
@@ -112,7 +115,7 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
             Draft::plain(filled_in(&text, &name, schema.as_deref()))
         }
         [] => Draft::plain(filled_in(it.template.text(), &name, schema.as_deref())),
-        from => match draft_from(from, &name, schema.as_deref()) {
+        from => match draft_from(from, it.command_config.as_deref(), &name, schema.as_deref()) {
             Ok(draft) => draft,
             Err(why) => return output.fail(Exit::Usage, &why),
         },
@@ -157,10 +160,18 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
 }
 
 /// The scenario for what `--from` names: files that describe a cluster, a running cluster, or another scenario.
-fn draft_from(from: &[PathBuf], name: &str, schema: Option<&str>) -> Result<Draft, String> {
+fn draft_from(
+    from: &[PathBuf],
+    client: Option<&Path>,
+    name: &str,
+    schema: Option<&str>,
+) -> Result<Draft, String> {
     let addresses = |path: &PathBuf| path.to_str().filter(|_| !path.exists())?.parse::<Addresses>().ok();
     let (running, files): (Vec<&PathBuf>, Vec<_>) = from.iter().partition(|path| addresses(path).is_some());
     let files: Vec<PathBuf> = files.into_iter().cloned().collect();
+    if client.is_some() && running.is_empty() {
+        return Err("--command-config is for a running cluster: expected --from HOST:PORT".into());
+    }
     let in_source = |why: String| match &files[..] {
         [only] => format!("{}: {why}", only.shown()),
         _ => why,
@@ -179,7 +190,10 @@ fn draft_from(from: &[PathBuf], name: &str, schema: Option<&str>) -> Result<Draf
                 "{first} describes the whole cluster: besides it, expected only the settings of clients"
             ));
         }
-        let mut asked = clusters::ask(&first)?;
+        let mut asked = clusters::ask_as(
+            &first,
+            &client.map(clusters::client_security).transpose()?.unwrap_or_default(),
+        )?;
         asked.notes.extend(cluster.notes);
         cluster = ExistingCluster { producer: cluster.producer, consumer: cluster.consumer, ..asked };
     }
@@ -187,7 +201,10 @@ fn draft_from(from: &[PathBuf], name: &str, schema: Option<&str>) -> Result<Draf
         let notes = cluster.notes.iter().map(|note| format!("\nnote: {note}"));
         return Err(in_source(format!("this file has no settings{}", notes.collect::<String>())));
     }
-    let settings = cluster.settings().map_err(|error| in_source(error.to_string()))?;
+    let mut settings = cluster.settings().map_err(|error| in_source(error.to_string()))?;
+    if settings.security.0.is_some() {
+        settings.left_out.not_simulated.retain(|it| !clusters::ExistingSecurity::reads(&it.key));
+    }
     let short = |path: &PathBuf| match addresses(path) {
         Some(addresses) => addresses.to_string(),
         None => path.file_name().map_or(path.as_path(), Path::new).shown().to_string(),

@@ -21,7 +21,8 @@ pub fn remark(launch: &Launch<'_>, summary: &Summary) -> Option<String> {
     let sound = Launch { scenario, without: launch.without.clone(), ..*launch }.run(Vec::new()).ok()?;
     let what = if bugs.len() == 1 { "the planted bug" } else { "the planted bugs" };
     let shown = shown_by(bugs[0]);
-    if sound.digest == summary.digest {
+    // A check that looks into a node sees a bug also before it changes the run.
+    if sound.digest == summary.digest && sound.violations.len() >= summary.violations.len() {
         return Some(format!("{what} changed nothing: the run is the same without; {shown}"));
     }
     summary.violations.is_empty().then(|| format!("{what} made no check fail here; {shown}"))

@@ -2,8 +2,8 @@
 
 mod data;
 mod defaults;
-
 mod printer;
+mod security;
 
 use std::{
     cell::OnceCell,
@@ -15,7 +15,7 @@ use clap::Args;
 use serde_json::json;
 use trial_model::{printable::printable, protocol::quotas::AlterClientQuotasRequest, units::NodeId};
 use trial_serve::{
-    Ensemble, Layout, Watch,
+    Ensemble, Layout, Security, Watch,
     command::{self, CommandContext, OrderSender},
     console::{self, Order},
     metrics_address,
@@ -101,8 +101,12 @@ struct ServerArgs {
     #[arg(long, value_name = "FILE")]
     properties: Option<PathBuf>,
     /// Override a value of the scenario: topology.brokers=1, topology.broker_config[min.insync.replicas]=2.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
+    #[arg(long, value_name = "PATH=VALUE", value_parser = |text: &str| input::change(text).map(|it| (it, text.to_owned())))]
+    set: Vec<(Change, String)>,
+    /// Want TLS, SASL and ACLs of clients: SASL_SSL (the default), SSL or SASL_PLAINTEXT, with certificates and users that
+    /// are made in DIR/security, or a file with Kafka's settings. --set then also takes their keys: ssl.client.auth=required.
+    #[arg(long, value_name = "HOW", num_args = 0..=1, require_equals = true, default_missing_value = "SASL_SSL")]
+    secure: Option<String>,
     /// Carry out a command, such as "next 3 Produce close", as soon as clients can connect. Can be repeated; the
     /// command help lists all.
     #[arg(long = "do", value_name = "COMMAND")]
@@ -148,6 +152,7 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     order(&hand, &layout, &it.place, output)?;
     let record = recording(it, &scenario, &possible.faults, output)?;
     let data = DataRoot::of(it.place.data.as_deref()).map_err(|why| output.fail(Exit::Usage, &why))?;
+    let security = security::put(&mut layout, &scenario, &it.place, &data.path, output)?;
     let (course, teller) =
         Course::begin(&scenario, possible.faults, it.workload, hand.clone(), record.clone());
     layout.clients = course.clients.iter().map(|(id, _, role)| (*id, role.clone())).collect();
@@ -178,7 +183,7 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
         }
     };
     let nodes: Vec<NodeId> = layout.nodes().collect();
-    let head = head(&scenario, &data, &possible.not_done);
+    let head = head(&scenario, &data, security.as_deref(), &possible.not_done);
     let ended = OnceCell::new();
     let ending = || {
         if let Some(record) = &record {
@@ -194,7 +199,7 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     console::read_commands(&hand, nodes, it.last_order());
     let outcome = command::cluster(layout, &data.path, means, until, |bootstrap| {
         let facts = json!({ "bootstrap": bootstrap, "data": data.path.to_string_lossy(), "ignored": possible.not_done });
-        printer.ready(&head(bootstrap), facts);
+        printer.ready(&head(bootstrap), security::facts(security.as_deref(), facts));
         course.ready();
     });
     course.end();
@@ -229,7 +234,7 @@ fn recording(
 
 fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let scenario = given(it.file.as_deref(), &it.place, output)?;
-    let layout = layout(&scenario, &it.place, 9092, output)?;
+    let mut layout = layout(&scenario, &it.place, 9092, output)?;
     let id = layout.nodes().find(|id| id.to_string() == it.node);
     let id: NodeId = id.ok_or_else(|| {
         let all: Vec<String> = layout.nodes().map(|id| id.to_string()).collect();
@@ -247,6 +252,7 @@ fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, E
     let (hand, orders) = OrderSender::new();
     order(&hand, &layout, &it.place, output)?;
     let data = DataRoot::of(it.place.data.as_deref()).map_err(|why| output.fail(Exit::Usage, &why))?;
+    let security = security::put(&mut layout, &scenario, &it.place, &data.path, output)?;
     let watch = hand.report(watch);
     let nodes: Vec<NodeId> = layout.nodes().collect();
     let means = CommandContext {
@@ -260,7 +266,7 @@ fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, E
             let (host, port) = (&endpoint.host, endpoint.port);
             let text = format!("{id} listens at {host}:{port}   data {}\n", data.described());
             let facts = json!({ "node": id.to_string(), "address": format!("{host}:{port}"), "data": data.path.to_string_lossy() });
-            printer.ready(&text, facts);
+            printer.ready(&text, security::facts(security.as_deref(), facts));
         }
         console::read_commands(&hand, nodes, it.place.end_with_stdin.then_some(Order::Quit));
     });
@@ -273,6 +279,7 @@ fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, E
 fn head<'a>(
     scenario: &'a Scenario,
     data: &'a DataRoot,
+    security: Option<&'a Security>,
     not_done: &'a [String],
 ) -> impl Fn(&str) -> String + 'a {
     move |bootstrap| {
@@ -282,10 +289,12 @@ fn head<'a>(
             counted(scenario.topology.voter_count() as usize, scenario.topology.coordination.voter_kind());
         let mut text = format!(
             "real time and real sockets: this run cannot be replayed\n{}   {controllers}, \
-             {brokers}   bootstrap.servers={bootstrap}\n  data  {}\n  try   kcat -b {first} -L   or type help\n",
+             {brokers}   bootstrap.servers={bootstrap}\n  data  {}\n",
             scenario.name,
             data.described()
         );
+        text += &security
+            .map_or_else(|| format!("  try   kcat -b {first} -L   or type help\n"), |it| it.described(first));
         for line in not_done {
             text.push_str(&format!("  ignored   {line}\n"));
         }
@@ -322,10 +331,16 @@ fn scenario_of(it: &Serve, output: &mut Output) -> Result<Scenario, Exit> {
 /// The scenario of the file, or three brokers and three controllers, with the changes of `--set`, the settings of
 /// `--properties`, and the defaults of served clusters.
 fn given(file: Option<&Path>, place: &ServerArgs, output: &mut Output) -> Result<Scenario, Exit> {
-    let loaded = file.map(|file| input::load_quietly(file, &place.set, output)).transpose()?;
+    let changes: Vec<Change> = place
+        .set
+        .iter()
+        .filter(|it| security::setting(place, &it.1).is_none())
+        .map(|it| it.0.clone())
+        .collect();
+    let loaded = file.map(|file| input::load_quietly(file, &changes, output)).transpose()?;
     let mut scenario = match &loaded {
         Some(loaded) => loaded.scenario.clone(),
-        None => scenario::load(DEFAULT, &place.set).map_err(|problems| {
+        None => scenario::load(DEFAULT, &changes).map_err(|problems| {
             let titles: Vec<String> = problems.into_iter().map(|problem| problem.title).collect();
             output.fail(Exit::Usage, &titles.join("\n"))
         })?,

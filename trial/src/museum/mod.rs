@@ -105,6 +105,11 @@ pub fn need_operators(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "operators" && bugs.has(it.bug.0))
 }
 
+/// Whether only TLS, SASL or ACLs show one of these bugs, according to their area.
+pub fn need_security(bugs: Museum) -> bool {
+    bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "security" && bugs.has(it.bug.0))
+}
+
 /// Whether only quotas show one of these bugs.
 pub fn need_quotas(bugs: Museum) -> bool {
     bugs.bugs().any(|bug| bug.caught_by() == "quotas_are_kept")
@@ -131,7 +136,7 @@ mod tests {
 
     use super::*;
 
-    const AREAS: [&str; 11] = [
+    const AREAS: [&str; 12] = [
         "replication",
         "in-sync replicas",
         "log",
@@ -143,6 +148,7 @@ mod tests {
         "transactions",
         "ZooKeeper",
         "operators",
+        "security",
     ];
 
     #[test]

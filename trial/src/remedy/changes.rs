@@ -70,6 +70,9 @@ pub fn in_cluster(change: &Change, scenario: &Scenario) -> String {
     let path: Vec<&str> = change.path.iter().map(String::as_str).collect();
     let value = change.value.as_str().map_or_else(|| change.value.to_string(), str::to_string);
     let nth = |text: &str| text.parse::<usize>().ok();
+    if let Some(text) = super::security::in_cluster(&path, &change.value, scenario) {
+        return text;
+    }
     match &path[..] {
         ["topology", "topics", topic, rest @ ..] => {
             let topic = nth(topic).and_then(|nth| scenario.topology.topics.get(nth));

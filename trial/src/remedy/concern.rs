@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use trial_model::security::Acl;
 use trial_sim::judge::totals::{GroupTotal, ProducerTotal, Waits, timeline::Hindrance};
 
 use super::outcome::Outcome;
@@ -21,6 +22,8 @@ pub struct Concern {
     pub topics: Option<BTreeSet<String>>,
     /// The quotas that have held clients back, each with those who share it.
     pub quotas: BTreeSet<(String, String)>,
+    /// The ACLs for lack of which requests were refused.
+    pub rights: BTreeSet<Acl>,
     /// What the slowest records waited for.
     pub hindrances: BTreeSet<Hindrance>,
 }
@@ -39,6 +42,11 @@ impl Concern {
                     && !scenario.workload.iter().any(|it| matches!(it, Actor::Processor(_)))
             }),
             quotas: throttles.map(|it| (it.quota.clone(), it.shared_by.clone())).collect(),
+            rights: broken
+                .iter()
+                .flat_map(|it| &it.clients.refusals)
+                .filter_map(|it| it.lacks.clone())
+                .collect(),
             hindrances: slowest.flat_map(|it| &it.holds).flat_map(|it| it.kinds.iter().copied()).collect(),
         }
     }

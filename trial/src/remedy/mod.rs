@@ -11,6 +11,7 @@
 //! - `search`: which settings hold in how many runs.
 //! - `show`: the result as text and as JSON.
 
+mod security;
 mod settings;
 mod editing;
 mod operating;

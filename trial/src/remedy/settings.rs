@@ -34,6 +34,7 @@ const LAG: &str = "lag";
 const CONTROLLER: &str = "controller_gap";
 const STEPS: &str = "no_failed_steps";
 const BUGS: &str = "no_kafka_bugs";
+const REFUSED: &[&str] = &[WAIT, LAG, STEPS, CONTROLLER];
 
 impl Remedy {
     const fn on(self, acts_on: &'static [Hindrance]) -> Remedy {
@@ -73,6 +74,15 @@ const fn risk(name: &'static str, price: &'static str, edit: fn(&mut Edit<'_>)) 
 /// All settings to try. Of two that hold equally well and cost the same, the first one is recommended. In a pair, the
 /// first one is set first.
 pub const REMEDIES: &[Remedy] = &[
+    remedy("grant the missing rights", REFUSED, "", |it| it.grant_rights()),
+    remedy("the servers are super users", REFUSED, "all who share their principal may do everything", |it| {
+        it.trust_servers()
+    }),
+    remedy("renew the certificates in time", REFUSED, "", |it| it.renew_certificates()),
+    remedy("a client library that authenticates again", REFUSED, "", |it| it.authenticate_again()),
+    remedy("connections.max.reauth.ms=0", REFUSED, "a connection outlives its password", |it| {
+        it.let_sessions_last()
+    }),
     cure("remove the replication throttle", &[Throttle], "", |it| it.remove_throttle()),
     cure("ten times the replication throttle", &[Throttle], "", |it| it.raise_throttles(10)),
     cure("throttle moves to a quarter of the link", &[Move], "moves take longer", |it| it.throttle_moves(4)),
@@ -284,6 +294,7 @@ pub const REMEDIES: &[Remedy] = &[
 mod tests {
     use std::collections::BTreeSet;
 
+    use trial_model::security::{Acl, Operation, Resource};
     use trial_sim::judge::require::REQUIREMENTS;
 
     use super::{
@@ -322,6 +333,8 @@ mod tests {
               "topology": { "controllers": 1, "brokers": 3, "network": { "bandwidth": "1MB/s" },
                 "broker_config": { "replica.fetch.min.bytes": 999, "leader.replication.throttled.rate": 5000 },
                 "quotas": [{ "client_id": "billing", "consumer_byte_rate": 500 }],
+                "security": { "clients": { "protocol": "SASL_SSL" }, "acls": [], "users": [{ "name": "billing", "reauthenticates": false }],
+                  "certificates": [{ "node": "broker-1", "expires": "9s" }], "config": { "connections.max.reauth.ms": 900, "super.users": "User:op" } },
                 "topics": [{ "name": "orders", "config": { "leader.replication.throttled.replicas": "*" } }] },
               "workload": [
                 { "consumer": { "name": "billing", "topic": "orders", "config": { "fetch.min.bytes": 999 } } },
@@ -336,7 +349,9 @@ mod tests {
         let scenarios = texts.map(|text| scenario::load(&text, &[]).expect("the scenario is valid"));
         for remedy in REMEDIES {
             let quotas = [("consumer_byte_rate=500".into(), "client billing".into())].into();
-            let concern = Concern { quotas, ..Concern::default() };
+            let rights = ["User:billing", "User:broker-1"]
+                .map(|it| Acl::allowing(it.into(), Operation::ClusterAction, Resource::cluster()));
+            let concern = Concern { quotas, rights: rights.into(), ..Concern::default() };
             let applies = |scenario| applied(scenario, &concern, &[remedy]).is_ok();
             assert!(scenarios.iter().any(applies), "{} applies nowhere", remedy.name);
             for name in remedy.keeps {

@@ -9,6 +9,7 @@ use trial_serve::existing::{ClusterSettings, ExistingCluster, ExistingNode, Sett
 use super::{
     clients::{self, setting},
     plan::{FIRST_VOTERS, Plan, PlannedTopic, RACK, number},
+    security,
 };
 use crate::report::words::counted;
 
@@ -39,7 +40,8 @@ pub fn scenario(
     // The scenario has `racks` for them.
     settings.each_broker.iter_mut().for_each(|own| drop(own.remove(RACK)));
     settings.brokers.remove(RACK);
-    let mut notes = [&cluster.notes[..], &settings.notes].concat();
+    let mut notes = [&cluster.notes[..], &settings.notes, &settings.security.1].concat();
+    notes.extend(settings.security.0.iter().flat_map(security::notes));
     if cluster.voters_can_change {
         let voters = Plan::new(cluster, &settings, &mut Vec::new()).controllers;
         settings.controllers.insert(FIRST_VOTERS.into(), voters.to_string());
@@ -83,6 +85,7 @@ pub fn scenario(
     );
     parts.extend(cluster.voters_can_change.then(|| "voters that can change".to_owned()));
     parts.extend((!cluster.quotas.is_empty()).then(|| counted(cluster.quotas.len(), "quota")));
+    parts.extend(settings.security.0.iter().flat_map(security::summary));
     DescribedScenario { text: plan.text(source, name, schema, &notes), summary: parts.join(", "), notes }
 }
 
@@ -151,6 +154,9 @@ impl<'a> Plan<'a> {
                 line(out, 3, &format!("{{ {} }},", fields(names.chain(limits))));
             }
             line(out, 2, "],");
+        }
+        if let Some(security) = &self.settings.security.0 {
+            security::write(out, security, self.brokers, self.controllers);
         }
         if !self.has_topics {
             line(out, 2, "// No topics are known. Put yours here.");
@@ -256,7 +262,10 @@ impl<'a> Plan<'a> {
                 &format!("// {some} of the {all} topics are written and read. Add those that you ask about."),
             );
         }
-        let more = |all: Vec<(&str, Value)>| {
+        let user =
+            self.settings.security.0.as_ref().and_then(security::sample_user).map(|it| ("user", json!(it)));
+        let more = |mut all: Vec<(&str, Value)>| {
+            all.extend(user.clone());
             if all.is_empty() { String::new() } else { format!(", {}", fields(all)) }
         };
         let of_producers =
@@ -270,7 +279,7 @@ impl<'a> Plan<'a> {
         }
         let needed = number(&self.settings.brokers, "offsets.topic.replication.factor");
         if needed <= self.brokers {
-            let member = fields(clients::new_member(self.settings.consumer.as_ref()));
+            let member = fields(clients::new_member(self.settings.consumer.as_ref())) + &more(Vec::new());
             let group = &format!(r#"{{ "consumer": {{ "name": "c", "count": 2, {member}, "topics": ["#);
             let names = topics.iter().map(|topic| json!(topic.name).to_string());
             filled(out, 2, group, "", names, "] } }");
@@ -337,7 +346,7 @@ impl PlannedTopic {
 }
 
 /// The fields of an object, without its braces.
-fn fields<'k>(all: impl IntoIterator<Item = (&'k str, Value)>) -> String {
+pub(super) fn fields<'k>(all: impl IntoIterator<Item = (&'k str, Value)>) -> String {
     all.into_iter()
         .map(|(key, value)| format!("{}: {}", json!(key), spaced(&value)))
         .collect::<Vec<_>>()
@@ -370,12 +379,12 @@ fn spaced(value: &Value) -> String {
     }
 }
 
-fn line(out: &mut String, depth: usize, text: &str) {
+pub(super) fn line(out: &mut String, depth: usize, text: &str) {
     let _ = writeln!(out, "{}{text}", "  ".repeat(depth));
 }
 
 /// An object with one setting a line.
-fn object(out: &mut String, depth: usize, name: &str, settings: &Settings) {
+pub(super) fn object(out: &mut String, depth: usize, name: &str, settings: &Settings) {
     line(out, depth, &format!("{}: {{", json!(name)));
     for (key, value) in settings {
         line(out, depth + 1, &format!("{}: {},", json!(key), setting(value)));
@@ -397,7 +406,7 @@ fn without_last_commas(text: &str) -> String {
 }
 
 /// Values with commas between them, as many on each line as there is room for. `next` begins the lines after the first.
-fn filled(
+pub(super) fn filled(
     out: &mut String,
     depth: usize,
     first: &str,

@@ -1,6 +1,7 @@
 //! Writes a first scenario: from a template, or from the settings of an existing cluster.
 
 pub mod plan;
+mod security;
 pub mod clients;
 pub mod existing;
 pub mod programs;

@@ -2,7 +2,8 @@
 
 use trial_model::{
     event::{BrokerState, LogStartReason, QuorumRole, RebalanceReason, RemovalReason, ReplicaRole},
-    protocol::ErrorCode,
+    protocol::{ApiKey, ErrorCode},
+    security::{AccessDecision, Operation, Peer, Resource, ResourceType},
     units::{BrokerEpoch, LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch},
 };
 
@@ -33,6 +34,8 @@ pub enum Said<'a> {
     Voters(Vec<(NodeId, &'a str)>, Option<Offset>),
     /// The quota of replication holds back the replicas that the broker leads, or that it follows with.
     Throttles(ReplicaRole),
+    /// The authorizer refuses a request from this address.
+    Denies(&'a str, Box<AccessDecision>),
 }
 
 #[derive(Debug, PartialEq)]
@@ -239,10 +242,28 @@ fn of_replica<'a>(context: &'a str, text: &'a str) -> Option<Said<'a>> {
     }
 }
 
+/// `Principal = User:ann is Denied operation = WRITE from host = 10.2.0.4 on resource = Topic:LITERAL:orders for request = Produce …`
+fn denial(text: &str) -> Option<Said<'_>> {
+    let is_named =
+        |name: &str, word: &str| name.replace('_', "").eq_ignore_ascii_case(&word.replace('_', ""));
+    let (kind, name) = between(text, " on resource = ", " for request = ")?.split_once(":LITERAL:")?;
+    let (operation, api) = (word_after(text, " operation = ")?, word_after(text, " for request = ")?);
+    let decision = AccessDecision {
+        client: None,
+        peer: Peer::of(between(text, "Principal = ", " is Denied ")?),
+        api: *ApiKey::ALL.iter().find(|it| is_named(it.name(), api))?,
+        operation: *Operation::ALL.iter().find(|it| is_named(it.name(), operation))?,
+        resource: Resource::new(*ResourceType::ALL.iter().find(|it| is_named(it.name(), kind))?, name),
+        applied: None,
+    };
+    Some(Said::Denies(word_after(text, " from host = ")?, decision.into()))
+}
+
 fn of_server(text: &str) -> Option<Said<'_>> {
     let starts = |words: &str| text.starts_with(words);
     let epoch = |words| number(text, words).map(LeaderEpoch);
     Some(match text {
+        _ if starts("Principal = ") => denial(text)?,
         _ if starts("Publishing ") => Said::Publishes(Offset(number(text, "offset=")?), epoch("epoch=")?),
         // The model's broker loads its logs first, and Kafka's after it has registered.
         _ if starts("Incarnation ") => Said::State(BrokerState::Recovery),

@@ -46,6 +46,8 @@ const METADATA_LOG: &str = "__cluster_metadata-0";
 pub struct Witness {
     /// The ids and names of the topics, for frames.
     pub book: ClusterBook,
+    /// The nodes, by their addresses.
+    pub nodes: BTreeMap<String, NodeId>,
     metadata: Metadata,
     members: Members,
     servers: BTreeMap<NodeId, Server>,
@@ -100,7 +102,7 @@ impl Default for Witness {
         let (metadata, members, servers, votes) = <(Metadata, _, _, _)>::default();
         let book =
             ClusterBook { learned: LearnedTopicIds::listed(metadata.ids.clone()), ..ClusterBook::default() };
-        Witness { book, metadata, members, servers, votes }
+        Witness { book, nodes: BTreeMap::new(), metadata, members, servers, votes }
     }
 }
 
@@ -199,6 +201,11 @@ impl Witness {
                 events.push(Event::VotersChanged { voters: voters.collect(), offset, own: server.disk });
             }
             Said::Voters(..) => {}
+            Said::Denies(address, mut decision) => {
+                (decision.client, decision.applied) =
+                    (self.nodes.get(address).copied(), Some(server.applied));
+                events.push(Event::AccessDenied { decision });
+            }
             Said::Throttles(role) => {
                 let logs = server.logs.values().filter(|log| log.role == Some(role));
                 events.extend(logs.flat_map(|log| self.metadata.throttled(node, role, log.partition)));

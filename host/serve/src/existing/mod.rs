@@ -28,6 +28,7 @@ mod running;
 // What Trial makes of it.
 mod complete;
 mod version;
+mod security;
 mod sorted;
 
 use std::{collections::BTreeMap, fmt};
@@ -35,7 +36,8 @@ use std::{collections::BTreeMap, fmt};
 use trial_model::printable::printable;
 
 pub use files::text_of;
-pub use running::{Addresses, ask};
+pub use running::{Addresses, ask, ask_as};
+pub use security::{ExistingSecurity, client_security, security_settings};
 pub use sorted::{ClusterSettings, LeftOut, LeftOutSetting, Settings};
 pub use sources::is_compose_project;
 pub use version::KafkaVersion;
@@ -61,6 +63,8 @@ pub struct ExistingCluster {
     pub topics: Vec<ExistingTopic>,
     /// Its quotas.
     pub quotas: Vec<ExistingQuota>,
+    /// What the source says about its security, beside the settings of its nodes.
+    pub security: ExistingSecurity,
     /// The settings of its producers, if a source is about them.
     pub producer: Option<Vec<WrittenSetting>>,
     /// The settings of its consumers, if a source is about them.
@@ -79,6 +83,7 @@ impl ExistingCluster {
             && !has_others
             && self.topics.is_empty()
             && self.quotas.is_empty()
+            && self.security.users.is_empty()
     }
 
     /// Adds a remark, on one line. Past [`files::MOST_NOTES`] a last one says that there are more.

@@ -1,12 +1,18 @@
-//! Asks a running cluster for its brokers, racks, topics, quotas and settings. Nothing in the cluster changes.
+//! Asks a running cluster for its brokers, racks, topics, quotas, ACLs and settings. Nothing in the cluster changes.
 
-use std::{collections::BTreeMap, fmt, io, str::FromStr, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fmt, io,
+    net::{TcpStream, ToSocketAddrs},
+    str::FromStr,
+    time::{Duration, Instant},
+};
 
-use tokio::{net::TcpStream, time::timeout};
 use trial_model::{
     config::{MetadataVersion, Release},
-    protocol::quotas::QuotaKind,
+    protocol::{ErrorCode, quotas::QuotaKind},
 };
+use trial_secure::{ClientSecurity, ListenerSettings, Stream};
 use trial_wire::{
     FrameError,
     inventory::{
@@ -17,7 +23,6 @@ use trial_wire::{
 use super::{
     ExistingCluster, ExistingNode, ExistingTopic, ExistingZooKeeper, KafkaVersion, Place, WrittenSetting,
 };
-use crate::net::frames::{self, FrameReader, StreamError};
 
 /// How long a connection or a response may take.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -35,7 +40,7 @@ const FEATURES: [(&str, &str); 2] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Addresses(Vec<(Option<&'static str>, String, u16)>);
 
-/// What may stand in front of an address, besides `PLAINTEXT://`. Trial cannot speak to such a listener.
+/// What may stand in front of an address, besides `PLAINTEXT://`.
 const SECURED: [&str; 3] = ["SASL_PLAINTEXT://", "SASL_SSL://", "SSL://"];
 
 impl FromStr for Addresses {
@@ -78,45 +83,78 @@ fn shown(host: &str, port: u16) -> String {
 
 /// Describes the cluster that one of the addresses belongs to. The error is a sentence with the address.
 pub fn ask(addresses: &Addresses) -> Result<ExistingCluster, String> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| error.to_string())?.block_on(async {
-        let mut failed = Vec::new();
-        for (protocol, host, port) in &addresses.0 {
-            let described = match protocol {
-                Some(protocol) => Err(format!(
-                    "{protocol}{} is not asked: expected a listener without TLS and SASL",
-                    shown(host, *port)
-                )),
-                None => async { describe(&mut Connection::open(host, *port).await?).await }.await,
-            };
-            match described {
-                Ok(cluster) => return Ok(cluster),
-                Err(why) => failed.push(why),
-            }
-        }
-        Err(failed.join("; "))
-    })
+    ask_as(addresses, &ClientSecurity::default())
 }
+
+/// The same as a client with TLS or SASL.
+pub fn ask_as(addresses: &Addresses, security: &ClientSecurity) -> Result<ExistingCluster, String> {
+    let mut failed = Vec::new();
+    for (protocol, host, port) in &addresses.0 {
+        let described = match protocol.filter(|it| it.trim_end_matches("://") != security.protocol.name()) {
+            Some(protocol) => Err(format!("{protocol}{} is not asked: {NEEDS_SETTINGS}", shown(host, *port))),
+            None => Connection::open(host, *port, security).and_then(|mut it| describe(&mut it)),
+        };
+        match described {
+            Ok(cluster) => return Ok(cluster),
+            Err(why) => failed.push(why),
+        }
+    }
+    Err(failed.join("; "))
+}
+
+const NEEDS_SETTINGS: &str =
+    "a listener with TLS or SASL needs --command-config with its `security.protocol`";
 
 /// A connection to a broker, and what the broker supports.
 struct Connection {
     address: String,
-    stream: TcpStream,
-    frames: FrameReader,
+    stream: Box<dyn Stream>,
+    security: ClientSecurity,
     abilities: BrokerAbilities,
 }
 
+fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
+    let mut stream = Err(io::ErrorKind::NotFound.into());
+    for address in (host, port).to_socket_addrs()? {
+        stream = stream.or_else(|_: io::Error| TcpStream::connect_timeout(&address, PATIENCE));
+    }
+    let stream = stream?;
+    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_write_timeout(Some(PATIENCE))?;
+    Ok(stream)
+}
+
+/// Sends a frame and reads one. `None` if the size of the answer is not that of a frame.
+fn exchange(stream: &mut dyn Stream, frame: &[u8]) -> io::Result<Option<Vec<u8>>> {
+    let (deadline, mut size) = (Instant::now() + PATIENCE, [0; 4]);
+    stream.write_all(frame)?;
+    stream.flush()?;
+    stream.read_exact(&mut size)?;
+    let (size, mut answer) = (u32::from_be_bytes(size) as usize, Vec::new());
+    if size > MAX_RESPONSE {
+        return Ok(None);
+    }
+    let mut part = vec![0; size.min(1 << 16)];
+    while answer.len() < size {
+        let wanted = part.len().min(size - answer.len());
+        match stream.read(&mut part[..wanted])? {
+            0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+            _ if Instant::now() > deadline => return Err(io::ErrorKind::TimedOut.into()),
+            count => answer.extend_from_slice(&part[..count]),
+        }
+    }
+    Ok(Some(answer))
+}
+
 impl Connection {
-    async fn open(host: &str, port: u16) -> Result<Connection, String> {
+    fn open(host: &str, port: u16, security: &ClientSecurity) -> Result<Connection, String> {
         let address = shown(host, port);
-        let stream = timeout(PATIENCE, TcpStream::connect((host, port))).await;
-        let stream = stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-        let stream = stream.map_err(|error| format!("{address} cannot be reached: {error}"))?;
-        let abilities = BrokerAbilities::default();
+        let stream = connect(host, port).map_err(|error| format!("{address} cannot be reached: {error}"))?;
+        let stream = security.connect(stream, host, "trial").map_err(|why| format!("{address}: {why}"))?;
         let mut connection =
-            Connection { address, stream, frames: FrameReader::new(MAX_RESPONSE), abilities };
+            Connection { address, stream, security: security.clone(), abilities: BrokerAbilities::default() };
         for latest in [true, false] {
-            let read = connection.ask(inventory::ask_abilities(latest), inventory::read_abilities).await?;
+            let read = connection.ask(inventory::ask_abilities(latest), inventory::read_abilities)?;
             if let Some(abilities) = read {
                 connection.abilities = abilities;
                 return Ok(connection);
@@ -126,7 +164,7 @@ impl Connection {
     }
 
     /// Sends a question and reads the answer.
-    async fn ask<T>(
+    fn ask<T>(
         &mut self,
         question: Result<Question, FrameError>,
         read: fn(&Question, bytes::Bytes) -> Result<T, FrameError>,
@@ -136,46 +174,37 @@ impl Connection {
             FrameError::UnknownApi { .. } => format!("{address} is not the listener of a broker"),
             _ => format!("{address} speaks another version: {error}"),
         })?;
-        let exchange = async {
-            frames::send(&mut self.stream, &question.frame).await.map_err(StreamError::Io)?;
-            self.frames.next(&mut self.stream).await
-        };
-        let answer = timeout(PATIENCE, exchange).await;
-        let answer =
-            answer.map_err(|_| format!("{address} does not answer within {} s", PATIENCE.as_secs()))?;
-        let answer = answer.map_err(|error| match error {
-            StreamError::InvalidSize(_) => {
-                format!(
-                    "{address} does not answer as Kafka does: expected a listener of a broker, without TLS"
-                )
+        let answer = exchange(&mut *self.stream, &question.frame).map_err(|error| match error.kind() {
+            io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock => {
+                format!("{address} does not answer within {} s", PATIENCE.as_secs())
             }
-            StreamError::Closed | StreamError::Io(_) => {
-                format!("{address} closes the connection: expected a listener without TLS and SASL")
-            }
+            io::ErrorKind::InvalidData => format!("{address}: TLS fails: {error}"),
+            _ => format!("{address} closes the connection: {NEEDS_SETTINGS}"),
         })?;
+        let answer = answer
+            .ok_or_else(|| format!("{address} does not answer as Kafka does: {NEEDS_SETTINGS}"))?
+            .into();
         read(&question, answer)
             .map_err(|error| format!("{address} gives an answer that cannot be read: {error}"))
     }
 
-    async fn settings(
+    fn settings(
         &mut self,
         owners: &[InventoryOwner],
     ) -> Result<Vec<(InventoryOwner, InventorySettings)>, String> {
         let mut all = Vec::new();
         for some in owners.chunks(AT_ONCE) {
-            all.extend(
-                self.ask(inventory::ask_settings(&self.abilities, some), inventory::read_settings).await?,
-            );
+            all.extend(self.ask(inventory::ask_settings(&self.abilities, some), inventory::read_settings)?);
         }
         Ok(all)
     }
 }
 
-async fn describe(connection: &mut Connection) -> Result<ExistingCluster, String> {
+fn describe(connection: &mut Connection) -> Result<ExistingCluster, String> {
     let (mut brokers, topics) =
-        connection.ask(inventory::ask_topics(&connection.abilities), inventory::read_topics).await?;
+        connection.ask(inventory::ask_topics(&connection.abilities), inventory::read_topics)?;
     if let Some(question) = inventory::ask_brokers(&connection.abilities) {
-        let registered = connection.ask(Ok(question), inventory::read_brokers).await?;
+        let registered = connection.ask(Ok(question), inventory::read_brokers)?;
         let is_new = |it: &InventoryBroker| !brokers.iter().any(|known| known.id == it.id);
         let down: Vec<InventoryBroker> = registered.into_iter().filter(is_new).collect();
         brokers.extend(down.into_iter().map(|broker| InventoryBroker { host: String::new(), ..broker }));
@@ -188,7 +217,7 @@ async fn describe(connection: &mut Connection) -> Result<ExistingCluster, String
     }
     brokers.sort_by_key(|broker| broker.id);
     let mut cluster = ExistingCluster { has_all_brokers: true, ..ExistingCluster::default() };
-    let settings = broker_settings(connection, &brokers, &mut cluster.notes).await?;
+    let settings = broker_settings(connection, &brokers, &mut cluster.notes)?;
     let features = features_of(&connection.abilities);
     let version = version_of(&connection.abilities);
     for broker in &brokers {
@@ -216,21 +245,15 @@ async fn describe(connection: &mut Connection) -> Result<ExistingCluster, String
         let node = node.with_roles().map_err(|error| format!("broker {}: {}", broker.id, error.reason))?;
         cluster.nodes.push(ExistingNode { is_broker: true, ..node });
     }
-    coordination(connection, &mut cluster).await;
-    quotas(connection, &mut cluster).await;
-    if cluster
-        .nodes
-        .iter()
-        .any(|node| node.get("authorizer.class.name").is_some_and(|class| !class.is_empty()))
-    {
-        cluster.note("the cluster has ACLs: topics that the user ANONYMOUS may not describe are missing");
-    }
+    coordination(connection, &mut cluster);
+    quotas(connection, &mut cluster);
+    security(connection, &mut cluster);
     let (internal, own): (Vec<InventoryTopic>, Vec<_>) =
         topics.into_iter().partition(|topic| topic.is_internal);
     let owners: Vec<InventoryOwner> = own.iter().map(|it| InventoryOwner::Topic(it.name.clone())).collect();
     let mut of_topics: BTreeMap<String, Vec<(String, String)>> = BTreeMap::new();
     let mut hidden = Vec::new();
-    for (owner, settings) in connection.settings(&owners).await? {
+    for (owner, settings) in connection.settings(&owners)? {
         match (owner, settings) {
             (InventoryOwner::Topic(name), Ok(settings)) => drop(of_topics.insert(name, settings)),
             (_, Err(error)) => hidden.push(error),
@@ -261,13 +284,13 @@ fn version_of(abilities: &BrokerAbilities) -> Option<KafkaVersion> {
 }
 
 /// ZooKeeper, or KRaft with its voters and its `metadata.version`.
-async fn coordination(connection: &mut Connection, cluster: &mut ExistingCluster) {
+fn coordination(connection: &mut Connection, cluster: &mut ExistingCluster) {
     let level =
         |feature: &str| connection.abilities.features.iter().find(|it| it.0 == feature).map(|it| it.1);
     let metadata = level("metadata.version").and_then(|level| u16::try_from(level).ok());
     cluster.metadata_version = metadata.map(|level| MetadataVersion(level).to_string());
     cluster.voters_can_change = level("kraft.version").is_some_and(|level| level > 0);
-    let asked = connection.ask(inventory::ask_voters(&connection.abilities), inventory::read_voters).await;
+    let asked = connection.ask(inventory::ask_voters(&connection.abilities), inventory::read_voters);
     cluster.voters = asked.ok().flatten();
     // ACLs can hide the voters and the settings, but not the features. Trial's own brokers always have features.
     let has =
@@ -278,11 +301,11 @@ async fn coordination(connection: &mut Connection, cluster: &mut ExistingCluster
     }
 }
 
-async fn quotas(connection: &mut Connection, cluster: &mut ExistingCluster) {
+fn quotas(connection: &mut Connection, cluster: &mut ExistingCluster) {
     let Ok(question) = inventory::ask_quotas(&connection.abilities) else {
         return cluster.note("the quotas are not read: Kafka shows them to clients since version 2.6");
     };
-    let answer = connection.ask(Ok(question), inventory::read_quotas).await;
+    let answer = connection.ask(Ok(question), inventory::read_quotas);
     match answer.and_then(|quotas| quotas.map_err(|error| error.to_string())) {
         Err(why) => cluster.note(format!("the quotas are not shown ({why})")),
         Ok(quotas) => {
@@ -299,6 +322,21 @@ async fn quotas(connection: &mut Connection, cluster: &mut ExistingCluster) {
     }
 }
 
+/// The listener that is asked, and the ACLs.
+fn security(connection: &mut Connection, cluster: &mut ExistingCluster) {
+    let own = &connection.security;
+    let (protocol, mechanisms) = (own.protocol, own.mechanism().into_iter().collect());
+    cluster.security.listeners[0] =
+        Some(ListenerSettings { protocol, mechanisms, client_auth: own.client_auth });
+    match connection.ask(inventory::ask_acls(&connection.abilities), inventory::read_acls) {
+        Ok(Err(ErrorCode::SecurityDisabled)) | Err(_) => return,
+        Ok(Err(error)) => cluster.note(format!("the ACLs are not shown ({error})")),
+        Ok(Ok(acls)) => cluster.security.acls = acls,
+    }
+    cluster.security.has_authorizer = true;
+    cluster.note("the cluster has ACLs: topics that this user may not describe are missing");
+}
+
 const RACK: &str = "broker.rack";
 
 /// A running cluster has no lines.
@@ -308,7 +346,7 @@ fn written((key, value): (String, String)) -> WrittenSetting {
 
 /// The settings of every broker. Only the broker itself knows them, so each is asked. A broker that does not answer counts
 /// as equal to the first one that does.
-async fn broker_settings(
+fn broker_settings(
     connection: &mut Connection,
     brokers: &[InventoryBroker],
     notes: &mut Vec<String>,
@@ -317,7 +355,7 @@ async fn broker_settings(
     let mut refused = None;
     // The broker at the other end of this connection can have another address for its clients.
     let owners: Vec<InventoryOwner> = brokers.iter().map(|it| InventoryOwner::Broker(it.id)).collect();
-    for (owner, settings) in connection.settings(&owners).await? {
+    for (owner, settings) in connection.settings(&owners)? {
         match (owner, settings) {
             (InventoryOwner::Broker(id), Ok(settings)) => drop(found.insert(id, settings)),
             (_, Err(error)) => refused = Some(error),
@@ -335,7 +373,7 @@ async fn broker_settings(
         }
         let asked = match broker.host.as_str() {
             "" => Err("it is down".to_owned()),
-            host => own_settings(host, broker).await,
+            host => own_settings(host, broker, &connection.security),
         };
         let settings = asked.unwrap_or_else(|why| {
             notes.push(format!("broker {} gets the settings of broker {first}: {why}", broker.id));
@@ -346,9 +384,13 @@ async fn broker_settings(
     Ok(found)
 }
 
-async fn own_settings(host: &str, broker: &InventoryBroker) -> Result<Vec<(String, String)>, String> {
-    let mut connection = Connection::open(host, broker.port).await?;
-    let answered = connection.settings(&[InventoryOwner::Broker(broker.id)]).await?.pop();
+fn own_settings(
+    host: &str,
+    broker: &InventoryBroker,
+    security: &ClientSecurity,
+) -> Result<Vec<(String, String)>, String> {
+    let mut connection = Connection::open(host, broker.port, security)?;
+    let answered = connection.settings(&[InventoryOwner::Broker(broker.id)])?.pop();
     let (_, settings) = answered.ok_or_else(|| format!("{} does not show them", connection.address))?;
     settings.map_err(|error| format!("{} refuses to show them ({error})", connection.address))
 }

@@ -8,7 +8,8 @@ use trial_model::config::{
 };
 
 use super::{
-    ExistingCluster, ExistingNode, KafkaVersion, Place, PropertiesError, WrittenSetting, listed, shown,
+    ExistingCluster, ExistingNode, ExistingSecurity, KafkaVersion, Place, PropertiesError, WrittenSetting,
+    listed, shown,
 };
 use crate::spelling;
 
@@ -47,6 +48,8 @@ pub struct ClusterSettings {
     pub producer: Option<Settings>,
     /// The settings of consumers, if a source is about them.
     pub consumer: Option<Settings>,
+    /// TLS, SASL and ACLs, with remarks on them. Their keys are in `left_out` until the caller has a use for them.
+    pub security: (Option<ExistingSecurity>, Vec<String>),
     /// Where Trial takes the nearest thing that it has, one sentence each.
     pub notes: Vec<String>,
     /// Everything else.
@@ -289,7 +292,9 @@ impl ExistingCluster {
         of_controllers
             .extend(self.first_metadata_version(&mut notes).map(|it| ("metadata.version".into(), it)));
         notes.extend(self.differences());
+        let mut remarks = Vec::new();
         Ok(ClusterSettings {
+            security: (self.whole_security(&mut remarks), remarks),
             zookeeper,
             producer,
             consumer,

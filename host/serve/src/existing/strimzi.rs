@@ -113,7 +113,7 @@ pub(super) fn describe(
     }
     for user in of_kind("KafkaUser").take(MOST_QUOTAS + 1) {
         add_quota(user.name, user.spec(&["quotas"]), cluster);
-        cluster.note("of a KafkaUser only the quotas are read: Trial has no authentication and no ACLs");
+        user.spec(&[]).map_or(Ok(()), |spec| cluster.add_strimzis_user(user.name, spec))?;
     }
     for (why, resources) in [("of other kinds", others.iter().collect()), ("of other clusters", foreign)] {
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
@@ -229,11 +229,8 @@ fn add_nodes(
         }
         None => {}
     }
-    let parts = [
-        ("authorization", spec("authorization")),
-        ("tieredStorage", spec("tieredStorage")),
-        ("cruiseControl", kafka.spec(&["cruiseControl"])),
-    ];
+    kafka.spec(&["kafka"]).into_iter().for_each(|spec| cluster.add_strimzis_security(spec));
+    let parts = [("tieredStorage", spec("tieredStorage")), ("cruiseControl", kafka.spec(&["cruiseControl"]))];
     for (name, part) in parts {
         part.into_iter()
             .for_each(|part| cluster.note(format!("{}: `{name}` is not simulated", part.place())));

@@ -21,9 +21,7 @@ use trial_model::{
     protocol::{Request, Response, produce::Acks},
     units::{CorrelationId, NodeId, NodeRole},
 };
-use trial_wire::{
-    Call, ClusterBook, FetchSession, Listener, ReceivedRequest, client_id, read_request, write_response,
-};
+use trial_wire::{Call, FetchSession, Listener, ReceivedRequest, client_id, read_request, write_response};
 
 use crate::{
     faults::{
@@ -35,15 +33,17 @@ use crate::{
     metrics::{Queued, RequestNames, Traffic},
     net::{
         admission::Admission,
+        authentication::{Authentication, Checked},
         duplex::{Duplex, Speaker},
         frames::{self, FrameReader, StreamError},
         network_threads::{NetworkThread, ThreadShare},
         quotas::NamedClient,
         refused_clients::{RefusedClient, RefusedClients, reason_of_request, reason_of_size},
         stopwatch::{Stopwatch, TimePart},
+        streams::{self, AddressBook, Halves},
         view::MetadataView,
     },
-    runtime::{TcpStream, split},
+    runtime::TcpStream,
     watch::Watch,
 };
 
@@ -51,7 +51,7 @@ use crate::{
 pub(crate) struct Server {
     pub(crate) node: NodeId,
     pub(crate) listener: Listener,
-    pub(crate) book: Arc<ClusterBook>,
+    pub(crate) book: Arc<AddressBook>,
     pub(crate) limits: Limits,
     pub(crate) life: Arc<Life>,
     pub(crate) traffic: Option<Traffic>,
@@ -121,7 +121,7 @@ pub(crate) enum IncomingEvent {
     /// A request has arrived that the connection answers itself, such as ApiVersions. It waits for a request handler like
     /// any other.
     OwnRequest { connection: ConnectionId, stopwatch: Stopwatch, place: QueuePlace },
-    /// The next requests come from another client id.
+    /// The next requests come from another client id, or from a peer that is authenticated now.
     Named(NodeCommand),
     /// The connection is closed.
     Closed { connection: ConnectionId },
@@ -211,7 +211,7 @@ async fn serve_requests(
 ) -> Result<(), String> {
     let server = requests.server;
     stream.set_nodelay(true).map_err(|error| error.to_string())?;
-    let (mut reader, writer) = split(&mut stream);
+    let (mut reader, writer) = requests.open(&mut stream).await?;
     let mut frames = FrameReader::new(server.limits.socket_request_max_bytes);
     let mut responses = Responses { writer, server, thread: ThreadShare::of(thread), is_muted: false };
     let mut state = ConnectionState::Reading;
@@ -223,6 +223,7 @@ async fn serve_requests(
         }
         let is_free = matches!(state, ConnectionState::Reading) && !responses.is_muted;
         let due = if let ConnectionState::Late(due, ..) = state { Some(due) } else { None };
+        frames.limit_to(requests.largest_frame());
         let frame: Bytes = tokio::select! {
             biased;
             command = commands.recv() => {
@@ -250,6 +251,9 @@ async fn serve_requests(
             responses.thread.free();
             server.life.until_resumed().await;
         }
+        if requests.authentication.is_some() && !requests.may_serve(&frame, &mut responses).await? {
+            continue;
+        }
         let stopwatch = Stopwatch::start();
         state = match requests.receive(frame, stopwatch, &mut responses.thread).await? {
             Received::Waits(state) => state,
@@ -276,6 +280,10 @@ struct Requests<'a> {
     /// The last client id that was read. Not every request's client id is read.
     client: Option<String>,
     named: NamedClient,
+    /// Present in a secure cluster.
+    authentication: Option<Box<Authentication>>,
+    /// Whether the node knows who is behind the connection.
+    is_introduced: bool,
 }
 
 impl Requests<'_> {
@@ -291,7 +299,81 @@ impl Requests<'_> {
             last: CorrelationId(0),
             client: None,
             named: NamedClient::default(),
+            authentication: None,
+            is_introduced: false,
         }
+    }
+
+    /// Carries out the handshake of TLS, if there is one.
+    async fn open<'s>(&mut self, stream: &'s mut TcpStream) -> Result<Halves<'s>, String> {
+        let Some(security) = &self.server.book.security else { return Ok(streams::plain(stream)) };
+        match tokio::time::timeout(self.server.limits.connections_max_idle, streams::accept(stream, security))
+            .await
+        {
+            Ok(Ok((halves, opener))) => {
+                self.authentication =
+                    Some(Box::new(Authentication::new(Arc::clone(security), opener, self.address)));
+                Ok(halves)
+            }
+            Ok(Err(Some(why))) => Err(self.refuse(why)),
+            _ => Err("it has not finished its handshake".into()),
+        }
+    }
+
+    fn largest_frame(&self) -> usize {
+        let unknown = self.authentication.as_ref().and_then(|it| it.largest_frame());
+        unknown.unwrap_or(self.server.limits.socket_request_max_bytes)
+    }
+
+    /// Whether a frame is a request for the node. Answers it if it belongs to SASL. Fails if the client is refused.
+    async fn may_serve(
+        &mut self,
+        frame: &Bytes,
+        responses: &mut Responses<'_, impl AsyncWrite + Unpin>,
+    ) -> Result<bool, String> {
+        let Some(authentication) = &mut self.authentication else { return Ok(true) };
+        if !self.is_introduced {
+            // A stranger's connection must hold no thread while it waits.
+            responses.thread.free();
+        }
+        match authentication.check(frame, self.server).await {
+            Checked::Serve => {
+                if !self.is_introduced
+                    && let Some(peer) = authentication.peer()
+                {
+                    self.is_introduced = true;
+                    let _ = self
+                        .server
+                        .requests
+                        .send(IncomingEvent::Named(NodeCommand::Authenticated(self.id, peer)));
+                }
+                Ok(true)
+            }
+            Checked::Answer(answer) => {
+                responses.thread.free();
+                frames::send(&mut responses.writer, &answer)
+                    .await
+                    .map(|()| false)
+                    .map_err(|error| error.to_string())
+            }
+            Checked::Refuse(answer, why) => {
+                responses.thread.free();
+                let _ = frames::send(&mut responses.writer, &answer.unwrap_or_default()).await;
+                self.client = self.client.take().or_else(|| client_id(frame));
+                Err(self.refuse(why))
+            }
+        }
+    }
+
+    /// Reports the client, and returns the reason.
+    fn refuse(&mut self, why: String) -> String {
+        self.server.report(self.client.take(), self.address, why.clone());
+        why
+    }
+
+    /// Whether the client id may name a node. In a secure cluster only a node can claim that.
+    fn may_be_node(&self) -> bool {
+        self.authentication.as_ref().is_none_or(|it| it.is_of_node())
     }
 
     async fn receive(
@@ -333,13 +415,20 @@ impl Requests<'_> {
                     .await?;
                 Ok(Received::Waits(ConnectionState::Answered(ReadyResponse { frame, delay, names })))
             }
-            Ok(ReceivedRequest::Node { call, from, mut request }) => {
+            Ok(ReceivedRequest::Node { mut call, from, mut request }) => {
+                let from = from.filter(|_| self.may_be_node());
                 if !is_of_replica(&request) {
                     self.until_served(from).await;
                 }
                 if from.is_none() {
                     trial_wire::note_member_host(&mut request, self.address.ip());
-                    if let Some(command) = self.named.of(self.id, &frame) {
+                    let known = self.authentication.as_deref();
+                    call.set_rights(|| server.view.authorizer().zip(known?.peer()));
+                    // ApiVersions comes before SASL has told the user.
+                    if known.is_none_or(|_| self.is_introduced)
+                        && let Some(command) =
+                            self.named.of(self.id, &frame, known.and_then(Authentication::user))
+                    {
                         let _ = server.requests.send(IncomingEvent::Named(command));
                     }
                 }
@@ -357,7 +446,7 @@ impl Requests<'_> {
     async fn until_served(&self, from: Option<NodeId>) {
         self.server.view.until_complete().await;
         let is_client = from.is_none_or(|from| from.role() == NodeRole::Client)
-            && self.client.as_deref() != Some(SETUP_CLIENT);
+            && (self.client.as_deref() != Some(SETUP_CLIENT) || !self.may_be_node());
         if is_client && self.server.listener == Listener::Broker {
             self.server.admission.until_open().await;
         }
@@ -411,7 +500,12 @@ impl Requests<'_> {
     /// The reason why no more frames can be read. Reports the client if it has sent an invalid size.
     fn explain(&mut self, broken: StreamError) -> String {
         if let StreamError::InvalidSize(size) = broken {
-            let reason = reason_of_size(size, self.server.limits.socket_request_max_bytes);
+            let reason = match self.authentication.as_ref().and_then(|it| it.largest_frame()) {
+                Some(largest) => format!(
+                    "it announces {size} bytes before authentication: sasl.server.max.receive.size is {largest}"
+                ),
+                None => reason_of_size(size, self.server.limits.socket_request_max_bytes),
+            };
             self.server.report(self.client.take(), self.address, reason);
         }
         broken.to_string()

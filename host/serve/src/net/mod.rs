@@ -1,6 +1,8 @@
 //! Connections: those that clients and other nodes open to a node, and those that a node opens.
 
 pub mod frames;
+pub mod streams;
+pub mod authentication;
 pub mod view;
 pub mod admission;
 pub mod refused_clients;

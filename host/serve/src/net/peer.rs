@@ -14,6 +14,7 @@ use crate::{
     net::{
         duplex::LARGEST_FRAME,
         frames::{self, FrameReader, StreamError},
+        streams::{self, AddressBook},
     },
     runtime::{TcpStream, split},
 };
@@ -46,7 +47,7 @@ pub(crate) async fn run<T>(
     own: NodeId,
     connection: OutgoingConnection,
     is_duplex: bool,
-    book: Arc<ClusterBook>,
+    book: Arc<AddressBook>,
     outgoing: UnboundedReceiver<(CorrelationId, Request)>,
     events: UnboundedSender<T>,
 ) where
@@ -113,11 +114,13 @@ async fn exchange<T: From<OutgoingEvent>>(
     own: NodeId,
     connection: OutgoingConnection,
     mut stream: TcpStream,
-    book: &ClusterBook,
+    book: &AddressBook,
     mut outgoing: UnboundedReceiver<(CorrelationId, Request)>,
     events: &UnboundedSender<T>,
 ) -> Result<(), DisconnectReason> {
-    let (mut reader, mut writer) = split(&mut stream);
+    let opened = tokio::time::timeout(CONNECT_TIMEOUT, streams::to_node(&mut stream, book)).await;
+    let (mut reader, mut writer) =
+        opened.map_err(|_| DisconnectReason::TimedOut)?.map_err(|error| disconnect_of(&error))?;
     let mut frames = FrameReader::new(MAX_RESPONSE);
     let mut session = FetchSession::default();
     let mut unanswered: VecDeque<(Call, CorrelationId)> = VecDeque::new();

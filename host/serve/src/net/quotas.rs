@@ -6,6 +6,7 @@ use trial_model::{
     machine::ConnectionId,
     node::Node,
     protocol::quotas::{QuotaKind, Requester},
+    units::UserName,
 };
 use trial_wire::new_requester;
 
@@ -17,10 +18,17 @@ pub(crate) struct NamedClient(Option<Requester>);
 
 impl NamedClient {
     /// The command that names the sender of a request, unless the broker knows it already. This program's own requests have
-    /// no quotas.
-    pub(crate) fn of(&mut self, connection: ConnectionId, frame: &[u8]) -> Option<NodeCommand> {
+    /// no quotas. `user` is the sender's in a secure cluster.
+    pub(crate) fn of(
+        &mut self,
+        connection: ConnectionId,
+        frame: &[u8],
+        user: Option<&UserName>,
+    ) -> Option<NodeCommand> {
         let client = self.0.insert(new_requester(frame, self.0.as_ref())?);
-        (&*client.client_id != SETUP_CLIENT).then(|| NodeCommand::NameClient(connection, client.clone()))
+        user.inspect(|user| client.user = user.0.clone());
+        (user.is_some() || &*client.client_id != SETUP_CLIENT)
+            .then(|| NodeCommand::NameClient(connection, client.clone()))
     }
 }
 

@@ -1,4 +1,5 @@
-//! The part of a broker's metadata that its connections use: topic ids, and whether all expected brokers are listed.
+//! The part of a broker's metadata that its connections use: topic ids, whether all expected brokers are listed, passwords
+//! and ACLs.
 
 use std::{
     collections::BTreeMap,
@@ -11,7 +12,8 @@ use trial_model::{
     event::Event,
     node::Node,
     protocol::TopicName,
-    units::{BrokerEpoch, NodeId, NodeSet, TopicId},
+    security::{Authorizer, ScramCredential, ScramMechanism},
+    units::{BrokerEpoch, NodeId, NodeSet, TopicId, UserName},
 };
 use trial_wire::TopicNames;
 
@@ -36,6 +38,18 @@ pub(crate) struct MetadataView {
     topics: Mutex<KnownTopics>,
     /// The same topics by id, for frames and for the names of directories.
     names: TopicNames,
+    /// `None` in a cluster without security.
+    access: Option<Mutex<KnownAccess>>,
+}
+
+#[derive(Debug, Default)]
+struct KnownAccess {
+    /// Whether the node has loaded its metadata.
+    is_loaded: bool,
+    /// The fingerprint of the image that the rest is from.
+    fingerprint: u64,
+    credentials: BTreeMap<(UserName, ScramMechanism), ScramCredential>,
+    authorizer: Option<Authorizer>,
 }
 
 #[derive(Debug, Default)]
@@ -57,7 +71,51 @@ impl MetadataView {
         // The broker epoch from before the restart no longer counts.
         registrations.lock().unwrap_or_else(PoisonError::into_inner).remove(&node);
         let (topics, names) = Default::default();
-        MetadataView { node, expected, registrations, complete, topics, names }
+        MetadataView { node, expected, registrations, complete, topics, names, access: None }
+    }
+
+    /// The same view with passwords and ACLs, if the cluster `is_secure`.
+    pub(crate) fn with_access(self, is_secure: bool) -> MetadataView {
+        MetadataView { access: is_secure.then(Mutex::default), ..self }
+    }
+
+    /// The credential of a user, once the node has loaded its metadata. Until then Kafka's port would be closed.
+    pub(crate) async fn scram_credential(
+        &self,
+        user: &UserName,
+        hash: ScramMechanism,
+    ) -> Option<ScramCredential> {
+        let known = || self.access.as_ref().map(|it| it.lock().unwrap_or_else(PoisonError::into_inner));
+        while !known()?.is_loaded {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        known()?.credentials.get(&(user.clone(), hash)).cloned()
+    }
+
+    /// The node's ACLs, if it has an authorizer.
+    pub(crate) fn authorizer(&self) -> Option<Authorizer> {
+        self.access.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).authorizer.clone()
+    }
+
+    fn update_access(&self, node: &Node) {
+        let Some(mut known) =
+            self.access.as_ref().map(|it| it.lock().unwrap_or_else(PoisonError::into_inner))
+        else {
+            return;
+        };
+        let (image, is_loaded) = match node {
+            Node::Broker(broker) => (broker.image(), broker.is_serving()),
+            Node::Controller(controller) => (controller.image().0, controller.image().0.brokers().len() > 0),
+            _ => return,
+        };
+        known.is_loaded |= is_loaded;
+        known.authorizer = node.access().map(|(access, _)| access.authorizer().clone());
+        if std::mem::replace(&mut known.fingerprint, image.fingerprint()) != image.fingerprint() {
+            known.credentials = image
+                .scram_credentials()
+                .map(|(user, hash, it)| ((user.clone(), hash), it.clone()))
+                .collect();
+        }
     }
 
     /// The topics by id. They follow the metadata.
@@ -73,7 +131,10 @@ impl MetadataView {
                     let mut registrations = self.registrations.lock().unwrap_or_else(PoisonError::into_inner);
                     registrations.insert(self.node, *epoch);
                 }
-                Event::MetadataApplied { .. } => self.update(node, true),
+                Event::MetadataApplied { .. } => {
+                    self.update_access(node);
+                    self.update(node, true);
+                }
                 // UpdateMetadata does not name the epochs of brokers.
                 Event::ControlRequestHandled { .. } => self.update(node, false),
                 _ => {}

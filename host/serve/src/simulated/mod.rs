@@ -65,7 +65,7 @@ impl Cluster {
         let port = if layout.port == 0 { PORT } else { layout.port };
         let endpoint = |(nth, id)| (id, Endpoint { host: address(nth).to_string(), port });
         let book = layout.book_of(layout.nodes().enumerate().map(endpoint).collect());
-        let shared = ProcessContext::new(book, Path::new(""), watch, None, true);
+        let shared = ProcessContext::new(layout.secured(book), Path::new(""), watch, None, true);
         let layout = Arc::new(layout);
         let (mut machines, mut hosts) = (BTreeMap::new(), BTreeMap::new());
         for (nth, id) in layout.nodes().chain(layout.clients.keys().copied()).enumerate() {

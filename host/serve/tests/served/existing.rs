@@ -100,7 +100,7 @@ fn what_is_no_broker_is_named() -> Tested {
     let cases: [(&[u8], &str); 4] = [
         (b"HTTP/1.1 400 Bad Request\r\n\r\n", "does not answer as Kafka does"),
         // The alert of a server that expects TLS.
-        (&[0x15, 3, 3, 0, 2, 2, 80], "without TLS"),
+        (&[0x15, 3, 3, 0, 2, 2, 80], "TLS or SASL needs --command-config"),
         (&[], "closes the connection"),
         (&[0, 0, 0, 5, 0, 0, 0, 0, 0], "cannot be read"),
     ];

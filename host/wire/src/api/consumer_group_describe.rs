@@ -9,6 +9,7 @@ use kacrab_protocol::generated::{
         TopicPartitions as DescribedPartitions,
     },
 };
+use trial_model::security::Resource;
 use trial_model::{
     protocol::{
         ErrorCode, TopicName,
@@ -79,7 +80,8 @@ impl Codec for ConsumerGroupDescribe {
                 assignor_name: string(&group.assignor),
                 members: group.members.iter().map(|member| write_member(member, &call.foreign_ids)).collect(),
                 authorized_operations: permissions::field(
-                    permissions::ON_GROUPS,
+                    call,
+                    || Resource::group(&group.group),
                     call.wants_operations && group.error.is_none(),
                 ),
                 ..Default::default()

@@ -88,7 +88,9 @@ impl Codec for CreateTopics {
             if let Ok(created) = result {
                 reported.topic_id = call.foreign_ids.uuid(created.id);
                 // Older versions have no fields for these.
-                if call.version >= DETAILS {
+                if call.version >= DETAILS && created.details.partitions == 0 {
+                    reported.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
+                } else if call.version >= DETAILS {
                     reported.num_partitions = bytes_number(created.details.partitions);
                     reported.replication_factor =
                         i16::try_from(created.details.replication_factor).unwrap_or(-1);

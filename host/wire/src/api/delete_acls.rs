@@ -1,27 +1,35 @@
-//! DeleteAcls (API key 31, KIP-140). There is no authorizer, so it is refused, as by a Kafka without one. The node does
-//! not see the request.
+//! DeleteAcls (API key 31, KIP-140).
 
-use std::{convert::Infallible, ops::RangeInclusive};
+use std::ops::RangeInclusive;
 
 use kacrab_protocol::generated::{
-    delete_acls_request::DeleteAclsRequestData,
-    delete_acls_response::{DeleteAclsFilterResult, DeleteAclsResponseData},
+    delete_acls_request::{DeleteAclsFilter, DeleteAclsRequestData},
+    delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsResponseData},
+};
+use trial_model::{
+    protocol::ErrorCode,
+    protocol::{
+        api::DeleteAcls,
+        security::{DeleteAclsRequest, DeleteAclsResponse},
+    },
+    security::Acl,
 };
 
-use super::{Caller, Codec, Instead, Nothing};
+use super::{Caller, Codec, Instead};
 use crate::{
+    book::ClusterBook,
     call::Call,
-    frame::impl_messages,
+    convert::{error_of, result, string},
+    frame::{FrameError, impl_messages},
+    messages::general,
     refusal::{InjectedError, inject},
-    security::{DISABLED, WHY},
+    security::{check_codes, read_acl, read_filter, write_acl, write_filter},
 };
 
 impl_messages!(DeleteAclsRequestData, DeleteAclsResponseData);
 
-pub(crate) enum DeleteAcls {}
-
 impl Codec for DeleteAcls {
-    type Node = Nothing;
+    type Node = Self;
     type RequestData = DeleteAclsRequestData;
     type ResponseData = DeleteAclsResponseData;
 
@@ -30,22 +38,110 @@ impl Codec for DeleteAcls {
     const CONTROLLERS: Option<RangeInclusive<i16>> = Some(1..=3);
 
     fn read_request(
-        request: DeleteAclsRequestData,
+        data: DeleteAclsRequestData,
         _: &mut Call,
         _: Caller<'_>,
-    ) -> Result<Infallible, Instead<DeleteAclsResponseData>> {
-        let refuse = |_| DeleteAclsFilterResult {
-            error_code: DISABLED,
-            error_message: Some(WHY),
-            ..Default::default()
+    ) -> Result<DeleteAclsRequest, Instead<DeleteAclsResponseData>> {
+        let mut filters = Vec::new();
+        for it in &data.filters {
+            let codes = check_codes([
+                it.resource_type_filter,
+                it.pattern_type_filter,
+                it.operation,
+                it.permission_type,
+            ])?;
+            filters
+                .push(read_filter(codes, [&it.resource_name_filter, &it.principal_filter, &it.host_filter]));
+        }
+        let refused = data.filters.iter().map(|_| write_result(&Err(ErrorCode::InvalidRequest)));
+        let refusal = || {
+            Instead::Answer(DeleteAclsResponseData {
+                filter_results: refused.collect(),
+                ..Default::default()
+            })
         };
-        Err(Instead::Answer(DeleteAclsResponseData {
-            filter_results: request.filters.iter().map(refuse).collect(),
+        Ok(DeleteAclsRequest { filters: filters.into_iter().collect::<Option<_>>().ok_or_else(refusal)? })
+    }
+
+    fn write_response(response: &DeleteAclsResponse, _: &Call, _: &ClusterBook) -> DeleteAclsResponseData {
+        DeleteAclsResponseData {
+            filter_results: response.results.iter().map(write_result).collect(),
             ..Default::default()
-        }))
+        }
+    }
+
+    fn write_request(request: &DeleteAclsRequest, _: &mut Call, _: &ClusterBook) -> DeleteAclsRequestData {
+        let filters = request.filters.iter().map(|filter| {
+            let (
+                [resource_type_filter, pattern_type_filter, operation, permission_type],
+                [resource_name_filter, principal_filter, host_filter],
+            ) = write_filter(filter);
+            DeleteAclsFilter {
+                resource_type_filter,
+                resource_name_filter,
+                pattern_type_filter,
+                principal_filter,
+                host_filter,
+                operation,
+                permission_type,
+                ..Default::default()
+            }
+        });
+        DeleteAclsRequestData { filters: filters.collect(), ..Default::default() }
+    }
+
+    fn read_response(data: DeleteAclsResponseData, _: &mut Call) -> Result<DeleteAclsResponse, FrameError> {
+        let acl = |it: &DeleteAclsMatchingAcl| {
+            read_acl(
+                [it.resource_type, it.pattern_type, it.operation, it.permission_type],
+                [&it.resource_name, &it.principal, &it.host],
+            )
+        };
+        let results = data
+            .filter_results
+            .iter()
+            .map(|it| Some(result(it.error_code, it.matching_acls.iter().map(acl).collect::<Option<_>>()?)));
+        Ok(DeleteAclsResponse { results: results.collect::<Option<_>>().ok_or(FrameError::Malformed)? })
     }
 
     fn inject(data: &mut DeleteAclsResponseData, error: &InjectedError) {
         inject!(error, data: filter_results [error_code error_message]);
+    }
+
+    #[cfg(test)]
+    fn samples() -> Vec<(DeleteAclsRequest, DeleteAclsResponse)> {
+        use trial_model::security::{AclFilter, PatternFilter};
+
+        let acls = crate::security::sample_acls();
+        let matching = AclFilter { pattern: PatternFilter::Match, ..AclFilter::default() };
+        let filters = vec![AclFilter::exactly(acls[0].clone()), matching];
+        vec![(
+            DeleteAclsRequest { filters },
+            DeleteAclsResponse { results: vec![Err(ErrorCode::NotController), Ok(acls)] },
+        )]
+    }
+}
+
+fn write_result(found: &Result<Vec<Acl>, ErrorCode>) -> DeleteAclsFilterResult {
+    let acls = found.iter().flatten().map(|acl| {
+        let ([resource_type, pattern_type, operation, permission_type], [resource_name, principal, host]) =
+            write_acl(acl);
+        DeleteAclsMatchingAcl {
+            resource_type,
+            resource_name,
+            pattern_type,
+            principal,
+            host,
+            operation,
+            permission_type,
+            ..Default::default()
+        }
+    });
+    let error_message = found.as_ref().err().copied().map(|error| string(&general(error)));
+    DeleteAclsFilterResult {
+        error_code: error_of(found),
+        error_message,
+        matching_acls: acls.collect(),
+        ..Default::default()
     }
 }

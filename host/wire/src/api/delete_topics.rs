@@ -24,10 +24,11 @@ use crate::{
     call::{Call, Echo, RefusedTopic},
     convert::*,
     frame::{FrameError, impl_messages},
-    messages,
+    messages, permissions,
     refusal::{InjectedError, NamedParts, RequestParts, inject, replace},
     topics::{message, refused},
 };
+use trial_model::security::{Operation, Resource};
 
 impl_messages!(DeleteTopicsRequestData, DeleteTopicsResponseData);
 
@@ -101,8 +102,18 @@ impl Codec for DeleteTopics {
             error_message: message(name, result, call),
             ..Default::default()
         });
+        // A client that may not delete a topic learns its name only if it may describe it.
+        let seen = |id| {
+            book.names.of(id).filter(|it| {
+                call.rights.is_some() && permissions::allows(call, Operation::Describe, &Resource::topic(it))
+            })
+        };
         let by_id = response.ids.iter().map(|(id, result)| DeletableTopicResult {
-            name: result.as_ref().ok().map(|name| string(name.as_str())),
+            name: match result {
+                Err(ErrorCode::TopicAuthorizationFailed) => seen(*id),
+                _ => result.clone().ok(),
+            }
+            .map(|name| string(name.as_str())),
             topic_id: uuid(*id),
             error_code: error_of(result),
             error_message: result.as_ref().err().map(|error| string(&message_by_id(uuid(*id), *error))),

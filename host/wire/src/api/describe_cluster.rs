@@ -6,6 +6,7 @@ use kacrab_protocol::generated::{
     describe_cluster_request::DescribeClusterRequestData,
     describe_cluster_response::{DescribeClusterBroker, DescribeClusterResponseData},
 };
+use trial_model::security::Resource;
 use trial_model::{
     protocol::{
         ErrorCode, Exchange, Request, Response, Variant,
@@ -86,6 +87,11 @@ impl Codec for DescribeCluster {
     fn write_response(response: &Response, call: &Call, book: &ClusterBook) -> DescribeClusterResponseData {
         match response {
             Response::Metadata(response) => write_brokers(response, call, book),
+            Response::DescribeQuorum(DescribeQuorumResponse { error: Some(error), .. })
+                if error.is_denial() =>
+            {
+                DescribeClusterResponseData { error_code: error.code(), ..Default::default() }
+            }
             Response::DescribeQuorum(response) => write_controllers(response, call, book),
             _ => DescribeClusterResponseData::default(),
         }
@@ -150,7 +156,8 @@ fn describe<'a>(
         cluster_id: string(&book.cluster),
         brokers: nodes.collect(),
         cluster_authorized_operations: permissions::field(
-            permissions::ON_CLUSTER,
+            call,
+            Resource::cluster,
             call.wants_cluster_operations,
         ),
         ..Default::default()

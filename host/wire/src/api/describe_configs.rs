@@ -138,7 +138,14 @@ impl Codec for DescribeConfigs {
             Echo::Configs { constant, .. } => constant.as_slice(),
             _ => &[],
         };
-        let results = reported.chain(constant.iter().cloned()).chain(refused).collect();
+        let mut results: Vec<_> = reported.chain(constant.iter().cloned()).chain(refused).collect();
+        for it in &mut results {
+            if let Some(denial) =
+                constant::denial(it.resource_type, trial_model::security::Operation::DescribeConfigs, call)
+            {
+                ((it.error_code, it.error_message), it.configs) = (denial, Vec::new());
+            }
+        }
         DescribeConfigsResponseData { results, ..Default::default() }
     }
 

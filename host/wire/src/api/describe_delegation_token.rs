@@ -1,5 +1,5 @@
-//! DescribeDelegationToken (API key 41). There is no authentication, so it is refused, as by a listener of Kafka without
-//! one. The node does not see the request.
+//! DescribeDelegationToken (API key 41). There are no such tokens, so it is refused, as by a listener of Kafka without
+//! authentication. The node does not see the request.
 
 use std::{convert::Infallible, ops::RangeInclusive};
 

@@ -8,6 +8,7 @@ use kacrab_protocol::generated::{
         DescribeGroupsResponseData, DescribedGroup as Description, DescribedGroupMember,
     },
 };
+use trial_model::security::Resource;
 use trial_model::{
     protocol::{
         ErrorCode,
@@ -178,7 +179,8 @@ fn write_group(group: &DescribedGroup, call: &Call) -> Description {
         protocol_data: string(&group.protocol),
         members: group.members.iter().map(member).collect(),
         authorized_operations: permissions::field(
-            permissions::ON_GROUPS,
+            call,
+            || Resource::group(&group.group),
             call.wants_operations && group.error.is_none() && !missing,
         ),
         ..Default::default()

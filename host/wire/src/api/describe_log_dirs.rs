@@ -86,6 +86,13 @@ impl Codec for DescribeLogDirs {
                 ..Default::default()
             }
         };
+        if let [DescribedLogDir { logs: Err(error), .. }] = response.dirs[..]
+            && error.is_denial()
+        {
+            // Version 3 has the first error for the whole request.
+            let error_code = if call.version >= 3 { error.code() } else { 0 };
+            return DescribeLogDirsResponseData { error_code, ..Default::default() };
+        }
         DescribeLogDirsResponseData {
             results: response.dirs.iter().map(describe).collect(),
             ..Default::default()

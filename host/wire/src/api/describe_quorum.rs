@@ -75,6 +75,14 @@ impl Codec for DescribeQuorum {
         call: &Call,
         book: &ClusterBook,
     ) -> DescribeQuorumResponseData {
+        if let Some(error @ ErrorCode::ClusterAuthorizationFailed) = response.error {
+            let error_message = Some(string(&messages::general(error)));
+            return DescribeQuorumResponseData {
+                error_code: error.code(),
+                error_message,
+                ..Default::default()
+            };
+        }
         let replica = |node: NodeId, end: Option<Offset>| {
             let directories =
                 if end.is_some() { &response.voter_directories } else { &response.observer_directories };
@@ -129,6 +137,9 @@ impl Codec for DescribeQuorum {
         _: &mut Call,
     ) -> Result<DescribeQuorumResponse, FrameError> {
         let top = error(data.error_code);
+        if let Some(error) = top.filter(|_| data.topics.is_empty()) {
+            return Ok(<Self as trial_model::protocol::Exchange>::refused(&DescribeQuorumRequest {}, error));
+        }
         let reported = only_partition!(data)?;
         let replicas = reported.current_voters.iter().chain(&reported.observers);
         let fetches = replicas.filter_map(|replica| {

@@ -14,6 +14,7 @@ use kacrab_protocol::{
         },
     },
 };
+use trial_model::security::{Resource, ResourceType};
 use trial_model::{
     protocol::{
         ErrorCode, TopicName, TopicRef,
@@ -119,7 +120,11 @@ impl Codec for DescribeTopicPartitions {
                 is_internal: topic.metadata.name.as_ref().is_some_and(is_internal),
                 partitions,
                 // This API always has them, without being asked, even for missing topics.
-                topic_authorized_operations: permissions::ON_TOPICS,
+                topic_authorized_operations: permissions::field(
+                    call,
+                    || Resource::new(ResourceType::Topic, name.as_ref().map_or("", |it| it.as_str())),
+                    !topic.metadata.error.is_some_and(|it| it.is_denial()),
+                ),
                 ..Default::default()
             });
             if next < topic.metadata.partitions.len() {

@@ -413,8 +413,12 @@ fn write_partition(reported: &PartitionFetched, read_committed: bool) -> Partiti
         snapshot_id: SnapshotId { end_offset: snapshot_end, epoch: snapshot_epoch, ..Default::default() },
         aborted_transactions: match reported.error {
             None => read_committed.then(|| aborted.collect()),
-            // Without such a partition, Kafka sends an empty list. With other errors it sends none.
-            Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId) => Some(Vec::new()),
+            // Without such a partition or the right to it, Kafka sends an empty list. With other errors it sends none.
+            Some(
+                ErrorCode::UnknownTopicOrPartition
+                | ErrorCode::UnknownTopicId
+                | ErrorCode::TopicAuthorizationFailed,
+            ) => Some(Vec::new()),
             Some(_) => None,
         },
         records: Some(join(&reported.batches)),

@@ -81,12 +81,21 @@ impl Codec for IncrementalAlterConfigs {
                 ..Default::default()
             }
         });
-        let refused = refused(call).iter().map(|it| incremental_response::AlterConfigsResourceResponse {
-            error_code: ErrorCode::InvalidRequest.code(),
-            error_message: Some(string(&it.why)),
-            resource_type: it.kind,
-            resource_name: it.name.clone(),
-            ..Default::default()
+        let refused = refused(call).iter().map(|it| {
+            let denial = crate::configs::constant::denial(
+                it.kind,
+                trial_model::security::Operation::AlterConfigs,
+                call,
+            );
+            let (error_code, error_message) =
+                denial.unwrap_or((ErrorCode::InvalidRequest.code(), Some(string(&it.why))));
+            incremental_response::AlterConfigsResourceResponse {
+                error_code,
+                error_message,
+                resource_type: it.kind,
+                resource_name: it.name.clone(),
+                ..Default::default()
+            }
         });
         IncrementalAlterConfigsResponseData {
             responses: reported.chain(refused).collect(),

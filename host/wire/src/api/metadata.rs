@@ -11,6 +11,7 @@ use kacrab_protocol::{
         },
     },
 };
+use trial_model::security::Resource;
 use trial_model::{
     group::OFFSETS_TOPIC,
     protocol::{
@@ -102,7 +103,8 @@ impl Codec for Metadata {
             controller_id: controller_stand_in(response, call),
             topics: response.topics.iter().map(|topic| write_topic(topic, call)).collect(),
             cluster_authorized_operations: permissions::field(
-                permissions::ON_CLUSTER,
+                call,
+                Resource::cluster,
                 call.wants_cluster_operations,
             ),
             ..Default::default()
@@ -268,8 +270,11 @@ fn write_topic(topic: &TopicMetadata, call: &Call) -> MetadataResponseTopic {
         is_internal: topic.name.as_ref().is_some_and(is_internal),
         partitions: topic.partitions.iter().map(write_partition).collect(),
         topic_authorized_operations: permissions::field(
-            permissions::ON_TOPICS,
-            call.wants_operations && topic.error.is_none(),
+            call,
+            || Resource::topic(&topic.name.clone().unwrap_or_else(|| "".into())),
+            call.wants_operations
+                && topic.name.is_some()
+                && topic.error != Some(ErrorCode::TopicAuthorizationFailed),
         ),
         ..Default::default()
     }

@@ -1,7 +1,7 @@
 //! Kafka's APIs: one file each, and the list of them all.
 //!
 //! To add an API, write its file, declare it, and add it to the list below. "Adding an API" in `ARCHITECTURE.md` has all
-//! steps. `elect_leaders.rs` is an example of an API that nodes answer, `describe_acls.rs` of one that they never see.
+//! steps. `elect_leaders.rs` is an example of an API that nodes answer, `describe_delegation_token.rs` of one that they never see.
 
 mod produce;
 mod fetch;
@@ -47,6 +47,7 @@ mod offset_delete;
 mod describe_client_quotas;
 mod alter_client_quotas;
 mod describe_user_scram_credentials;
+mod alter_user_scram_credentials;
 mod vote;
 mod begin_quorum_epoch;
 mod end_quorum_epoch;
@@ -112,9 +113,9 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<api::EndTxn>(),
     Entry::of::<api::WriteTxnMarkers>(),
     Entry::of::<api::TxnOffsetCommit>(),
-    Entry::of::<describe_acls::DescribeAcls>(),
-    Entry::of::<create_acls::CreateAcls>(),
-    Entry::of::<delete_acls::DeleteAcls>(),
+    Entry::of::<api::DescribeAcls>(),
+    Entry::of::<api::CreateAcls>(),
+    Entry::of::<api::DeleteAcls>(),
     Entry::of::<api::DescribeConfigs>(),
     Entry::of::<api::AlterConfigs>(),
     Entry::of::<api::AlterReplicaLogDirs>(),
@@ -130,7 +131,8 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<api::OffsetDelete>(),
     Entry::of::<api::DescribeClientQuotas>(),
     Entry::of::<api::AlterClientQuotas>(),
-    Entry::of::<describe_user_scram_credentials::DescribeUserScramCredentials>(),
+    Entry::of::<api::DescribeUserScramCredentials>(),
+    Entry::of::<api::AlterUserScramCredentials>(),
     Entry::of::<api::Vote>(),
     Entry::of::<api::BeginQuorumEpoch>(),
     Entry::of::<api::EndQuorumEpoch>(),
@@ -347,7 +349,7 @@ mod tests {
     #[test]
     fn the_list_has_every_api_of_the_model_once_and_in_order() {
         assert!(APIS.is_sorted_by(|one, next| one.key < next.key), "the list is in the order of the keys");
-        for api in ApiKey::ALL.iter().filter(|api| !api.is_of_zookeeper()) {
+        for api in ApiKey::ALL.iter().filter(|api| api.has_frames()) {
             assert!(APIS.iter().any(|entry| entry.key == api.code()), "{} is missing", api.name());
         }
     }

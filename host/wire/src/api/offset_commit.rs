@@ -101,7 +101,15 @@ impl Codec for OffsetCommit {
             Echo::RefusedPartitions(refused) => refused.as_slice(),
             _ => &[],
         };
-        let answers = reported.chain(refused.iter().cloned()).map(|(partition, error_code)| {
+        let denial = response
+            .partitions
+            .iter()
+            .filter_map(|it| it.1)
+            .find(|it| *it == ErrorCode::GroupAuthorizationFailed);
+        let refused = refused
+            .iter()
+            .map(|(partition, error)| (partition.clone(), denial.map_or(*error, ErrorCode::code)));
+        let answers = reported.chain(refused).map(|(partition, error_code)| {
             let partition_index = partition.partition as i32;
             let topic = match &partition.topic {
                 TopicRef::Name(name) => spelled(name, call),

@@ -1,5 +1,5 @@
-//! SaslAuthenticate (API key 36). There is no authentication, so it is refused, as by a listener of Kafka without SASL.
-//! The node does not see the request.
+//! SaslAuthenticate (API key 36). It is refused, as by Kafka outside of an authentication. During one, a listener
+//! reads it by `sasl.rs` instead. The node does not see the request.
 
 use std::{convert::Infallible, ops::RangeInclusive};
 
@@ -35,7 +35,7 @@ impl Codec for SaslAuthenticate {
         _: &mut Call,
         _: Caller<'_>,
     ) -> Result<Infallible, Instead<SaslAuthenticateResponseData>> {
-        let why = "The brokers have no authentication: set security.protocol to PLAINTEXT.";
+        let why = "The listener has no SASL, or the client is authenticated already.";
         Err(Instead::Answer(SaslAuthenticateResponseData {
             error_code: NO_SASL,
             error_message: Some(string(why)),

@@ -1,5 +1,5 @@
-//! SaslHandshake (API key 17). There is no authentication, so it is refused, as by a listener of Kafka without SASL.
-//! The node does not see the request.
+//! SaslHandshake (API key 17). It is refused, as by a listener of Kafka without SASL. A listener with SASL
+//! reads it by `sasl.rs` instead. The node does not see the request.
 
 use std::{convert::Infallible, ops::RangeInclusive};
 

@@ -78,7 +78,10 @@ impl Codec for UpdateFeatures {
         };
         UpdateFeaturesResponseData {
             error_code: code(response.error),
-            error_message: (!response.reason.is_empty()).then(|| string(&response.reason)),
+            error_message: match response.error {
+                Some(error) if error.is_denial() => Some(string(&crate::messages::general(error))),
+                _ => (!response.reason.is_empty()).then(|| string(&response.reason)),
+            },
             results: succeeded.iter().map(result).collect(),
             ..Default::default()
         }

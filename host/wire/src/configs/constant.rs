@@ -10,10 +10,18 @@ use kacrab_protocol::{
         describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult},
     },
 };
-use trial_model::{config::ConfigType, protocol::configs::ConfigOrigin};
+use trial_model::{
+    config::ConfigType,
+    protocol::{ErrorCode, configs::ConfigOrigin},
+    security::{Operation, Resource},
+};
 
 use super::{kind_number, source_number};
-use crate::convert::node;
+use crate::{
+    call::Call,
+    convert::{node, string},
+    messages, permissions,
+};
 
 /// Kafka's `ConfigResource.Type`.
 const LOGGERS: i8 = 8;
@@ -54,4 +62,12 @@ pub(crate) fn describe(resource: &DescribeConfigsResource) -> DescribeConfigsRes
         configs: settings.map(setting).collect(),
         ..Default::default()
     }
+}
+
+/// The error code and the message if a resource of this kind needs a right on the cluster, and the client lacks it.
+pub(crate) fn denial(kind: i8, operation: Operation, call: &Call) -> Option<(i16, Option<KafkaString>)> {
+    let error = ErrorCode::ClusterAuthorizationFailed;
+    let is_denied = [LOGGERS, CLIENT_METRICS].contains(&kind)
+        && !permissions::allows(call, operation, &Resource::cluster());
+    is_denied.then(|| (error.code(), Some(string(&messages::general(error)))))
 }

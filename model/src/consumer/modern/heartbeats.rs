@@ -138,6 +138,8 @@ impl Consumer {
                 group.heartbeat_at = now.monotonic;
                 self.forget_coordinator(now, effects);
             }
+            // Kafka's consumer throws this from `poll`, and stays in its group.
+            ErrorCode::TopicAuthorizationFailed => self.modern_heartbeat_lost(now, None),
             error if error.is_retriable() => self.modern_heartbeat_lost(now, None),
             _ => self.stop_modern(now, MembershipEnd::Refused, effects),
         }

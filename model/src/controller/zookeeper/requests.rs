@@ -68,7 +68,10 @@ impl ZooKeeperController {
         let Some(active) = &self.active else { return Decision::answer(None) };
         let mutations = match &request {
             Request::Forwarded(it) => {
-                MutationQuota::of(&it.client, &active.image, &self.config, &mut self.mutations, now.monotonic)
+                let (config, buckets) = (&self.config, &mut self.mutations);
+                it.client
+                    .as_ref()
+                    .and_then(|it| MutationQuota::of(it, &active.image, config, buckets, now.monotonic))
             }
             _ => None,
         };
@@ -195,7 +198,9 @@ impl Active {
                 | Change::FeatureLevel { .. }
                 | Change::Quota(_)
                 | Change::Setting(..) => has_settings = true,
-                Change::Nothing
+                Change::Acl(..)
+                | Change::Password(..)
+                | Change::Nothing
                 | Change::Broker { .. }
                 | Change::BrokerUnregistered(_)
                 | Change::Directory(..) => {}

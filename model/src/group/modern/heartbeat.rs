@@ -110,7 +110,7 @@ impl Coordinator {
         let (member, records) = (plan.member.clone(), plan.records.clone());
         self.write_update(caller, node, id, plan, cx)?;
         self.set_revocation_timeout(id, &member, &records, cx);
-        self.resolve_patterns(id, cx);
+        self.resolve_patterns(caller, id, cx);
         Ok(())
     }
 

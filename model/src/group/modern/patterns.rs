@@ -19,7 +19,9 @@ use crate::{
         image::{AfterCommit, GroupWrite},
         record::GroupRecord,
     },
+    machine::Caller,
     protocol::{ErrorCode, TopicName, consumer_group::ConsumerGroupHeartbeatRequest},
+    security::{Operation, Resource},
     time::Timestamp,
     units::{GroupId, Offset},
 };
@@ -33,8 +35,8 @@ type PatternMatches = Vec<(Arc<str>, FlatSet<TopicName>)>;
 impl Coordinator {
     /// Resolves the regular expressions of a group if one is new, if new topics match, or if
     /// `group.consumer.regex.refresh.interval.ms` has passed. Increments the group epoch if the matching
-    /// topics have changed.
-    pub(super) fn resolve_patterns(&mut self, id: &GroupId, cx: &mut CoordinatorContext<'_>) {
+    /// topics have changed. Only topics match that the sender of this heartbeat may describe.
+    pub(super) fn resolve_patterns(&mut self, caller: Caller, id: &GroupId, cx: &mut CoordinatorContext<'_>) {
         let Some(group) = self.shard.state().and_then(|state| state.consumer(id)) else { return };
         let checked_topics = group.resolved.values().next().map(|resolved| resolved.at);
         let since = |at: Timestamp| Duration::from_millis(u64::try_from(cx.now.wall.0 - at.0).unwrap_or(0));
@@ -48,10 +50,19 @@ impl Coordinator {
         if patterns.is_empty() || (!unknown && !old && self.matched_topics.get(id) == Some(&fingerprint)) {
             return;
         }
-        let fitting = fitting(patterns, cx.metadata);
+        let mut fitting = fitting(patterns, cx.metadata);
         if !unknown && !old && !group.matches_new_topics(&fitting) {
             self.matched_topics.insert(id.clone(), fingerprint);
             return;
+        }
+        if let Some(access) = cx.access {
+            let peer = access.peer(caller.connection);
+            let is_seen = |topic: &TopicName| {
+                access.authorizer().allows(&peer, Operation::Describe, &Resource::topic(topic))
+            };
+            for (_, topics) in &mut fitting {
+                *topics = topics.iter().filter(|it| is_seen(it)).cloned().collect();
+            }
         }
         let mut next = GroupUpdate::of(id, group);
         let changed = next.resolve(fitting, cx.metadata, cx.metadata_end, cx.now.wall);

@@ -240,7 +240,10 @@ impl Producer {
         }
         if matches!(
             error,
-            ErrorCode::ProducerFenced | ErrorCode::UnsupportedVersion | ErrorCode::InvalidProducerIdMapping
+            ErrorCode::ProducerFenced
+                | ErrorCode::UnsupportedVersion
+                | ErrorCode::InvalidProducerIdMapping
+                | ErrorCode::TransactionalIdAuthorizationFailed
         ) {
             return self.fail_for_good(now, error, effects);
         }

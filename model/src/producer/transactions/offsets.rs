@@ -129,6 +129,7 @@ impl Producer {
                 error @ (ErrorCode::UnknownMemberId
                 | ErrorCode::IllegalGeneration
                 | ErrorCode::FencedInstanceId
+                | ErrorCode::GroupAuthorizationFailed
                 | ErrorCode::TransactionAbortable),
             ) => self.doom(now, error, effects),
             Some(error) => self.fail_for_good(now, error, effects),

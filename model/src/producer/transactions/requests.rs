@@ -329,6 +329,10 @@ impl Producer {
             {
                 return self.doom(now, error, effects);
             }
+            ErrorCode::GroupAuthorizationFailed => {
+                transactions.offsets = None;
+                return self.doom(now, error, effects);
+            }
             error if purpose == TransactionRequest::AddPartitions && !is_fatal_for_partitions(error) => {
                 return self.doom(now, error, effects);
             }
@@ -340,5 +344,10 @@ impl Producer {
 
 /// Whether the producer cannot go on if a partition cannot be added with this error.
 fn is_fatal_for_partitions(error: ErrorCode) -> bool {
-    matches!(error, ErrorCode::InvalidTxnState | ErrorCode::InvalidProducerIdMapping)
+    matches!(
+        error,
+        ErrorCode::InvalidTxnState
+            | ErrorCode::InvalidProducerIdMapping
+            | ErrorCode::TransactionalIdAuthorizationFailed
+    )
 }

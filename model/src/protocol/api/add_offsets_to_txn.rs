@@ -2,7 +2,7 @@
 
 use core::hash::Hash;
 
-use super::{AddOffsetsToTxn, Exchange};
+use super::{AddOffsetsToTxn, Exchange, needs};
 use crate::{
     protocol::ErrorCode,
     units::{GroupId, ProducerEpoch, ProducerId, TransactionalId},
@@ -35,4 +35,10 @@ impl Exchange for AddOffsetsToTxn {
     fn refused(_: &AddOffsetsToTxnRequest, error: ErrorCode) -> AddOffsetsToTxnResponse {
         AddOffsetsToTxnResponse { error: Some(error) }
     }
+}
+
+needs! {
+    AddOffsetsToTxn(request, rights)
+    whole rights.transactional_id(Write, &request.transactional_id);
+    whole rights.group(Read, &request.group);
 }

@@ -5,6 +5,11 @@ use core::hash::Hash;
 
 use super::{AddPartitionsToTxn, Exchange, PER_PARTITION, Party, Route};
 use crate::{
+    protocol::rights::{NeedsRights, Rights, Verdict},
+    security::Operation,
+    units::TopicPartition,
+};
+use crate::{
     protocol::{ErrorCode, NamedPartition, transactions::TransactionVersion},
     units::{ProducerEpoch, ProducerId, TransactionalId},
 };
@@ -69,5 +74,32 @@ impl Exchange for AddPartitionsToTxn {
 
     fn size_of_request(request: &AddPartitionsToTxnRequest) -> usize {
         request.transactions.iter().map(|it| (1 + it.partitions.len()) * PER_PARTITION).sum()
+    }
+}
+
+impl NeedsRights for AddPartitionsToTxn {
+    /// If a client may not write one of the partitions, none of them is added.
+    fn authorize(request: &mut Self::Request, rights: &mut Rights<'_>) -> Verdict<Self::Response> {
+        if request.version.bumps_epoch() {
+            let error = rights.cluster(Operation::ClusterAction).err();
+            let refused =
+                |_| Verdict::Refused(AddPartitionsToTxnResponse { error, transactions: Vec::new() });
+            return error.map_or(Verdict::WHOLE, refused);
+        }
+        let mut ids = request.transactions.iter().map(|it| &it.transactional_id);
+        if let Err(error) = ids.try_for_each(|id| rights.transactional_id(Operation::Write, id)) {
+            return Verdict::Refused(Self::refused(request, error));
+        }
+        let (mut response, mut is_refused) =
+            (Self::refused(request, ErrorCode::OperationNotAttempted), false);
+        for (it, error) in response.transactions.iter_mut().flat_map(|it| &mut it.partitions) {
+            let known = rights.image.topic_id(&it.topic).map(|id| TopicPartition::new(id, it.partition));
+            if let Err(denied) = rights.topic(Operation::Write, &it.topic) {
+                (*error, is_refused) = (Some(denied), true);
+            } else if known.is_none_or(|it| rights.image.partition(it).is_none()) {
+                *error = Some(ErrorCode::UnknownTopicOrPartition);
+            }
+        }
+        if is_refused { Verdict::Refused(response) } else { Verdict::WHOLE }
     }
 }

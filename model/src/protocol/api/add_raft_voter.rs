@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use super::{AddRaftVoter, Exchange, Party, Route};
+use super::{AddRaftVoter, Exchange, Party, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{DirectoryId, NodeId},
@@ -51,3 +51,5 @@ impl Exchange for AddRaftVoter {
         response.error == Some(error)
     }
 }
+
+needs! { AddRaftVoter: Alter on the cluster }

@@ -2,7 +2,7 @@
 
 use core::hash::Hash;
 
-use super::{AllocateProducerIds, Exchange, Party, Route};
+use super::{AllocateProducerIds, Exchange, Party, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{BrokerEpoch, NodeId, ProducerId},
@@ -47,3 +47,5 @@ impl Exchange for AllocateProducerIds {
         response.result = Err(error);
     }
 }
+
+needs! { AllocateProducerIds: ClusterAction on the cluster }

@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use super::{AlterClientQuotas, Exchange, Party, Route};
+use super::{AlterClientQuotas, Exchange, Party, Route, needs};
 use crate::protocol::{
     ErrorCode,
     admin::{AdminCall, first_error},
@@ -48,6 +48,8 @@ impl Exchange for AlterClientQuotas {
         response.entries.iter().any(|(_, result)| *result == Err(error))
     }
 }
+
+needs! { AlterClientQuotas: AlterConfigs on the cluster }
 
 impl AdminCall for AlterClientQuotas {
     fn in_words(request: &AlterClientQuotasRequest) -> String {

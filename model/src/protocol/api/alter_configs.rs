@@ -2,7 +2,7 @@
 
 use alloc::{string::String, vec::Vec};
 
-use super::{AlterConfigs, Exchange, Party, Route};
+use super::{AlterConfigs, Exchange, Party, Route, needs};
 use crate::protocol::{
     ErrorCode,
     configs::{AlterConfigsResponse, ConfigOwner},
@@ -36,4 +36,9 @@ impl Exchange for AlterConfigs {
     fn has(response: &AlterConfigsResponse, error: ErrorCode) -> bool {
         response.resources.iter().any(|(_, result)| *result == Err(error))
     }
+}
+
+needs! {
+    AlterConfigs(request, rights)
+    each (it, _) in resources => resources: rights.owner(AlterConfigs, it);
 }

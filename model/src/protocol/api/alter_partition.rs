@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use super::{AlterPartition, Exchange, PER_PARTITION, Party, Route};
+use super::{AlterPartition, Exchange, PER_PARTITION, Party, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{BrokerEpoch, LeaderEpoch, NodeId, NodeSet, PartitionEpoch, TopicPartition},
@@ -73,3 +73,5 @@ impl Exchange for AlterPartition {
         request.partitions.len() * 2 * PER_PARTITION
     }
 }
+
+needs! { AlterPartition: ClusterAction on the cluster }

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{AlterPartitionReassignments, Exchange, Party, Route};
+use super::{AlterPartitionReassignments, Exchange, Party, Route, needs};
 use crate::{
     protocol::{
         ErrorCode, NamedPartition,
@@ -41,8 +41,14 @@ impl Exchange for AlterPartitionReassignments {
     const ROUTES: &'static [Route] =
         &[(Party::Clients, Party::Brokers), (Party::Brokers, Party::Controllers)];
 
-    fn refused(_: &Self::Request, error: ErrorCode) -> Self::Response {
-        Self::Response { error: Some(error), may_change_replication_factor: true, partitions: Vec::new() }
+    fn refused(request: &Self::Request, error: ErrorCode) -> Self::Response {
+        let partitions = request
+            .partitions
+            .iter()
+            .filter(|_| error.is_denial())
+            .map(|it| (it.0.clone(), Err(error)))
+            .collect();
+        Self::Response { error: Some(error), may_change_replication_factor: true, partitions }
     }
 
     fn refuse(response: &mut Self::Response, error: ErrorCode) {
@@ -53,6 +59,8 @@ impl Exchange for AlterPartitionReassignments {
         response.error == Some(error)
     }
 }
+
+needs! { AlterPartitionReassignments: Alter on the cluster }
 
 impl AdminCall for AlterPartitionReassignments {
     fn in_words(request: &AlterPartitionReassignmentsRequest) -> String {

@@ -2,7 +2,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{AlterReplicaLogDirs, Exchange};
+use super::{AlterReplicaLogDirs, Exchange, needs};
 use crate::protocol::{ErrorCode, NamedPartition};
 
 /// Starts moves. The directory in which a replica is cancels its move.
@@ -29,3 +29,5 @@ impl Exchange for AlterReplicaLogDirs {
         }
     }
 }
+
+needs! { AlterReplicaLogDirs: Alter on the cluster }

@@ -1,6 +1,6 @@
 //! ApiVersions, key 18: returns the levels of the cluster's features. KIP-35, KIP-584.
 
-use super::{ApiVersions, Exchange};
+use super::{ApiVersions, Exchange, needs};
 use crate::{
     config::Release,
     protocol::{ErrorCode, Unhashed, features::FeatureLevels, transactions::TransactionVersion},
@@ -39,3 +39,5 @@ impl Exchange for ApiVersions {
         }
     }
 }
+
+needs! { ApiVersions: nothing }

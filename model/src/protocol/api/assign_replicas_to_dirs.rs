@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{AssignReplicasToDirs, Exchange, Party, Route};
+use super::{AssignReplicasToDirs, Exchange, Party, Route, needs};
 use crate::{
     disk::DiskId,
     protocol::ErrorCode,
@@ -45,3 +45,5 @@ impl Exchange for AssignReplicasToDirs {
         response.error == Some(error)
     }
 }
+
+needs! { AssignReplicasToDirs: ClusterAction on the cluster }

@@ -1,6 +1,6 @@
 //! BeginQuorumEpoch, key 53: announces a new quorum leader to a voter. KIP-595.
 
-use super::{BeginQuorumEpoch, Exchange, Party, Route};
+use super::{BeginQuorumEpoch, Exchange, Party, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{LeaderEpoch, NodeId},
@@ -36,3 +36,5 @@ impl Exchange for BeginQuorumEpoch {
         BeginQuorumEpochResponse { error: Some(error), epoch: request.epoch, leader: None }
     }
 }
+
+needs! { BeginQuorumEpoch: ClusterAction on the cluster }

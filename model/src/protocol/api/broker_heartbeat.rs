@@ -1,7 +1,7 @@
 //! BrokerHeartbeat, key 63: a broker keeps its session alive, and asks to be unfenced or to shut down.
 //! KIP-631.
 
-use super::{BrokerHeartbeat, Exchange, Party, Route};
+use super::{BrokerHeartbeat, Exchange, Party, Route, needs};
 use crate::{
     disk::DiskSet,
     protocol::{ErrorCode, Rare},
@@ -57,3 +57,5 @@ impl Exchange for BrokerHeartbeat {
         response.result = Err(error);
     }
 }
+
+needs! { BrokerHeartbeat: ClusterAction on the cluster }

@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use core::hash::{Hash, Hasher};
 
-use super::{BrokerRegistration, Exchange, Party, Route};
+use super::{BrokerRegistration, Exchange, Party, Route, needs};
 use crate::{
     config::Release,
     disk::DiskSet,
@@ -61,3 +61,5 @@ impl Exchange for BrokerRegistration {
         response.result = Err(error);
     }
 }
+
+needs! { BrokerRegistration: ClusterAction on the cluster }

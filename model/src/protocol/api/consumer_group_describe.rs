@@ -2,7 +2,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{ConsumerGroupDescribe, Exchange};
+use super::{ConsumerGroupDescribe, Exchange, needs};
 use crate::{
     protocol::{ErrorCode, TopicName},
     units::{GroupId, InstanceId, MemberId, TopicId},
@@ -84,4 +84,16 @@ impl Exchange for ConsumerGroupDescribe {
         };
         ConsumerGroupDescribeResponse { groups: request.groups.iter().map(refused).collect() }
     }
+}
+
+needs! {
+    ConsumerGroupDescribe(request, rights)
+    each it in groups => groups: rights.group(Describe, it);
+    conceal(response, sees) for described in &mut response.groups {
+        let mut topics = described.members.iter().flat_map(|it| it.assignment.iter().chain(&it.target));
+        if topics.any(|(_, name, _)| !sees(Describe, &Resource::topic(name))) {
+            let alone = ConsumerGroupDescribeRequest { groups: [described.group.clone()].into() };
+            *described = Self::refused(&alone, ErrorCode::TopicAuthorizationFailed).groups.remove(0);
+        }
+    };
 }

@@ -4,7 +4,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{ConsumerGroupHeartbeat, Exchange};
+use super::{ConsumerGroupHeartbeat, Exchange, needs};
 use crate::{
     protocol::{ErrorCode, TopicName, Unhashed, consumer_group::TopicPartitions},
     units::{GroupId, InstanceId, MemberId},
@@ -79,4 +79,10 @@ impl Exchange for ConsumerGroupHeartbeat {
     fn refuse(response: &mut ConsumerGroupHeartbeatResponse, error: ErrorCode) {
         *response = ConsumerGroupHeartbeatResponse::refused(error);
     }
+}
+
+needs! {
+    ConsumerGroupHeartbeat(request, rights)
+    whole rights.group(Read, &request.group);
+    whole request.topics.iter().flatten().try_for_each(|name| rights.topic(Describe, name));
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ControlledShutdown, Exchange, Party, Route};
+use super::{ControlledShutdown, Exchange, Party, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{BrokerEpoch, NodeId},
@@ -39,3 +39,5 @@ impl Exchange for ControlledShutdown {
         response.remaining = Err(error);
     }
 }
+
+needs! { ControlledShutdown: ClusterAction on the cluster }

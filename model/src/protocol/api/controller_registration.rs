@@ -1,6 +1,6 @@
 //! ControllerRegistration, key 70: a controller tells which levels of features it supports. KIP-919.
 
-use super::{ControllerRegistration, Exchange, Party, Route};
+use super::{ControllerRegistration, Exchange, Party, Route, needs};
 use crate::{config::Release, protocol::ErrorCode, units::NodeId};
 
 /// A controller registers with the active one.
@@ -37,3 +37,5 @@ impl Exchange for ControllerRegistration {
         response.error == Some(error)
     }
 }
+
+needs! { ControllerRegistration: ClusterAction on the cluster }

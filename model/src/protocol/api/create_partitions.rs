@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{CreatePartitions, Exchange, Party, Route};
+use super::{CreatePartitions, Exchange, Party, Route, needs};
 use crate::{
     flat::FlatMap,
     protocol::{
@@ -60,6 +60,11 @@ impl Exchange for CreatePartitions {
     fn has(response: &CreatePartitionsResponse, error: ErrorCode) -> bool {
         response.topics.iter().any(|(_, result)| *result == Err(error))
     }
+}
+
+needs! {
+    CreatePartitions(request, rights)
+    each (name, _) in topics => topics: rights.topic(Alter, name);
 }
 
 impl AdminCall for CreatePartitions {

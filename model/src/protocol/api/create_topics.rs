@@ -5,6 +5,11 @@ use core::time::Duration;
 
 use super::{CreateTopics, Exchange, PER_PARTITION, Party, Route};
 use crate::{
+    flat::FlatMap,
+    protocol::rights::{NeedsRights, Rights, Sees, Verdict, insert_at, take_refused, verdict},
+    security::{Operation, Resource},
+};
+use crate::{
     protocol::{
         ErrorCode, Rare, TopicName, Unhashed,
         admin::{AdminCall, first_error},
@@ -104,6 +109,41 @@ impl Exchange for CreateTopics {
 
     fn size_of_request(request: &CreateTopicsRequest) -> usize {
         request.topics.len() * 2 * PER_PARTITION
+    }
+}
+
+impl NeedsRights for CreateTopics {
+    /// The controller refuses some names as invalid, whoever asks.
+    fn authorize(
+        request: &mut CreateTopicsRequest,
+        rights: &mut Rights<'_>,
+    ) -> Verdict<CreateTopicsResponse> {
+        if rights.has_on_cluster(Operation::Create) {
+            return Verdict::WHOLE;
+        }
+        let mut times: FlatMap<TopicName, u32> = FlatMap::new();
+        request.topics.iter().for_each(|it| *times.entry(it.name.clone()).or_default() += 1);
+        let is_invalid =
+            |name: &TopicName| name.as_str() == "__cluster_metadata" || times.get(name) > Some(&1);
+        let check = |it: &NewTopic| {
+            if is_invalid(&it.name) { Ok(()) } else { rights.topic(Operation::Create, &it.name) }
+        };
+        let refused = take_refused::<Self, _>(request, |it| &mut it.topics, check);
+        verdict::<Self>(refused, request.topics.is_empty())
+    }
+
+    fn insert(response: &mut CreateTopicsResponse, at: usize, refused: CreateTopicsResponse) {
+        insert_at(&mut response.topics, at, refused.topics);
+    }
+
+    fn conceal(response: &mut CreateTopicsResponse, sees: Sees<'_>) {
+        for (name, result) in &mut response.topics {
+            if let Ok(created) = result
+                && !sees(Operation::DescribeConfigs, &Resource::topic(name))
+            {
+                created.details = Unhashed::default();
+            }
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use super::{DeleteGroups, Exchange};
+use super::{DeleteGroups, Exchange, needs};
 use crate::{
     protocol::{
         ErrorCode,
@@ -38,6 +38,11 @@ impl Exchange for DeleteGroups {
     fn refuse(response: &mut DeleteGroupsResponse, error: ErrorCode) {
         response.groups.iter_mut().for_each(|(_, why)| *why = why.or(Some(error)));
     }
+}
+
+needs! {
+    DeleteGroups(request, rights)
+    each it in groups => groups: rights.group(Delete, it);
 }
 
 impl AdminCall for DeleteGroups {

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec, vec::Vec};
 use core::time::Duration;
 
-use super::{DeleteRecords, Exchange};
+use super::{DeleteRecords, Exchange, needs};
 use crate::{
     protocol::{
         ErrorCode, NamedPartition, PartitionRef, TopicRef,
@@ -50,6 +50,11 @@ impl Exchange for DeleteRecords {
     fn fits_a_frame(request: &DeleteRecordsRequest) -> bool {
         request.partitions.iter().all(|(partition, _)| partition.is_named())
     }
+}
+
+needs! {
+    DeleteRecords(request, rights)
+    each (it, _) in partitions => partitions: rights.partition(Delete, it);
 }
 
 impl AdminCall for DeleteRecords {

@@ -11,6 +11,13 @@ use crate::{
     },
     units::TopicId,
 };
+use crate::{
+    protocol::{
+        TopicRef,
+        rights::{NeedsRights, Rights, Verdict, insert_at, take_refused},
+    },
+    security::Operation,
+};
 
 /// Deletes topics.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -62,6 +69,38 @@ impl Exchange for DeleteTopics {
         let named = response.topics.iter().filter_map(|(_, result)| result.as_ref().err());
         let by_id = response.ids.iter().filter_map(|(_, result)| result.as_ref().err());
         named.chain(by_id).any(|it| *it == error)
+    }
+}
+
+impl NeedsRights for DeleteTopics {
+    /// Only a client that may describe a topic learns whether it exists.
+    fn authorize(
+        request: &mut DeleteTopicsRequest,
+        rights: &mut Rights<'_>,
+    ) -> Verdict<DeleteTopicsResponse> {
+        if rights.has_on_cluster(Operation::Delete) {
+            return Verdict::WHOLE;
+        }
+        let ids = core::mem::take(&mut request.ids);
+        let check = |name: &TopicName| {
+            rights.topic(Operation::Describe, name)?;
+            if rights.knows(name) {
+                rights.topic(Operation::Delete, name)
+            } else {
+                Err(ErrorCode::UnknownTopicOrPartition)
+            }
+        };
+        let mut refused = take_refused::<Self, _>(request, |it| &mut it.topics, check);
+        let mut by_id = DeleteTopicsRequest { topics: Vec::new(), ids, timeout: request.timeout };
+        let check = |id: &TopicId| rights.topic_ref(Operation::Delete, &TopicRef::Id(*id));
+        refused.extend(take_refused::<Self, _>(&mut by_id, |it| &mut it.ids.0, check));
+        request.ids = by_id.ids;
+        Verdict::Allowed(refused)
+    }
+
+    fn insert(response: &mut DeleteTopicsResponse, at: usize, refused: DeleteTopicsResponse) {
+        insert_at(&mut response.topics, at, refused.topics);
+        insert_at(&mut response.ids.0, at, refused.ids.0);
     }
 }
 

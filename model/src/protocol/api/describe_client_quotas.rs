@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{DescribeClientQuotas, Exchange};
+use super::{DescribeClientQuotas, Exchange, needs};
 use crate::protocol::{
     ErrorCode,
     quotas::{EntityName, QuotaEntity, QuotaKind},
@@ -59,3 +59,5 @@ impl Exchange for DescribeClientQuotas {
         DescribeClientQuotasResponse { entries: Err(error) }
     }
 }
+
+needs! { DescribeClientQuotas: DescribeConfigs on the cluster }

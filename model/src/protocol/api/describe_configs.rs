@@ -2,7 +2,7 @@
 
 use alloc::{string::String, vec::Vec};
 
-use super::{DescribeConfigs, Exchange};
+use super::{DescribeConfigs, Exchange, needs};
 use crate::{
     config::ConfigType,
     protocol::{
@@ -48,4 +48,9 @@ impl Exchange for DescribeConfigs {
         let resources = request.resources.iter().map(|(owner, _)| (owner.clone(), Err(error)));
         DescribeConfigsResponse { resources: resources.collect() }
     }
+}
+
+needs! {
+    DescribeConfigs(request, rights)
+    each (it, _) in resources => resources: rights.owner(DescribeConfigs, it);
 }

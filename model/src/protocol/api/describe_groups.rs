@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use bytes::Bytes;
 
-use super::{DescribeGroups, Exchange};
+use super::{DescribeGroups, Exchange, needs};
 use crate::{
     protocol::ErrorCode,
     units::{GroupId, InstanceId, MemberId},
@@ -73,4 +73,9 @@ impl Exchange for DescribeGroups {
         };
         DescribeGroupsResponse { groups: request.groups.iter().map(refused).collect() }
     }
+}
+
+needs! {
+    DescribeGroups(request, rights)
+    each it in groups => groups: rights.group(Describe, it);
 }

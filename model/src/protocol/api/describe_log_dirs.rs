@@ -2,7 +2,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{DescribeLogDirs, Exchange};
+use super::{DescribeLogDirs, Exchange, needs};
 use crate::protocol::{ErrorCode, NamedPartition};
 
 /// Asks a broker for its logs.
@@ -49,3 +49,5 @@ impl Exchange for DescribeLogDirs {
         DescribeLogDirsResponse { dirs: [DescribedLogDir { name: None, logs: Err(error) }].into() }
     }
 }
+
+needs! { DescribeLogDirs: Describe on the cluster }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::hash::Hash;
 
-use super::{DescribeProducers, Exchange};
+use super::{DescribeProducers, Exchange, needs};
 use crate::{
     protocol::{ErrorCode, NamedPartition},
     time::Timestamp,
@@ -49,4 +49,9 @@ impl Exchange for DescribeProducers {
         let partitions = request.partitions.iter().map(|partition| (partition.clone(), Err(error)));
         DescribeProducersResponse { partitions: partitions.collect() }
     }
+}
+
+needs! {
+    DescribeProducers(request, rights)
+    each it in partitions => partitions: rights.topic(Read, &it.topic);
 }

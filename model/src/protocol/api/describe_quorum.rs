@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{DescribeQuorum, Exchange, Party, Route};
+use super::{DescribeQuorum, Exchange, Party, Route, needs};
 use crate::{
     flat::FlatMap,
     protocol::{ErrorCode, Unhashed},
@@ -73,3 +73,5 @@ impl Exchange for DescribeQuorum {
         response.error == Some(error)
     }
 }
+
+needs! { DescribeQuorum: Describe on the cluster }

@@ -4,6 +4,10 @@ use alloc::{format, string::String, vec::Vec};
 
 use super::{DescribeTopicPartitions, Exchange};
 use crate::{
+    protocol::rights::{NeedsRights, Rights, Sees, Verdict, insert_at, take_refused},
+    security::Operation,
+};
+use crate::{
     protocol::{ErrorCode, TopicName, TopicRef, admin::AdminCall, metadata::TopicMetadata},
     units::NodeSet,
 };
@@ -44,6 +48,24 @@ impl Exchange for DescribeTopicPartitions {
             eligible: Vec::new(),
         };
         DescribeTopicPartitionsResponse { topics: request.topics.iter().flatten().map(refused).collect() }
+    }
+}
+
+impl NeedsRights for DescribeTopicPartitions {
+    fn authorize(request: &mut Self::Request, rights: &mut Rights<'_>) -> Verdict<Self::Response> {
+        if request.topics.is_none() {
+            return Verdict::WHOLE;
+        }
+        let check = |name: &TopicName| rights.topic(Operation::Describe, name);
+        Verdict::Allowed(take_refused::<Self, _>(request, |it| it.topics.get_or_insert_default(), check))
+    }
+
+    fn insert(response: &mut Self::Response, at: usize, refused: Self::Response) {
+        insert_at(&mut response.topics, at, refused.topics);
+    }
+
+    fn conceal(response: &mut Self::Response, sees: Sees<'_>) {
+        response.topics.retain(|it| it.metadata.is_seen(sees));
     }
 }
 

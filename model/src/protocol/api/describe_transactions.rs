@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::{hash::Hash, time::Duration};
 
-use super::{DescribeTransactions, Exchange};
+use super::{DescribeTransactions, Exchange, needs};
 use crate::{
     protocol::{ErrorCode, NamedPartition, transactions::TransactionState},
     time::Timestamp,
@@ -49,4 +49,12 @@ impl Exchange for DescribeTransactions {
         let transactions = request.transactional_ids.iter().map(|id| (id.clone(), Err(error)));
         DescribeTransactionsResponse { transactions: transactions.collect() }
     }
+}
+
+needs! {
+    DescribeTransactions(request, rights)
+    each it in transactional_ids => transactions: rights.transactional_id(Describe, it);
+    conceal(response, sees) for described in response.transactions.iter_mut().flat_map(|(_, it)| it) {
+        described.partitions.retain(|it| sees(Describe, &Resource::topic(&it.topic)));
+    };
 }

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{ElectLeaders, Exchange, Party, Route};
+use super::{ElectLeaders, Exchange, Party, Route, needs};
 use crate::protocol::{ErrorCode, NamedPartition, admin::AdminCall};
 
 /// The kind of election (KIP-460).
@@ -54,6 +54,8 @@ impl Exchange for ElectLeaders {
         response.error == Some(error)
     }
 }
+
+needs! { ElectLeaders: Alter on the cluster }
 
 impl AdminCall for ElectLeaders {
     fn in_words(request: &ElectLeadersRequest) -> String {

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{EndQuorumEpoch, Exchange, Party, Route};
+use super::{EndQuorumEpoch, Exchange, Party, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{LeaderEpoch, NodeId},
@@ -40,3 +40,5 @@ impl Exchange for EndQuorumEpoch {
         EndQuorumEpochResponse { error: Some(error), epoch: request.epoch, leader: None }
     }
 }
+
+needs! { EndQuorumEpoch: ClusterAction on the cluster }

@@ -2,7 +2,7 @@
 
 use core::hash::Hash;
 
-use super::{EndTxn, Exchange};
+use super::{EndTxn, Exchange, needs};
 use crate::{
     protocol::{
         ErrorCode,
@@ -40,4 +40,9 @@ impl Exchange for EndTxn {
     fn refused(_: &EndTxnRequest, error: ErrorCode) -> EndTxnResponse {
         EndTxnResponse { result: Err(error) }
     }
+}
+
+needs! {
+    EndTxn(request, rights)
+    whole rights.transactional_id(Write, &request.transactional_id);
 }

@@ -8,13 +8,15 @@ use core::{
     time::Duration,
 };
 
-use super::{Exchange, Fetch, PER_PARTITION, Party, Route};
+use super::{Exchange, Fetch, PER_PARTITION, Party, Route, needs};
 use crate::{
     protocol::{
-        ErrorCode, LeaderHint, PartitionRef, Rare,
+        ErrorCode, LeaderHint, PartitionRef, Rare, TopicRef,
+        rights::Rights,
         transactions::{FetchedTransactions, IsolationLevel},
     },
     record::batch::{Batch, Batches},
+    security::Operation,
     units::{BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
@@ -191,6 +193,12 @@ impl Exchange for Fetch {
     }
 }
 
+// A broker asks `Fetch::may_read` for each partition of the session, because a request need not name them all.
+needs! {
+    Fetch(request, rights)
+    whole if request.is_for_metadata() { rights.cluster(ClusterAction) } else { Ok(()) };
+}
+
 impl PartitionFetched {
     /// A result with an error, and nothing else.
     pub fn refused(partition: PartitionRef, error: ErrorCode) -> PartitionFetched {
@@ -205,6 +213,26 @@ impl PartitionFetched {
             batches: Batches::default(),
             transactions: None,
             preferred_read_replica: None,
+        }
+    }
+}
+
+impl FetchRequest {
+    /// Whether it reads the metadata log.
+    pub fn is_for_metadata(&self) -> bool {
+        matches!(&self.partitions[..], [only] if match &only.partition.topic {
+            TopicRef::Id(_) => only.partition.by_id() == Some(TopicPartition::METADATA),
+            TopicRef::Name(name) => name.as_str() == "__cluster_metadata",
+        })
+    }
+}
+
+impl Fetch {
+    /// Whether a reader has the right to a partition. An unknown topic id is left to the broker, which refuses it.
+    pub fn may_read(rights: &mut Rights<'_>, is_follower: bool, partition: &PartitionRef) -> bool {
+        match is_follower {
+            true => rights.cluster(Operation::ClusterAction).is_ok(),
+            false => rights.partition(Operation::Read, partition) != Err(ErrorCode::TopicAuthorizationFailed),
         }
     }
 }

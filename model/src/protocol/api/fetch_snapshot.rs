@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{Exchange, FetchSnapshot, PER_PARTITION, Party, Route};
+use super::{Exchange, FetchSnapshot, PER_PARTITION, Party, Route, needs};
 use crate::{
     protocol::{ErrorCode, fetch::EpochEnd},
     units::{LeaderEpoch, NodeId},
@@ -67,3 +67,5 @@ impl Exchange for FetchSnapshot {
         PER_PARTITION + response.bytes.len()
     }
 }
+
+needs! { FetchSnapshot: ClusterAction on the cluster }

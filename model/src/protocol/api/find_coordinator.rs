@@ -7,6 +7,10 @@ use crate::{
     protocol::ErrorCode,
     units::{GroupId, NodeId},
 };
+use crate::{
+    protocol::rights::{NeedsRights, Rights, Verdict, insert_at, take_refused, verdict},
+    security::{Operation, Resource, ResourceType},
+};
 
 /// The kind of coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -40,5 +44,23 @@ impl Exchange for FindCoordinator {
     fn refused(request: &FindCoordinatorRequest, error: ErrorCode) -> FindCoordinatorResponse {
         let coordinators = request.keys.iter().map(|key| (key.clone(), Err(error)));
         FindCoordinatorResponse { coordinators: coordinators.collect() }
+    }
+}
+
+impl NeedsRights for FindCoordinator {
+    fn authorize(
+        request: &mut FindCoordinatorRequest,
+        rights: &mut Rights<'_>,
+    ) -> Verdict<FindCoordinatorResponse> {
+        let kind = match request.kind {
+            CoordinatorKind::Group => ResourceType::Group,
+            CoordinatorKind::Transaction => ResourceType::TransactionalId,
+        };
+        let check = |key: &GroupId| rights.needs(Operation::Describe, Resource::new(kind, key.as_str()));
+        verdict::<Self>(take_refused::<Self, _>(request, |it| &mut it.keys, check), request.keys.is_empty())
+    }
+
+    fn insert(response: &mut FindCoordinatorResponse, at: usize, refused: FindCoordinatorResponse) {
+        insert_at(&mut response.coordinators, at, refused.coordinators);
     }
 }

@@ -1,6 +1,6 @@
 //! Heartbeat, key 12: keeps a member of a classic group alive. KIP-345 (static members).
 
-use super::{Exchange, Heartbeat};
+use super::{Exchange, Heartbeat, needs};
 use crate::{
     protocol::ErrorCode,
     units::{GroupId, InstanceId, MemberId},
@@ -33,4 +33,9 @@ impl Exchange for Heartbeat {
     fn refused(_: &HeartbeatRequest, error: ErrorCode) -> HeartbeatResponse {
         HeartbeatResponse { error: Some(error) }
     }
+}
+
+needs! {
+    Heartbeat(request, rights)
+    whole rights.group(Read, &request.group);
 }

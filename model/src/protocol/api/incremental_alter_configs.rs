@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use super::{AlterConfigs, Exchange, IncrementalAlterConfigs, Party, Route};
+use super::{AlterConfigs, Exchange, IncrementalAlterConfigs, Party, Route, needs};
 use crate::protocol::{
     ErrorCode,
     admin::{AdminCall, AnsweredBy, first_error},
@@ -50,6 +50,11 @@ impl Exchange for IncrementalAlterConfigs {
     fn has(response: &AlterConfigsResponse, error: ErrorCode) -> bool {
         AlterConfigs::has(response, error)
     }
+}
+
+needs! {
+    IncrementalAlterConfigs(request, rights)
+    each (it, _) in resources => resources: rights.owner(AlterConfigs, it);
 }
 
 impl AdminCall for IncrementalAlterConfigs {

@@ -5,7 +5,7 @@ use core::{
     time::Duration,
 };
 
-use super::{Exchange, InitProducerId};
+use super::{Exchange, InitProducerId, needs};
 use crate::{
     protocol::ErrorCode,
     units::{ProducerEpoch, ProducerId, TransactionalId},
@@ -46,4 +46,13 @@ impl Exchange for InitProducerId {
     fn refused(_: &InitProducerIdRequest, error: ErrorCode) -> InitProducerIdResponse {
         InitProducerIdResponse { result: Err(error) }
     }
+}
+
+needs! {
+    InitProducerId(request, rights)
+    whole match &request.transactional {
+        Some((id, _)) => rights.transactional_id(Write, id),
+        None if rights.may_write_some_topic() => Ok(()),
+        None => rights.cluster(IdempotentWrite),
+    };
 }

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Exchange, JoinGroup, PER_PARTITION};
+use super::{Exchange, JoinGroup, PER_PARTITION, needs};
 use crate::{
     protocol::{ErrorCode, Unhashed, groups::NO_GENERATION},
     units::{GroupId, InstanceId, MemberId},
@@ -102,7 +102,10 @@ impl Exchange for JoinGroup {
     type Response = JoinGroupResponse;
 
     fn refused(request: &JoinGroupRequest, error: ErrorCode) -> JoinGroupResponse {
-        JoinGroupResponse::refused(error, request.member.clone())
+        JoinGroupResponse::refused(
+            error,
+            if error.is_denial() { MemberId::default() } else { request.member.clone() },
+        )
     }
 
     fn refuse(response: &mut JoinGroupResponse, error: ErrorCode) {
@@ -118,4 +121,9 @@ impl Exchange for JoinGroup {
         let members = response.members.iter().map(|it| PER_PARTITION + it.metadata.len());
         2 * PER_PARTITION + members.sum::<usize>()
     }
+}
+
+needs! {
+    JoinGroup(request, rights)
+    whole rights.group(Read, &request.group);
 }

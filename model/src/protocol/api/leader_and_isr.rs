@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Exchange, LeaderAndIsr, Party, Route};
+use super::{Exchange, LeaderAndIsr, Party, Route, needs};
 use crate::protocol::{
     ErrorCode,
     control::{ControlHeader, ControlResponse, TopicStates, size_of},
@@ -34,3 +34,5 @@ impl Exchange for LeaderAndIsr {
         size_of(&request.topics)
     }
 }
+
+needs! { LeaderAndIsr: ClusterAction on the cluster }

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Exchange, LeaveGroup};
+use super::{Exchange, LeaveGroup, needs};
 use crate::{
     protocol::ErrorCode,
     units::{GroupId, InstanceId, MemberId},
@@ -46,4 +46,9 @@ impl Exchange for LeaveGroup {
     fn refuse(response: &mut LeaveGroupResponse, error: ErrorCode) {
         *response = LeaveGroupResponse { error: Some(error), members: Vec::new() };
     }
+}
+
+needs! {
+    LeaveGroup(request, rights)
+    whole rights.group(Read, &request.group);
 }

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Exchange, ListConfigResources};
+use super::{Exchange, ListConfigResources, needs};
 use crate::protocol::{ErrorCode, configs::ConfigOwner};
 
 /// Asks a broker what has settings. The frame's types are applied to the response.
@@ -24,3 +24,5 @@ impl Exchange for ListConfigResources {
         ListConfigResourcesResponse { resources: Err(error) }
     }
 }
+
+needs! { ListConfigResources: DescribeConfigs on the cluster }

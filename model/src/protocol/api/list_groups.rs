@@ -3,7 +3,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{Exchange, ListGroups};
+use super::{Exchange, ListGroups, needs};
 use crate::{protocol::ErrorCode, units::GroupId};
 
 /// Asks for the groups that a broker coordinates.
@@ -44,4 +44,11 @@ impl Exchange for ListGroups {
     fn refused(_: &ListGroupsRequest, error: ErrorCode) -> ListGroupsResponse {
         ListGroupsResponse { error: Some(error), groups: Vec::new() }
     }
+}
+
+needs! {
+    ListGroups(_request, _rights)
+    conceal(response, sees) if !sees(Describe, &Resource::cluster()) {
+        response.groups.retain(|it| sees(Describe, &Resource::group(&it.group)));
+    };
 }

@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Exchange, ListOffsets};
+use super::{Exchange, ListOffsets, needs};
 use crate::{
     protocol::{ErrorCode, PartitionRef, transactions::IsolationLevel},
     time::Timestamp,
@@ -88,4 +88,9 @@ impl Exchange for ListOffsets {
     fn fits_a_frame(request: &ListOffsetsRequest) -> bool {
         request.partitions.iter().all(|it| it.partition.is_named())
     }
+}
+
+needs! {
+    ListOffsets(request, rights)
+    each it in partitions => partitions: rights.partition(Describe, &it.partition);
 }

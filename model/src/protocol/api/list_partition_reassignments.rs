@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Exchange, ListPartitionReassignments, Party, Route};
+use super::{Exchange, ListPartitionReassignments, Party, Route, needs};
 use crate::{
     protocol::{ErrorCode, NamedPartition},
     units::{NodeId, NodeSet},
@@ -59,3 +59,5 @@ impl Exchange for ListPartitionReassignments {
         response.error == Some(error)
     }
 }
+
+needs! { ListPartitionReassignments: Describe on the cluster }

@@ -3,7 +3,7 @@
 use alloc::{sync::Arc, vec::Vec};
 use core::{hash::Hash, time::Duration};
 
-use super::{Exchange, ListTransactions};
+use super::{Exchange, ListTransactions, needs};
 use crate::{
     protocol::{ErrorCode, transactions::TransactionState},
     units::{ProducerId, TransactionalId},
@@ -40,4 +40,9 @@ impl Exchange for ListTransactions {
     fn refused(_: &ListTransactionsRequest, error: ErrorCode) -> ListTransactionsResponse {
         ListTransactionsResponse { error: Some(error), ..Default::default() }
     }
+}
+
+needs! {
+    ListTransactions(_request, _rights)
+    conceal(response, sees) response.transactions.retain(|(id, ..)| sees(Describe, &Resource::transactional_id(id)));
 }

@@ -5,6 +5,10 @@ use core::hash::{Hash, Hasher};
 
 use super::{Exchange, Metadata, PER_PARTITION};
 use crate::{
+    protocol::rights::{NeedsRights, Rights, Sees, Verdict, insert_at, take_refused},
+    security::{Operation, Resource},
+};
+use crate::{
     protocol::{ErrorCode, TopicName, TopicRef},
     units::{LeaderEpoch, NodeId, NodeSet, TopicId},
 };
@@ -99,6 +103,36 @@ impl Exchange for Metadata {
     }
 }
 
+impl NeedsRights for Metadata {
+    /// A topic that the request would create needs `Create`, too.
+    fn authorize(request: &mut MetadataRequest, rights: &mut Rights<'_>) -> Verdict<MetadataResponse> {
+        if request.topics.is_none() {
+            return Verdict::WHOLE;
+        }
+        let needs_create = request.allow_auto_topic_creation
+            && rights.creates_topics()
+            && !rights.has_on_cluster(Operation::Create);
+        let check = |topic: &TopicRef| {
+            rights.topic_ref(Operation::Describe, topic)?;
+            match topic {
+                TopicRef::Name(name) if needs_create && !rights.knows(name) => {
+                    rights.topic(Operation::Create, name)
+                }
+                _ => Ok(()),
+            }
+        };
+        Verdict::Allowed(take_refused::<Self, _>(request, |it| it.topics.get_or_insert_default(), check))
+    }
+
+    fn insert(response: &mut MetadataResponse, at: usize, refused: MetadataResponse) {
+        insert_at(&mut response.topics, at, refused.topics);
+    }
+
+    fn conceal(response: &mut MetadataResponse, sees: Sees<'_>) {
+        response.topics.retain(|it| it.is_seen(sees));
+    }
+}
+
 impl MetadataResponse {
     /// No brokers and no topics.
     pub fn empty() -> MetadataResponse {
@@ -117,6 +151,11 @@ impl MetadataResponse {
 }
 
 impl TopicMetadata {
+    /// Whether the receiver may learn of the topic.
+    pub(super) fn is_seen(&self, sees: Sees<'_>) -> bool {
+        self.name.as_ref().is_none_or(|name| sees(Operation::Describe, &Resource::topic(name)))
+    }
+
     /// A topic with an error, and nothing else.
     pub fn refused(topic: TopicRef, error: ErrorCode) -> TopicMetadata {
         TopicMetadata { topic, error: Some(error), name: None, id: None, partitions: [].into() }

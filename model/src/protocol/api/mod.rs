@@ -68,6 +68,12 @@ pub mod add_raft_voter;
 pub mod remove_raft_voter;
 pub mod zookeeper;
 pub mod zab;
+pub mod describe_acls;
+pub mod create_acls;
+pub mod delete_acls;
+pub mod describe_user_scram_credentials;
+pub mod alter_user_scram_credentials;
+pub mod authenticate;
 
 use alloc::boxed::Box;
 
@@ -76,6 +82,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     ErrorCode,
     quotas::{Forwarded, Throttled},
+    rights::{NeedsRights, Rights, Sees, Verdict, needs},
 };
 
 /// The nodes that send or answer a request.
@@ -123,6 +130,9 @@ pub trait Exchange {
 
     /// Whether only clusters on ZooKeeper have it. Kafka 4 has no frames for such messages.
     const IS_OF_ZOOKEEPER: bool = false;
+
+    /// Whether Kafka 4 has frames for it.
+    const HAS_FRAMES: bool = !Self::IS_OF_ZOOKEEPER;
 
     /// The response if everything that the request asks for fails with `error`.
     fn refused(request: &Self::Request, error: ErrorCode) -> Self::Response;
@@ -198,6 +208,11 @@ macro_rules! apis {
                 match self { $(ApiKey::$name => <$name as Exchange>::IS_OF_ZOOKEEPER,)* }
             }
 
+            /// Whether Kafka 4 has frames for it.
+            pub const fn has_frames(self) -> bool {
+                match self { $(ApiKey::$name => <$name as Exchange>::HAS_FRAMES,)* }
+            }
+
             /// Kafka's name: `ALTER_PARTITION`.
             pub const fn name(self) -> &'static str {
                 match self { $(ApiKey::$name => $spelled,)* }
@@ -256,6 +271,17 @@ macro_rules! apis {
                 }
             }
 
+            /// See [`NeedsRights::authorize`]. Only a server may forward a request.
+            pub fn authorize(&mut self, rights: &mut Rights<'_>) -> Verdict<Response> {
+                match self {
+                    $(Request::$name(it) => <$name as NeedsRights>::authorize(it, rights).map(Response::$name),)*
+                    Request::Forwarded(it) => match rights.cluster(crate::security::Operation::ClusterAction) {
+                        Ok(()) => Verdict::WHOLE,
+                        Err(error) => Verdict::Refused(it.request.refused(error)),
+                    },
+                }
+            }
+
             /// Whether Kafka's format can carry the request: see [`Exchange::fits_a_frame`].
             pub fn fits_a_frame(&self) -> bool {
                 match self {
@@ -286,6 +312,23 @@ macro_rules! apis {
                     Response::Throttled(it) => return it.response.clone().refused(error),
                 }
                 self
+            }
+
+            /// See [`NeedsRights::insert`].
+            pub fn insert(&mut self, at: usize, refused: Response) {
+                match (self, refused) {
+                    $((Response::$name(it), Response::$name(refused)) => $name::insert(it, at, refused),)*
+                    (Response::Throttled(it), refused) => it.response.insert(at, refused),
+                    _ => {}
+                }
+            }
+
+            /// See [`NeedsRights::conceal`].
+            pub fn conceal(&mut self, sees: Sees<'_>) {
+                match self {
+                    $(Response::$name(it) => $name::conceal(it, sees),)*
+                    Response::Throttled(it) => it.response.conceal(sees),
+                }
             }
 
             /// Whether a response of the controller has this error: see [`Exchange::has`].
@@ -438,4 +481,16 @@ apis! {
     ZooKeeper = 1000 "ZOOKEEPER",
     /// All messages between ZooKeeper's servers. The key is Trial's own.
     Zab = 1001 "ZAB",
+    /// Lists ACLs.
+    DescribeAcls = 29 "DESCRIBE_ACLS",
+    /// Adds ACLs.
+    CreateAcls = 30 "CREATE_ACLS",
+    /// Removes ACLs.
+    DeleteAcls = 31 "DELETE_ACLS",
+    /// Lists the users of SCRAM.
+    DescribeUserScramCredentials = 50 "DESCRIBE_USER_SCRAM_CREDENTIALS",
+    /// Sets and removes the passwords of SCRAM.
+    AlterUserScramCredentials = 51 "ALTER_USER_SCRAM_CREDENTIALS",
+    /// The steps of TLS and SASL on a simulated connection. The key is Trial's own.
+    Authenticate = 1002 "AUTHENTICATE",
 }

@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Exchange, OffsetCommit, PER_PARTITION};
+use super::{Exchange, OffsetCommit, PER_PARTITION, needs};
 use crate::{
     protocol::{ErrorCode, NamedPartition, offsets::CommittedOffset},
     units::{GroupId, InstanceId, MemberId},
@@ -55,4 +55,10 @@ impl Exchange for OffsetCommit {
         let offsets = request.offsets.iter().map(|(_, it)| PER_PARTITION + it.metadata.len());
         PER_PARTITION + offsets.sum::<usize>()
     }
+}
+
+needs! {
+    OffsetCommit(request, rights)
+    whole rights.group(Read, &request.group);
+    each (it, _) in offsets => partitions: rights.topic(Read, &it.topic);
 }

@@ -4,6 +4,10 @@ use alloc::{format, string::String, vec::Vec};
 
 use super::{Exchange, OffsetDelete};
 use crate::{
+    protocol::rights::{NeedsRights, Rights, Verdict, insert_at},
+    security::Operation,
+};
+use crate::{
     protocol::{
         ErrorCode, NamedPartition,
         admin::{AdminCall, AnsweredBy, first_error},
@@ -39,6 +43,32 @@ impl Exchange for OffsetDelete {
 
     fn refuse(response: &mut OffsetDeleteResponse, error: ErrorCode) {
         *response = OffsetDeleteResponse { error: Some(error), partitions: Vec::new() };
+    }
+}
+
+impl NeedsRights for OffsetDelete {
+    fn authorize(
+        request: &mut OffsetDeleteRequest,
+        rights: &mut Rights<'_>,
+    ) -> Verdict<OffsetDeleteResponse> {
+        if let Err(error) = rights.group(Operation::Delete, &request.group) {
+            return Verdict::Refused(Self::refused(request, error));
+        }
+        let (mut refused, mut at) = (Vec::new(), 0);
+        request.partitions.retain(|it| {
+            let error = rights.topic(Operation::Read, &it.topic).err();
+            let answer = || OffsetDeleteResponse { error: None, partitions: [(it.clone(), error)].into() };
+            refused.extend(error.map(|_| (at, answer())));
+            at += 1;
+            error.is_none()
+        });
+        Verdict::Allowed(refused)
+    }
+
+    fn insert(response: &mut OffsetDeleteResponse, at: usize, refused: OffsetDeleteResponse) {
+        if response.error.is_none() {
+            insert_at(&mut response.partitions, at, refused.partitions);
+        }
     }
 }
 

@@ -5,6 +5,10 @@ use alloc::vec::Vec;
 
 use super::{Exchange, OffsetFetch, PER_PARTITION};
 use crate::{
+    protocol::rights::{NeedsRights, Rights, Sees, Verdict, insert_at, verdict},
+    security::{Operation, Resource},
+};
+use crate::{
     protocol::{ErrorCode, NamedPartition, offsets::CommittedOffset},
     units::{GroupId, MemberId},
 };
@@ -64,5 +68,43 @@ impl Exchange for OffsetFetch {
 
     fn size_of_response(response: &OffsetFetchResponse) -> usize {
         response.groups.iter().map(|group| (1 + group.partitions.len()) * PER_PARTITION).sum()
+    }
+}
+
+impl NeedsRights for OffsetFetch {
+    /// The coordinator looks up all partitions. `conceal` takes out those that the client may not see, and `insert` refuses
+    /// those of them that it has named.
+    fn authorize(request: &mut OffsetFetchRequest, rights: &mut Rights<'_>) -> Verdict<OffsetFetchResponse> {
+        let (mut refused, mut at) = (Vec::new(), 0);
+        request.groups.retain(|asked| {
+            let error = rights.group(Operation::Describe, &asked.group).err();
+            let named = asked.partitions.iter().flatten().filter(|_| error.is_none());
+            let hidden = named.filter_map(|it| {
+                Some((it.clone(), Err(rights.topic(Operation::Describe, &it.topic).err()?)))
+            });
+            let answer = GroupOffsets { group: asked.group.clone(), error, partitions: hidden.collect() };
+            if error.is_some() || !answer.partitions.is_empty() {
+                refused.push((at, OffsetFetchResponse { groups: [answer].into() }));
+            }
+            at += 1;
+            error.is_none()
+        });
+        verdict::<Self>(refused, request.groups.is_empty())
+    }
+
+    fn insert(response: &mut OffsetFetchResponse, at: usize, mut refused: OffsetFetchResponse) {
+        match (refused.groups.first_mut().filter(|it| it.error.is_none()), response.groups.get_mut(at)) {
+            (None, _) => insert_at(&mut response.groups, at, refused.groups),
+            (Some(hidden), Some(group)) if group.error.is_none() => {
+                group.partitions.append(&mut hidden.partitions)
+            }
+            (Some(_), _) => {}
+        }
+    }
+
+    fn conceal(response: &mut OffsetFetchResponse, sees: Sees<'_>) {
+        for group in &mut response.groups {
+            group.partitions.retain(|(it, _)| sees(Operation::Describe, &Resource::topic(&it.topic)));
+        }
     }
 }

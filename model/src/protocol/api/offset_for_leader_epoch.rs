@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Exchange, OffsetForLeaderEpoch, Party, Route};
+use super::{Exchange, OffsetForLeaderEpoch, Party, Route, needs};
 use crate::{
     protocol::{ErrorCode, PartitionRef, fetch::EpochEnd},
     units::{LeaderEpoch, NodeId},
@@ -63,4 +63,10 @@ impl Exchange for OffsetForLeaderEpoch {
     fn fits_a_frame(request: &OffsetForLeaderEpochRequest) -> bool {
         request.partitions.iter().all(|it| it.partition.is_named())
     }
+}
+
+needs! {
+    OffsetForLeaderEpoch(request, rights)
+    each it in partitions => partitions:
+        if rights.has_on_cluster(ClusterAction) { Ok(()) } else { rights.partition(Describe, &it.partition) };
 }

@@ -8,7 +8,7 @@ use core::{
 
 use serde::{Deserialize, Serialize};
 
-use super::{Exchange, PER_PARTITION, Produce};
+use super::{Exchange, PER_PARTITION, Produce, needs};
 use crate::{
     config::AcksSetting,
     protocol::{ErrorCode, LeaderHint, PartitionRef, Rare, transactions::ProduceTransaction},
@@ -164,4 +164,15 @@ impl Exchange for Produce {
     fn size_of_response(response: &ProduceResponse) -> usize {
         response.partitions.len() * PER_PARTITION
     }
+}
+
+needs! {
+    Produce(request, rights)
+    whole match &request.transaction {
+        Some(it) if request.partitions.iter().any(|it| it.batch.is_transactional()) => {
+            rights.transactional_id(Write, &it.transactional_id)
+        }
+        _ => Ok(()),
+    };
+    each it in partitions => partitions: rights.partition(Write, &it.partition);
 }

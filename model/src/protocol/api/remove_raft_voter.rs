@@ -1,6 +1,6 @@
 //! RemoveRaftVoter, key 81: makes a voter an observer. KIP-853.
 
-use super::{Exchange, Party, RemoveRaftVoter, Route};
+use super::{Exchange, Party, RemoveRaftVoter, Route, needs};
 use crate::{
     protocol::ErrorCode,
     units::{DirectoryId, NodeId},
@@ -44,3 +44,5 @@ impl Exchange for RemoveRaftVoter {
         response.error == Some(error)
     }
 }
+
+needs! { RemoveRaftVoter: Alter on the cluster }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Exchange, PER_PARTITION, Party, Route, StopReplica};
+use super::{Exchange, PER_PARTITION, Party, Route, StopReplica, needs};
 use crate::{
     protocol::{
         ErrorCode,
@@ -39,3 +39,5 @@ impl Exchange for StopReplica {
         request.partitions.len() * PER_PARTITION
     }
 }
+
+needs! { StopReplica: ClusterAction on the cluster }

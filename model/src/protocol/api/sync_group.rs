@@ -5,7 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use bytes::Bytes;
 
-use super::{Exchange, PER_PARTITION, SyncGroup};
+use super::{Exchange, PER_PARTITION, SyncGroup, needs};
 use crate::{
     protocol::ErrorCode,
     units::{GroupId, InstanceId, MemberId},
@@ -75,4 +75,9 @@ impl Exchange for SyncGroup {
     fn size_of_response(response: &SyncGroupResponse) -> usize {
         PER_PARTITION + response.assignment.len()
     }
+}
+
+needs! {
+    SyncGroup(request, rights)
+    whole rights.group(Read, &request.group);
 }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::hash::Hash;
 
-use super::{Exchange, PER_PARTITION, TxnOffsetCommit};
+use super::{Exchange, PER_PARTITION, TxnOffsetCommit, needs};
 use crate::{
     protocol::{ErrorCode, NamedPartition, offsets::CommittedOffset, transactions::TransactionVersion},
     units::{GroupId, InstanceId, MemberId, ProducerEpoch, ProducerId, TransactionalId},
@@ -59,4 +59,11 @@ impl Exchange for TxnOffsetCommit {
         let offsets = request.offsets.iter().map(|(_, it)| PER_PARTITION + it.metadata.len());
         PER_PARTITION + offsets.sum::<usize>()
     }
+}
+
+needs! {
+    TxnOffsetCommit(request, rights)
+    whole rights.transactional_id(Write, &request.transactional_id);
+    whole rights.group(Read, &request.group);
+    each (it, _) in offsets => partitions: rights.topic(Read, &it.topic);
 }

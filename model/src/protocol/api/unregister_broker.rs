@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String};
 
-use super::{Exchange, Party, Route, UnregisterBroker};
+use super::{Exchange, Party, Route, UnregisterBroker, needs};
 use crate::{
     protocol::{ErrorCode, admin::AdminCall},
     units::NodeId,
@@ -41,6 +41,8 @@ impl Exchange for UnregisterBroker {
         response.error == Some(error)
     }
 }
+
+needs! { UnregisterBroker: Alter on the cluster }
 
 impl AdminCall for UnregisterBroker {
     fn in_words(request: &UnregisterBrokerRequest) -> String {

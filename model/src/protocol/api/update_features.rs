@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{Exchange, Party, Route, UpdateFeatures};
+use super::{Exchange, Party, Route, UpdateFeatures, needs};
 use crate::protocol::{ErrorCode, admin::AdminCall};
 use crate::{config::MetadataVersion, protocol::features::METADATA_VERSION};
 
@@ -77,6 +77,8 @@ impl Exchange for UpdateFeatures {
         response.error == Some(error)
     }
 }
+
+needs! { UpdateFeatures: Alter on the cluster }
 
 impl AdminCall for UpdateFeatures {
     fn in_words(request: &UpdateFeaturesRequest) -> String {

@@ -4,7 +4,7 @@ use alloc::{string::String, vec::Vec};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Exchange, Party, Route, UpdateMetadata};
+use super::{Exchange, Party, Route, UpdateMetadata, needs};
 use crate::{
     controller::record::Record,
     protocol::{
@@ -44,3 +44,5 @@ impl Exchange for UpdateMetadata {
         size_of(&request.topics)
     }
 }
+
+needs! { UpdateMetadata: ClusterAction on the cluster }

@@ -1,6 +1,6 @@
 //! Vote, key 52: asks for a vote in the metadata quorum. KIP-595, KIP-996 (pre-vote).
 
-use super::{Exchange, Party, Route, Vote};
+use super::{Exchange, Party, Route, Vote, needs};
 use crate::{
     protocol::{ErrorCode, Rare, fetch::EpochEnd},
     units::{DirectoryId, LeaderEpoch, NodeId},
@@ -44,3 +44,5 @@ impl Exchange for Vote {
         VoteResponse { error: Some(error), epoch: request.epoch, leader: None, granted: false }
     }
 }
+
+needs! { Vote: ClusterAction on the cluster }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::hash::Hash;
 
-use super::{Exchange, PER_PARTITION, Party, Route, WriteTxnMarkers};
+use super::{Exchange, PER_PARTITION, Party, Route, WriteTxnMarkers, needs};
 use crate::{
     protocol::{
         ErrorCode, NamedPartition,
@@ -61,4 +61,10 @@ impl Exchange for WriteTxnMarkers {
     fn size_of_request(request: &WriteTxnMarkersRequest) -> usize {
         request.markers.iter().map(|marker| (1 + marker.partitions.len()) * PER_PARTITION).sum()
     }
+}
+
+// An operator sends it to abort a transaction that hangs (KIP-664).
+needs! {
+    WriteTxnMarkers(_request, rights)
+    whole if rights.has_on_cluster(Alter) { Ok(()) } else { rights.cluster(ClusterAction) };
 }

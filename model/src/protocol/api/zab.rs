@@ -9,7 +9,7 @@ use core::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Exchange, PER_PARTITION, Party, Route, Zab,
+    Exchange, PER_PARTITION, Party, Route, Zab, needs,
     zookeeper::{KeeperError, Operation, SessionId, Zxid},
 };
 use crate::{event::ZooKeeperRole, protocol::ErrorCode, units::NodeId};
@@ -150,3 +150,5 @@ impl Exchange for Zab {
         snapshot + transactions.len() * 2 * PER_PARTITION
     }
 }
+
+needs! { Zab: ClusterAction on the cluster }

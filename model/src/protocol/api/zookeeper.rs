@@ -8,7 +8,7 @@ use core::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Exchange, Party, Route, ZooKeeper};
+use super::{Exchange, Party, Route, ZooKeeper, needs};
 use crate::protocol::ErrorCode;
 
 /// The number of a transaction: the epoch of its leader in the upper half, and a counter in the lower half.
@@ -468,3 +468,5 @@ impl Exchange for ZooKeeper {
         ZooKeeperResponse::Status(None)
     }
 }
+
+needs! { ZooKeeper: ClusterAction on the cluster }

@@ -51,6 +51,7 @@ mod pending_offsets;
 mod questions;
 mod raised_min_insync;
 mod refusals;
+mod refused_clients;
 mod removed_replicas;
 mod renumbered_batches;
 mod repeated_epochs;
@@ -224,4 +225,5 @@ excuses! {
     unwritten_states
     throttled_clients
     throttled_replicas
+    refused_clients
 }

@@ -170,12 +170,13 @@ impl Scene<'_> {
     }
 
     /// Whether a client may wait for ever, for the end of a transaction of its own or of others. A client that
-    /// is throttled may wait, too.
+    /// is throttled or refused may wait, too.
     pub(crate) fn excuses_waiting(&self, check: &str, client: NodeId) -> bool {
         let member = self.setup.client(client).and_then(|client| client.member.as_ref());
         !self.setup.demands(check) && member.is_some_and(|member| self.has_damaged_changelog(member))
             || member.is_some_and(|member| self.may_have_pending_offsets(check, member))
             || self.excuses_throttled(check, client)
+            || self.excuses_refused(check, client)
             || !self.setup.demands(check)
                 && (self.has_expired_id(client) || self.needs_stranded_partition(client))
             || self.history.transactions.has_any(client)

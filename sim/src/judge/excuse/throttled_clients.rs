@@ -27,7 +27,7 @@ const AFTERWARDS: Duration = Duration::from_secs(2);
 
 /// The checks that look whether clients have finished their work. A run goes on until they are content, so they excuse a
 /// throttled client only when its time is up.
-const WAITED_FOR: [&str; 5] = [
+pub(super) const WAITED_FOR: [&str; 5] = [
     "clients_recover",
     "consumers_reach_the_end",
     "groups_become_stable",

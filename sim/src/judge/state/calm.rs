@@ -25,6 +25,11 @@ pub struct Calm {
 }
 
 impl Calm {
+    /// Trouble has begun that no fault announces.
+    pub(super) fn end(&mut self) {
+        self.is_over = true;
+    }
+
     /// Whether no unplanned trouble has hit a server or this client.
     pub fn holds_for(&self, client: NodeId) -> bool {
         !self.is_over && !self.hit.contains(client)

@@ -14,9 +14,11 @@
 //! - `topic_names`: the names of all topics, also of deleted ones.
 //! - `directories`: the log directories of brokers that have several.
 //! - `versions`: the versions of the nodes, and the features of the cluster.
+//! - `access`: the ACLs, and who was refused.
 //! - `calm`: whether only planned operations have happened.
 //! - `per_node`: a table for checks.
 
+mod access;
 mod calm;
 mod damage;
 mod directories;
@@ -41,6 +43,7 @@ use trial_model::{
 };
 
 pub use self::{
+    access::{Access, allows},
     calm::Calm,
     damage::DamagedRecords,
     directories::{Directories, DirectoryTrouble, OwnDirectories},
@@ -109,6 +112,8 @@ pub struct Cluster {
     pub faults: Vec<String>,
     /// Whether only planned operations have happened.
     pub calm: Calm,
+    /// The ACLs, and who was refused.
+    pub access: Access,
 }
 
 impl Cluster {
@@ -139,6 +144,7 @@ impl Cluster {
             disturbed: Instant::ZERO,
             faults: Vec::new(),
             calm: Calm::default(),
+            access: Access::default(),
             setup: setup.clone(),
         }
     }
@@ -313,6 +319,9 @@ impl Cluster {
         self.versions.apply(node, event);
         self.follow(now, node, event);
         self.calm_after(now, node, event);
+        if self.setup.security.is_some() && self.access.apply(now, node, event) {
+            self.calm.end();
+        }
     }
 
     /// One arm for each kind of event.
@@ -625,6 +634,7 @@ impl Cluster {
         match event {
             WorldEvent::NodeStarted { node } => {
                 self.versions.started(*node);
+                self.access.refused.remove(node);
                 // The last step of a process comes after its end.
                 self.directories.stopped(*node);
                 if let Some(process) = self.process_mut(*node) {

@@ -19,6 +19,7 @@ mod producers;
 mod programs;
 pub mod queued;
 mod queues;
+pub mod refusals;
 mod throttles;
 pub mod timeline;
 mod waits;
@@ -41,6 +42,7 @@ use self::{
     producers::Sending,
     queued::{QueuedPart, RecordWait, RequestHistory},
     queues::Queues,
+    refusals::Refusals,
     throttles::Throttles,
 };
 pub(crate) use self::{
@@ -48,7 +50,8 @@ pub(crate) use self::{
     groups::Examples,
 };
 pub use self::{
-    groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, throttles::ThrottleTotal, waits::Waits,
+    groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, refusals::RefusalTotal,
+    throttles::ThrottleTotal, waits::Waits,
 };
 use super::{history::History, require::FailedCall, setup::JudgeSetup};
 use crate::{judge::scene::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
@@ -68,6 +71,9 @@ pub struct ClientTotals {
     /// The clients that were above a quota, the longest wait first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub throttles: Vec<ThrottleTotal>,
+    /// The nodes that lacked a right or valid credentials, the earliest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refusals: Vec<RefusalTotal>,
     /// What a mirror has brought to a second cluster, and what the clients got there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mirror: Option<Box<MirrorTotal>>,
@@ -79,6 +85,7 @@ impl ClientTotals {
         self.producers.is_empty()
             && self.groups.is_empty()
             && self.throttles.is_empty()
+            && self.refusals.is_empty()
             && self.mirror.is_none()
     }
 }
@@ -90,6 +97,7 @@ pub(crate) struct Accounts {
     disturbances: Disturbances,
     queues: Queues,
     throttles: Throttles,
+    refusals: Refusals,
     requests: RequestHistory,
     pub(crate) copies: Copies,
     controller_gaps: ControllerGaps,
@@ -114,6 +122,7 @@ impl Accounts {
             queues: Queues::default(),
             requests: RequestHistory::default(),
             throttles: Throttles::default(),
+            refusals: Refusals::default(),
             copies: Copies::default(),
             controller_gaps: ControllerGaps::default(),
             failed_calls: Vec::new(),
@@ -129,6 +138,7 @@ impl Accounts {
     /// Takes an event of a node, after the history.
     pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event, history: &History) {
         self.throttles.event(at, event);
+        self.refusals.event(at, node, event);
         if let Some(chronicle) = &mut self.chronicle {
             chronicle.event(at, node, event);
         }
@@ -190,7 +200,17 @@ impl Accounts {
         }
         let (groups, examples) = groups.into_iter().chain(programs::groups(scene)).unzip();
         let (queues, throttles) = (self.queues.totals(scene), self.throttles.totals(scene));
-        (ClientTotals { producers, groups, queues, throttles, mirror: None }, examples)
+        (
+            ClientTotals {
+                producers,
+                groups,
+                queues,
+                throttles,
+                refusals: self.refusals.totals(scene),
+                mirror: None,
+            },
+            examples,
+        )
     }
 
     /// The part that the record which reached a group latest spent in a request queue.

@@ -36,6 +36,12 @@ pub mod damage_file;
 pub mod clock_jump;
 pub mod clock_offset;
 pub mod clock_drift;
+pub mod expire_certificate;
+pub mod expire_authority;
+pub mod rotate_certificate;
+pub mod change_truststore;
+pub mod use_password;
+pub mod stop_issuer;
 pub mod fields;
 pub mod nemesis;
 mod on_zookeeper;
@@ -94,6 +100,8 @@ pub enum Disturbed {
     Disk,
     /// Clocks.
     Clock,
+    /// Certificates, passwords and tokens.
+    Credentials,
 }
 
 /// How a fault ends.
@@ -253,6 +261,18 @@ faults! {
     ClockOffset = 22 "clock_offset",
     /// Lets the clocks run too fast or too slow.
     ClockDrift = 23 "clock_drift",
+    /// Lets the certificate of a node expire. It is renewed when the fault ends.
+    ExpireCertificate = 31 "expire_certificate",
+    /// Lets a certificate authority expire. It is renewed when the fault ends.
+    ExpireAuthority = 32 "expire_authority",
+    /// Gives a node a new certificate, from the same authority or another one.
+    RotateCertificate = 33 "rotate_certificate",
+    /// Changes the authorities that a node trusts.
+    ChangeTruststore = 34 "change_truststore",
+    /// Gives a node another password.
+    UsePassword = 35 "use_password",
+    /// Lets nodes get no new token, as if the issuer were down.
+    StopIssuer = 36 "stop_issuer",
 }
 
 impl Action {

@@ -23,6 +23,8 @@ pub mod delete_offsets;
 pub mod upgrade_feature;
 pub mod downgrade_feature;
 pub mod alter_quota;
+pub mod change_acl;
+pub mod set_password;
 pub mod fields;
 
 use std::collections::BTreeMap;
@@ -95,6 +97,10 @@ pub enum ClusterChange<'a> {
     Feature(&'a str),
     /// An entity may have these limits.
     Quota(&'a Quota),
+    /// These ACLs may come or go.
+    Acl(&'a super::security::Acl),
+    /// A user may have this password.
+    Password(&'a set_password::SetPassword),
 }
 
 /// A mistake in an action that neither its parts nor its change show.
@@ -224,4 +230,10 @@ operations! {
     DeleteOffsets = "delete_offsets",
     /// Sets and removes quotas, as `kafka-configs --alter` does for users and clients.
     AlterQuota = "alter_quota",
+    /// Adds ACLs, as `kafka-acls --add` does.
+    AddAcl = "add_acl",
+    /// Removes ACLs that are written in the same way, as `kafka-acls --remove` does.
+    RemoveAcl = "remove_acl",
+    /// Changes the password that the brokers have for a user of SCRAM.
+    SetPassword = "set_password",
 }

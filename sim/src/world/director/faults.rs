@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use trial_model::{
     command::NodeCommand,
+    printable::printable,
     protocol::ApiKey,
-    time::Instant,
+    security::CredentialChange,
+    time::{Instant, Timestamp},
     units::{NodeId, NodeSet, Ratio},
 };
 
@@ -20,9 +22,10 @@ use crate::{
     scenario::{
         faults::{FailDir, Upgrade, upgrade},
         file::{Action, BitRot, DamageFile, DiskErrorKind, Fault},
-        values::{Api, Selector, Span, Spread},
+        values::{Api, NodeKind, Selector, Span, Spread},
     },
     world::{
+        clock::NodeClock,
         disk::{DamagedLogs, DiskFault, FileDamage, OpKind, RotIn},
         latency::Latency,
         network::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide},
@@ -229,7 +232,65 @@ impl<'a> FaultBuilder<'a> {
                 self.what = "reset connections".into();
                 self.link(&it.from, &it.to, false, vec![LinkFaultKind::ResetAll]);
             }
+            Action::ExpireCertificate(it) => {
+                self.choose(&it.node, "expire the certificate of");
+                self.credentials(
+                    CredentialChange::Expire(self.wall_clock()),
+                    Some(CredentialChange::Renew),
+                    false,
+                );
+            }
+            Action::ExpireAuthority(it) => self.expire_authority(it.authority.as_deref()),
+            Action::RotateCertificate(it) => {
+                self.choose(&it.node, "rotate the certificate of");
+                self.what
+                    .extend(it.issuer.iter().map(|issuer| format!(" to one from {}", printable(issuer))));
+                let issued = it.issuer.as_deref().map(|issuer| CredentialChange::Issue(issuer.into(), None));
+                self.credentials(issued.unwrap_or(CredentialChange::Renew), None, it.on_restart);
+            }
+            Action::ChangeTruststore(it) => {
+                self.choose(&it.node, &format!("trust {} on", printable(&it.trusts.join(", "))));
+                let names = it.trusts.iter().map(|name| name.as_str().into());
+                self.credentials(CredentialChange::Trust(names.collect()), None, it.on_restart);
+            }
+            Action::UsePassword(it) => {
+                self.choose(&it.node, &format!("use password {} on", it.password));
+                self.credentials(CredentialChange::Password(it.password), None, it.on_restart);
+            }
+            Action::StopIssuer(it) => {
+                self.choose(&it.node, "issue no tokens to");
+                self.credentials(
+                    CredentialChange::Issuer(false),
+                    Some(CredentialChange::Issuer(true)),
+                    false,
+                );
+            }
         }
+    }
+
+    /// The time on a clock that is right.
+    fn wall_clock(&self) -> Timestamp {
+        NodeClock::new(0, 0).now(self.now).wall
+    }
+
+    fn expire_authority(&mut self, name: Option<&str>) {
+        self.choose(&Selector::All(NodeKind::Nodes), "");
+        self.what = format!(
+            "expire {}",
+            name.map_or("the authority".into(), |it| format!("the authority {}", printable(it)))
+        );
+        let ending = |at| CredentialChange::ExpireAuthority(name.unwrap_or_default().into(), at);
+        self.credentials(ending(Some(self.wall_clock())), Some(ending(None)), false);
+    }
+
+    fn credentials(&mut self, change: CredentialChange, undo: Option<CredentialChange>, on_restart: bool) {
+        self.what += if on_restart { ", from the next start on" } else { "" };
+        let control = |node, change: &CredentialChange| Control::ChangeCredentials {
+            node,
+            change: change.clone(),
+            on_restart,
+        };
+        self.each(|node| (control(node, &change), undo.as_ref().map(|undo| control(node, undo))));
     }
 
     fn stall_thread(&mut self, node: &Selector) {

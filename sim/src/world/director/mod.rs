@@ -30,7 +30,7 @@ mod turns;
 pub mod view;
 pub mod workload;
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{
     command::NodeCommand,
@@ -38,8 +38,9 @@ use trial_model::{
     event::Event,
     machine::Outgoing,
     protocol::topics::NewTopic,
+    security::{CredentialChange, PasswordVersion},
     time::Instant,
-    units::{NodeId, NodeRole},
+    units::{NodeId, NodeRole, UserName},
 };
 
 use self::{
@@ -113,6 +114,17 @@ pub enum Control {
     EndLink(FaultId),
     /// Gives a node a command.
     Tell(NodeId, NodeCommand),
+    /// Changes the credentials on a machine.
+    ChangeCredentials {
+        /// The node.
+        node: NodeId,
+        /// The change.
+        change: CredentialChange,
+        /// Whether only the next process gets it.
+        on_restart: bool,
+    },
+    /// Gives every node valid credentials. These users have other passwords than at the start.
+    MendCredentials(BTreeMap<UserName, PasswordVersion>),
     /// Reports an event from outside to all observers.
     Say(WorldEvent),
     /// Lets all paused processes continue and starts all that are down, except those that [stay
@@ -363,6 +375,7 @@ impl Director {
         self.phase = Phase::Settle;
         out.push(Control::Say(WorldEvent::PhaseBegan(Phase::Settle)));
         self.plan.heal(now, out);
+        out.push(self.repairs.mend_credentials());
         out.push(Control::ReviveServersAndClients);
         self.workload.probe_producers(now + LOOK_EVERY);
         self.next_probe = now + LOOK_EVERY * 10;

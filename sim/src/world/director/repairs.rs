@@ -2,7 +2,7 @@
 //!
 //! A broker whose log directory has failed is restarted, as soon as the cluster has dealt with the failure. A node that is
 //! too old for the features of the cluster gets the newest version. A broker that was unregistered while it ran is killed
-//! and started again, because a process registers only once.
+//! and started again, because a process registers only once. Every node gets valid credentials.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,7 +10,8 @@ use trial_model::{
     command::NodeCommand,
     config::Release,
     event::Event,
-    units::{BrokerEpoch, NodeId, NodeSet, Offset},
+    security::PasswordVersion,
+    units::{BrokerEpoch, NodeId, NodeSet, Offset, UserName},
 };
 
 use super::{Control, view::ClusterView};
@@ -27,6 +28,10 @@ pub(super) struct Repairs {
     unregistered: BTreeMap<NodeId, Offset>,
     /// The nodes whose next process will be in order.
     restarting: NodeSet,
+    /// The newest password of each user of SCRAM, with the offset of its record.
+    passwords: BTreeMap<UserName, (Offset, PasswordVersion)>,
+    /// Whether a password has changed since the nodes got theirs.
+    has_new_password: bool,
 }
 
 impl Repairs {
@@ -39,6 +44,12 @@ impl Repairs {
             Event::BrokerUnregistered { broker, at, .. } if self.unregistered.get(&broker) < Some(&at) => {
                 self.unregistered.insert(broker, at);
             }
+            Event::PasswordChanged { ref user, version: Some(version), at, .. }
+                if self.passwords.get(user) < Some(&(at, version)) =>
+            {
+                self.passwords.insert(user.clone(), (at, version));
+                self.has_new_password = true;
+            }
             _ => {}
         }
     }
@@ -50,6 +61,13 @@ impl Repairs {
         self.restarting.remove(node);
     }
 
+    pub(super) fn mend_credentials(&mut self) -> Control {
+        self.has_new_password = false;
+        Control::MendCredentials(
+            self.passwords.iter().map(|(user, (_, version))| (user.clone(), *version)).collect(),
+        )
+    }
+
     /// Whether a node has yet to be mended.
     pub(super) fn are_open(&self) -> bool {
         !self.restarting.is_empty() || self.directories.with_failure().next().is_some()
@@ -57,7 +75,7 @@ impl Repairs {
 
     /// What the operator does now.
     pub(super) fn due(&mut self, view: &ClusterView) -> Vec<Control> {
-        let mut controls = Vec::new();
+        let mut controls = Vec::from_iter(self.has_new_password.then(|| self.mend_credentials()));
         for (node, ..) in self.versions.too_old() {
             if self.restarting.insert(node) {
                 controls.push(Control::Upgrade { node, to: Release::NEWEST, down: Duration::ZERO });

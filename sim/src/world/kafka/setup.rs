@@ -4,13 +4,14 @@ use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
 use trial_kafka::{Installation, ServerSettings, Witness};
 use trial_model::{
-    config::{MetadataVersion, Release},
+    config::{MetadataVersion, Release, SecurityConfig},
     node::Role,
     protocol::{
         Request,
         api::alter_client_quotas::AlterClientQuotasRequest,
         features::{ELIGIBLE_LEADERS, TRANSACTION_VERSION},
         quotas::Requester,
+        security::CreateAclsRequest,
     },
     units::{NodeId, NodeRole},
 };
@@ -108,6 +109,27 @@ fn first_quotas(scenario: &Scenario) -> Option<Request> {
         .then_some(Request::AlterClientQuotas(AlterClientQuotasRequest { entries, validate_only: false }))
 }
 
+/// The keys of the scenario's security.
+fn security_keys(scenario: &Scenario) -> impl Iterator<Item = (String, String)> {
+    let given = scenario
+        .topology
+        .security
+        .iter()
+        .flat_map(|it| &it.config)
+        .map(|(key, value)| (key.clone(), value.0.clone()));
+    let has_authorizer = scenario.security_config().has_authorizer();
+    given.chain(
+        has_authorizer.then(|| ("authorizer.class.name".into(), SecurityConfig::STANDARD_AUTHORIZER.into())),
+    )
+}
+
+/// The request that gives a new cluster the ACLs of its scenario.
+fn first_acls(scenario: &Scenario) -> Option<Request> {
+    let acls: Vec<_> =
+        scenario.topology.security.as_ref()?.acls.iter().flatten().flat_map(|it| it.in_model()).collect();
+    (!acls.is_empty()).then_some(Request::CreateAcls(CreateAclsRequest { acls }))
+}
+
 fn client_names(scenario: &Scenario) -> BTreeMap<NodeId, [Requester; 2]> {
     let of_quotas = scenario.quota_setup().map(|it| it.clients).unwrap_or_default();
     let named = |(node, name): (NodeId, String)| {
@@ -139,8 +161,9 @@ pub fn cluster(
     keep.map_or(Ok(()), fs::create_dir_all)
         .map_err(|error| format!("the servers' logs cannot be kept: {error}"))?;
     let installations = installations(scenario, &mut |_| ())?;
-    let shared =
-        Shared { stage, witness: Witness::default(), installations, clients: client_names(scenario) };
+    let (mut witness, clients) = (Witness::default(), client_names(scenario));
+    witness.nodes = nodes.iter().chain(clients.keys()).map(|it| (address_of(*it).to_string(), *it)).collect();
+    let shared = Shared { stage, witness, installations, clients };
     let has = |is_it: fn(&Action) -> bool| scenario.faults.iter().any(|fault| is_it(&fault.act));
     let has_disk_faults = has(|it| {
         use Action::*;
@@ -148,8 +171,12 @@ pub fn cluster(
     });
     let longer = |of: fn(&Disk) -> Duration| of(&topology.disk).saturating_sub(of(&Disk::default()));
     let server = |node: &NodeId| {
-        let settings = settings(topology, *node);
-        let quotas = first_quotas(scenario).filter(|_| *node == NodeId::broker(1));
+        let mut settings = settings(topology, *node);
+        settings.keys.extend(security_keys(scenario));
+        let first = first_quotas(scenario)
+            .into_iter()
+            .chain(first_acls(scenario))
+            .filter(|_| *node == NodeId::broker(1));
         let plan = Plan {
             release: release_of(topology, *node),
             seed,
@@ -159,7 +186,7 @@ pub fn cluster(
             listens_at_once: node.role() == NodeRole::Broker
                 && broker_config(topology, *node).listeners_open_at_start,
             first_election: scenario.kafka.as_ref().and_then(|it| it.first_election),
-            first_requests: quotas.into_iter().chain(settings.later()).collect(),
+            first_requests: first.chain(settings.later()).collect(),
             log: keep.map(|it| it.join(format!("{node}.log"))),
             warms_up,
             settings,

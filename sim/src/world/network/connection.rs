@@ -148,8 +148,7 @@ impl Link {
             }
             return self.break_off(wire, at, DisconnectReason::Closed);
         }
-        // Kafka 4 has no frames for the messages of a cluster on ZooKeeper.
-        let message = match wire.codec.filter(|_| !request.api().is_of_zookeeper()) {
+        let message = match wire.codec.filter(|_| request.api().has_frames()) {
             None => Message::Request(request),
             Some(codec) => {
                 let connection = &mut self.connections[at];
@@ -169,7 +168,7 @@ impl Link {
         response: Box<Response>,
     ) {
         let Some(at) = self.find(connection, true) else { return };
-        let message = match wire.codec.filter(|_| !response.api().is_of_zookeeper()) {
+        let message = match wire.codec.filter(|_| response.api().has_frames()) {
             None => Message::Response(response),
             Some(codec) => {
                 self.connections[at].end.get_or_insert_default().encode_response(codec, correlation, response)

@@ -36,6 +36,11 @@ pub fn address_of(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::from_bits(net + node.nth())
 }
 
+/// The names by which a program may reach a broker. Its certificate has them all.
+pub fn host_names(broker: NodeId) -> [String; 5] {
+    [broker.to_string(), KAFKA.into(), address_of(broker).to_string(), "localhost".into(), "127.0.0.1".into()]
+}
+
 /// The broker or controller with this address.
 pub fn server_at(address: Ipv4Addr) -> Option<NodeId> {
     let nth = address.to_bits() & 0xffff;

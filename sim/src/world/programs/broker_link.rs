@@ -6,7 +6,10 @@ use std::{collections::VecDeque, time::Duration};
 use bytes::{Bytes, BytesMut};
 use trial_model::{
     machine::{Channel, Effects},
-    protocol::{Request, Response, features::ApiVersionsRequest, produce::Acks},
+    protocol::{
+        Request, Response, features::ApiVersionsRequest, produce::Acks, security::AuthenticateRequest,
+    },
+    security::ListenerSecurity,
     time::Instant,
     units::{CorrelationId, NodeId},
 };
@@ -15,6 +18,8 @@ use trial_wire::{Call, FetchSession, Listener, ReceivedRequest, SIZE_BYTES, read
 use super::{
     Surroundings,
     addresses::address_of,
+    handshakes::{Handshakes, Refusal},
+    keys::Keys,
     observer::{Asked, Observer},
 };
 
@@ -37,6 +42,7 @@ pub struct BrokerLink {
     unread: BytesMut,
     last: CorrelationId,
     waiting: VecDeque<Waiting>,
+    handshakes: Handshakes,
 }
 
 /// A request without a response yet.
@@ -50,11 +56,19 @@ enum Answer {
     OfBroker(Box<Call>, Asked),
     /// The answer does not depend on the broker. An ApiVersions request makes the journey for it.
     Known(Bytes),
+    /// It is that to this step of TLS or SASL. No other frame is read until then.
+    OfHandshake(AuthenticateRequest),
 }
 
 impl BrokerLink {
     /// `nth` counts the connections of the client.
-    pub fn new(client: NodeId, broker: NodeId, channel: Channel, nth: u32) -> BrokerLink {
+    pub fn new(
+        client: NodeId,
+        broker: NodeId,
+        channel: Channel,
+        nth: u32,
+        listener: ListenerSecurity,
+    ) -> BrokerLink {
         let session = FetchSession::default().numbered(nth);
         BrokerLink {
             client,
@@ -64,6 +78,7 @@ impl BrokerLink {
             unread: BytesMut::new(),
             last: CorrelationId(0),
             waiting: VecDeque::new(),
+            handshakes: Handshakes::new(broker, listener),
         }
     }
 
@@ -71,25 +86,38 @@ impl BrokerLink {
         self.waiting.front().is_some_and(|first| now >= first.overdue_at)
     }
 
+    /// The bytes that the program gets now.
+    pub fn take_output(&mut self) -> Vec<u8> {
+        std::mem::take(&mut self.handshakes.output)
+    }
+
     /// Sends the requests that `bytes` complete. Fails with the reason if a broker would close the connection.
     pub fn take(
         &mut self,
         bytes: &[u8],
+        keys: Option<&Keys>,
         observer: &mut Observer,
         effects: &mut Effects,
         around: &Surroundings<'_>,
-    ) -> Result<(), String> {
-        self.unread.extend_from_slice(bytes);
-        while let Some(size) = self.unread.first_chunk().map(|size| u32::from_be_bytes(*size) as usize) {
-            if size > LARGEST_REQUEST {
-                return Err(
-                    "it does not speak Kafka's protocol in plain text, and the simulation has no TLS".into(),
-                );
+    ) -> Result<(), Refusal> {
+        self.handshakes.take(bytes, &mut self.unread, keys, around.clock)?;
+        self.send_requests(observer, effects, around)
+    }
+
+    fn send_requests(
+        &mut self,
+        observer: &mut Observer,
+        effects: &mut Effects,
+        around: &Surroundings<'_>,
+    ) -> Result<(), Refusal> {
+        loop {
+            if let Some(step) = self.handshakes.step.take() {
+                self.send(Request::Authenticate(step.clone()), Answer::OfHandshake(step), effects, around);
             }
-            if self.unread.len() < SIZE_BYTES + size {
-                break;
+            let Some(frame) = self.next_frame()? else { return Ok(()) };
+            if !self.handshakes.passes(&frame, around.clock)? {
+                continue;
             }
-            let frame = Bytes::copy_from_slice(&self.unread.split_to(SIZE_BYTES + size)[SIZE_BYTES..]);
             let read = read_request(frame, Listener::Broker, &mut self.session, around.book);
             let (request, answer) = match read.map_err(|error| error.to_string())? {
                 ReceivedRequest::Answer(frame) => {
@@ -101,36 +129,62 @@ impl BrokerLink {
                     (request, Answer::OfBroker(call, asked))
                 }
             };
-            self.last = self.last.next();
-
-            if !matches!(&request, Request::Produce(it) if it.acks == Acks::None) {
-                self.waiting.push_back(Waiting {
-                    correlation: self.last,
-                    overdue_at: overdue_at(Some(&request), around.now),
-                    answer,
-                });
-            }
-            effects.request(self.broker, self.channel, self.last, request);
+            self.send(request, answer, effects, around);
         }
-        Ok(())
     }
 
-    /// The frame of a response.
+    /// The next frame, if it is complete and may be read now.
+    fn next_frame(&mut self) -> Result<Option<Bytes>, String> {
+        let Some((size, rest)) = self.unread.split_first_chunk() else { return Ok(None) };
+        let size = u32::from_be_bytes(*size) as usize;
+        if size > LARGEST_REQUEST {
+            return Err("it does not speak Kafka's protocol in plain text. The listener has TLS only if `topology.security.clients` says so".into());
+        }
+        let waits = |last: &Waiting| {
+            matches!(last.answer, Answer::OfHandshake(_)) || self.handshakes.wants_silence(rest)
+        };
+        if rest.len() < size || self.waiting.back().is_some_and(waits) {
+            return Ok(None);
+        }
+        Ok(Some(Bytes::copy_from_slice(&self.unread.split_to(SIZE_BYTES + size)[SIZE_BYTES..])))
+    }
+
+    fn send(&mut self, request: Request, answer: Answer, effects: &mut Effects, around: &Surroundings<'_>) {
+        self.last = self.last.next();
+        if !matches!(&request, Request::Produce(it) if it.acks == Acks::None) {
+            let overdue_at = overdue_at(Some(&request), around.now);
+            self.waiting.push_back(Waiting { correlation: self.last, overdue_at, answer });
+        }
+        effects.request(self.broker, self.channel, self.last, request);
+    }
+
+    /// Takes a response, and goes on with the frames that have waited for it.
     pub fn answer(
         &mut self,
         correlation: CorrelationId,
-        response: &Response,
+        response: Response,
+        keys: Option<&Keys>,
         observer: &mut Observer,
         effects: &mut Effects,
         around: &Surroundings<'_>,
-    ) -> Bytes {
+    ) -> Result<(), Refusal> {
         let waiting = self.waiting.pop_front().filter(|first| first.correlation == correlation);
-        match waiting.expect("a broker answers the requests of a connection in their order").answer {
-            Answer::Known(frame) => frame,
-            Answer::OfBroker(call, asked) => {
-                observer.hears(asked, response, around.names, effects);
-                write_response(&call, response, around.book).expect("a response fits its request")
+        match (
+            waiting.expect("a broker answers the requests of a connection in their order").answer,
+            response,
+        ) {
+            (Answer::OfHandshake(asked), Response::Authenticate(answer)) => {
+                self.handshakes.hear(&asked, answer, &mut self.unread, keys, around.clock)?;
+            }
+            (Answer::OfHandshake(_), _) => unreachable!("a response fits its request"),
+            (Answer::Known(frame), _) => self.handshakes.send(&frame),
+            (Answer::OfBroker(call, asked), response) => {
+                observer.hears(asked, &response, around.names, effects);
+                self.handshakes.send(
+                    &write_response(&call, &response, around.book).expect("a response fits its request"),
+                );
             }
         }
+        self.send_requests(observer, effects, around)
     }
 }

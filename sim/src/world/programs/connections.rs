@@ -17,7 +17,9 @@ use super::{
     Surroundings,
     addresses::{BROKER_PORT, address_of},
     broker_link::BrokerLink,
+    handshakes::Refusal,
     kafka_link::KafkaLink,
+    keys::Keys,
     observer::Observer,
 };
 use crate::world::network::{Arrival, Segment, StreamEnd, client_of};
@@ -36,6 +38,8 @@ pub struct Connections {
     unheard: BTreeSet<SocketAddrV4>,
     /// What the program was refused in this step, each as the end of a sentence.
     pub refused: Vec<String>,
+    /// Its credentials, if the cluster has security.
+    pub keys: Option<Keys>,
 }
 
 struct Connection {
@@ -47,7 +51,7 @@ struct Connection {
 /// What the peer is.
 enum Link {
     Program,
-    Broker(BrokerLink),
+    Broker(Box<BrokerLink>),
     Kafka(KafkaLink),
 }
 
@@ -78,6 +82,7 @@ impl Connections {
             heard: Effects::new(),
             unheard,
             refused,
+            keys: None,
         }
     }
 
@@ -160,11 +165,8 @@ impl Connections {
                 }
             }
             (Report::Sent(_, bytes), Link::Broker(link)) => {
-                if let Err(why) = link.take(&bytes, &mut self.observer, effects, around) {
-                    self.refused.push(format!("is disconnected by a broker: {why}"));
-                    sockets.end(socket, Ending::Closed);
-                    self.close(key, effects, around);
-                }
+                let taken = link.take(&bytes, self.keys.as_ref(), &mut self.observer, effects, around);
+                self.finish_turn(key, taken, sockets, effects, around);
             }
             // A broker closes a connection whose client sends no more.
             _ => {
@@ -172,6 +174,31 @@ impl Connections {
                 self.close(key, effects, around);
             }
         }
+    }
+
+    /// Hands the program what a link to a broker has for it, and ends the connection if it is refused.
+    fn finish_turn(
+        &mut self,
+        key: (NodeId, StreamEnd),
+        outcome: Result<(), Refusal>,
+        sockets: &mut Sockets,
+        effects: &mut Effects,
+        around: &mut Surroundings<'_>,
+    ) {
+        let Some(Connection { socket, link: Link::Broker(link), .. }) = self.all.get_mut(&key) else {
+            return;
+        };
+        let output = link.take_output();
+        if !output.is_empty() {
+            sockets.receive(*socket, &output);
+        }
+        match outcome {
+            Ok(()) => return,
+            Err(Refusal::Broken(why)) => self.refused.push(format!("is disconnected by a broker: {why}")),
+            Err(Refusal::Failed(event)) => effects.note(*event),
+        }
+        sockets.end(*socket, Ending::Closed);
+        self.close(key, effects, around);
     }
 
     fn connect(
@@ -208,7 +235,10 @@ impl Connections {
         let link = match peer.role() {
             NodeRole::Client => Link::Program,
             _ if around.on_kafka => Link::Kafka(KafkaLink::default()),
-            _ => Link::Broker(BrokerLink::new(self.node, peer, channel, self.opened)),
+            _ => {
+                let listener = self.keys.as_ref().map(|it| it.listener).unwrap_or_default();
+                Link::Broker(Box::new(BrokerLink::new(self.node, peer, channel, self.opened, listener)))
+            }
         };
         let from = sockets.address(socket).map_or(0, |address| address.port());
         let knock = matches!(link, Link::Program).then_some(Segment::Knock { from, to: to.port() });
@@ -251,13 +281,17 @@ impl Connections {
     ) {
         let (key, why) = match input {
             Input::Response { from, channel, correlation, response } => {
-                if let Some(Connection { socket, link: Link::Broker(link), .. }) =
-                    self.all.get_mut(&(from, StreamEnd::Client(channel)))
-                {
-                    sockets.receive(
-                        *socket,
-                        &link.answer(correlation, &response, &mut self.observer, effects, around),
+                let key = (from, StreamEnd::Client(channel));
+                if let Some(Connection { link: Link::Broker(link), .. }) = self.all.get_mut(&key) {
+                    let heard = link.answer(
+                        correlation,
+                        *response,
+                        self.keys.as_ref(),
+                        &mut self.observer,
+                        effects,
+                        around,
                     );
+                    self.finish_turn(key, heard, sockets, effects, around);
                 }
                 return;
             }

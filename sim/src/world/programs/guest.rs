@@ -1,6 +1,6 @@
 //! One program under its supervisor: when it starts and ends, and the events that it reports.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use trial_model::{
     command::NodeCommand,
@@ -18,6 +18,7 @@ use super::{
     addresses::{Addresses, address_of},
     assertions,
     connections::Connections,
+    keys::{self, Keys},
 };
 use crate::{
     scenario::{
@@ -79,7 +80,13 @@ impl Guest {
     ) -> Guest {
         let filled = |text: &String| {
             let text = text.replace("{bootstrap}", &addresses.bootstrap()).replace("{name}", &name);
-            text.replace("{nth}", &(nth + 1).to_string())
+            let text = text.replace("{nth}", &(nth + 1).to_string());
+            let user = program.user.as_ref().unwrap_or(&program.name);
+            if scenario.topology.security.is_some() {
+                text.replace("{security}", keys::FOLDER).replace("{user}", user)
+            } else {
+                text
+            }
         };
         let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
         let launch = Launch {
@@ -164,6 +171,13 @@ impl Guest {
     ) -> Result<(), String> {
         let local = now.monotonic;
         effects.events.append(&mut self.connections.heard.events);
+        if let Some(own) = around.security {
+            let keys =
+                self.connections.keys.get_or_insert_with(|| Keys::new(own.auth.clients, &own.credentials));
+            if keys.update(&own.credentials) && self.machine.is_running() {
+                self.write_keys();
+            }
+        }
         match input {
             Input::Start if self.node == VERIFY => {
                 (self.starts_at, self.until) = (Some(local), Some(local + Verify::PATIENCE))
@@ -219,11 +233,32 @@ impl Guest {
         if self.starts_at.take_if(|at| local >= *at).is_some() {
             (self.lives, self.started) = (self.lives + 1, local);
             let seed = Rng::named(self.seed, &format!("{}/life/{}", self.launch.name, self.lives)).next_u64();
+            if let Some(password) = self.connections.keys.as_ref().map(Keys::password) {
+                let launch = self.machine.launch_mut();
+                launch.clone_from(&self.launch);
+                launch
+                    .run
+                    .iter_mut()
+                    .chain(launch.environment.values_mut())
+                    .for_each(|it| *it = it.replace("{password}", &password));
+            }
             self.machine.start(around.stage, seed);
+            self.write_keys();
             return effects.note(Event::ProgramStarted {});
         }
         let wall_offset = (now.wall.0 as u64).wrapping_sub(local.0 / 1_000_000).wrapping_mul(1_000_000);
         self.machine.run(around.stage, local.0, wall_offset);
+    }
+
+    fn write_keys(&mut self) {
+        let written = self
+            .connections
+            .keys
+            .as_ref()
+            .map(|it| it.write(&self.machine.real_path(Path::new(keys::FOLDER))));
+        self.connections
+            .refused
+            .extend(written.and_then(Result::err).map(|why| format!("has no credentials: {why}")));
     }
 
     fn report_refusals(&mut self, effects: &mut Effects) {

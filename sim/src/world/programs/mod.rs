@@ -7,6 +7,7 @@
 //! - `guest`: one program under its supervisor.
 //! - `connections`: its sockets on the simulated network.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
+//! - `handshakes`, `keys`: TLS and SASL on that connection, and the files that the program needs for them.
 //! - `kafka_link`: the same frames on their way to a real server.
 //! - `observer`: what the requests and responses tell about the program.
 //! - `assertions`: the lines that Antithesis' SDKs write.
@@ -15,6 +16,8 @@ mod addresses;
 mod guest;
 mod connections;
 mod broker_link;
+mod handshakes;
+mod keys;
 mod kafka_link;
 mod observer;
 mod assertions;
@@ -24,7 +27,11 @@ use std::{
     time::Duration,
 };
 
-use trial_model::{machine::Effects, time::Instant, units::NodeId};
+use trial_model::{
+    machine::Effects,
+    time::{Instant, Now},
+    units::NodeId,
+};
 use trial_programs::Stage;
 use trial_wire::ClusterBook;
 
@@ -33,7 +40,7 @@ pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
 };
-use super::{Life, NodeIndex, World, director::Control, network::Network};
+use super::{Life, NodeIndex, NodeSecurity, World, director::Control, network::Network};
 use crate::{
     scenario::{
         Scenario,
@@ -88,6 +95,10 @@ struct Surroundings<'a> {
     book: &'a ClusterBook,
     on_kafka: bool,
     names: &'a RunNames,
+    /// The guest's clocks.
+    clock: Now,
+    /// What its machine has, if the cluster has security.
+    security: Option<&'a NodeSecurity>,
 }
 
 impl Programs {
@@ -184,10 +195,22 @@ impl World {
         place: usize,
     ) -> (&'a mut Guest, Surroundings<'a>) {
         let Programs { guests, stage, addresses, book, on_kafka, .. } = programs;
+        let slot = &self.slots[self.index_of(guests[place].node)];
+        let (clock, security) = (slot.clock.now(self.now), slot.security.as_deref());
         let (now, network, names) = (self.now, &mut self.network, &self.names);
         (
             &mut guests[place],
-            Surroundings { now, stage, network, addresses, book, on_kafka: *on_kafka, names },
+            Surroundings {
+                now,
+                stage,
+                network,
+                addresses,
+                book,
+                on_kafka: *on_kafka,
+                names,
+                clock,
+                security,
+            },
         )
     }
 

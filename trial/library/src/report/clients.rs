@@ -2,6 +2,7 @@
 
 use trial_sim::judge::totals::{
     ClientTotals, GroupTotal, ProducerTotal, QueueTotal, ThrottleTotal, Waits, queued::QueuedPart,
+    refusals::RefusalTotal,
 };
 
 use super::words::{brief, grouped, wrapped};
@@ -20,7 +21,11 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
     let queues = clients.queues.iter().filter(|it| it.waits.longest >= LONG).take(TOLD);
     let queues = queues.map(|it| (it.server.as_str(), vec![queue(it)]));
     let throttles = clients.throttles.iter().take(TOLD).map(|it| (it.client.as_str(), vec![throttle(it)]));
-    let mut lines = table(producers.chain(groups).chain(throttles).chain(queues).collect());
+    let refusals = clients.refusals.iter().take(TOLD).map(|it| (it.node.as_str(), vec![refusal(it)]));
+    let mut lines = table(producers.chain(groups).chain(refusals).chain(throttles).chain(queues).collect());
+    if clients.refusals.len() > TOLD {
+        lines.push(format!("… and {} more refusals in result.json", clients.refusals.len() - TOLD));
+    }
     let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
     let more = more + clients.throttles.len().saturating_sub(TOLD);
     if more > 0 {
@@ -87,8 +92,26 @@ fn group(it: &GroupTotal) -> Vec<String> {
 
 fn queue(it: &QueueTotal) -> String {
     let QueueTotal { waits, api, of, at, .. } = it;
-    let at = format!("{}.{} s", at / 1_000_000_000, at / 100_000_000 % 10);
+    let at = moment(*at);
     format!("requests waited in its queue: median {}; the longest was {api} of {of} at {at}", times(*waits))
+}
+
+fn refusal(it: &RefusalTotal) -> String {
+    let RefusalTotal { why, times, first, last, .. } = it;
+    match times {
+        1 => format!("is refused at {}: {why}", moment(*first)),
+        _ => format!(
+            "is refused {} times from {} to {}: {why}",
+            grouped(*times),
+            moment(*first),
+            moment(*last)
+        ),
+    }
+}
+
+/// `12.3 s`, from nanoseconds.
+fn moment(at: u64) -> String {
+    format!("{}.{} s", at / 1_000_000_000, at / 100_000_000 % 10)
 }
 
 fn throttle(it: &ThrottleTotal) -> String {

@@ -1,4 +1,4 @@
-//! The moments of an operator's work: log directories, voters, features and settings.
+//! The moments of an operator's work: log directories, voters, features, settings, ACLs and passwords.
 
 use trial_model::{
     event::Event,
@@ -17,7 +17,7 @@ pub(super) struct Operators {
     voters_at: Option<Offset>,
     /// Whether a broker has registered. The records before that give a new cluster its first features.
     has_begun: bool,
-    /// When an operator first moved something, or changed the voters or a feature.
+    /// When an operator first moved something, or changed the voters, a feature or a right, or when somebody was first refused.
     pub(super) since: Option<Instant>,
 }
 
@@ -70,6 +70,24 @@ impl Operators {
                 std::mem::replace(&mut self.voters_at, *offset)?;
                 let voters: Vec<String> = voters.iter().map(|(voter, _)| names.node_name(*voter)).collect();
                 (90, format!("The voters are now {}.", voters.join(", ")))
+            }
+            Event::AclChanged { acl, is_added, active: true, .. } if self.has_begun => {
+                self.since.get_or_insert(at);
+                (
+                    88,
+                    format!(
+                        "The controller {} the ACL \"{acl}\".",
+                        if *is_added { "adds" } else { "removes" }
+                    ),
+                )
+            }
+            Event::PasswordChanged { user, active: true, .. } if self.has_begun => {
+                self.since.get_or_insert(at);
+                (88, format!("The controller changes the password of {user}."))
+            }
+            Event::AccessDenied { .. } | Event::AuthenticationFailed { .. } | Event::SessionEnded { .. } => {
+                self.since.get_or_insert(at);
+                return None;
             }
             Event::MoveReplaced { partition, .. } => {
                 return of(87, "A second move of ".into(), *partition, " replaces one that has not ended.");

@@ -6,7 +6,9 @@ use trial_model::{
     time::Instant,
     units::{MemberId, NodeId, NodeSet, TopicPartition},
 };
-use trial_sim::{trace::names::RunNames, world::director::workload::BuiltInClients};
+use trial_sim::{
+    judge::totals::refusals::refusal, trace::names::RunNames, world::director::workload::BuiltInClients,
+};
 
 use super::{moment::Moment, teller::Teller};
 use crate::report::words::seconds;
@@ -18,7 +20,8 @@ pub fn moment(teller: &Teller, at: Instant, node: NodeId, event: &Event, names: 
         .of_controller(event)
         .or_else(|| words.of_replica(event))
         .or_else(|| words.of_coordinator(event))
-        .or_else(|| words.of_client(event))?;
+        .or_else(|| words.of_client(event))
+        .or_else(|| words.of_security(event))?;
     // Kafka's own topics matter less than the user's.
     let internal = event.partition().is_some_and(|id| names.partition_name(id).starts_with("__"));
     Some(if internal { moment.halved() } else { moment })
@@ -55,6 +58,23 @@ impl Words<'_> {
 
     fn all(&self, nodes: impl IntoIterator<Item = NodeId>) -> String {
         nodes.into_iter().map(|node| self.name(node)).collect::<Vec<_>>().join(" and ")
+    }
+
+    fn of_security(&self, event: &Event) -> Option<Moment> {
+        let text = match (event, refusal(self.node, event)) {
+            (Event::AuthenticationFailed { server, why, .. }, _) => {
+                format!("{} cannot connect to {}: {why}.", self.me(), self.name(*server))
+            }
+            (_, Some((client, why))) => {
+                format!(
+                    "{} refuses {}: {why}.",
+                    self.me(),
+                    client.map_or("a request".into(), |it| self.name(it))
+                )
+            }
+            _ => return None,
+        };
+        self.sentence(90, text).map(Moment::repeated)
     }
 
     /// Decisions of the active controller. The other controllers report the same records later.

@@ -218,6 +218,7 @@ lessons! {
     "23-the-coordinator-assigns"
     "24-a-partition-moves"
     "25-a-rolling-upgrade"
+    "26-the-certificate-that-expired-last-week"
 }
 
 /// All lessons, each with its name.

@@ -400,6 +400,8 @@ impl CourseThread {
             | Control::BeginDisk(..)
             | Control::BeginDir(..)
             | Control::Upgrade { .. }
+            | Control::ChangeCredentials { .. }
+            | Control::MendCredentials(_)
             | Control::DamageFile(..) => return None,
             // The caller has handled these.
             Control::Say(_)

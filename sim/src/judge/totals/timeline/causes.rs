@@ -30,6 +30,7 @@ impl Past<'_> {
         let mut found: Vec<Cause> = Vec::new();
         for it in &waiting.awaited {
             found.extend(self.throttle(waiting, it.node, &during));
+            found.extend(self.refusal(it.node, &during));
         }
         for it in &waiting.awaited {
             found.extend(self.stopped(it, &during));
@@ -51,6 +52,22 @@ impl Past<'_> {
             causes.extend((!causes.contains(&cause)).then_some(cause));
         }
         (kinds, causes)
+    }
+
+    /// The first time in a wait that a node was refused.
+    fn refusal(&self, node: NodeId, during: &Range<Instant>) -> Option<Cause> {
+        let (at, why) = self
+            .chronicle
+            .nodes
+            .get(&node)?
+            .refusal
+            .since(during.start)
+            .first()
+            .filter(|it| it.0 < during.end)?;
+        Some((
+            Some(Hindrance::Refused),
+            format!("{} was refused at {}: {why}", self.name(node), moment(at.0)),
+        ))
     }
 
     /// The faults that have hit a node up to `at`, the latest first.

@@ -83,6 +83,8 @@ pub(super) struct NodePast {
     pub(super) disk_error: Changes<DiskError>,
     /// The quota that holds a client back, and until when.
     pub(super) quota: Changes<(Instant, String)>,
+    /// Why others have refused it.
+    pub(super) refusal: Changes<String>,
     pub(super) owns: Changes<Vec<TopicPartition>>,
     /// Whether the application has records that it has not processed.
     pub(super) is_busy: Changes<bool>,
@@ -122,6 +124,11 @@ impl Chronicle {
             Event::ClientThrottled { of, time } => {
                 let quota = format!("{} of {}", of.quota.with(of.limit), of.shared_by);
                 self.node(of.client).quota.set(at, (at + *time, quota));
+            }
+            Event::AccessDenied { .. } | Event::AuthenticationFailed { .. } | Event::SessionEnded { .. } => {
+                if let Some((Some(refused), why)) = crate::judge::totals::refusals::refusal(node, event) {
+                    self.node(refused).refusal.set(at, why);
+                }
             }
             Event::PartitionsOwned { partitions, .. } => self.node(node).owns.set(at, partitions.clone()),
             Event::Delivered { partition, .. } => self.node(node).works_on(at, *partition, true),

@@ -127,6 +127,8 @@ pub enum Hindrance {
     Application,
     /// An open transaction stands before the record.
     Transaction,
+    /// A client lacks a right or valid credentials.
+    Refused,
     /// A kind from a later version of Trial.
     #[serde(other)]
     Other,

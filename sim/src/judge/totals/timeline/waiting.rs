@@ -16,6 +16,8 @@ use super::{
 
 /// A follower that lacks a younger record holds nothing up.
 const REPLICATION: Duration = Duration::from_millis(10);
+/// A node that was refused tries again within this time.
+const BACK_OFF: Duration = Duration::from_millis(1_200);
 /// A coordinator that stops this long before a member may be the reason why its leave is not known.
 const HANDOVER: Duration = Duration::from_secs(10);
 
@@ -84,6 +86,13 @@ impl Past<'_> {
         }
     }
 
+    /// The refusal after which a node backs off.
+    fn refused(&self, node: NodeId, at: Instant) -> Option<Waiting> {
+        let (_, why) =
+            self.chronicle.nodes.get(&node)?.refusal.until(at).last().filter(|it| at < it.0 + BACK_OFF)?;
+        Some(Waiting::new(Hindrance::Refused, format!("{} was refused: {why}", self.name(node))))
+    }
+
     /// What keeps a client from the leader of a partition. `Ok` has the leader.
     fn way_to_leader(&self, client: NodeId, id: TopicPartition, at: Instant) -> Result<NodeId, Waiting> {
         let (me, partition) = (self.name(client), self.around.names.partition_name(id));
@@ -98,6 +107,7 @@ impl Past<'_> {
         if let Some((_, quota)) = quota.filter(|it| at < it.0) {
             return Err(Waiting::new(Hindrance::Quota, format!("{me} was above its quota, {quota}")));
         }
+        self.refused(client, at).map_or(Ok(()), Err)?;
         let known = self.chronicle.partitions.get(&id);
         let Some((since, state)) = known.and_then(|it| it.state.until(at).last()) else {
             return Err(Waiting::new(Hindrance::NoLeader, format!("{partition} did not exist yet")));
@@ -114,6 +124,7 @@ impl Past<'_> {
                 at,
             ));
         }
+        self.refused(leader, at).map_or(Ok(()), Err)?;
         match known.and_then(|it| it.believed.get(&client)?.until(at).last()) {
             Some((since, Some(former))) if *former != leader => {
                 let what = format!("{me} still asked {}, the former leader", self.name(*former));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use trial_model::config::{
     BrokerConfig, ConfigError, ConfigKey, ConsumerConfig, ControllerConfig, KeyOwner, KeySupport,
-    ProducerConfig, TopicConfig, ZooKeeperConfig,
+    ProducerConfig, SecurityConfig, TopicConfig, ZooKeeperConfig,
 };
 
 use super::{Checker, Problem};
@@ -47,6 +47,7 @@ configured! {
     TopicConfig = "a topic", Topic;
     ProducerConfig = "a producer", Producer;
     ConsumerConfig = "a consumer", Consumer;
+    SecurityConfig = "`security`", Server;
     ZooKeeperConfig = "a server of ZooKeeper", Server;
 }
 
@@ -88,8 +89,13 @@ pub fn has_too_long_value(topology: &Topology) -> bool {
 
 /// The problem of a key that this configuration does not have here. It says whether Kafka has it.
 fn unknown_key<C: Configured>(it: &Checker<'_>, key: &str, at: JsonLocation<'_>) -> Problem {
+    let is_of_security = C::WHAT == SecurityConfig::WHAT;
+    if !is_of_security && SecurityConfig::KEYS.iter().any(|it| it.name == key) {
+        let problem = Problem::new(format!("`{key}` is a setting of all servers"), at.name(), "not here");
+        return problem.with_help("put it into `topology.security.config`".to_string());
+    }
     match C::OWNER.support(key) {
-        _ if C::WHAT == ZooKeeperConfig::WHAT => {}
+        _ if C::WHAT == ZooKeeperConfig::WHAT || is_of_security => {}
         KeySupport::NotSimulated => {
             let title = format!("Trial does not simulate `{key}`");
             return Problem::new(title, at.name(), "Kafka has this key; leave it out here");

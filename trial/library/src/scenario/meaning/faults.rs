@@ -115,7 +115,7 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
         Action::StallThread(stall) => needs_client(it, fault, &stall.node, at.key("node")),
         Action::FailDir(fail) => servers::needs_dir(it, &fail.node, &fail.dir, at.key("dir")),
         Action::Upgrade(upgrade) => servers::upgrade(it, upgrade, at),
-        _ => {}
+        other => super::security::check_fault(it, other, at),
     }
 }
 

@@ -19,6 +19,7 @@ mod properties;
 mod quotas;
 mod require;
 mod second_cluster;
+mod security;
 mod servers;
 
 use trial_sim::scenario::node_sets::SetKind;
@@ -42,6 +43,7 @@ pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
         return it.problems;
     }
     servers::check(&mut it);
+    security::check(&mut it);
     workload::check(&mut it);
     programs::check_whole(&mut it);
     faults::check(&mut it);

@@ -145,6 +145,8 @@ fn check_change(it: &mut Checker<'_>, change: ClusterChange<'_>, at: JsonLocatio
         }
         ClusterChange::Replicas(replicas) => check_replicas(it, replicas, at.key("replicas")),
         ClusterChange::Quota(quota) => quotas::check_quota(it, quota, at),
+        ClusterChange::Acl(acl) => super::security::check_change_of_acl(it, acl, at),
+        ClusterChange::Password(set) => super::security::check_password(it, set, at),
         ClusterChange::LogDir(broker, dir) => {
             servers::needs_dir(it, &Selector::Broker(broker), dir, at.key("dir"))
         }

@@ -120,6 +120,9 @@ fn command(
         if text.contains('\0') {
             it.report_at(at, "a command cannot have the character 0", "remove it");
         }
+        if text.contains("{security}") && it.scenario.topology.security.is_none() {
+            it.report_at(at, "there is no folder `{security}`", "needs `topology.security`");
+        }
         // Braces are common in JSON and in shell commands, so only a near miss is a mistake.
         let word = text
             .strip_prefix('{')

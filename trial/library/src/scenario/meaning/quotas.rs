@@ -59,7 +59,7 @@ pub fn check_quota(it: &mut Checker<'_>, quota: &Quota, at: JsonLocation<'_>) {
     }
 }
 
-fn check_name(it: &mut Checker<'_>, key: &str, name: Option<&str>, of: JsonLocation<'_>) {
+pub fn check_name(it: &mut Checker<'_>, key: &str, name: Option<&str>, of: JsonLocation<'_>) {
     if name.is_some_and(|name| !(1..=LONGEST_NAME).contains(&name.len())) {
         it.report_at(
             of.key(key),

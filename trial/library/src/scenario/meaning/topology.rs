@@ -400,7 +400,7 @@ pub fn zones(it: &mut Checker<'_>) {
 }
 
 /// Reports a role where a setting needs fixed nodes: roles are known only during the run.
-fn needs_fixed_node(it: &mut Checker<'_>, selector: &Selector, at: JsonLocation<'_>) {
+pub fn needs_fixed_node(it: &mut Checker<'_>, selector: &Selector, at: JsonLocation<'_>) {
     match selector {
         Selector::Broker(_)
         | Selector::Controller(_)

@@ -12,6 +12,7 @@ pub(super) mod quotas;
 pub(super) mod zookeeper;
 pub(super) mod operators;
 mod mirror;
+mod security;
 
 mod set;
 
@@ -36,6 +37,7 @@ impl Area {
         &zookeeper::AREA,
         &operators::AREA,
         &mirror::AREA,
+        &security::AREA,
     ];
 }
 
@@ -120,6 +122,11 @@ impl Drawing<'_> {
     /// More random numbers, for a choice that must change nothing else in the scenario.
     pub fn dice(&self, part: &str) -> Dice {
         Dice::new(self.seed, part)
+    }
+
+    /// When an area applies that no cluster has beside one of `others`.
+    fn unless_asked_for(&self, others: &[&Area]) -> Applies {
+        if others.iter().any(|it| self.options.has(it)) { Applies::OnRequest } else { self.usually() }
     }
 
     /// When most areas apply.

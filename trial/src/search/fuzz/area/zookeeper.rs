@@ -5,7 +5,7 @@
 use trial_model::{event::EventKind, protocol::ApiKey};
 use trial_sim::scenario::operations::reassign::Reassign;
 
-use super::{Applies, Area, Drawing, Stage, groups::CLASSIC_SETTINGS, operators};
+use super::{Area, Drawing, Stage, groups::CLASSIC_SETTINGS, operators};
 use crate::{
     museum,
     scenario::{
@@ -33,9 +33,7 @@ pub static AREA: Area = Area {
     excludes: Some((&operators::AREA, "operators work only under KRaft")),
     dice: "zookeeper",
     stage: Stage::Cluster,
-    applies: |_, drawing| {
-        if drawing.options.has(&operators::AREA) { Applies::OnRequest } else { drawing.usually() }
-    },
+    applies: |_, drawing| drawing.unless_asked_for(&[&operators::AREA, &super::security::AREA]),
     is_needed: museum::need_zookeeper,
     fits: |scenario| scenario.topology.has_zookeeper(),
     add,

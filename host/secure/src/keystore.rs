@@ -1,0 +1,99 @@
+//! Reads keystores and truststores: PEM (KIP-651) and PKCS12. The content of a file tells its type.
+
+use std::{fs::File, io::Read};
+
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, pem::PemObject};
+use trial_model::printable::printable;
+
+use crate::{Settings, pkcs12};
+
+/// The largest file that is read.
+const LARGEST: u64 = 4 << 20;
+
+/// The content of a store.
+#[derive(Default)]
+pub(crate) struct Store {
+    /// In a keystore, the owner's comes first.
+    pub(crate) certificates: Vec<CertificateDer<'static>>,
+    pub(crate) key: Option<PrivateKeyDer<'static>>,
+}
+
+/// The bytes of a file that a setting names.
+pub(crate) fn read(key: &str, path: &str) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    match File::open(path).and_then(|file| file.take(LARGEST + 1).read_to_end(&mut bytes)) {
+        Ok(size) if size as u64 <= LARGEST => Ok(bytes),
+        Ok(_) => Err(format!("`{key}`: {} is larger than 4 MiB", printable(path))),
+        Err(error) => Err(format!("`{key}`: cannot read {}: {error}", printable(path))),
+    }
+}
+
+impl Store {
+    /// The keystore of these settings, if they have one.
+    pub(crate) fn keystore(settings: &Settings) -> Result<Option<Store>, String> {
+        Store::of(settings, "ssl.keystore", &["ssl.keystore.key", "ssl.keystore.certificate.chain"])
+    }
+
+    /// Their truststore, if they have one.
+    pub(crate) fn truststore(settings: &Settings) -> Result<Option<Store>, String> {
+        Store::of(settings, "ssl.truststore", &["ssl.truststore.certificates"])
+    }
+
+    fn of(settings: &Settings, prefix: &str, inline: &[&str]) -> Result<Option<Store>, String> {
+        let location = format!("{prefix}.location");
+        let texts: Vec<&str> = inline.iter().filter_map(|key| settings.get(key)).collect();
+        let (name, bytes) = match settings.get(&location) {
+            _ if !texts.is_empty() => (format!("`{}`", inline[0]), on_lines(&texts.concat()).into_bytes()),
+            Some(path) => (format!("`{location}`: {}", printable(path)), read(&location, path)?),
+            None => return Ok(None),
+        };
+        let password = settings.get(&format!("{prefix}.password")).unwrap_or_default();
+        let store = Store::parse(&bytes, password, settings.get("ssl.key.password").unwrap_or(password));
+        store.map(Some).map_err(|why| format!("{name} {why}"))
+    }
+
+    /// The error continues a sentence about the file.
+    pub(crate) fn parse(bytes: &[u8], password: &str, key_password: &str) -> Result<Store, String> {
+        let store = match bytes {
+            [0xfe, 0xed, 0xfe, 0xed, ..] => {
+                return Err(
+                    "is in the format JKS. Convert it: keytool -importkeystore -deststoretype PKCS12".into(),
+                );
+            }
+            [0x30, ..] => pkcs12::read(bytes, password, key_password)?,
+            _ => Store {
+                certificates: CertificateDer::pem_slice_iter(bytes)
+                    .collect::<Result<_, _>>()
+                    .map_err(|_| "is damaged PEM")?,
+                key: match encrypted_key(bytes) {
+                    Some(key) => {
+                        Some(PrivatePkcs8KeyDer::from(pkcs12::decrypt_key(&key, key_password)?).into())
+                    }
+                    None => PrivateKeyDer::from_pem_slice(bytes).ok(),
+                },
+            },
+        };
+        match store.certificates.is_empty() {
+            true => Err("has no certificate: expected PEM or PKCS12".into()),
+            false => Ok(store),
+        }
+    }
+}
+
+/// A properties file joins the lines of PEM. This parts them again.
+fn on_lines(pem: &str) -> String {
+    pem.split("-----")
+        .map(|part| match part.starts_with("BEGIN ") || part.starts_with("END ") {
+            true => format!("-----{part}-----\n"),
+            false => part.split_whitespace().map(|line| format!("{line}\n")).collect(),
+        })
+        .collect()
+}
+
+fn encrypted_key(pem: &[u8]) -> Option<Vec<u8>> {
+    use base64::Engine;
+    let after = str::from_utf8(pem).ok()?.split_once("-----BEGIN ENCRYPTED PRIVATE KEY-----")?.1;
+    base64::prelude::BASE64_STANDARD
+        .decode(after.split_once("-----")?.0.split_whitespace().collect::<String>())
+        .ok()
+}

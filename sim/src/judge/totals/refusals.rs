@@ -1,0 +1,84 @@
+//! Who was refused what, and when.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use trial_model::{event::Event, security::Acl, time::Instant, units::NodeId};
+
+use crate::judge::scene::Scene;
+
+/// So many different refusals are counted.
+const MOST: usize = 1_000;
+
+/// The refusals of one node for one reason.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusalTotal {
+    /// The node. For a request that a broker has forwarded, its principal.
+    pub node: String,
+    /// The reason, as a clause: `User:shop lacks Write on topic orders`.
+    pub why: String,
+    /// The ACL that is missing, if that is the reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lacks: Option<Acl>,
+    /// How often.
+    pub times: u64,
+    /// The first time, in nanoseconds of the run.
+    pub first: u64,
+    /// The last time.
+    pub last: u64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Refusals(BTreeMap<(Option<NodeId>, String), RefusalTotal>);
+
+impl Refusals {
+    #[inline]
+    pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+        let Some((refused, why)) = refusal(node, event) else { return };
+        let key = (refused, why);
+        if self.0.len() < MOST || self.0.contains_key(&key) {
+            let decision = if let Event::AccessDenied { decision } = event { Some(decision) } else { None };
+            let lacks = || {
+                decision.map(|it| Acl::allowing(it.peer.principal.clone(), it.operation, it.resource.clone()))
+            };
+            let total = self.0.entry(key).or_insert_with(|| RefusalTotal {
+                first: at.0,
+                lacks: lacks(),
+                ..RefusalTotal::default()
+            });
+            (total.times, total.last) = (total.times + 1, at.0);
+        }
+    }
+
+    /// The totals, the earliest first.
+    pub(super) fn totals(&self, scene: Scene<'_>) -> Vec<RefusalTotal> {
+        let name =
+            |node: NodeId| scene.setup.client(node).map_or_else(|| node.to_string(), |it| it.name.clone());
+        let totals = self.0.iter().map(|((node, why), total)| RefusalTotal {
+            node: node.map_or_else(|| why.split(' ').next().unwrap_or_default().into(), name),
+            why: why.clone(),
+            ..total.clone()
+        });
+        let mut totals: Vec<RefusalTotal> = totals.collect();
+        totals.sort_by_key(|it| it.first);
+        totals
+    }
+}
+
+/// The node that an event of `node` refuses, if that is known, and the reason as a clause.
+#[inline]
+pub fn refusal(node: NodeId, event: &Event) -> Option<(Option<NodeId>, String)> {
+    Some(match event {
+        Event::AccessDenied { decision: it } if it.applied.is_none() => {
+            (it.client, format!("{} is no super user, and {node} has not loaded its ACLs", it.peer.principal))
+        }
+        Event::AccessDenied { decision: it } => {
+            (it.client, format!("{} lacks {} on {}", it.peer.principal, it.operation.name(), it.resource))
+        }
+        Event::AuthenticationFailed { why, .. } => (Some(node), why.to_string()),
+        Event::SessionEnded { client, principal, .. } => {
+            (Some(*client), format!("the session of {principal} is over"))
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,145 @@
+//! Changes rights, certificates and sessions.
+
+use serde_json::Value;
+use trial_model::security::{Operation, Permission, ResourceType};
+use trial_sim::scenario::{names::OperationName, security::Acl};
+
+use super::editing::Edit;
+use crate::scenario::{
+    Scenario,
+    file::{Actor, AdminAction},
+};
+
+impl Edit<'_> {
+    /// Allows from the start what was refused. Nobody takes it away.
+    pub(super) fn grant_rights(&mut self) {
+        let rights = &self.concern.rights;
+        let Some(security) = self.scenario.topology.security.as_mut().filter(|_| !rights.is_empty()) else {
+            return;
+        };
+        let hits = |acl: &Acl, permission| {
+            acl.in_model().iter().filter(|it| it.permission == permission).any(|it| {
+                rights.iter().any(|right| {
+                    it.covers(&right.resource)
+                        && [right.principal.as_str(), "User:*"].contains(&it.principal.as_str())
+                })
+            })
+        };
+        let mut is_taken = false;
+        for actor in &mut self.scenario.workload {
+            let Actor::Admin(admin) = actor else { continue };
+            let before = admin.steps.len();
+            admin.steps.retain(|step| match &step.act {
+                AdminAction::AddAcl(acl) => !hits(acl, Permission::Deny),
+                AdminAction::RemoveAcl(acl) => !hits(acl, Permission::Allow),
+                _ => true,
+            });
+            is_taken |= admin.steps.len() < before;
+        }
+        self.scenario
+            .workload
+            .retain(|it| !matches!(it, Actor::Admin(it) if it.steps.is_empty() && it.ops.is_empty()));
+        if is_taken {
+            return;
+        }
+        let acls = security.acls.get_or_insert_default();
+        acls.retain(|acl| !hits(acl, Permission::Deny));
+        for right in rights {
+            let of = |kind| (right.resource.kind == kind).then(|| right.resource.name.to_string());
+            acls.push(Acl {
+                user: right.principal.as_str().trim_start_matches("User:").into(),
+                allow: vec![OperationName(right.operation)],
+                topic: of(ResourceType::Topic),
+                group: of(ResourceType::Group),
+                transactional_id: of(ResourceType::TransactionalId),
+                cluster: right.resource.kind == ResourceType::Cluster,
+                ..Acl::default()
+            });
+        }
+    }
+
+    /// Adds those to `super.users` who have lacked the right of servers.
+    pub(super) fn trust_servers(&mut self) {
+        let Some(users) =
+            self.scenario.topology.security.as_mut().and_then(|it| it.config.get_mut("super.users"))
+        else {
+            return;
+        };
+        let servers = self.concern.rights.iter().filter(|it| it.operation == Operation::ClusterAction);
+        users.0.extend(servers.map(|it| format!(";{}", it.principal)));
+    }
+
+    pub(super) fn renew_certificates(&mut self) {
+        let Some(security) = &mut self.scenario.topology.security else { return };
+        security.certificates.iter_mut().for_each(|it| it.expires = None);
+        security.authorities.iter_mut().for_each(|it| it.expires = None);
+    }
+
+    pub(super) fn authenticate_again(&mut self) {
+        let users = self.scenario.topology.security.iter_mut().flat_map(|it| &mut it.users);
+        users.filter_map(|it| it.reauthenticates.as_mut()).for_each(|it| *it = true);
+    }
+
+    pub(super) fn let_sessions_last(&mut self) {
+        let limit = self
+            .scenario
+            .topology
+            .security
+            .as_mut()
+            .and_then(|it| it.config.get_mut("connections.max.reauth.ms"));
+        limit.into_iter().for_each(|it| *it = Edit::value(0));
+    }
+}
+
+/// What one of these changes is in a real cluster. `None` if the change is another one.
+pub(super) fn in_cluster(path: &[&str], value: &Value, scenario: &Scenario) -> Option<String> {
+    let security = scenario.topology.security.as_ref()?;
+    let told = |acl: &Acl| acl.in_model().iter().map(|it| format!("\"{it}\"")).collect::<Vec<_>>().join(", ");
+    Some(match path {
+        ["topology", "security", "acls"] => {
+            let (old, new) = (
+                security.acls.clone().unwrap_or_default(),
+                serde_json::from_value::<Vec<Acl>>(value.clone()).ok()?,
+            );
+            let added = new.iter().filter(|it| !old.contains(it)).map(|it| format!("add {}", told(it)));
+            let removed = old.iter().filter(|it| !new.contains(it)).map(|it| format!("remove {}", told(it)));
+            format!("ACLs: {}", added.chain(removed).collect::<Vec<_>>().join(", "))
+        }
+        ["workload"] | ["workload", _, "admin", "steps"] => {
+            let admins = scenario
+                .workload
+                .iter()
+                .filter_map(|it| if let Actor::Admin(it) = it { Some(it) } else { None });
+            let kept = value.to_string();
+            let gone = admins
+                .flat_map(|it| &it.steps)
+                .filter(|it| serde_json::to_value(it).is_ok_and(|it| !kept.contains(&it.to_string())));
+            let gone: Vec<String> = gone
+                .filter_map(|step| match &step.act {
+                    AdminAction::AddAcl(acl) => Some(format!("add {} at {}", told(acl), step.at)),
+                    AdminAction::RemoveAcl(acl) => Some(format!("remove {} at {}", told(acl), step.at)),
+                    _ => None,
+                })
+                .collect();
+            (!gone.is_empty()).then(|| format!("the operator does not {}", gone.join(", or ")))?
+        }
+        ["topology", "security", "certificates", nth] => {
+            let certificate = security.certificates.get(nth.parse::<usize>().ok()?)?;
+            format!("{}: a new certificate before {}", certificate.node, certificate.expires?)
+        }
+        ["topology", "security", "authorities", nth] => {
+            let authority = security.authorities.get(nth.parse::<usize>().ok()?)?;
+            format!("authority {}: renew it before {}", authority.name, authority.expires?)
+        }
+        ["topology", "security", "users", nth, _] => {
+            format!(
+                "clients of {}: a library that authenticates again (KIP-368)",
+                security.users.get(nth.parse::<usize>().ok()?)?.name
+            )
+        }
+        ["topology", "security", "config", key] => {
+            format!("all servers: {key}={}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+        }
+        _ => return None,
+    })
+}
