@@ -849,7 +849,7 @@ museum! {
     AclCreatedAndRemovedInOneDelta = "acl-created-and-removed-in-one-delta", "KAFKA-13889", "servers_agree_on_acls",
         "one broker misses other changes of ACLs for good";
     /// KAFKA-13668: a producer whose InitProducerId is refused for lack of a right never asks again.
-    RefusedProducerIdIsFatal = "refused-producer-id-is-fatal", "KAFKA-13668", "refused_clients_recover",
+    RefusedProducerIdIsFatal = "refused-producer-id-is-fatal", "KAFKA-13668", "clients_make_progress",
         "the producer stays dead although it has the right by now";
     /// KAFKA-13697: the authorizer compares the operation `All` like any other.
     AclForAllOperationsIgnored = "acl-for-all-operations-ignored", "KAFKA-13697", "decisions_follow_acls",

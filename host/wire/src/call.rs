@@ -49,6 +49,10 @@ pub(crate) enum Echo {
     RefusedPartitions(Vec<(PartitionRef, i16)>),
     /// The topics of an OffsetFetch whose ids are not known: the group, the topic, and the partitions.
     UnknownTopics(Vec<(GroupId, TopicId, Vec<i32>)>),
+    /// The places of the filters of a DeleteAcls that are not valid.
+    InvalidFilters(Vec<usize>),
+    /// The answer to a DescribeQuorum for another log, unless the client lacks the right.
+    UnknownQuorum(Box<kacrab_protocol::generated::describe_quorum_response::DescribeQuorumResponseData>),
     /// The partitions of an OffsetFetch. In version 1 an error of the whole group is reported for each of them.
     OffsetFetch(Vec<NamedPartition>),
     /// The topics of a CreateTopics, DeleteTopics or CreatePartitions that were refused before the request reached the

@@ -4,12 +4,11 @@
 
 use alloc::vec::Vec;
 
-use super::{ApiKey, ErrorCode, Exchange, PartitionRef, TopicName, TopicRef, configs::ConfigOwner};
+use super::{ErrorCode, Exchange, PartitionRef, TopicName, TopicRef, configs::ConfigOwner};
+pub use crate::security::Rights;
 use crate::{
-    controller::image::Image,
-    event::Event,
-    security::{Access, Operation, Peer, Resource, ResourceType},
-    units::{GroupId, NodeId, ResourceName, TransactionalId},
+    security::{Operation, Resource, ResourceType},
+    units::{GroupId, ResourceName, TransactionalId},
 };
 
 /// What becomes of a request.
@@ -49,17 +48,6 @@ pub trait NeedsRights: Exchange {
 
     /// Removes from a response what its receiver may not see.
     fn conceal(_: &mut Self::Response, _: Sees<'_>) {}
-}
-
-/// The rights of the sender of a request, who is no super user.
-pub struct Rights<'a> {
-    pub(crate) access: &'a mut Access,
-    pub(crate) peer: Peer,
-    pub(crate) client: Option<NodeId>,
-    pub(crate) api: ApiKey,
-    pub(crate) image: &'a Image,
-    pub(crate) creates_topics: bool,
-    pub(crate) events: &'a mut Vec<Event>,
 }
 
 impl Resource {

@@ -16,10 +16,7 @@ use crate::{
     flat::FlatMap,
     machine::{Caller, ConnectionId},
     museum::{Bug, Museum},
-    protocol::{
-        ApiKey, ErrorCode, Request, Response,
-        rights::{Rights, Verdict},
-    },
+    protocol::{ApiKey, ErrorCode, Request, Response, rights::Verdict},
     units::{HostName, NodeId, Offset, Principal, UserName},
 };
 
@@ -188,7 +185,7 @@ impl Access {
         let peer = asking.on_behalf_of.unwrap_or_else(|| self.peer(asking.caller.connection));
         let (image, creates_topics) = (asking.image, asking.creates_topics);
         let is_limited = !self.authorizer.is_super_user(&peer.principal);
-        is_limited.then(|| Rights { access: self, peer, client, api, image, creates_topics, events })
+        is_limited.then_some(Rights { access: self, peer, client, api, image, creates_topics, events })
     }
 
     /// Takes out of a request what its sender may not do. Returns the response if nothing is left to carry out. Otherwise
@@ -224,6 +221,17 @@ impl Access {
             response.insert(at, part);
         }
     }
+}
+
+/// The rights of the sender of a request, who is no super user.
+pub struct Rights<'a> {
+    pub(crate) access: &'a mut Access,
+    pub(crate) peer: Peer,
+    pub(crate) client: Option<NodeId>,
+    pub(crate) api: ApiKey,
+    pub(crate) image: &'a Image,
+    pub(crate) creates_topics: bool,
+    pub(crate) events: &'a mut Vec<Event>,
 }
 
 impl Rights<'_> {

@@ -19,7 +19,7 @@ mod guard;
 
 pub(crate) use self::access::Asking;
 pub use self::{
-    access::{Access, AccessDecision, AccessSetup, Peer},
+    access::{Access, AccessDecision, AccessSetup, Peer, Rights},
     acl::{Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, Resource, ResourceType},
     authorizer::Authorizer,
     credentials::{

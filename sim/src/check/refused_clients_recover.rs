@@ -11,7 +11,7 @@ use trial_model::{
     units::NodeId,
 };
 
-use super::{Check, Finding, Found, Hears, Label, Scene, Violation, declare};
+use super::{Check, Cited, Finding, Found, Hears, Label, Scene, Violation, declare};
 use crate::trace::world_event::{Phase, WorldEvent};
 
 declare! {
@@ -19,7 +19,7 @@ declare! {
     about "A producer that was refused for lack of a right has records acknowledged again once the ACLs allow it, without a restart.";
     judged_by Check: RefusedClientsRecover::default();
     leads_to [clients_recover clients_make_progress];
-    finds ProducerStaysRefused "{node} has the right by now, and its records still fail";
+    finds ProducerStaysRefused "{node} has the right by now, and its records still fail" as StayedRefused;
 }
 
 #[derive(Default)]
@@ -69,6 +69,9 @@ impl Check for RefusedClientsRecover {
             Some(
                 wrong
                     .by(*node)
+                    .decided(Cited::last(&[EventKind::AccessDenied]).until(refused.at))
+                    .blaming(*node)
+                    .told("took this refusal for final".into(), "it has the right by now")
                     .line(Label::Refused, lacked)
                     .line(Label::Last, format!("{at}s, a record failed with {error}")),
             )

@@ -2,7 +2,9 @@
 //!
 //! `metadata_images_agree` and `metadata_converges` compare the metadata, with its ACLs and passwords, between the servers.
 
-use super::{Finding, Found, Inside, Inspect, Rest, Violation, declare};
+use trial_model::event::EventKind;
+
+use super::{Cited, Finding, Found, Inside, Inspect, Rest, Violation, declare};
 
 declare! {
     safety(servers_agree_on_acls, "SEC-Converge");
@@ -24,6 +26,7 @@ impl Inspect for ServersAgreeOnAcls {
         };
         found.report(INFO.name, |n| {
             Violation::of(Finding::AuthorizerDiffers, n, inside.node, what, but.into())
+                .decided(Cited::last(&[EventKind::MetadataApplied]).by(inside.node))
         });
     }
 }

@@ -110,6 +110,7 @@ mistakes! {
         DecidedAgainstAcls "A server decided otherwise than its ACLs say.",
         DecidedByOldAcls "A broker decided by ACLs that were older than its process.",
         MissedAclChange "A server's authorizer missed a change of the ACLs.",
+        StayedRefused "A client did not ask again after a refusal.",
         KeptEndedSession "A server served a connection after the end of its session.",
         UsedOldCredentials "A handshake used credentials that its node no longer has.",
         IgnoredSetting "A broker did not take over a dynamic setting.",

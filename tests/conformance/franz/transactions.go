@@ -38,6 +38,14 @@ func readAll(ctx context.Context, topic string, level kgo.IsolationLevel) []stri
 		list = admin.ListEndOffsets
 	}
 	ends := must(list(ctx, topic))
+	// The client may still have the metadata from before a broker's return.
+	until(ctx, "every partition has a leader", func() bool {
+		lacksLeader := errors.Is(ends.Error(), kerr.LeaderNotAvailable)
+		if lacksLeader {
+			ends = must(list(ctx, topic))
+		}
+		return !lacksLeader
+	})
 	check(ends.Error())
 	from, waits := map[int32]kgo.Offset{}, map[int32]int64{}
 	for partition, end := range ends[topic] {

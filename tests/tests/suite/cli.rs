@@ -390,7 +390,7 @@ fn lists_show_every_name_that_scenarios_can_use() {
         ("checks", "acked_records_are_readable"),
         ("properties", "acked_records_are_readable"),
         ("events", "hw.advance"),
-        ("faults", "slow_link     by from one_way? to "),
+        ("faults", "slow_link           by from one_way? to "),
         ("selectors", "leader:orders-0"),
         ("bugs", "truncate-to-local-hw"),
         ("config", "min.insync.replicas"),

@@ -18,7 +18,7 @@ fn text(security: Value, faults: &[Value], steps: &[Value]) -> String {
     let steps: Vec<Value> = steps.iter().map(|act| json!({ "at": "3s", "do": act })).collect();
     let mut workload = vec![json!({ "producer": { "name": "shop", "topic": "orders", "rate": "10/s" } })];
     workload.extend((!steps.is_empty()).then(|| json!({ "admin": { "name": "op", "steps": steps } })));
-    let topology = json!({ "controllers": 1, "brokers": 1, "security": security, "topics": [{ "name": "orders", "replication": 1 }] });
+    let topology = json!({ "controllers": 1, "brokers": 1, "security": security, "broker_config": { "broker.heartbeat.interval.ms": 250 }, "controller_config": { "broker.session.timeout.ms": 1_000 }, "topics": [{ "name": "orders", "replication": 1 }] });
     json!({
         "version": 1, "name": "secure", "wire": true, "topology": topology, "workload": workload,
         "faults": Vec::from_iter(faults.chain([restart])), "phases": { "chaos": "14s", "settle": "40s" }

@@ -18,7 +18,7 @@ use trial_model::{
 use super::{Caller, Codec, Instead};
 use crate::{
     book::ClusterBook,
-    call::Call,
+    call::{Call, Echo},
     convert::{error_of, result, string},
     frame::{FrameError, impl_messages},
     messages::general,
@@ -39,7 +39,7 @@ impl Codec for DeleteAcls {
 
     fn read_request(
         data: DeleteAclsRequestData,
-        _: &mut Call,
+        call: &mut Call,
         _: Caller<'_>,
     ) -> Result<DeleteAclsRequest, Instead<DeleteAclsResponseData>> {
         let mut filters = Vec::new();
@@ -53,21 +53,19 @@ impl Codec for DeleteAcls {
             filters
                 .push(read_filter(codes, [&it.resource_name_filter, &it.principal_filter, &it.host_filter]));
         }
-        let refused = data.filters.iter().map(|_| write_result(&Err(ErrorCode::InvalidRequest)));
-        let refusal = || {
-            Instead::Answer(DeleteAclsResponseData {
-                filter_results: refused.collect(),
-                ..Default::default()
-            })
-        };
-        Ok(DeleteAclsRequest { filters: filters.into_iter().collect::<Option<_>>().ok_or_else(refusal)? })
+        call.echo = Echo::InvalidFilters((0..filters.len()).filter(|at| filters[*at].is_none()).collect());
+        Ok(DeleteAclsRequest { filters: filters.into_iter().flatten().collect() })
     }
 
-    fn write_response(response: &DeleteAclsResponse, _: &Call, _: &ClusterBook) -> DeleteAclsResponseData {
-        DeleteAclsResponseData {
-            filter_results: response.results.iter().map(write_result).collect(),
-            ..Default::default()
+    fn write_response(response: &DeleteAclsResponse, call: &Call, _: &ClusterBook) -> DeleteAclsResponseData {
+        let mut filter_results: Vec<_> = response.results.iter().map(write_result).collect();
+        if let Echo::InvalidFilters(places) = &call.echo {
+            for at in places {
+                filter_results
+                    .insert(filter_results.len().min(*at), write_result(&Err(ErrorCode::InvalidRequest)));
+            }
         }
+        DeleteAclsResponseData { filter_results, ..Default::default() }
     }
 
     fn write_request(request: &DeleteAclsRequest, _: &mut Call, _: &ClusterBook) -> DeleteAclsRequestData {

@@ -22,7 +22,7 @@ use trial_model::{
 use super::{Caller, Codec, Instead, since};
 use crate::{
     book::ClusterBook,
-    call::Call,
+    call::{Call, Echo},
     convert::*,
     directories,
     frame::{FrameError, impl_messages},
@@ -45,7 +45,7 @@ impl Codec for DescribeQuorum {
     /// A request that is not about exactly the metadata log gets an error for each of its partitions.
     fn read_request(
         data: DescribeQuorumRequestData,
-        _: &mut Call,
+        call: &mut Call,
         _: Caller<'_>,
     ) -> Result<DescribeQuorumRequest, Instead<DescribeQuorumResponseData>> {
         if let [topic] = data.topics.as_slice()
@@ -67,7 +67,11 @@ impl Codec for DescribeQuorum {
             partitions: topic.partitions.into_iter().map(refuse).collect(),
             ..Default::default()
         });
-        Err(Instead::Answer(DescribeQuorumResponseData { topics: topics.collect(), ..Default::default() }))
+        call.echo = Echo::UnknownQuorum(Box::new(DescribeQuorumResponseData {
+            topics: topics.collect(),
+            ..Default::default()
+        }));
+        Ok(DescribeQuorumRequest {})
     }
 
     fn write_response(
@@ -82,6 +86,9 @@ impl Codec for DescribeQuorum {
                 error_message,
                 ..Default::default()
             };
+        }
+        if let Echo::UnknownQuorum(answer) = &call.echo {
+            return (**answer).clone();
         }
         let replica = |node: NodeId, end: Option<Offset>| {
             let directories =

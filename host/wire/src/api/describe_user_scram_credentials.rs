@@ -99,7 +99,7 @@ impl Codec for DescribeUserScramCredentials {
     }
 
     fn inject(data: &mut DescribeUserScramCredentialsResponseData, error: &InjectedError) {
-        inject!(error, data: error_code error_message);
+        inject!(error, data: error_code error_message results [error_code error_message]);
     }
 
     #[cfg(test)]

@@ -11,7 +11,7 @@ use kacrab_protocol::{
         },
     },
 };
-use trial_model::security::Resource;
+use trial_model::security::{Resource, ResourceType};
 use trial_model::{
     group::OFFSETS_TOPIC,
     protocol::{
@@ -262,6 +262,9 @@ pub(crate) fn is_internal(name: &TopicName) -> bool {
 
 fn write_topic(topic: &TopicMetadata, call: &Call) -> MetadataResponseTopic {
     let (name, topic_id) = identify(topic, call);
+    let is_seen = name.is_some() && topic.error != Some(ErrorCode::TopicAuthorizationFailed);
+    let resource = || Resource::new(ResourceType::Topic, name.as_ref().map_or("", |it| it.as_str()));
+    let topic_authorized_operations = permissions::field(call, resource, call.wants_operations && is_seen);
     let name = name.map(|name| string(name.as_str()));
     MetadataResponseTopic {
         error_code: code(topic.error),
@@ -269,13 +272,7 @@ fn write_topic(topic: &TopicMetadata, call: &Call) -> MetadataResponseTopic {
         topic_id,
         is_internal: topic.name.as_ref().is_some_and(is_internal),
         partitions: topic.partitions.iter().map(write_partition).collect(),
-        topic_authorized_operations: permissions::field(
-            call,
-            || Resource::topic(&topic.name.clone().unwrap_or_else(|| "".into())),
-            call.wants_operations
-                && topic.name.is_some()
-                && topic.error != Some(ErrorCode::TopicAuthorizationFailed),
-        ),
+        topic_authorized_operations,
         ..Default::default()
     }
 }

@@ -41,7 +41,7 @@ impl Exchange for CreateAcls {
     }
 
     fn has(response: &CreateAclsResponse, error: ErrorCode) -> bool {
-        response.results.iter().any(|result| *result == Err(error))
+        response.results.contains(&Err(error))
     }
 }
 

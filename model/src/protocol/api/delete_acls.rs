@@ -41,7 +41,7 @@ impl Exchange for DeleteAcls {
     }
 
     fn has(response: &DeleteAclsResponse, error: ErrorCode) -> bool {
-        response.results.iter().any(|result| *result == Err(error))
+        response.results.contains(&Err(error))
     }
 }
 

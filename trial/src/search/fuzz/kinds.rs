@@ -75,8 +75,7 @@ impl FaultKind {
     ];
 }
 
-/// The number of an action's kind in coverage features. It is the same in every run. It is below 32, because coverage
-/// stores a set of kinds as the bits of a `u32`.
+/// The number of an action's kind in coverage features. It is the same in every run. A feature has 20 bits for it.
 pub const fn number(act: &Action) -> u32 {
     match act {
         // A power loss leads to other states than a crash.
@@ -90,11 +89,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_has_its_own_number_below_32() {
+    fn every_kind_has_its_own_number_that_fits_a_feature() {
         let mut numbers: Vec<u32> = Action::ALL.iter().map(|(.., number)| *number).chain([1]).collect();
         numbers.sort_unstable();
         numbers.dedup();
         assert_eq!(numbers.len(), Action::ALL.len() + 1);
-        assert!(numbers.iter().all(|number| (1..32).contains(number)), "{numbers:?}");
+        assert!(numbers.iter().all(|number| (1..1 << 20).contains(number)), "{numbers:?}");
     }
 }

@@ -296,9 +296,9 @@ mod tests {
             (0..many).map(|nth| draw(nth_seed(1, nth), DrawOptions::default())).collect();
         assert!(drawn.iter().all(is_sound));
         // Some clusters have no followers, and then sometimes no valid story.
-        // Damaged files and a rack that fails are part of the cluster. So are the troubles of ZooKeeper and of operators.
+        // Damaged files and a rack that fails are part of the cluster. So are the troubles of ZooKeeper, operators and security.
         let is_own = |id: &str| {
-            !["d", "zk", "op", "rack", "spared", "stalled"].iter().any(|part| id.starts_with(part))
+            !["d", "zk", "op", "rack", "spared", "stalled", "sec"].iter().any(|part| id.starts_with(part))
         };
         let own = |it: &Scenario| it.faults.iter().filter(|fault| is_own(&fault.id)).count();
         assert!(drawn.iter().all(|it| own(it) <= 5));

@@ -194,7 +194,10 @@ mod tests {
         };
         for index in 0..40 {
             let [plain, asked] = [Areas::default(), Areas::default().with(&AREA)].map(|it| drawn(index, it));
-            assert_eq!(without_mirror(plain), without_mirror(asked));
+            // A mirror takes the place of security.
+            if plain.topology.security.is_none() {
+                assert_eq!(without_mirror(plain), without_mirror(asked));
+            }
         }
     }
 }
