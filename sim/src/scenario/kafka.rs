@@ -55,7 +55,6 @@ impl Kafka {
             RequestDone,
             QuotaUsed,
             SettingsApplied,
-            AclChanged,
             AccessAllowed,
             PasswordChanged,
             CredentialsInstalled,

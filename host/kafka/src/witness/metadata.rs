@@ -21,6 +21,7 @@ use trial_model::{
         quotas::{EntityName, QuotaEntity, QuotaKind},
     },
     record::batch::Batch,
+    security::{Acl, Operation, PatternType, Permission, Resource, ResourceType},
     units::{
         BrokerEpoch, Incarnation, LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch, ProducerId, TopicId,
         TopicPartition,
@@ -40,6 +41,8 @@ pub struct Metadata {
     pub clean: NodeSet,
     /// The replicas that operators have asked for, while their requests wait.
     pub moves: BTreeMap<TopicPartition, NodeSet>,
+    /// Every ACL, also the removed ones, by its id.
+    acls: BTreeMap<[u8; 16], Acl>,
     /// By the offset of their batch.
     committed: BTreeMap<Offset, Committed>,
 }
@@ -132,6 +135,18 @@ impl Metadata {
         };
         Some(match kind {
             0 => self.registration(version, it)?,
+            18 => {
+                let id = it.bytes()?;
+                let resource = Resource::new(ResourceType::from_code(it.byte()?.cast_signed())?, it.text()??);
+                let pattern = PatternType::from_code(it.byte()?.cast_signed())?;
+                let (principal, host) = (it.text()??.into(), it.text()??.into());
+                let operation = Operation::from_code(it.byte()?.cast_signed())?;
+                let permission = Permission::from_code(it.byte()?.cast_signed())?;
+                let acl = Acl { resource, pattern, principal, host, operation, permission };
+                self.acls.insert(id, acl.clone());
+                vec![Record::Acl(acl.into(), true)]
+            }
+            19 => vec![Record::Acl(self.acls.get(&it.bytes()?)?.clone().into(), false)],
             1 => vec![Record::UnregisterBroker(it.node()??)],
             2 => {
                 let (name, topic) = (TopicName::from(it.text()??), self.ids.add(it.bytes()?));
