@@ -8,7 +8,7 @@ use rcgen::{
 use rustls::pki_types::CertificateDer;
 use trial_model::time::Timestamp;
 
-/// Somebody with a key, and what the certificate for it says.
+/// A key, and what the certificate for it says.
 pub(crate) struct Owner {
     pub(crate) key: KeyPair,
     params: CertificateParams,

@@ -30,7 +30,7 @@ pub trait Stream: Read + Write + Send {}
 
 impl<T: Read + Write + Send> Stream for T {}
 
-/// How a client proves who it is.
+/// The credentials of a client.
 #[derive(Clone, Default)]
 pub struct ClientSecurity {
     /// The protocol.

@@ -48,6 +48,8 @@ pub struct TopicView {
     present: bool,
     /// True once a response has shown whether the topic exists.
     mentioned: bool,
+    /// True if the newest response has refused the topic for lack of a right.
+    refused: bool,
     partitions: Vec<PartitionLeader>,
     /// The racks of each partition's replicas, in order, each once. Empty if no broker has a rack.
     racks: Vec<Vec<Arc<str>>>,
@@ -173,6 +175,7 @@ impl ClusterView {
             id: None,
             present: false,
             mentioned: false,
+            refused: false,
             partitions: Vec::new(),
             racks: Vec::new(),
         });
@@ -373,6 +376,8 @@ impl ClusterView {
         let Some(index) = index.or_else(|| found.map(|name| self.add(&name))) else { return };
         let topic = &mut self.topics[index.0];
         topic.mentioned = true;
+        let is_refused = metadata.error == Some(ErrorCode::TopicAuthorizationFailed);
+        let was_refused = core::mem::replace(&mut topic.refused, is_refused);
         let Some(id) = metadata.id.filter(|_| metadata.error.is_none()) else {
             if topic.present {
                 topic.present = false;
@@ -405,7 +410,7 @@ impl ClusterView {
             // BUG(metadata-accepts-older-epoch, KAFKA-7738): accepts an older leader epoch from a broker with
             // old metadata, and returns to the former leader.
             let older = new.epoch < known.epoch && !self.museum.has(Bug::MetadataAcceptsOlderEpoch);
-            if !older && *known != new {
+            if !older && (*known != new || was_refused) {
                 *known = new;
                 let partition = TopicPartition::new(id, partition.partition);
                 let epoch = new.epoch.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The decisions of a server with an authorizer: who is behind each connection, and what of its requests is carried out.
+//! The decisions of a server with an authorizer: the principal of each connection, and what of its requests is carried out.
 
 use alloc::{
     boxed::Box,
@@ -25,7 +25,7 @@ const CLOSED_KEPT: usize = 4_096;
 /// How many allowed operations are remembered.
 const MOST_REMEMBERED: usize = 10_000;
 
-/// Who is behind a connection.
+/// The principal of a connection, and its host.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Peer {
     /// What it has proved to be.
@@ -57,7 +57,7 @@ pub struct AccessSetup {
 pub struct AccessDecision {
     /// The node that has sent the request. `None` if a broker has forwarded it.
     pub client: Option<NodeId>,
-    /// Who asks.
+    /// The sender of the request.
     pub peer: Peer,
     /// The request.
     pub api: ApiKey,
@@ -122,7 +122,7 @@ impl Access {
         &self.authorizer
     }
 
-    /// Who is behind a connection.
+    /// The principal and the host of a connection.
     pub(crate) fn peer(&self, connection: ConnectionId) -> Peer {
         self.peers.get(&connection).cloned().unwrap_or_else(|| Peer::of(Principal::ANONYMOUS))
     }
@@ -223,7 +223,7 @@ impl Access {
     }
 }
 
-/// The rights of the sender of a request, who is no super user.
+/// The rights of a sender that is no super user.
 pub struct Rights<'a> {
     pub(crate) access: &'a mut Access,
     pub(crate) peer: Peer,

@@ -149,7 +149,7 @@ impl Certificate {
     }
 }
 
-/// All that a simulated node has to prove who it is, and to judge others.
+/// The credentials of a simulated node, and the authorities that it trusts.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Credentials {
     /// Its certificate. The subject is also its user in SASL.

@@ -86,7 +86,7 @@ impl ListenerSecurity {
         SecurityProtocol::ALL[usize::from(self.tls.is_some()) + 2 * usize::from(self.sasl.is_some())]
     }
 
-    /// Whether the handshake tells who the client is.
+    /// Whether the handshake gives the client a principal.
     pub fn identifies(self) -> bool {
         self.sasl.is_some() || self.tls.is_some_and(|it| it != ClientAuth::None)
     }

@@ -1,4 +1,4 @@
-//! Who may connect, and what each principal may do. There is no cryptography here: a certificate is a subject, an issuer
+//! Authentication, and the rights of each principal. There is no cryptography here: a certificate is a subject, an issuer
 //! and its times, a password is a number, and a token is an end.
 //!
 //! | file, in reading order | job |

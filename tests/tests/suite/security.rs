@@ -1,4 +1,4 @@
-//! TLS, SASL and ACLs: who is refused why in a simulation, mistakes in scenarios, and a served cluster that is asked.
+//! TLS, SASL and ACLs: refusals in a simulation, mistakes in scenarios, and a served cluster that is asked.
 
 use std::{
     fs,

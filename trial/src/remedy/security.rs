@@ -58,7 +58,7 @@ impl Edit<'_> {
         }
     }
 
-    /// Adds those to `super.users` who have lacked the right of servers.
+    /// Adds the users to `super.users` that have lacked the right of servers.
     pub(super) fn trust_servers(&mut self) {
         let Some(users) =
             self.scenario.topology.security.as_mut().and_then(|it| it.config.get_mut("super.users"))

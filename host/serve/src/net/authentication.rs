@@ -1,4 +1,4 @@
-//! Who is behind a connection to a secure listener. No request reaches the node before that is known.
+//! Finds the principal of a connection to a secure listener. No request reaches the node before it is known.
 
 use std::{
     net::SocketAddr,
@@ -58,7 +58,7 @@ impl Authentication {
         }
     }
 
-    /// Who is behind the connection, once that is known.
+    /// The principal of the connection, once it is known.
     pub(crate) fn peer(&self) -> Option<Peer> {
         let principal =
             if self.is_of_node() { Principal::INTERNAL.into() } else { Principal::of(self.user()?) };

@@ -39,7 +39,7 @@ impl Deref for AddressBook {
     }
 }
 
-/// Who has opened a connection, as far as TLS tells.
+/// The client of a connection, as far as TLS tells.
 pub(crate) enum Opener {
     /// A node of this cluster, or this program's own client.
     Node,

@@ -211,7 +211,7 @@ impl Guarded {
         stays.then_some(Progress::Proved(principal, token_left)).ok_or(AuthFailure::WrongProtocol)
     }
 
-    /// Tells the node who is behind a connection. Returns how long the session lasts.
+    /// Tells the node the principal of a connection. Returns how long the session lasts.
     fn begin_session(
         &mut self,
         now: Now,

@@ -11,7 +11,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "refused_clients",
     is_bug: false,
     lasts: true,
-    happens: "a client lacks a right or valid credentials, or servers refuse each other",
+    happens: "a client lacks a right or valid credentials",
     then: "the client does no work for so long, and its group may wait with it. A consumer of KIP-848 that may not read its group gives up. By the source of Kafka's client, a member that is refused the metadata of a topic asks again only after metadata.max.age.ms",
     ticket: "KIP-11",
     on_kafka: OnKafka::Seen("excuses/member-loses-its-right"),
@@ -25,7 +25,8 @@ const WAITED: Duration = Duration::from_secs(120);
 
 impl Scene<'_> {
     /// Whether `check` excuses a client because it or another member of its group is refused. The checks that a run waits
-    /// for excuse only what lasts: an ACL that is still missing, or a consumer that has given up.
+    /// for excuse only what lasts: an ACL that is still missing, a consumer that has given up, or a member that will not ask
+    /// for the refused metadata again before the run ends.
     pub(crate) fn excuses_refused(&self, check: &str, client: NodeId) -> bool {
         let access = &self.cluster.access;
         let Some(security) = self.setup.security.as_ref().filter(|_| !access.refused.is_empty()) else {
@@ -52,7 +53,6 @@ impl Scene<'_> {
                     || is_blind(*node, it.blind_since)
                     || access.still_lacks(&security.config, *node))
         });
-        !self.setup.demands(check)
-            && self.grants(&EXCUSE, is_refused || access.server_refused().is_some_and(is_recent))
+        !self.setup.demands(check) && self.grants(&EXCUSE, is_refused)
     }
 }

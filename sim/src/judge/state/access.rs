@@ -1,4 +1,4 @@
-//! The committed ACLs, and who was refused.
+//! The committed ACLs, and the refused clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use trial_model::{
     protocol::ApiKey,
     security::{Acl, Operation, PatternType, Peer, Permission, Resource, ResourceType},
     time::Instant,
-    units::{NodeId, NodeRole, Offset},
+    units::{NodeId, Offset},
 };
 
 /// What the events tell about security.
@@ -27,7 +27,7 @@ pub struct Refused {
     pub at: Instant,
     /// The rights that it lacked.
     pub lacked: BTreeSet<(Peer, Operation, Resource)>,
-    /// When it was last refused the metadata of a topic.
+    /// When it was last refused the metadata of a topic, if it has got none since.
     pub blind_since: Option<Instant>,
     /// Whether its consumer has given up for that.
     pub has_given_up: bool,
@@ -44,6 +44,10 @@ impl Access {
             }
             Event::MembershipLost { why: MembershipEnd::Refused, .. } => {
                 self.refused.get_mut(&node).into_iter().for_each(|it| it.has_given_up = true);
+                return false;
+            }
+            Event::MetadataLearned { .. } => {
+                self.refused.get_mut(&node).into_iter().for_each(|it| it.blind_since = None);
                 return false;
             }
             Event::AccessDenied { decision } => match decision.client {
@@ -63,11 +67,6 @@ impl Access {
             known.blind_since = Some(now);
         }
         true
-    }
-
-    /// When a server was last refused by another one.
-    pub fn server_refused(&self) -> Option<Instant> {
-        self.refused.iter().filter(|(node, _)| node.role() != NodeRole::Client).map(|(_, it)| it.at).max()
     }
 
     /// The offsets after each change of an ACL, from `from` on.
@@ -99,7 +98,7 @@ impl Access {
     }
 }
 
-/// What KIP-11, KIP-290 and KIP-801 say about a right of somebody who is no super user. It shares no code with the model.
+/// What KIP-11, KIP-290 and KIP-801 say about a right of a principal that is no super user. It shares no code with the model.
 pub fn allows(
     config: &SecurityConfig,
     acls: &BTreeSet<&Acl>,

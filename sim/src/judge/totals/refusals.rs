@@ -1,4 +1,4 @@
-//! Who was refused what, and when.
+//! The refusals of a run: the principal, the right and the time.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! `add_acl` and `remove_acl`: change who may do what.
+//! `add_acl` and `remove_acl`: change the rights of a user.
 
 use trial_model::{
     protocol::{

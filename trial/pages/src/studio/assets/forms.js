@@ -19,6 +19,13 @@ const OWN_FIELDS = /** @type {Record<string, Record<string, string>>} */ ({
   upgrade: { to: '4.3' }, stall_thread: { node: 'any:client' },
 });
 
+/** The faults of credentials: what a listener must have for each, and the listener that the clients get if none has it. */
+const LISTENERS = /** @type {[string[], (listener: any) => boolean, object][]} */ ([
+  [['expire_certificate', 'expire_authority', 'rotate_certificate', 'change_truststore'], it => /SSL/.test(it.protocol), { protocol: 'SSL' }],
+  [['use_password'], it => /SASL/.test(it.protocol) && it.mechanism !== 'OAUTHBEARER', { protocol: 'SASL_SSL', mechanism: 'PLAIN' }],
+  [['stop_issuer'], it => it.mechanism === 'OAUTHBEARER', { protocol: 'SASL_SSL', mechanism: 'OAUTHBEARER' }],
+]);
+
 /** The fields that come first, where a part has them. The others follow in the order of the schema. */
 const FIRST = ['id', 'name', 'do', 'node', 'when', 'at', 'event', 'for', 'topic', 'rate', 'acks', 'brokers', 'controllers', 'coordination', 'zookeepers', 'topics'];
 
@@ -225,6 +232,11 @@ class Forms {
       // Only a broker with several directories can lose one.
       if (made[kind]?.dir && !this.content.topology?.broker_config?.['log.dirs']) {
         edits.push({ path: ['topology', 'broker_config', 'log.dirs'], value: JSON.stringify('/data/a,/data/b') });
+      }
+      const [, fits, listener] = LISTENERS.find(([faults]) => faults.includes(kind)) ?? [];
+      const { clients, brokers, controllers } = this.content.topology?.security ?? {};
+      if (fits && ![clients, brokers, controllers].some(it => it && fits(it))) {
+        edits.push({ path: ['topology', 'security', 'clients'], value: JSON.stringify(listener) });
       }
       // What happens at once has no length.
       const length = path.at(-1) === 'do' && this.catalogue.at_once.includes(kind) ? [{ path: [...path.slice(0, -1), 'for'], value: null }] : [];
