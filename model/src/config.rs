@@ -79,7 +79,7 @@ fn in_unit(text: &str, millis: i64) -> Option<String> {
 /// Kafka's type of a key whose values have the type `kind` and are at most `high`.
 const fn kind_of(kind: ConfigType, high: i64) -> ConfigType {
     match kind {
-        ConfigType::Long if high == INT => ConfigType::Int,
+        ConfigType::Long if high <= INT => ConfigType::Int,
         _ => kind,
     }
 }
@@ -277,6 +277,39 @@ config! {
         group_consumer_regex_refresh_interval_ms: Duration, "group.consumer.regex.refresh.interval.ms", ms(600_000), 10_000, INT, "after how long the topics that match the regular expressions of a KIP-848 group are looked up again";
         group_consumer_migration_policy: MigrationPolicy, "group.consumer.migration.policy", MigrationPolicy::Bidirectional, 0, 0, "which groups can change to the other protocol while their members keep running";
         group_consumer_assignment_interval_ms: Duration, "group.consumer.assignment.interval.ms", ms(1_000), 0, 15_000, "at least how long the coordinator waits between two new assignments of a KIP-848 group";
+        group_share_heartbeat_interval_ms: Duration, "group.share.heartbeat.interval.ms", ms(5_000), 1, INT, "how often a member of a share group must send a heartbeat";
+        group_share_min_heartbeat_interval_ms: Duration, "group.share.min.heartbeat.interval.ms", ms(5_000), 1, INT, "the least `group.share.heartbeat.interval.ms`; it counts only if it differs from its default";
+        group_share_max_heartbeat_interval_ms: Duration, "group.share.max.heartbeat.interval.ms", ms(15_000), 1, INT, "the greatest `group.share.heartbeat.interval.ms`; it counts only if it differs from its default";
+        group_share_session_timeout_ms: Duration, "group.share.session.timeout.ms", ms(45_000), 1, INT, "how long a member of a share group without heartbeats counts as alive";
+        group_share_min_session_timeout_ms: Duration, "group.share.min.session.timeout.ms", ms(45_000), 1, INT, "the least `group.share.session.timeout.ms`; it counts only if it differs from its default";
+        group_share_max_session_timeout_ms: Duration, "group.share.max.session.timeout.ms", ms(60_000), 1, INT, "the greatest `group.share.session.timeout.ms`; it counts only if it differs from its default";
+        group_share_assignment_interval_ms: Duration, "group.share.assignment.interval.ms", ms(1_000), 0, INT, "at least how long the coordinator waits between two new assignments of a share group";
+        group_share_min_assignment_interval_ms: Duration, "group.share.min.assignment.interval.ms", ms(0), 0, INT, "the least `group.share.assignment.interval.ms`; it counts only if it differs from its default";
+        group_share_max_assignment_interval_ms: Duration, "group.share.max.assignment.interval.ms", ms(15_000), 0, INT, "the greatest `group.share.assignment.interval.ms`; it counts only if it differs from its default";
+        group_share_record_lock_duration_ms: Duration, "group.share.record.lock.duration.ms", ms(30_000), 1_000, 3_600_000, "how long a member of a share group may keep a record without acknowledging it";
+        group_share_min_record_lock_duration_ms: Duration, "group.share.min.record.lock.duration.ms", ms(15_000), 1_000, 3_600_000, "the least `group.share.record.lock.duration.ms`; it counts only if it differs from its default";
+        group_share_max_record_lock_duration_ms: Duration, "group.share.max.record.lock.duration.ms", ms(60_000), 1_000, 3_600_000, "the greatest `group.share.record.lock.duration.ms`; it counts only if it differs from its default";
+        group_share_delivery_count_limit: u32, "group.share.delivery.count.limit", 5, 2, 25, "after how many deliveries a share group gives a record up";
+        group_share_min_delivery_count_limit: u32, "group.share.min.delivery.count.limit", 2, 2, 25, "the least `group.share.delivery.count.limit`";
+        group_share_max_delivery_count_limit: u32, "group.share.max.delivery.count.limit", 10, 2, 25, "the greatest `group.share.delivery.count.limit`";
+        group_share_partition_max_record_locks: u32, "group.share.partition.max.record.locks", 2_000, 100, 10_000, "how far a share group reads behind the first record of a partition that is not done";
+        group_share_min_partition_max_record_locks: u32, "group.share.min.partition.max.record.locks", 100, 100, 10_000, "the least `group.share.partition.max.record.locks`";
+        group_share_max_partition_max_record_locks: u32, "group.share.max.partition.max.record.locks", 4_000, 100, 10_000, "the greatest `group.share.partition.max.record.locks`";
+        group_share_auto_offset_reset: AutoOffsetReset, "group.share.auto.offset.reset", AutoOffsetReset::Latest, 0, 0, "where a share group begins in a partition (Trial's own; in Kafka only groups have the setting)";
+        group_share_isolation_level: IsolationLevel, "group.share.isolation.level", IsolationLevel::ReadUncommitted, 0, 0, "whether a share group also gets records of open and aborted transactions (Trial's own; in Kafka only groups have the setting)";
+        group_share_renew_acknowledge_enable: bool, "group.share.renew.acknowledge.enable", true, 0, 0, "whether members of a share group may renew their locks (Trial's own; in Kafka only groups have the setting)";
+        group_share_max_size: u32, "group.share.max.size", 200, 1, 1_000, "how many members a share group may have";
+        group_share_max_share_sessions: u32, "group.share.max.share.sessions", 2_000, 1, INT, "how many share sessions a broker keeps";
+        group_share_initialize_retry_interval_ms: Duration, "group.share.initialize.retry.interval.ms", ms(30_000), 1, INT, "after how long a group coordinator asks again for the first state of a partition";
+        share_coordinator_state_topic_num_partitions: u32, "share.coordinator.state.topic.num.partitions", 50, 1, INT, "how many partitions __share_group_state has";
+        share_coordinator_state_topic_replication_factor: u16, "share.coordinator.state.topic.replication.factor", 3, 1, 32_767, "how many replicas __share_group_state has";
+        share_coordinator_state_topic_min_isr: u16, "share.coordinator.state.topic.min.isr", 2, 1, 32_767, "how many replicas of __share_group_state must be in sync for a write";
+        share_coordinator_state_topic_segment_bytes: u64, "share.coordinator.state.topic.segment.bytes", 100 << 20, 14, INT, "how large a segment of __share_group_state grows before the next begins";
+        share_coordinator_state_topic_prune_interval_ms: Duration, "share.coordinator.state.topic.prune.interval.ms", ms(300_000), 1, INT, "how often a share coordinator deletes the records before its oldest snapshot";
+        share_coordinator_cold_partition_snapshot_interval_ms: Duration, "share.coordinator.cold.partition.snapshot.interval.ms", ms(300_000), 1, INT, "after how long a share coordinator writes a snapshot of a state that has not changed";
+        share_coordinator_snapshot_update_records_per_snapshot: u32, "share.coordinator.snapshot.update.records.per.snapshot", 500, 0, INT, "after how many updates a share coordinator writes a snapshot";
+        share_coordinator_load_buffer_size: u32, "share.coordinator.load.buffer.size", 5 << 20, 1, INT, "how many bytes of its log a share coordinator reads at once";
+        share_coordinator_write_timeout_ms: Duration, "share.coordinator.write.timeout.ms", ms(5_000), 1, INT, "how long a share coordinator waits until a record is committed";
         quota_window_num: u32, "quota.window.num", 11, 1, INT, "over how many windows the bytes and the thread time of a client with a quota are measured";
         quota_window_size_seconds: u32, "quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";
         socket_request_max_bytes: u32, "socket.request.max.bytes", 100 << 20, 1, INT, "how large a request on a real socket may be";

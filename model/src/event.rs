@@ -26,6 +26,7 @@ use crate::{
         api::zookeeper::{SessionId, WatchKind, ZnodeEvent, Zxid},
         produce::Acks,
         quotas::QuotaKind,
+        share::{Acknowledgement, StateBatch},
         transactions::{TransactionResult, TransactionState, TransactionVersion},
     },
     record::batch::ProducerStamp,
@@ -1337,6 +1338,156 @@ pub enum Event {
         /// The time since its last authentication.
         age: Duration,
     } = 147,
+    /// `share.load`: A leader has read the state of a share group. It knows no locks.
+    SharePartitionLoaded {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The first offset that is not done.
+        start: Offset,
+        /// Whether `share.auto.offset.reset` has chosen it.
+        is_reset: bool,
+    } = 209,
+    /// `share.acquire`: A leader locks records for a member of a share group.
+    ShareAcquired {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The member.
+        client: NodeId,
+        /// The offsets, their new state and their count of deliveries.
+        records: StateBatch,
+        /// How long the lock lasts.
+        lock: Duration,
+        /// `share.delivery.count.limit`
+        limit: u16,
+    } = 210,
+    /// `share.change`: Records of a share group are acknowledged or given back. The leader begins to write that down.
+    ShareChanged {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The offsets, their new state and their count of deliveries.
+        records: StateBatch,
+    } = 211,
+    /// `share.write`: The share coordinator has written such a change, or the leader gives up on it.
+    ShareWritten {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The offsets, their new state and their count of deliveries.
+        records: StateBatch,
+        /// Why it was not written.
+        error: Option<ErrorCode>,
+        /// Whether the broker has forgotten the share partition since it began the write.
+        is_late: bool,
+    } = 212,
+    /// `share.expire`: The lock of records in a share group has ended without an acknowledgement.
+    ShareLockExpired {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The offsets, their new state and their count of deliveries.
+        records: StateBatch,
+    } = 213,
+    /// `share.renew`: A member of a share group gets a new lock for records that it still works on.
+    ShareRenewed {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The offsets, their state and their count of deliveries.
+        records: StateBatch,
+        /// How long the lock lasts.
+        lock: Duration,
+    } = 214,
+    /// `share.drop`: A broker forgets what it knows of a share group in a partition, with all locks.
+    SharePartitionDropped {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+    } = 215,
+    /// `share.coordinate`: A broker has loaded a partition of `__share_group_state` that it leads.
+    ShareCoordinatorLoaded {
+        /// The partition of `__share_group_state`.
+        partition: TopicPartition,
+        /// Its leader epoch.
+        epoch: LeaderEpoch,
+        /// How often it deletes the records before its oldest snapshot.
+        prunes_every: Duration,
+    } = 216,
+    /// `share.resign`: A broker has lost such a partition.
+    ShareCoordinatorUnloaded {
+        /// The partition of `__share_group_state`.
+        partition: TopicPartition,
+        /// Its leader epoch.
+        epoch: LeaderEpoch,
+    } = 217,
+    /// `share.snapshot`: A share coordinator writes, loads or deletes the snapshot of a share group in a partition.
+    ShareSnapshotKept {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The partition of `__share_group_state`.
+        log: TopicPartition,
+        /// Its offset there. `None` if the state is deleted.
+        at: Option<Offset>,
+        /// Whether the former state is gone.
+        is_reset: bool,
+    } = 218,
+    /// `share.assign`: A member of a share group learns which partitions it reads.
+    ShareAssigned {
+        /// The share group.
+        group: GroupId,
+        /// The partitions.
+        partitions: Vec<TopicPartition>,
+    } = 219,
+    /// `share.process`: The application of a share consumer has worked on a record.
+    ShareProcessed {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The record.
+        offset: Offset,
+        /// How often the record was delivered.
+        deliveries: u16,
+        /// Whether the work has failed.
+        has_failed: bool,
+    } = 220,
+    /// `share.ack`: The application acknowledges a record. The next poll sends that.
+    ShareAcknowledging {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The record.
+        offset: Offset,
+        /// What the application says.
+        kind: Acknowledgement,
+    } = 221,
+    /// `share.outcome`: The application learns whether its acknowledgements count.
+    ShareAcknowledged {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The first record.
+        first: Offset,
+        /// The last record.
+        last: Offset,
+        /// What the application says.
+        kind: Acknowledgement,
+        /// Why they may not.
+        error: Option<ErrorCode>,
+    } = 222,
     /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.
     ZooKeeperRoleChanged {
         /// Its role.

@@ -53,6 +53,9 @@ pub mod zookeeper;
 pub mod offsets_topic;
 pub mod group;
 
+// Share groups: their records at a leader, and the coordinator of that state.
+pub mod share;
+
 // Transactions.
 pub mod transaction;
 
@@ -60,6 +63,7 @@ pub mod transaction;
 pub mod client;
 pub mod producer;
 pub mod consumer;
+pub mod share_consumer;
 pub mod processor;
 pub mod mirror;
 pub mod admin;

@@ -80,6 +80,8 @@ impl Channel {
     pub const ZOOKEEPER: Channel = Channel(10);
     /// The connection of a controller on ZooKeeper to a broker.
     pub const CONTROL: Channel = Channel(11);
+    /// Requests about the state of share groups between brokers.
+    pub const SHARE: Channel = Channel(12);
 }
 
 /// A connection from the server's point of view. Unique for the whole run.

@@ -854,6 +854,39 @@ museum! {
     /// KAFKA-13697: the authorizer compares the operation `All` like any other.
     AclForAllOperationsIgnored = "acl-for-all-operations-ignored", "KAFKA-13697", "decisions_follow_acls",
         "an ACL for all operations neither allows nor denies";
+    /// KAFKA-18084: a leader lets a member acquire records whose release is not written yet.
+    ShareAcquireDuringStateWrite = "share-acquire-during-state-write", "KAFKA-18084", "share_locks_end",
+        "the records stay acquired for ever";
+    /// KAFKA-19476: a failed write gives records back to a member whose lock has ended meanwhile.
+    ShareLockExpiresDuringFailedWrite = "share-lock-expires-during-failed-write", "KAFKA-19476", "share_locks_end",
+        "the records stay acquired for ever";
+    /// KAFKA-19972: the end of a share session takes the last delivery off the count.
+    ShareSessionEndRefundsDelivery = "share-session-end-refunds-delivery", "KAFKA-19972", "deliveries_are_counted",
+        "a record that crashes its application is delivered without end";
+    /// KAFKA-17541: records are always delivered again as the batch in which they were first acquired.
+    SharePoisonTakesItsBatch = "share-poison-takes-its-batch", "KAFKA-17541", "last_delivery_is_alone",
+        "good records are given up with the one that always fails";
+    /// KAFKA-19632: a new leader fills a gap in its loaded state up to the end of a batch of the log.
+    ShareNewBatchOverlapsLoadedState = "share-new-batch-overlaps-loaded-state", "KAFKA-19632", "shared_records_stay_done",
+        "acknowledged records are delivered again";
+    /// KAFKA-17351: released records that compaction has removed stay available.
+    ShareCompactedBatchStaysAvailable = "share-compacted-batch-stays-available", "KAFKA-17351", "share_groups_finish",
+        "the group stops when its window of locks is full";
+    /// KAFKA-18016: the response to a ShareFetch also removes acknowledgements that were not sent with it.
+    ShareAcksDroppedWithFetchInFlight = "share-acks-dropped-with-fetch-in-flight", "KAFKA-18016", "acknowledgements_get_outcomes",
+        "acknowledgements are never sent, and their records come again";
+    /// KAFKA-20330: the consumer drops the acknowledgements of a session that is gone, and tells nobody.
+    ShareAcksLostWhenLeaderRestarts = "share-acks-lost-when-leader-restarts", "KAFKA-20330", "acknowledgements_get_outcomes",
+        "the application never learns that its records come again";
+    /// A mutant: a leader gives records away that another member holds.
+    ShareLockIgnored = "share-lock-ignored", "none: a mutant", "shared_records_have_one_owner",
+        "two members work on the same record";
+    /// A mutant: a new leader takes the records between two written batches for done.
+    ShareLoadSkipsGaps = "share-load-skips-gaps", "none: a mutant", "share_groups_skip_nothing",
+        "records are never processed";
+    /// A mutant: a share coordinator keeps its whole log.
+    ShareStateNeverPruned = "share-state-never-pruned", "none: a mutant", "share_state_is_pruned",
+        "the state topic grows without end";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

@@ -15,6 +15,7 @@ use crate::{
     producer::Producer,
     quota::QuotaSetup,
     security::{Access, AccessSetup, AuthSetup, Credentials, Guarded},
+    share_consumer::{ShareConsumer, ShareConsumerConfig},
     threads::{self, RequestCosts, Server, ThreadCounts},
     time::{Instant, Now},
     units::DirectoryId,
@@ -45,6 +46,8 @@ pub enum Role {
     ZooKeeper(ZooKeeperConfig),
     /// A broker in a cluster on ZooKeeper, with the settings for the time when it is the controller.
     BrokerOnZooKeeper(BrokerConfig, Box<ControllerConfig>),
+    /// A member of a share group.
+    ShareConsumer(ShareConsumerConfig),
 }
 
 /// A process of any role.
@@ -68,6 +71,8 @@ pub enum Node {
     Relay(Relay),
     /// A server of ZooKeeper.
     ZooKeeper(Box<ZooKeeperServer>),
+    /// A member of a share group.
+    ShareConsumer(Box<ShareConsumer>),
     /// One of these behind simulated TLS and SASL. See [`Node::unguarded`].
     Guarded(Box<Guarded>),
 }
@@ -85,6 +90,7 @@ impl Node {
             Role::Processor(config) => Node::Processor(Box::new(Processor::new(setup, config))),
             Role::Mirror(config) => Node::Mirror(Box::new(Mirror::new(setup, *config))),
             Role::Relay => Node::Relay(Relay),
+            Role::ShareConsumer(config) => Node::ShareConsumer(Box::new(ShareConsumer::new(setup, config))),
             Role::ZooKeeper(config) => Node::ZooKeeper(Box::new(ZooKeeperServer::new(setup, config))),
             Role::BrokerOnZooKeeper(config, controller) => {
                 let mut broker = Box::new(Broker::new(setup, config));
@@ -231,6 +237,7 @@ impl Machine for Node {
             Node::Processor(processor) => processor.step(now, input, effects),
             Node::Mirror(mirror) => mirror.step(now, input, effects),
             Node::Relay(relay) => relay.step(now, input, effects),
+            Node::ShareConsumer(consumer) => consumer.step(now, input, effects),
             Node::ZooKeeper(server) => server.step(now, input, effects),
             Node::Guarded(guarded) => guarded.step(now, input, effects),
         }
@@ -246,6 +253,7 @@ impl Machine for Node {
             Node::Processor(processor) => processor.deadline(),
             Node::Mirror(mirror) => mirror.deadline(),
             Node::Relay(relay) => relay.deadline(),
+            Node::ShareConsumer(consumer) => consumer.deadline(),
             Node::ZooKeeper(server) => server.deadline(),
             Node::Guarded(guarded) => guarded.deadline(),
         }

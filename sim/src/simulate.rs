@@ -368,6 +368,15 @@ impl AllNodes {
                 Role::Producer(config)
             }
             Actor::Consumer(it) => Role::Consumer(member_config(it, &client.name)),
+            Actor::ShareConsumer(it) => {
+                let [group_id, client_id] =
+                    [&it.group, &client.name].map(|it| TextSetting(it.as_str().into()));
+                Role::ShareConsumer(it.with(ConsumerConfig {
+                    group_id,
+                    client_id,
+                    ..consumer_config(Start::Latest, &it.config)
+                }))
+            }
             Actor::Admin(_) | Actor::Program(_) => Role::Admin,
             Actor::Processor(it) => {
                 let mut config = processor_config(it, &client.name);
@@ -621,6 +630,11 @@ fn longest_wait(topology: &file::Topology, client: &Role) -> Duration {
                     polls.max(it.producer.transaction_timeout_ms + aborts_every(topology))
                 }
             }
+        }
+        // Its records may wait for the lock of a member that is gone.
+        Role::ShareConsumer(it) => {
+            let lock = broker_config(topology, NodeId::broker(1)).group_share_record_lock_duration_ms;
+            it.consumer.request_timeout_ms + lock
         }
         Role::Mirror(it) => (it.consumer.request_timeout_ms + it.producer.request_timeout_ms) * 2,
         _ => Duration::ZERO,

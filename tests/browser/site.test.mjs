@@ -53,7 +53,7 @@ const walk = `(async () => {
 })()`;
 
 test('each lesson goes through its steps to the end, each at its moment', async () => {
-  assert.equal(pages().length, 26);
+  assert.equal(pages().length, 28);
   for (const name of pages()) {
     const tab = await browser.open(join(site, name), { ready: READY });
     const { steps, asked, decided, answer, isEnd, own, variants } = await tab.value(walk);

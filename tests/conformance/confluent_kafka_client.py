@@ -1,5 +1,6 @@
 """confluent-kafka (librdkafka) against a cluster."""
 
+import os
 import sys
 import time
 
@@ -10,6 +11,7 @@ from confluent_kafka.admin import (
 )
 
 import confluent_kafka_racks
+import confluent_kafka_shares
 import confluent_kafka_transactions
 from trying import CLUSTER, CREATES, Commits, expect, kill, topic, tries
 
@@ -536,6 +538,8 @@ tries("KIP-848 regular expressions", patterns)
 tries("KIP-848 coordinator killed", lambda: coordinator_dies(modern))
 tries("KIP-848 from classic and back", from_classic)
 confluent_kafka_transactions.tried()
+tries("share group", lambda: confluent_kafka_shares.work(0))
+tries("share group, kill -9", lambda: confluent_kafka_shares.work(int(os.environ.get("ROUNDS", 2))))
 tries("reads from a follower", confluent_kafka_racks.reads_from_a_follower)
 tries("configurations", configurations)
 tries("delete topic", delete)

@@ -12,15 +12,17 @@ FEATURES = [
     "groups described and deleted", "coordinator killed", "KIP-848 groups", "KIP-848 static members",
     "KIP-848 regular expressions", "KIP-848 coordinator killed", "KIP-848 from classic and back",
     "transactional produce", "transaction aborted", "read committed", "second instance fences the first",
-    "offsets in a transaction", "coordinator killed before the markers", "reads from a follower", "configurations",
-    "delete topic",
+    "offsets in a transaction", "coordinator killed before the markers", "share group", "share group, kill -9",
+    "reads from a follower", "configurations", "delete topic",
 ]
 # Features that only these clients try. The cells of the others stay empty.
 TRIED_BY = {"reads from a follower": ("confluent-kafka", "java"), "no certificate": ("confluent-kafka", "franz-go", "java")}
+TRIED_BY |= {"share group": ("confluent-kafka",), "share group, kill -9": ("confluent-kafka",)}
 # The programs that come with Kafka, which are tried along with its own client.
 PROGRAMS = [
     "kafka-topics", "kafka-topics --describe", "kafka-verifiable-producer, -consumer", "kafka-console-producer, -consumer", "kafka-consumer-groups",
     "kafka-consumer-groups, KIP-848",
+    "kafka-console-share-consumer", "kafka-verifiable-share-consumer", "kafka-share-groups",
     "kafka-get-offsets, -delete-records", "kafka-leader-election", "kafka-reassign-partitions",
     "kafka-metadata-quorum", "kafka-dump-log",
     "kafka-configs", "kafka-broker-api-versions", "kafka-replica-verification",

@@ -14,6 +14,7 @@ from pathlib import Path
 
 BOOTSTRAP = os.environ["BOOTSTRAP"]
 SECURITY = os.environ.get("SECURITY")
+SHARES = "SHARES" in os.environ
 NUMBERS = [str(number).encode() for number in range(100)]
 PAUSE = 0.15
 missing = set(NUMBERS)
@@ -50,7 +51,7 @@ def security() -> dict[str, object]:
 
 
 def with_confluent_kafka() -> None:
-    from confluent_kafka import Consumer, Producer
+    from confluent_kafka import Consumer, Producer, ShareConsumer
 
     settings = {"bootstrap.servers": BOOTSTRAP}
     if SECURITY:
@@ -66,12 +67,13 @@ def with_confluent_kafka() -> None:
         producer.flush()
 
     sender = beside(send)
-    consumer = Consumer({**settings, "group.id": "readers", "auto.offset.reset": "earliest"})
+    settings = {**settings, "group.id": "readers"}
+    consumer = ShareConsumer(settings) if SHARES else Consumer({**settings, "auto.offset.reset": "earliest"})
     consumer.subscribe(["numbers"])
     while missing:
-        record = consumer.poll(1)
-        if record is not None and record.error() is None:
-            read(record.partition(), record.offset(), record.value())
+        for record in consumer.poll(1) if SHARES else [consumer.poll(1)]:
+            if record is not None and record.error() is None:
+                read(record.partition(), record.offset(), record.value())
     consumer.close()
     sender.join()
 

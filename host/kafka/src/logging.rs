@@ -1,13 +1,14 @@
 //! What the servers print, whichever library prints it: `INFO QuorumState - text`. Trial adds the time.
 
 /// The loggers that tell more than usual. The witness reads their lines.
-const LEVELS: [(&str, &str); 5] = [
+const LEVELS: [(&str, &str); 6] = [
     ("org.apache.kafka.storage.internals.log.UnifiedLog", "trace"),
     // Its names before Kafka 4.1, and before 3.1.
     ("kafka.log.UnifiedLog", "trace"),
     ("kafka.log.Log", "trace"),
     ("kafka.server.metadata.BrokerMetadataPublisher", "debug"),
     ("kafka.server.ReplicationQuotaManager", "trace"),
+    ("kafka.server.share.SharePartition", "debug"),
 ];
 const PATTERN: &str = "%p %c{1} - %m%n";
 

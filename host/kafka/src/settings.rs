@@ -30,22 +30,17 @@ const ONLY_WHILE_IT_RUNS: [&str; 3] = [
     "follower.replication.throttled.rate",
     "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
-/// Keys that Kafka keeps between two others: the key, the lower limit and its default, the upper limit and its default.
-const LIMITED: [(&str, &str, u64, &str, u64); 2] = [
-    (
-        "group.consumer.heartbeat.interval.ms",
-        "group.consumer.min.heartbeat.interval.ms",
-        5_000,
-        "group.consumer.max.heartbeat.interval.ms",
-        15_000,
-    ),
-    (
-        "group.consumer.session.timeout.ms",
-        "group.consumer.min.session.timeout.ms",
-        45_000,
-        "group.consumer.max.session.timeout.ms",
-        60_000,
-    ),
+/// Keys that Kafka has only for each group, without `group.` in front.
+const OF_SHARE_GROUPS: [&str; 3] =
+    ["group.share.auto.offset.reset", "group.share.isolation.level", "group.share.renew.acknowledge.enable"];
+/// Keys that Kafka keeps between two others: the two parts of the key, and the defaults of the limits. The keys of the
+/// limits have `min.` and `max.` between these parts.
+const LIMITED: [(&str, &str, u64, u64); 5] = [
+    ("group.consumer.", "heartbeat.interval.ms", 5_000, 15_000),
+    ("group.consumer.", "session.timeout.ms", 45_000, 60_000),
+    ("group.share.", "heartbeat.interval.ms", 5_000, 15_000),
+    ("group.share.", "session.timeout.ms", 45_000, 60_000),
+    ("group.share.", "record.lock.duration.ms", 15_000, 60_000),
 ];
 
 /// What a scenario says about one server.
@@ -129,20 +124,28 @@ impl ServerSettings {
             // The default is half of the server's memory. This is enough for 150,000 keys in one cleaning.
             ("log.cleaner.dedupe.buffer.size", "4000000".into()),
         ];
-        let mut all: BTreeMap<&str, String> = usual.into();
-        for (key, lower, least, upper, most) in LIMITED {
-            if let Some(value) = self.keys.get(key).and_then(|it| it.trim().parse::<u64>().ok()) {
-                all.extend([(lower, value.min(least).to_string()), (upper, value.max(most).to_string())]);
+        let mut limits = Vec::new();
+        for (kind, name, least, most) in LIMITED {
+            if let Some(value) =
+                self.keys.get(&format!("{kind}{name}")).and_then(|it| it.trim().parse::<u64>().ok())
+            {
+                limits.push((format!("{kind}min.{name}"), value.min(least)));
+                limits.push((format!("{kind}max.{name}"), value.max(most)));
             }
         }
+        let mut all: BTreeMap<&str, String> = usual.into();
+        all.extend(limits.iter().map(|(key, value)| (key.as_str(), value.to_string())));
         for (key, value) in self.keys.iter().filter(|(_, value)| !value.trim().is_empty()) {
             let key = match key.as_str() {
                 key if NOT_IN_THE_FILE.contains(&key) || ONLY_WHILE_IT_RUNS.contains(&key) => continue,
+                key if OF_SHARE_GROUPS.contains(&key) => continue,
                 "metadata.log.segment.bytes" if is_below(value, 8 << 20) && kafka.is_at_least(4, 1) => {
                     "internal.metadata.log.segment.bytes"
                 }
                 // Kafka could not create these topics. The scenario creates them, with its own size.
-                key @ ("offsets.topic.segment.bytes" | "transaction.state.log.segment.bytes")
+                key @ ("offsets.topic.segment.bytes"
+                | "transaction.state.log.segment.bytes"
+                | "share.coordinator.state.topic.segment.bytes")
                     if is_below(value, 1 << 20) =>
                 {
                     all.insert(key, (1 << 20).to_string());
@@ -157,12 +160,23 @@ impl ServerSettings {
 
     /// The request that sets the keys which Kafka takes only while it runs.
     pub fn later(&self) -> Option<Request> {
+        self.setting(&ONLY_WHILE_IT_RUNS, ConfigOwner::Broker(self.node), "")
+    }
+
+    /// The request that gives a share group the keys which only the model's brokers have for all groups.
+    pub fn of_share_group(&self, group: &str) -> Option<Request> {
+        self.setting(&OF_SHARE_GROUPS, ConfigOwner::Group(group.into()), "group.")
+    }
+
+    /// The request that gives `owner` those of `keys` that the node has, without `prefix`.
+    fn setting(&self, keys: &[&str], owner: ConfigOwner, prefix: &str) -> Option<Request> {
         use trial_model::protocol::api::incremental_alter_configs::IncrementalAlterConfigsRequest;
-        let given = self.keys.iter().filter(|(key, _)| ONLY_WHILE_IT_RUNS.contains(&key.as_str()));
-        let changes: Vec<_> =
-            given.map(|(key, value)| (key.clone(), ConfigChange::Set(value.clone()))).collect();
+        let given = self.keys.iter().filter(|(key, _)| keys.contains(&key.as_str()));
+        let changes: Vec<_> = given
+            .map(|(key, value)| (key[prefix.len()..].into(), ConfigChange::Set(value.clone())))
+            .collect();
         (!changes.is_empty()).then(|| {
-            let resources = vec![(ConfigOwner::Broker(self.node), changes)];
+            let resources = vec![(owner, changes)];
             Request::IncrementalAlterConfigs(IncrementalAlterConfigsRequest {
                 resources,
                 validate_only: false,

@@ -192,6 +192,8 @@ pub fn internal_topic_defaults(brokers: u32) -> Vec<(&'static str, u32)> {
             (OFFSETS_REPLICAS, brokers),
             (TRANSACTIONS_REPLICAS, brokers),
             ("transaction.state.log.min.isr", 1),
+            ("share.coordinator.state.topic.replication.factor", brokers),
+            ("share.coordinator.state.topic.min.isr", 1),
         ],
         _ => Vec::new(),
     }

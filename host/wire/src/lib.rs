@@ -42,6 +42,7 @@ mod book;
 mod names;
 mod topic_ids;
 mod session;
+mod shares;
 mod messages;
 mod permissions;
 mod security;

@@ -9,6 +9,7 @@ pub fn note_member_host(request: &mut Request, address: IpAddr) {
     let host = match request {
         Request::JoinGroup(request) => &mut request.host,
         Request::ConsumerGroupHeartbeat(request) => &mut request.host,
+        Request::ShareGroupHeartbeat(request) => &mut request.host,
         _ => return,
     };
     host.0 = Some(java_name(address).into());

@@ -7,7 +7,7 @@ use trial_model::{
 
 /// The versions of APIs that are newer than Kafka 3.9: the key, the version, and the release that brought it. From the
 /// message files in `kafka-clients`.
-const NEWER: [(i16, i16, Release); 23] = [
+const NEWER: [(i16, i16, Release); 40] = [
     (0, 12, Release::V4_0),
     (0, 13, Release::V4_1),
     (1, 18, Release::V4_1),
@@ -30,7 +30,24 @@ const NEWER: [(i16, i16, Release); 23] = [
     (68, 1, Release::V4_0),
     (69, 1, Release::V4_0),
     (74, 1, Release::V4_1),
+    (76, 1, Release::V4_1),
+    (77, 1, Release::V4_1),
+    (78, 1, Release::V4_1),
+    (78, 2, Release::V4_2),
+    (79, 1, Release::V4_1),
+    (79, 2, Release::V4_2),
     (80, 1, Release::V4_2),
+    (83, 0, Release::V4_1),
+    (84, 0, Release::V4_1),
+    (85, 0, Release::V4_1),
+    (85, 1, Release::V4_2),
+    (86, 0, Release::V4_1),
+    (87, 0, Release::V4_1),
+    (87, 1, Release::V4_2),
+    (90, 0, Release::V4_1),
+    (90, 1, Release::V4_2),
+    (91, 0, Release::V4_1),
+    (92, 0, Release::V4_1),
 ];
 
 /// The last version of an API in a release, if `newest` is that of the newest release.

@@ -10,7 +10,7 @@ use trial_model::{
 use crate::frame;
 
 /// The APIs whose oldest supported versions have no `throttle_time_ms`, with the first version that has it.
-const THROTTLE_TIME_SINCE: [(ApiKey, i16); 15] = [
+const THROTTLE_TIME_SINCE: [(ApiKey, i16); 20] = [
     (ApiKey::ListOffsets, 2),
     (ApiKey::Metadata, 3),
     (ApiKey::OffsetCommit, 3),
@@ -26,6 +26,11 @@ const THROTTLE_TIME_SINCE: [(ApiKey, i16); 15] = [
     (ApiKey::OffsetForLeaderEpoch, 2),
     (ApiKey::WriteTxnMarkers, i16::MAX),
     (ApiKey::DescribeQuorum, i16::MAX),
+    (ApiKey::InitializeShareGroupState, i16::MAX),
+    (ApiKey::ReadShareGroupState, i16::MAX),
+    (ApiKey::WriteShareGroupState, i16::MAX),
+    (ApiKey::DeleteShareGroupState, i16::MAX),
+    (ApiKey::ReadShareGroupStateSummary, i16::MAX),
 ];
 
 /// The first versions whose clients know `THROTTLING_QUOTA_EXCEEDED` (KIP-599).

@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Broker, transactions::LOOPBACK};
+use super::{Broker, peers::LOOPBACK};
 use crate::{
     config::SecurityConfig,
     flat::FlatMap,

@@ -91,13 +91,19 @@ impl Broker {
         if before > partition.high_watermark() {
             return Err(ErrorCode::OffsetOutOfRange);
         }
-        partition.advance_start(now, before, LogStartReason::DeleteRecords, effects);
         let start = partition.log.start();
+        self.move_log_start(now, slot, before, effects);
+        Ok((slot, before.max(start)))
+    }
+
+    /// Deletes the committed records before an offset in a replica that leads.
+    pub(super) fn move_log_start(&mut self, now: Now, slot: Slot, before: Offset, effects: &mut Effects) {
+        let Some(replica) = self.replicas.get_mut(slot) else { return };
+        replica.partition.advance_start(now, before, LogStartReason::DeleteRecords, effects);
         self.checkpoints.log_starts_changed = true;
         self.update_log_timer(Some(slot));
         // Followers learn the new log start from their next fetch response.
         self.wake_all_readers(slot);
-        Ok((slot, before.max(start)))
     }
 
     /// The lowest log start of all live replicas (KIP-107).

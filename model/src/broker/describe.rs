@@ -8,6 +8,7 @@ use crate::{
     controller::image::{Image, PartitionImage, TopicImage},
     group::OFFSETS_TOPIC,
     machine::{Caller, Effects},
+    protocol::share::SHARE_STATE_TOPIC,
     protocol::{
         ErrorCode, Request, Response, TopicName, TopicRef, Unhashed,
         features::ApiVersionsResponse,
@@ -68,6 +69,8 @@ impl Broker {
             self.create_offsets_topic(now);
         } else if name.as_str() == TRANSACTIONS_TOPIC {
             self.create_transactions_topic(now);
+        } else if name.as_str() == SHARE_STATE_TOPIC {
+            self.create_share_topic(now);
         } else {
             let new = NewTopic {
                 name: name.clone(),

@@ -14,6 +14,7 @@ use crate::{
     museum::Bug,
     protocol::ErrorCode,
     record::batch::Batches,
+    share::ShareCoordinator,
     time::Now,
     transaction::TransactionCoordinator,
     units::{LeaderEpoch, Offset},
@@ -41,6 +42,10 @@ pub(super) enum DiskReadPurpose {
     LoadGroups(LeaderEpoch),
     /// A transaction coordinator that loads its partition in this leader epoch.
     LoadTransactions(LeaderEpoch),
+    /// A share coordinator that loads its partition in this leader epoch.
+    LoadShares(LeaderEpoch),
+    /// The share partition with this number reads records, or looks for its start by time.
+    Share(u64),
 }
 
 /// The records that a read from disk has found.
@@ -100,6 +105,10 @@ impl Broker {
                 let batches = batches_of(done.answer);
                 self.on_hosted_read::<TransactionCoordinator>(now, slot, epoch, batches, effects);
             }
+            Some((_, DiskReadPurpose::LoadShares(epoch))) => {
+                self.on_hosted_read::<ShareCoordinator>(now, slot, epoch, batches_of(done.answer), effects);
+            }
+            Some((_, DiskReadPurpose::Share(number))) => self.on_share_read(number, done.answer, effects),
             None => {}
         }
     }

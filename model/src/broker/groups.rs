@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     config::BrokerConfig,
+    controller::image::Image,
     flat::FlatMap,
     group::{
         Coordinator, CoordinatorContext, Journal, OFFSETS_TOPIC, modern::undescribed, record::GroupRecord,
@@ -20,7 +21,7 @@ use crate::{
     partition::Partition,
     protocol::{
         ErrorCode, Request, Response, TopicName,
-        consumer_group::ConsumerGroupDescribeResponse,
+        consumer_group::{ConsumerGroupDescribeResponse, ConsumerGroupDescription},
         group_admin::{
             CoordinatorKind, DeleteGroupsResponse, DescribeGroupsResponse, DescribedGroup,
             FindCoordinatorResponse, ListGroupsRequest, ListGroupsResponse,
@@ -200,7 +201,9 @@ impl HostedCoordinator for Coordinator {
             events: &mut said.events,
             answers: &mut said.answers,
         };
-        Some(act(coordinator, &mut context))
+        let done = act(coordinator, &mut context);
+        broker.shares.want_changes(coordinator.take_state_changes());
+        Some(done)
     }
 
     /// Sends the response, or adds it to the DeleteGroups request that it is a part of.
@@ -304,6 +307,9 @@ impl Broker {
             Request::OffsetCommit(it) => &it.group,
             Request::OffsetDelete(it) => &it.group,
             Request::ConsumerGroupHeartbeat(it) => &it.group,
+            Request::ShareGroupHeartbeat(it) => &it.group,
+            Request::AlterShareGroupOffsets(it) => &it.group,
+            Request::DeleteShareGroupOffsets(it) => &it.group,
             _ => return,
         };
         let is_disabled =
@@ -365,23 +371,21 @@ impl Broker {
         self.answer(caller, Response::DescribeGroups(response), effects);
     }
 
-    pub(super) fn describe_consumer_groups(
-        &mut self,
-        caller: Caller,
+    /// The response to ConsumerGroupDescribe or to ShareGroupDescribe.
+    pub(super) fn described_by(
+        &self,
+        describe: fn(&Coordinator, &GroupId, &Image) -> ConsumerGroupDescription,
         groups: &[GroupId],
-        effects: &mut Effects,
-    ) {
-        let metadata = &self.metadata.image;
+    ) -> ConsumerGroupDescribeResponse {
         let each = groups.iter().map(|group| match self.coordinator_of(group) {
             _ if group.is_empty() => undescribed(group, ErrorCode::InvalidGroupId),
             Ok(slot) => match self.coordinators.hosted.by_slot.get(&slot) {
-                Some(coordinator) => coordinator.describe_consumer(group, metadata),
+                Some(coordinator) => describe(coordinator, group, &self.metadata.image),
                 None => undescribed(group, ErrorCode::NotCoordinator),
             },
             Err(error) => undescribed(group, error),
         });
-        let response = ConsumerGroupDescribeResponse { groups: each.collect() };
-        self.answer(caller, Response::ConsumerGroupDescribe(response), effects);
+        ConsumerGroupDescribeResponse { groups: each.collect() }
     }
 
     pub(super) fn list_groups(&mut self, caller: Caller, request: &ListGroupsRequest, effects: &mut Effects) {
@@ -456,6 +460,10 @@ impl Broker {
                 CoordinatorKind::Transaction => {
                     self.find_transaction_coordinator(now, &TransactionalId(key.0.clone()))
                 }
+                CoordinatorKind::Share if !super::shares::is_key(key.as_str()) => {
+                    Err(ErrorCode::InvalidRequest)
+                }
+                CoordinatorKind::Share => self.find_share_coordinator(now, key.as_str()),
                 CoordinatorKind::Group => self.leader_of(key).ok_or(ErrorCode::CoordinatorNotAvailable),
             };
             (key.clone(), found)
@@ -498,7 +506,9 @@ fn refuse_deletion(coordinators: &mut Coordinators, caller: Caller, group: Group
 fn refuses_empty_id(request: &Request) -> Option<ErrorCode> {
     match request {
         Request::OffsetCommit(_) => None,
-        Request::ConsumerGroupHeartbeat(_) => Some(ErrorCode::InvalidRequest),
+        Request::ConsumerGroupHeartbeat(_) | Request::ShareGroupHeartbeat(_) => {
+            Some(ErrorCode::InvalidRequest)
+        }
         _ => Some(ErrorCode::InvalidGroupId),
     }
 }

@@ -1,5 +1,5 @@
-//! Coordinators on a broker: it hosts one for each partition of `__consumer_offsets` and of `__transaction_state` that it
-//! leads.
+//! Coordinators on a broker: it hosts one for each partition of `__consumer_offsets`, `__transaction_state` and
+//! `__share_group_state` that it leads.
 //!
 //! A new coordinator first waits until all records from before its leader epoch are committed. Then it loads them, and
 //! then it begins to serve. Kafka's coordinator does not wait: it serves as soon as the log is loaded, even if the new

@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// The result of looking up an offset: known now, or only after a read from disk.
-enum OffsetLookup {
+pub(super) enum OffsetLookup {
     Known(Option<FoundOffset>),
     OnDisk(Slot, ColdRead, NotFound),
 }
@@ -78,7 +78,7 @@ impl Broker {
         }
     }
 
-    fn find_offset(
+    pub(super) fn find_offset(
         &self,
         asked: &PartitionListOffsets,
         consumer: bool,

@@ -29,6 +29,7 @@ use crate::{
     protocol::{ErrorCode, TopicName, configs::ConfigOwner, metadata::PartitionMetadata},
     quorum::{Committed, QuorumContext},
     security::Acl,
+    share::ShareCoordinator,
     time::{Instant, Now},
     transaction::TransactionCoordinator,
     units::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition},
@@ -202,6 +203,7 @@ impl Broker {
     pub(super) fn apply_changes(&mut self, now: Now, mut changes: MetadataChanges, effects: &mut Effects) {
         self.find_hosted_topic::<Coordinator>();
         self.find_hosted_topic::<TransactionCoordinator>();
+        self.find_hosted_topic::<ShareCoordinator>();
         if changes.all_topics {
             self.take_changed_settings(effects);
             changes.topics.extend(self.replicas.iter().map(|(_, replica)| replica.partition.id().topic));
@@ -211,6 +213,7 @@ impl Broker {
         }
         for (id, name) in changes.deleted {
             self.delete_committed_offsets(now, (id, &name), effects);
+            self.delete_share_states(now, id, effects);
         }
         for partition in changes.partitions {
             self.reconcile(now, partition, effects);
@@ -227,6 +230,7 @@ impl Broker {
     fn reconcile_everything(&mut self, now: Now, effects: &mut Effects) {
         self.find_hosted_topic::<Coordinator>();
         self.find_hosted_topic::<TransactionCoordinator>();
+        self.find_hosted_topic::<ShareCoordinator>();
         self.take_changed_settings(effects);
         self.log_dirs.iter_mut().for_each(|dirs| dirs.metadata_changed());
         let mut partitions: FlatSet<TopicPartition> = self.metadata.image.held_by(self.setup.id).collect();
@@ -369,6 +373,7 @@ impl Broker {
                 self.proposals.forget(partition);
                 self.start_hosted::<Coordinator>(slot, effects);
                 self.start_hosted::<TransactionCoordinator>(slot, effects);
+                self.start_hosted::<ShareCoordinator>(slot, effects);
                 self.isr_changed(now, slot, effects);
                 self.wake_all_readers(slot);
             }
@@ -411,6 +416,7 @@ impl Broker {
         self.proposals.forget(partition);
         self.resign_coordinator(now, slot, effects);
         self.stop_hosted::<TransactionCoordinator>(slot, effects);
+        self.stop_sharing(slot, effects);
         // BUG(follower-looks-after-groups, none: a mutant): starts a group coordinator on a follower, too.
         if museum.has(Bug::FollowerLooksAfterGroups) {
             self.start_hosted::<Coordinator>(slot, effects);
@@ -455,6 +461,7 @@ impl Broker {
         self.proposals.forget(partition);
         self.stop_hosted::<Coordinator>(slot, effects);
         self.stop_hosted::<TransactionCoordinator>(slot, effects);
+        self.stop_sharing(slot, effects);
         self.refuse_waiting_requests(slot, error, effects);
         self.timers.cancel(&super::Timer::Log(slot));
         self.timers.cancel(&super::Timer::ProducerExpiration(slot));

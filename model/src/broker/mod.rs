@@ -22,8 +22,10 @@
 //! | `lifecycle.rs` | registration, heartbeats and fencing |
 //! | `controller_channel.rs`, `forwarding.rs`, `producer_ids.rs` | requests to the controller |
 //! | `hosting.rs` | coordinators: how they start, load their log and stop |
+//! | `peers.rs` | requests of coordinators and leaders to other brokers |
 //! | `groups.rs` | the group coordinators that this broker hosts |
 //! | `transactions/` | the transaction coordinators that it hosts, markers, and the verification of transactions |
+//! | `shares/` | share groups: ShareFetch, and the share coordinators that it hosts |
 //! | `startup.rs`, `checkpoints.rs`, `cleaning.rs`, `flushing.rs`, `shutdown.rs` | the disk, from start to stop |
 //! | `log_dirs/` | several log directories: where each log is, failures, and moves between them |
 //! | `zookeeper/` | what takes the place of the metadata log and of heartbeats in a cluster on ZooKeeper |
@@ -55,8 +57,10 @@ mod controller_channel;
 mod forwarding;
 mod producer_ids;
 mod hosting;
+mod peers;
 mod groups;
 mod transactions;
+mod shares;
 mod startup;
 mod checkpoints;
 mod retention;
@@ -69,6 +73,7 @@ mod tests;
 
 use alloc::{boxed::Box, string::ToString, sync::Arc, vec::Vec};
 
+pub use self::shares::share_state_topic;
 use self::{
     checkpoints::Checkpoints,
     cleaning::Cleaner,
@@ -81,16 +86,18 @@ use self::{
     lifecycle::Lifecycle,
     log_dirs::LogDirs,
     metadata::Metadata,
+    peers::{LOOPBACK, Peers},
     producer_ids::ProducerIds,
     purgatory::Purgatory,
     replica_fetcher::Fetchers,
     replicas::{Replicas, Slot},
     replication_quotas::ReplicationQuotas,
     sessions::Sessions,
+    shares::Shares,
     shutdown::ShutdownStage,
     startup::Startup,
     throttling::Throttling,
-    transactions::{LOOPBACK, Transactions},
+    transactions::Transactions,
     zookeeper::OnZooKeeper,
 };
 use crate::{
@@ -107,6 +114,7 @@ use crate::{
     quota::QuotaSetup,
     rng::Rng,
     security::Access,
+    share::ShareCoordinator,
     threads::{RequestThreads, has_threads},
     time::{Deadlines, Instant, Now, earliest},
     transaction::TransactionCoordinator,
@@ -148,8 +156,8 @@ enum Timer {
     Flusher,
     /// A transaction coordinator has something due, for example a transaction timeout.
     TransactionCoordinator(Slot),
-    /// A request about transactions to another broker has timed out.
-    TransactionRequest(CorrelationId),
+    /// A request to another broker has timed out.
+    PeerRequest(CorrelationId),
     /// The backoff for markers to a broker is over.
     Markers(NodeId),
     /// Markers were not committed in time.
@@ -164,6 +172,10 @@ enum Timer {
     LogMove(TopicPartition),
     /// The controller has not heard of a failed log directory in time.
     DirectoryFailure,
+    /// A share coordinator has something due.
+    ShareCoordinator(Slot),
+    /// A lock, a ShareFetch or a back-off of share groups is over.
+    Shares,
 }
 
 /// A broker process.
@@ -192,6 +204,8 @@ enum Timer {
 /// | `producer_ids` | `producer_ids.rs` | the block of producer ids to give out |
 /// | `coordinators` | `groups.rs` | the group coordinators hosted here |
 /// | `transactions` | `transactions/` | the transaction coordinators hosted here, and markers on their way |
+/// | `shares` | `shares/` | share sessions, locks, and the share coordinators hosted here |
+/// | `peers` | `peers.rs` | requests to brokers that are not answered yet |
 /// | `checkpoints` | `checkpoints.rs` | the small files in the root of each log directory |
 /// | `log_dirs` | `log_dirs/` | present if there are several log directories |
 /// | `cleaner` | `cleaning.rs` | log compaction |
@@ -229,6 +243,8 @@ pub struct Broker {
     producer_ids: ProducerIds,
     coordinators: Coordinators,
     transactions: Transactions,
+    shares: Box<Shares>,
+    peers: Peers,
     checkpoints: Checkpoints,
     log_dirs: Option<Box<LogDirs>>,
     cleaner: Cleaner,
@@ -281,6 +297,8 @@ impl Broker {
             producer_ids: ProducerIds::default(),
             coordinators: Coordinators::default(),
             transactions: Transactions::default(),
+            shares: Box::default(),
+            peers: Peers::default(),
             cleaner: Cleaner::default(),
             flusher: Flusher::default(),
             startup: None,
@@ -431,10 +449,23 @@ impl Broker {
             | Request::ConsumerGroupHeartbeat(_)
             | Request::OffsetCommit(_)
             | Request::OffsetDelete(_) => self.group_request(now, caller, request, effects),
+            Request::ShareGroupHeartbeat(_)
+            | Request::ShareGroupDescribe(_)
+            | Request::ShareFetch(_)
+            | Request::ShareAcknowledge(_)
+            | Request::InitializeShareGroupState(_)
+            | Request::ReadShareGroupState(_)
+            | Request::WriteShareGroupState(_)
+            | Request::DeleteShareGroupState(_)
+            | Request::ReadShareGroupStateSummary(_)
+            | Request::DescribeShareGroupOffsets(_)
+            | Request::AlterShareGroupOffsets(_)
+            | Request::DeleteShareGroupOffsets(_) => self.serve_shares(now, caller, request, effects),
             Request::OffsetFetch(request) => self.fetch_offsets(caller, &request, effects),
             Request::DescribeGroups(request) => self.describe_groups(caller, &request.groups, effects),
             Request::ConsumerGroupDescribe(request) => {
-                self.describe_consumer_groups(caller, &request.groups, effects);
+                let response = self.described_by(Coordinator::describe_consumer, &request.groups);
+                self.answer(caller, Response::ConsumerGroupDescribe(response), effects);
             }
             Request::ListGroups(request) => self.list_groups(caller, &request, effects),
             Request::DeleteGroups(request) => {
@@ -475,7 +506,7 @@ impl Broker {
     /// Answers a request. The next request of the same connection may begin.
     fn answer(&mut self, caller: Caller, mut response: Response, effects: &mut Effects) {
         if caller.connection == LOOPBACK {
-            return self.transactions.answer_self(caller.correlation, response);
+            return self.peers.answer_self(caller.correlation, response);
         }
         if let Some(access) = &mut self.access {
             access.complete(caller.connection, &mut response);
@@ -491,6 +522,7 @@ impl Broker {
     fn on_closed(&mut self, connection: ConnectionId, effects: &mut Effects) {
         self.end_metering(connection, effects);
         self.access.iter_mut().for_each(|access| access.closed(connection));
+        self.shares.connection_closed(connection);
         if let Some(parked) = self.connections.closed(connection) {
             self.purgatory.take(parked);
         }
@@ -508,8 +540,8 @@ impl Broker {
         response: Response,
         effects: &mut Effects,
     ) {
-        if channel == Channel::TRANSACTIONS {
-            return self.on_transaction_response(now, correlation, response, effects);
+        if matches!(channel, Channel::TRANSACTIONS | Channel::SHARE) {
+            return self.on_peer_response(now, correlation, response, effects);
         }
         if from.role() == NodeRole::Broker {
             return self.on_leader_response(now, from, correlation, response, effects);
@@ -530,8 +562,8 @@ impl Broker {
         why: DisconnectReason,
         effects: &mut Effects,
     ) {
-        if channel == Channel::TRANSACTIONS {
-            return self.on_transaction_channel_lost(now, peer, effects);
+        if matches!(channel, Channel::TRANSACTIONS | Channel::SHARE) {
+            return self.on_peer_lost(now, peer, channel, effects);
         }
         if peer.role() == NodeRole::Broker {
             return self.on_leader_lost(now, peer);
@@ -640,7 +672,9 @@ impl Broker {
                 Timer::TransactionCoordinator(slot) => {
                     self.on_hosted_timer::<TransactionCoordinator>(now, slot, effects);
                 }
-                Timer::TransactionRequest(id) => self.on_transaction_request_timer(now, id, effects),
+                Timer::PeerRequest(id) => self.on_peer_timer(now, id, effects),
+                Timer::ShareCoordinator(slot) => self.on_hosted_timer::<ShareCoordinator>(now, slot, effects),
+                Timer::Shares => self.on_share_timer(now, effects),
                 Timer::Markers(broker) => self.on_markers_timer(broker),
                 Timer::Marking(number) => self.on_marking_timer(now, number, effects),
                 Timer::Unmute(connection) => self.unmute(connection, effects),
@@ -672,7 +706,9 @@ impl Broker {
                 self.serve(now, caller, *request, effects);
             } else if let Some(leader) = self.fetchers.next_ready() {
                 self.send_next_request(now, leader, effects);
-            } else if !self.continue_transactions(now, effects) {
+            } else if !self.continue_transactions(now, effects)
+                && !(self.shares.has_work && self.continue_shares(now, effects))
+            {
                 break;
             }
         }

@@ -115,7 +115,10 @@ impl Broker {
             }
         };
         // Only coordinators write to `__consumer_offsets` and `__transaction_state`.
-        if self.coordinators.owns(partition.topic) || self.transactions.owns(partition.topic) {
+        if self.coordinators.owns(partition.topic)
+            || self.transactions.owns(partition.topic)
+            || self.shares.owns(partition.topic)
+        {
             answer.result = Err(ErrorCode::InvalidTopic);
             return answer;
         }

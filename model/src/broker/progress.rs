@@ -138,6 +138,7 @@ impl Broker {
             self.checkpoints.high_watermarks_changed = true;
             self.coordinators.high_watermark_moved(slot);
             self.transactions.high_watermark_moved(slot);
+            self.shares.high_watermark_moved(slot, replica.partition.id());
             let high_watermark = replica.partition.high_watermark();
             if let Some(to) = replica.partition.log.committed_to(high_watermark) {
                 let (partition, epoch) =

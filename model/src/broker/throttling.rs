@@ -113,15 +113,18 @@ impl Broker {
     pub(super) fn begin_metering(&mut self, caller: Caller, request: &mut Request) {
         let (api, bytes) = (request.api(), Some(request.size()));
         let Some(client) = self.throttling.requester(caller, api).cloned() else { return };
-        if let Request::Fetch(fetch) = request {
-            if fetch.replica.is_some() {
-                return;
-            }
-            if let Some(quota) = self.metadata.image.quotas().applied(&client, QuotaKind::ConsumerByteRate) {
-                let windows = self.quota_windows();
-                let most = quota.limit.saturating_mul(windows.of(windows.count - 1) / 1_000);
-                fetch.max_bytes = fetch.max_bytes.min(u32::try_from(most).unwrap_or(u32::MAX));
-            }
+        let max_bytes = match request {
+            Request::Fetch(fetch) if fetch.replica.is_some() => return,
+            Request::Fetch(fetch) => Some(&mut fetch.max_bytes),
+            Request::ShareFetch(fetch) => Some(&mut fetch.limits.max_bytes),
+            _ => None,
+        };
+        if let Some(max_bytes) = max_bytes
+            && let Some(quota) = self.metadata.image.quotas().applied(&client, QuotaKind::ConsumerByteRate)
+        {
+            let windows = self.quota_windows();
+            let most = quota.limit.saturating_mul(windows.of(windows.count - 1) / 1_000);
+            *max_bytes = u32::try_from(most).unwrap_or(u32::MAX).min(*max_bytes);
         }
         let is_timed = !matches!(request, Request::Produce(it) if it.acks == Acks::None);
         let before = self.throttling.connections.get(&caller.connection);
@@ -161,6 +164,11 @@ impl Broker {
                 if let Some(Response::Fetch(fetched)) = &mut response {
                     fetched.partitions = Vec::new();
                     self.sessions.take_back_response(id);
+                } else if let Some(Response::ShareFetch(fetched)) = &mut response {
+                    // As in Kafka, the member has acquired records that it never gets. They wait for the end of their lock.
+                    for it in &mut fetched.partitions {
+                        (it.error, it.batches, it.acquired) = Default::default();
+                    }
                 }
                 self.mute(id, excess, effects);
             }
@@ -218,10 +226,15 @@ impl Broker {
         let of_time = worked.and_then(|worked| {
             self.count(&metered, QuotaKind::RequestPercentage, nanos(worked), Outcome::Answered, effects)
         });
-        let other = match response {
-            Some(Response::Fetch(response)) => {
+        let fetched = match response {
+            Some(Response::Fetch(response)) => Some(fetched_bytes(response)),
+            Some(Response::ShareFetch(response)) => Some((FETCH_BYTES.0 + response.size()) as u64),
+            _ => None,
+        };
+        let other = match fetched {
+            Some(fetched) => {
                 let outcome = if of_time.is_some() { Outcome::Emptied } else { Outcome::EmptiedIfAbove };
-                self.count(&metered, QuotaKind::ConsumerByteRate, fetched_bytes(response), outcome, effects)
+                self.count(&metered, QuotaKind::ConsumerByteRate, fetched, outcome, effects)
             }
             _ if metered.api == ApiKey::Produce => {
                 self.count(&metered, QuotaKind::ProducerByteRate, bytes as u64, Outcome::Answered, effects)

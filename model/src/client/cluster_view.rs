@@ -84,7 +84,7 @@ impl TopicView {
 
 /// True for Kafka's own topics. No pattern matches them, as with Kafka's `exclude.internal.topics`.
 pub fn is_internal(name: &TopicName) -> bool {
-    matches!(name.as_str(), "__consumer_offsets" | "__transaction_state")
+    matches!(name.as_str(), "__consumer_offsets" | "__transaction_state" | "__share_group_state")
 }
 
 /// What a client knows about the cluster.

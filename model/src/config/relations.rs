@@ -3,15 +3,28 @@
 use alloc::vec::Vec;
 use core::{fmt, time::Duration};
 
-use super::{BrokerConfig, FlushInterval, TopicConfig, ms};
+use super::{AutoOffsetReset, BrokerConfig, FlushInterval, TopicConfig, ms};
 
 impl BrokerConfig {
-    /// The name of a broker's `key` among the settings of a group (KIP-848). `None` if groups do not have it.
+    /// The name of a broker's `key` among the settings of a group (KIP-848, KIP-932). `None` if groups do not have it.
     pub fn group_key(key: &'static str) -> Option<&'static str> {
-        key.strip_prefix("group.").filter(|name| {
-            let of_groups = ["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"];
-            name.strip_prefix("consumer.").is_some_and(|rest| of_groups.contains(&rest))
-        })
+        let name = key.strip_prefix("group.")?;
+        let (kind, rest) = name.split_once('.')?;
+        let is_of_both =
+            ["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"].contains(&rest);
+        let is_of_broker = ["min.", "max.", "initialize."].iter().any(|it| rest.starts_with(it));
+        (kind == "consumer" && is_of_both || kind == "share" && !is_of_broker).then_some(name)
+    }
+
+    /// Whether the settings of share groups that are no times lie within their limits.
+    pub fn keeps_share_limits(&self) -> bool {
+        let deliveries =
+            self.group_share_min_delivery_count_limit..=self.group_share_max_delivery_count_limit;
+        let locks =
+            self.group_share_min_partition_max_record_locks..=self.group_share_max_partition_max_record_locks;
+        deliveries.contains(&self.group_share_delivery_count_limit)
+            && locks.contains(&self.group_share_partition_max_record_locks)
+            && self.group_share_auto_offset_reset != AutoOffsetReset::None
     }
 
     /// The reverse of [`group_key`](BrokerConfig::group_key).
@@ -54,7 +67,7 @@ impl fmt::Display for TimeOrder {
 }
 
 impl BrokerConfig {
-    /// All times that Kafka compares when a broker starts. A limit for groups of KIP-848 counts only if it differs from
+    /// All times that Kafka compares when a broker starts. A limit for groups counts only if it differs from
     /// its default: tests need short times, and need not lower the limits for them.
     pub fn time_orders(&self) -> Vec<TimeOrder> {
         let order = |smaller, larger, may_be_equal, why| TimeOrder { smaller, larger, may_be_equal, why };
@@ -65,51 +78,42 @@ impl BrokerConfig {
         let session = ("group.consumer.session.timeout.ms", self.group_consumer_session_timeout_ms);
         let young = ("log.cleaner.min.compaction.lag.ms", self.log_cleaner_min_compaction_lag_ms);
         let old = ("log.cleaner.max.compaction.lag.ms", self.log_cleaner_max_compaction_lag_ms);
-        let assignment =
-            ("group.consumer.assignment.interval.ms", self.group_consumer_assignment_interval_ms);
-        let least = [
-            (
-                ("group.consumer.min.heartbeat.interval.ms", self.group_consumer_min_heartbeat_interval_ms),
-                5_000,
-                beat,
-            ),
-            (
-                ("group.consumer.min.session.timeout.ms", self.group_consumer_min_session_timeout_ms),
-                45_000,
-                session,
-            ),
-            (
-                ("group.consumer.min.assignment.interval.ms", self.group_consumer_min_assignment_interval_ms),
-                0,
-                assignment,
-            ),
-        ];
-        let most = [
-            (
-                ("group.consumer.max.heartbeat.interval.ms", self.group_consumer_max_heartbeat_interval_ms),
-                15_000,
-                beat,
-            ),
-            (
-                ("group.consumer.max.session.timeout.ms", self.group_consumer_max_session_timeout_ms),
-                60_000,
-                session,
-            ),
-            (
-                ("group.consumer.max.assignment.interval.ms", self.group_consumer_max_assignment_interval_ms),
-                15_000,
-                assignment,
-            ),
-        ];
-        let least = least.into_iter().filter(|it| it.0.1 != ms(it.1)).map(|it| order(it.0, it.2, true, ""));
-        let most = most.into_iter().filter(|it| it.0.1 != ms(it.1)).map(|it| order(it.2, it.0, true, ""));
+        let mut limited = Vec::new();
+        // The key, its least and its greatest value, each of the two with its default.
+        macro_rules! limit {
+            ($key:expr, $value:ident, $least:ident $low:literal, $most:ident $high:literal) => {
+                let (kind, rest) = $key;
+                let key = |bound: &str| {
+                    let is_it = |name: &&str| {
+                        name.strip_prefix(kind).and_then(|it| it.strip_prefix(bound)) == Some(rest)
+                    };
+                    BrokerConfig::KEYS.iter().map(|it| it.name).find(is_it).unwrap_or(rest)
+                };
+                if self.$least != ms($low) {
+                    limited.push(order((key("min."), self.$least), (key(""), self.$value), true, ""));
+                }
+                if self.$most != ms($high) {
+                    limited.push(order((key(""), self.$value), (key("max."), self.$most), true, ""));
+                }
+            };
+        }
+        limit!(("group.consumer.", "heartbeat.interval.ms"), group_consumer_heartbeat_interval_ms, group_consumer_min_heartbeat_interval_ms 5_000, group_consumer_max_heartbeat_interval_ms 15_000);
+        limit!(("group.consumer.", "session.timeout.ms"), group_consumer_session_timeout_ms, group_consumer_min_session_timeout_ms 45_000, group_consumer_max_session_timeout_ms 60_000);
+        limit!(("group.consumer.", "assignment.interval.ms"), group_consumer_assignment_interval_ms, group_consumer_min_assignment_interval_ms 0, group_consumer_max_assignment_interval_ms 15_000);
+        limit!(("group.share.", "heartbeat.interval.ms"), group_share_heartbeat_interval_ms, group_share_min_heartbeat_interval_ms 5_000, group_share_max_heartbeat_interval_ms 15_000);
+        limit!(("group.share.", "session.timeout.ms"), group_share_session_timeout_ms, group_share_min_session_timeout_ms 45_000, group_share_max_session_timeout_ms 60_000);
+        limit!(("group.share.", "assignment.interval.ms"), group_share_assignment_interval_ms, group_share_min_assignment_interval_ms 0, group_share_max_assignment_interval_ms 15_000);
+        limit!(("group.share.", "record.lock.duration.ms"), group_share_record_lock_duration_ms, group_share_min_record_lock_duration_ms 15_000, group_share_max_record_lock_duration_ms 60_000);
+        let share_beat = ("group.share.heartbeat.interval.ms", self.group_share_heartbeat_interval_ms);
+        let share_session = ("group.share.session.timeout.ms", self.group_share_session_timeout_ms);
         let always = [
             order(beat, session, false, ""),
+            order(share_beat, share_session, false, ""),
             order(wait, response, true, "idle fetches would time out"),
             order(young, old, true, ""),
             order(wait, lags, true, "idle followers would leave the ISR again and again"),
         ];
-        always.into_iter().chain(least).chain(most).collect()
+        always.into_iter().chain(limited).collect()
     }
 
     /// `log.flush.scheduler.interval.ms`; `None` if the log flusher runs only once.

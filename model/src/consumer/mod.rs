@@ -26,7 +26,7 @@ pub mod positions;
 mod lookups;
 mod nearest;
 mod fetching;
-mod aborted;
+pub(crate) mod aborted;
 mod polling;
 mod group;
 mod coordinator;

@@ -134,7 +134,7 @@ fn records_of(owner: &ConfigOwner, before: &Settings, after: &Settings) -> Resul
         };
         config.set(of_broker.ok_or(error)?, value).map_err(|_| error)?;
     }
-    if config.time_orders().iter().any(|order| !order.holds()) {
+    if config.time_orders().iter().any(|order| !order.holds()) || !config.keeps_share_limits() {
         return Err(ErrorCode::InvalidConfig);
     }
     let changed = after.keys().filter(|key| before.get(*key) != after.get(*key));

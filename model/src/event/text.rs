@@ -457,6 +457,53 @@ impl fmt::Display for EventText<'_> {
                     None => f.write_str(if *is_set { " has a new password" } else { " has no password" }),
                 }
             }
+            Event::SharePartitionLoaded { group, partition, start, is_reset } => {
+                let why = if *is_reset { " (share.auto.offset.reset)" } else { "" };
+                write!(f, "{group} {} from {start}{why}", Named(n, partition))
+            }
+            Event::ShareAcquired { group, partition, client, records, .. } => {
+                write!(f, "{group} {} {records}, by {}", Named(n, partition), Named(n, client))
+            }
+            Event::ShareChanged { group, partition, records }
+            | Event::ShareLockExpired { group, partition, records }
+            | Event::ShareWritten { group, partition, records, error: None, .. } => {
+                write!(f, "{group} {} {records}", Named(n, partition))
+            }
+            Event::ShareWritten { group, partition, records, error: Some(error), .. } => {
+                write!(f, "{group} {} {records}: {error}", Named(n, partition))
+            }
+            Event::ShareRenewed { group, partition, records, .. } => {
+                write!(f, "{group} {} {records}", Named(n, partition))
+            }
+            Event::SharePartitionDropped { group, partition } => write!(f, "{group} {}", Named(n, partition)),
+            Event::ShareCoordinatorLoaded { partition, epoch, .. }
+            | Event::ShareCoordinatorUnloaded { partition, epoch } => {
+                write!(f, "{} epoch {epoch}", Named(n, partition))
+            }
+            Event::ShareSnapshotKept { group, partition, log, at, .. } => {
+                write!(f, "{group} {} in {}", Named(n, partition), Named(n, log))?;
+                at.map_or(Ok(()), |at| write!(f, " @{at}"))?;
+                f.write_str(if at.is_none() { ": deleted" } else { "" })
+            }
+            Event::ShareAssigned { group, partitions } => {
+                write!(f, "{group}:{}", if partitions.is_empty() { " nothing" } else { "" })?;
+                partitions.iter().try_for_each(|it| write!(f, " {}", Named(n, it)))
+            }
+            Event::ShareProcessed { partition, offset, deliveries, has_failed, .. } => {
+                write!(
+                    f,
+                    "{} @{offset}, delivery {deliveries}{}",
+                    Named(n, partition),
+                    if *has_failed { ": fails" } else { "" }
+                )
+            }
+            Event::ShareAcknowledging { partition, offset, kind, .. } => {
+                write!(f, "{} @{offset} {}", Named(n, partition), kind.name())
+            }
+            Event::ShareAcknowledged { partition, first, last, kind, error, .. } => {
+                write!(f, "{} {first}..={last} {}", Named(n, partition), kind.name())?;
+                error.map_or(Ok(()), |error| write!(f, ": {error}"))
+            }
             Event::CredentialsInstalled { credentials } => write!(f, "{}", Named(n, &**credentials)),
             Event::Authenticated { client, principal, lifetime, .. } => {
                 write!(f, "{} is {principal}", Named(n, client))?;

@@ -407,6 +407,7 @@ impl Coordinator {
     /// Offsets that were committed in a newer topic with the same name stay, unless a transaction is about to change them:
     /// pending offsets do not tell which topic they belong to.
     pub fn topic_deleted(&mut self, id: TopicId, topic: &TopicName, cx: &mut CoordinatorContext<'_>) {
+        self.forget_shared_topic(id, cx);
         for group in self.all_groups() {
             let is_gone = |partition: &NamedPartition, stored: &StoredOffset| {
                 partition.topic == *topic

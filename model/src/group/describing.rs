@@ -103,7 +103,13 @@ impl Coordinator {
                 },
             }
         });
-        Ok(listed.collect())
+        let shared = self.shard.committed().share_groups().map(|(group, it)| ListedGroup {
+            group: group.clone(),
+            protocol_type: "share".into(),
+            state: it.state(),
+            kind: "share",
+        });
+        Ok(listed.chain(shared).collect())
     }
 
     /// Serves DeleteGroups for one group. Refuses with `NonEmptyGroup` and `GroupIdNotFound`.
@@ -113,6 +119,9 @@ impl Coordinator {
         };
         if !self.active {
             return cx.answer(caller, answer(Some(ErrorCode::CoordinatorLoadInProgress)));
+        }
+        if let Some(result) = self.delete_share_group(caller, group_id, cx) {
+            return result.unwrap_or_else(|error| cx.answer(caller, answer(Some(error))));
         }
         let modern = self.shard.state().and_then(|state| state.consumer(group_id));
         let refused = match self.classic.get(group_id) {

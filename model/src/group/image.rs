@@ -1,10 +1,11 @@
 //! The state of all groups of one partition of `__consumer_offsets`, replayed from its records.
 
-use alloc::vec::Vec;
+use alloc::{boxed::Box, vec::Vec};
 
 use super::{
     modern::ModernGroup,
     record::{GroupMetadata, GroupRecord, StoredOffset},
+    share::{ShareGroup, StateChange},
 };
 use crate::{
     flat::FlatMap,
@@ -19,6 +20,7 @@ pub struct Groups {
     offsets: FlatMap<GroupId, FlatMap<NamedPartition, StoredOffset>>,
     classic: FlatMap<GroupId, GroupMetadata>,
     modern: FlatMap<GroupId, ModernGroup>,
+    share: FlatMap<GroupId, ShareGroup>,
 }
 
 /// A change to write to the log. The coordinator has already checked that it is allowed.
@@ -80,8 +82,21 @@ pub enum AfterCommit {
         /// The generation that the assignments belong to.
         generation: i32,
     },
+    /// Asks share coordinators to change the state of a share group.
+    ChangeShareState(Box<StateChange>),
     /// Nothing: no request waits for this write.
     Nothing,
+}
+
+impl AfterCommit {
+    /// The response that a caller waits for.
+    pub(super) fn into_response(self) -> Option<Response> {
+        match self {
+            AfterCommit::Respond(response) => Some(response),
+            AfterCommit::ChangeShareState(change) => change.waiting.map(|(_, response)| response),
+            AfterCommit::SendAssignments { .. } | AfterCommit::Nothing => None,
+        }
+    }
 }
 
 impl Groups {
@@ -115,7 +130,17 @@ impl Groups {
         self.modern.iter().filter(|(_, group)| group.exists())
     }
 
-    /// The ids of all groups of which anything is stored, in order. Some have only committed offsets.
+    /// The state of a share group.
+    pub fn share(&self, group: &GroupId) -> Option<&ShareGroup> {
+        self.share.get(group)
+    }
+
+    /// All share groups, in order.
+    pub fn share_groups(&self) -> impl Iterator<Item = (&GroupId, &ShareGroup)> {
+        self.share.iter()
+    }
+
+    /// The ids of all consumer groups of which anything is stored, in order. Some have only committed offsets.
     pub fn names(&self) -> Vec<GroupId> {
         let groups = self.classic.keys().chain(self.modern.keys());
         let mut names: Vec<GroupId> = self.offsets.keys().chain(groups).cloned().collect();
@@ -172,7 +197,7 @@ impl Replicated for Groups {
 
     /// Replays one record. An offset record sets a committed offset, and its tombstone deletes the offset. A
     /// `GroupMetadata` record replaces a classic group, and its tombstone deletes the group. All other
-    /// records change one part of a modern group.
+    /// records change one part of a share group or of a modern group.
     fn apply(&mut self, _: Offset, record: &GroupRecord) {
         match record {
             GroupRecord::Offset { group, partition, value: Some(value) } => {
@@ -191,6 +216,13 @@ impl Replicated for Groups {
             }
             GroupRecord::Classic { group, value: None } => {
                 self.classic.remove(group);
+            }
+            GroupRecord::Share { group, record } => {
+                let share = self.share.entry(group.clone()).or_default();
+                share.apply(record);
+                if *share == ShareGroup::default() {
+                    self.share.remove(group);
+                }
             }
             _ => {
                 let group = record.group();

@@ -16,18 +16,20 @@
 //! - `image`: the state of all groups that follows from these records.
 //! - `classic`: classic groups, from JoinGroup to LeaveGroup.
 //! - `modern`: modern groups.
+//! - `share`: share groups.
 //! - `simple`: groups that only have offsets.
 //! - `committing`: offset commits, their expiry and their deletion.
 //! - `transactional`: offsets that a transaction commits.
 //! - `describing`: ListGroups, DescribeGroups and DeleteGroups.
 //!
-//! KIPs: 62, 134, 211, 345, 394, 559, 814, 848.
+//! KIPs: 62, 134, 211, 345, 394, 559, 814, 848, 932.
 
 pub(crate) mod spelling;
 pub mod record;
 pub mod image;
 pub mod classic;
 pub mod modern;
+pub mod share;
 mod simple;
 mod committing;
 pub mod transactional;
@@ -46,6 +48,7 @@ use self::{
     classic::ClassicGroup,
     image::{AfterCommit, GroupWrite, Groups, append_error},
     record::GroupRecord,
+    share::{ShareSettings, StateChange},
     simple::SimpleGroups,
     transactional::PendingOffsets,
 };
@@ -123,6 +126,8 @@ enum Timer {
     /// The rebalance timeout of one member of a modern group. The member has not revoked its partitions in
     /// time, or, if it uses the classic protocol, has not sent JoinGroup or SyncGroup again in time.
     Revocation(GroupId, MemberId),
+    /// The session timeout of a member of a share group.
+    ShareSession(GroupId, MemberId),
 }
 
 /// The broker configuration that coordinators use.
@@ -144,6 +149,7 @@ struct Settings {
     modern_regex_refresh: Duration,
     modern_assignment_interval: Duration,
     migration: MigrationPolicy,
+    share: ShareSettings,
 }
 
 /// A write whose records are not committed yet.
@@ -178,6 +184,10 @@ pub struct Coordinator {
     matched_topics: FlatMap<GroupId, u64>,
     /// Per modern group, the state, group epoch and members of its latest `GroupStateChanged` event.
     reported: FlatMap<GroupId, (GroupState, i32, Vec<MemberId>)>,
+    /// Per share group, when it last asked for the first state of partitions.
+    initializing_since: FlatMap<GroupId, Instant>,
+    /// What the broker is to ask of share coordinators.
+    state_changes: Vec<StateChange>,
     /// Offsets of open transactions.
     pending_offsets: PendingOffsets,
     timers: Deadlines<Timer>,
@@ -224,6 +234,7 @@ impl Coordinator {
             modern_regex_refresh: config.group_consumer_regex_refresh_interval_ms,
             modern_assignment_interval: config.group_consumer_assignment_interval_ms,
             migration: config.group_consumer_migration_policy,
+            share: ShareSettings::of(config),
         };
         Coordinator {
             partition,
@@ -238,6 +249,8 @@ impl Coordinator {
             checked_topics: FlatMap::new(),
             matched_topics: FlatMap::new(),
             reported: FlatMap::new(),
+            initializing_since: FlatMap::new(),
+            state_changes: Vec::new(),
             pending_offsets: PendingOffsets::default(),
             timers: Deadlines::new(),
             pending_writes: FlatMap::new(),
@@ -360,6 +373,7 @@ impl Coordinator {
             self.report_state(&id, cx);
         }
         self.start_modern_groups(cx);
+        self.start_share_groups(cx);
         self.timers.set(cx.now.monotonic + self.settings.retention_interval, Timer::Expiry);
         cx.events.push(Event::CoordinatorLoaded {
             partition: self.partition,
@@ -378,7 +392,7 @@ impl Coordinator {
         let error = ErrorCode::NotCoordinator;
         for (id, then) in self.shard.depose() {
             let caller = self.pending_writes.get(&id).and_then(|write| write.caller);
-            if let (Some(caller), AfterCommit::Respond(response)) = (caller, then) {
+            if let Some((caller, response)) = caller.zip(then.into_response()) {
                 answers.push((caller, response.refused(error)));
             }
         }
@@ -407,6 +421,15 @@ impl Coordinator {
             }
             let error = ErrorCode::CoordinatorLoadInProgress;
             return cx.answer(caller, request.refused(error));
+        }
+        let shared = match &request {
+            Request::ShareGroupHeartbeat(it) => Some(self.share_heartbeat(caller, it, cx)),
+            Request::AlterShareGroupOffsets(it) => Some(self.alter_share_offsets(caller, it, cx)),
+            Request::DeleteShareGroupOffsets(it) => Some(self.delete_share_offsets(caller, it, cx)),
+            other => self.refusal_by_share_group(other).map(Err),
+        };
+        if let Some(result) = shared {
+            return result.unwrap_or_else(|error| cx.answer(caller, request.refused(error)));
         }
         match request {
             Request::JoinGroup(request) => self.join(caller, node, request, cx),
@@ -466,6 +489,7 @@ impl Coordinator {
                     }
                 }
                 Timer::Revocation(group, member) => self.modern_rebalance_timed_out(&group, &member, cx),
+                Timer::ShareSession(group, member) => self.share_session_expired(&group, &member, cx),
                 Timer::Join(group) => self.rebalance_timed_out(&group, cx),
                 Timer::Sync(group) => self.sync_timed_out(&group, cx),
                 Timer::Expiry => self.expire_offsets(cx),
@@ -530,6 +554,7 @@ impl Coordinator {
             AfterCommit::SendAssignments { group, generation } => {
                 self.assignment_written(&group, generation, Ok(()), cx)
             }
+            AfterCommit::ChangeShareState(change) => self.state_changes.push(*change),
             AfterCommit::Nothing => {}
         }
     }
@@ -544,15 +569,14 @@ impl Coordinator {
             self.pending_writes.remove(&id);
             let then = self.shard.parked(&id).cloned();
             match then {
-                Some(AfterCommit::Respond(response)) => {
-                    if let Some(caller) = caller {
-                        cx.answer(caller, response.refused(ErrorCode::CoordinatorNotAvailable));
-                    }
-                }
                 Some(AfterCommit::SendAssignments { group, generation }) => {
                     self.assignment_written(&group, generation, Err(ErrorCode::CoordinatorNotAvailable), cx);
                 }
-                Some(AfterCommit::Nothing) | None => {}
+                then => {
+                    if let Some((caller, response)) = caller.zip(then.and_then(AfterCommit::into_response)) {
+                        cx.answer(caller, response.refused(ErrorCode::CoordinatorNotAvailable));
+                    }
+                }
             }
         }
     }

@@ -5,7 +5,7 @@
 //! of an unknown kind or version are skipped, as in Kafka. The newest version of each kind is the one that Kafka
 //! 4.3 knows; older ones are read, too.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{boxed::Box, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -14,6 +14,7 @@ use super::{
     modern::record::{
         CurrentAssignment, GroupEpoch, MatchingTopics, Subscription, TargetEpoch, read_target, spell_target,
     },
+    share::record::ShareRecord,
     spelling::{Reader, Writer},
 };
 use crate::{
@@ -91,6 +92,13 @@ pub enum GroupRecord {
         pattern: Arc<str>,
         /// The matching topics.
         value: Option<MatchingTopics>,
+    },
+    /// One of the records of a share group.
+    Share {
+        /// The group.
+        group: GroupId,
+        /// The record.
+        record: Box<ShareRecord>,
     },
 }
 
@@ -180,7 +188,8 @@ impl GroupRecord {
             | GroupRecord::TargetEpoch { group, .. }
             | GroupRecord::Target { group, .. }
             | GroupRecord::Current { group, .. }
-            | GroupRecord::Pattern { group, .. } => group,
+            | GroupRecord::Pattern { group, .. }
+            | GroupRecord::Share { group, .. } => group,
         }
     }
 
@@ -220,6 +229,7 @@ impl GroupRecord {
                 out.string(group.as_str());
                 out.string(pattern);
             }
+            GroupRecord::Share { group, record } => record.spell_key(group, &mut out),
         }
         out.done()
     }
@@ -236,6 +246,7 @@ impl GroupRecord {
             GroupRecord::Target { value, .. } => spell_target(value.as_ref()?, &mut out),
             GroupRecord::Current { value, .. } => value.as_ref()?.spell(&mut out),
             GroupRecord::Pattern { value, .. } => value.as_ref()?.spell(&mut out),
+            GroupRecord::Share { record, .. } => record.spell_value(&mut out)?,
         }
         Some(out.done())
     }
@@ -286,7 +297,10 @@ impl GroupRecord {
                     value: read(value, |it| MatchingTopics::read(it))?,
                 })
             }
-            _ => None,
+            kind => {
+                let (group, record) = ShareRecord::decode(kind, &mut key, value.map(|it| &it[..]))?;
+                Some(GroupRecord::Share { group, record: Box::new(record) })
+            }
         }
     }
 }

@@ -228,6 +228,14 @@ codes! {
     StaleMemberEpoch = 113 "STALE_MEMBER_EPOCH" false,
     /// The transaction cannot go on: the producer must abort it (KIP-890).
     TransactionAbortable = 120 "TRANSACTION_ABORTABLE" false,
+    /// The member does not hold the record that it acknowledges.
+    InvalidRecordState = 121 "INVALID_RECORD_STATE" false,
+    /// The broker has no share session of this member.
+    ShareSessionNotFound = 122 "SHARE_SESSION_NOT_FOUND" true,
+    /// The request is not the next one of its share session.
+    InvalidShareSessionEpoch = 123 "INVALID_SHARE_SESSION_EPOCH" true,
+    /// The state of the share group in this partition was initialised again.
+    FencedStateEpoch = 124 "FENCED_STATE_EPOCH" false,
     /// The request is for a voter with another disk.
     InvalidVoterKey = 125 "INVALID_VOTER_KEY" false,
     /// The quorum has a voter with this id already.
@@ -236,6 +244,8 @@ codes! {
     VoterNotFound = 127 "VOTER_NOT_FOUND" false,
     /// The regular expression is not valid (KIP-848).
     InvalidRegularExpression = 128 "INVALID_REGULAR_EXPRESSION" false,
+    /// The broker has as many share sessions as `group.share.max.share.sessions` allows.
+    ShareSessionLimitReached = 133 "SHARE_SESSION_LIMIT_REACHED" true,
 }
 
 impl ErrorCode {

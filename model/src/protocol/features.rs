@@ -11,6 +11,8 @@ pub const METADATA_VERSION: &str = "metadata.version";
 pub const ELIGIBLE_LEADERS: &str = "eligible.leader.replicas.version";
 /// The feature of the consumer groups of KIP-848.
 pub const GROUP_VERSION: &str = "group.version";
+/// The feature of share groups (KIP-932).
+pub const SHARE_VERSION: &str = "share.version";
 /// The feature of a quorum whose voters can change (KIP-853).
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -30,11 +32,12 @@ const fn feature(name: &'static str, lowest: u16, highest: u16) -> Feature {
 }
 
 /// The features of a cluster, in the order of their names.
-pub const FEATURES: [Feature; 5] = [
+pub const FEATURES: [Feature; 6] = [
     feature(ELIGIBLE_LEADERS, 0, 1),
     feature(GROUP_VERSION, 0, 1),
     feature(KRAFT_VERSION, 0, 1),
     feature(METADATA_VERSION, 7, MetadataVersion::NEWEST.0),
+    feature(SHARE_VERSION, 0, 1),
     feature(TRANSACTION_VERSION, 0, 2),
 ];
 
@@ -49,6 +52,7 @@ impl Feature {
         match self.name {
             METADATA_VERSION => release.metadata_version().0,
             KRAFT_VERSION => self.highest,
+            SHARE_VERSION if release < Release::V4_1 => 0,
             _ if release == Release::V3_9 => 0,
             _ => self.highest,
         }
@@ -62,6 +66,7 @@ impl Feature {
             GROUP_VERSION => since("4.0-IV0"),
             TRANSACTION_VERSION => since("4.0-IV2"),
             ELIGIBLE_LEADERS => since("4.1-IV0"),
+            SHARE_VERSION => since("4.2-IV0"),
             _ => 0,
         }
     }

@@ -31,6 +31,7 @@ pub mod group_admin {
     pub use super::api::{delete_groups::*, describe_groups::*, find_coordinator::*, list_groups::*};
 }
 
+pub mod share;
 pub mod transactions;
 pub mod features;
 pub mod quotas;

@@ -8,7 +8,7 @@ use super::{ErrorCode, Exchange, PartitionRef, TopicName, TopicRef, configs::Con
 pub use crate::security::Rights;
 use crate::{
     security::{Operation, Resource, ResourceType},
-    units::{GroupId, ResourceName, TransactionalId},
+    units::{GroupId, ResourceName, TopicId, TransactionalId},
 };
 
 /// What becomes of a request.
@@ -121,7 +121,12 @@ impl Rights<'_> {
 
     /// Whether the server knows a topic.
     pub fn knows(&self, name: &TopicName) -> bool {
-        self.image.topic_id(name).is_some()
+        self.id_of(name).is_some()
+    }
+
+    /// The id of a topic, if the server knows it.
+    pub fn id_of(&self, name: &TopicName) -> Option<TopicId> {
+        self.image.topic_id(name)
     }
 
     /// Whether the broker creates a topic that a client asks about.

@@ -62,9 +62,11 @@ fn look(
     topics: &PartitionsByTopic<'_>,
 ) -> Option<Violation> {
     let groups = &scene.cluster.groups;
+    // A member that was refused has not left on purpose: it needs an excuse.
+    let was_refused = |node| scene.cluster.access.refused.get(node).is_some_and(|it| it.has_given_up);
     running.retain(|client| {
         scene.cluster.process(client.node).is_some_and(|process| process.is_running())
-            && !groups.left.contains(&client.node)
+            && (!groups.left.contains(&client.node) || was_refused(&client.node))
     });
     if running.is_empty() || running.iter().any(|client| scene.excuses_waiting(INFO.name, client.node)) {
         return None;

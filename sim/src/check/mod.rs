@@ -104,6 +104,16 @@ mod quotas_are_kept;
 mod decisions_follow_acls;
 mod servers_agree_on_acls;
 mod sessions_end;
+mod shared_records_stay_done;
+mod shared_records_have_one_owner;
+mod share_groups_keep_their_start;
+mod share_groups_skip_nothing;
+mod deliveries_are_counted;
+mod last_delivery_is_alone;
+mod share_locks_end;
+mod acknowledgements_get_outcomes;
+mod share_groups_finish;
+mod share_state_is_pruned;
 mod valid_credentials_are_accepted;
 mod refused_clients_recover;
 mod transactions_end_one_way;
@@ -215,6 +225,12 @@ pub fn not_judged_on_kafka(topology: &Topology) -> Vec<&'static str> {
         // Kafka 4.3.1: `KafkaRaftClient.flushLeaderLog` counts the leader's own copy before the flush. So a single voter
         // would fail this with every record. `docs/kafka-bugs.md` has it.
         (topology.controllers == 1).then_some(committed_metadata_is_durable::INFO.name),
+        // A leader shows neither its locks nor the deliveries to a member that is gone.
+        Some(shared_records_have_one_owner::INFO.name),
+        Some(share_groups_skip_nothing::INFO.name),
+        Some(deliveries_are_counted::INFO.name),
+        Some(share_locks_end::INFO.name),
+        Some(share_state_is_pruned::INFO.name),
     ];
     let is_blind = |(info, watch): &(CheckInfo, Watch)| {
         let Hears { before, after, .. } = watch.hears();
@@ -360,6 +376,12 @@ checks! {
     decisions_follow_acls
     servers_agree_on_acls
     sessions_end
+    shared_records_stay_done
+    shared_records_have_one_owner
+    share_groups_keep_their_start
+    share_groups_skip_nothing
+    deliveries_are_counted
+    last_delivery_is_alone
     valid_credentials_are_accepted
     reassignments_keep_min_insync
     only_lagging_replicas_are_throttled
@@ -399,6 +421,10 @@ checks! {
     no_hanging_transactions
     groups_become_stable
     consumers_reach_the_end
+    share_locks_end
+    acknowledgements_get_outcomes
+    share_groups_finish
+    share_state_is_pruned
     refused_clients_recover
     clients_recover
     clients_make_progress

@@ -119,6 +119,7 @@ fn at_broker(
     };
     let is_modern =
         |group: &GroupId| broker.coordinators().any(|it| it.committed().consumer(group).is_some());
+    let is_shared = |group: &GroupId| broker.coordinators().any(|it| it.committed().share(group).is_some());
     let has_got_on = |group: &GroupId, state| {
         let has = !is_in(group, state) && !is_modern(group) && is_committed();
         has.then_some((Duration::ZERO, "its group has got on"))
@@ -144,11 +145,27 @@ fn at_broker(
         | Request::ConsumerGroupHeartbeat(_)
         | Request::OffsetCommit(_)
         | Request::OffsetDelete(_)
-        | Request::DeleteGroups(_)
+        | Request::ShareGroupHeartbeat(_)
+        | Request::InitializeShareGroupState(_)
+        | Request::ReadShareGroupState(_)
+        | Request::WriteShareGroupState(_)
+        | Request::DeleteShareGroupState(_)
+        | Request::ReadShareGroupStateSummary(_)
         | Request::AddPartitionsToTxn(_)
         | Request::AddOffsetsToTxn(_)
         | Request::EndTxn(_)
         | Request::WriteTxnMarkers(_) => is_committed().then_some(COMMITTED),
+        Request::DeleteGroups(it) if !it.groups.iter().any(is_shared) => is_committed().then_some(COMMITTED),
+        Request::ShareFetch(it) if it.session.partitions.iter().all(|(_, said)| said.is_empty()) => {
+            after(it.limits.max_wait + broker.config().replica_fetch_wait_max_ms)
+        }
+        // These wait for share coordinators.
+        Request::DeleteGroups(_)
+        | Request::ShareFetch(_)
+        | Request::ShareAcknowledge(_)
+        | Request::DescribeShareGroupOffsets(_)
+        | Request::AlterShareGroupOffsets(_)
+        | Request::DeleteShareGroupOffsets(_) => None,
         // These wait for the controller's producer ids, and for another coordinator.
         Request::InitProducerId(_) | Request::TxnOffsetCommit(_) => None,
         // The controller on ZooKeeper waits for ZooKeeper.

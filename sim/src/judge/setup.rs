@@ -24,6 +24,8 @@ pub enum ClientKind {
     Admin,
     /// A user's program, which may do all of these.
     Program,
+    /// A member of a share group.
+    ShareConsumer,
 }
 
 /// A client and the settings that decide what it is promised.
@@ -50,6 +52,8 @@ pub struct ClientInfo {
     pub read_committed: bool,
     /// Its membership, if it is in a consumer group.
     pub member: Option<MemberInfo>,
+    /// Its group and its topic, if it is in a share group.
+    pub shares: Option<(GroupId, String)>,
     /// The settings of its transactions, if it has a `transactional.id` that other processes may have, too.
     pub transactions: Option<TransactionInfo>,
     /// The work of its application, if it never rests.

@@ -99,6 +99,7 @@ fn setup(check: &'static str) -> JudgeSetup {
         transactions: (node == P1)
             .then(|| TransactionInfo { id: TXN.into(), timeout: core::time::Duration::from_secs(60) }),
         work: None,
+        shares: None,
         reset: (kind == ClientKind::Consumer).then_some(trial_model::config::AutoOffsetReset::Earliest),
         backoff: core::time::Duration::from_secs(2),
         spare_session: (node == C1).then_some(core::time::Duration::from_secs(42)),
@@ -153,6 +154,25 @@ impl Bench {
             bench.start(client);
         }
         bench
+    }
+
+    /// A broker reads the state of the share group in a partition.
+    pub fn loads_share(
+        &mut self,
+        nth: u32,
+        partition: TopicPartition,
+        start: u64,
+        is_reset: bool,
+    ) -> &mut Self {
+        self.say(
+            b(nth),
+            Event::SharePartitionLoaded { group: GROUP.into(), partition, start: Offset(start), is_reset },
+        )
+    }
+
+    /// The excuses that were needed so far.
+    pub fn excuses(&self) -> Vec<&'static str> {
+        self.judge.excused().iter().map(|it| it.excuse.name).collect()
     }
 
     /// Names the topic of the test histories.

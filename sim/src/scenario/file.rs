@@ -31,6 +31,7 @@ pub use super::{
     quotas::Quota,
     request_costs::RequestCosts,
     second_cluster::{Failover, Mirror, SecondCluster},
+    share_consumer::{AcknowledgementMode, AcquireMode, FailingRecords, OnFailure, ShareConsumer},
     transactions::{TRANSACTIONAL_ID, Transactions},
     workload::{
         Acks, Actor, Admin, AdminStep, Assign, CommitNow, CommitPolicy, Consumer, ConsumerAction,

@@ -62,6 +62,11 @@ impl Kafka {
             AuthenticationFailed,
             SessionUsed,
             SessionEnded,
+            SharePartitionDropped,
+            ShareRenewed,
+            ShareChanged,
+            ShareLockExpired,
+            ShareSnapshotKept,
         ];
         kind.reporter() == Reporter::Client || !hidden.contains(&kind)
     }

@@ -45,8 +45,11 @@ fn is_hidden(kind: TriggerKind) -> bool {
 const HIDDEN: &str = "Kafka's servers do not show this event";
 
 /// The same for the topics that brokers create by themselves in a start under load.
-const LEAST_UNDER_LOAD: [(&str, u64); 2] =
-    [("offsets.topic.segment.bytes", 1 << 20), ("transaction.state.log.segment.bytes", 1 << 20)];
+const LEAST_UNDER_LOAD: [(&str, u64); 3] = [
+    ("offsets.topic.segment.bytes", 1 << 20),
+    ("transaction.state.log.segment.bytes", 1 << 20),
+    ("share.coordinator.state.topic.segment.bytes", 1 << 20),
+];
 
 fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &mut Vec<Refused>) {
     let mut note = |key: &str, what, why| left_out.push(refused(&[path, &[key]].concat(), what, why));

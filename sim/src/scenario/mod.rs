@@ -1,7 +1,7 @@
 //! The scenario file: the cluster, its clients, the faults and the checks of a run.
 //!
 //! - `file`: the structure of the file and its topology, with the help that editors show.
-//! - `workload`, `transactions`, `processor`: the clients.
+//! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
 //! - `faults`: what goes wrong, one file each.
 //! - `kafka`, `kafka_limits`: Apache Kafka's own servers in place of the model's, and what they cannot have.
 //! - `operations`: what operators do, one file each.
@@ -24,6 +24,7 @@ pub mod request_costs;
 pub mod quotas;
 pub mod security;
 pub mod processor;
+pub mod share_consumer;
 pub mod program;
 pub mod kafka;
 pub mod kafka_limits;

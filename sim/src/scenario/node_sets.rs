@@ -42,6 +42,7 @@ impl Scenario {
             let actor = &self.workload[client.actor];
             let group = match actor {
                 Actor::Consumer(it) => it.group.clone(),
+                Actor::ShareConsumer(it) => Some(it.group.clone()),
                 Actor::Processor(it) => Some(it.name.clone()),
                 _ => None,
             };

@@ -127,6 +127,7 @@ impl Scenario {
         let (producing, otherwise) = match actor {
             Actor::Producer(it) => (Some(&it.config), Some(&it.config)),
             Actor::Consumer(it) => (Some(&it.config), Some(&it.config)),
+            Actor::ShareConsumer(it) => (None, Some(&it.config)),
             Actor::Processor(it) => (Some(&it.producer_config), Some(&it.consumer_config)),
             Actor::Admin(_) | Actor::Program(_) => (None, None),
         };

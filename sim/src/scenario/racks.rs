@@ -62,6 +62,7 @@ impl Scenario {
         let clients = self.clients().into_iter().filter_map(|client| {
             let config = match &self.workload[client.actor] {
                 Actor::Consumer(it) => &it.config,
+                Actor::ShareConsumer(it) => &it.config,
                 Actor::Processor(it) => &it.consumer_config,
                 Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => return None,
             };

@@ -11,6 +11,7 @@ use super::{
     operations::AdminAction,
     processor::Processor,
     program::Program,
+    share_consumer::ShareConsumer,
     transactions::Transactions,
     values::{Chance, Rate, Size, Span},
 };
@@ -29,6 +30,8 @@ pub enum Actor {
     Processor(Processor),
     /// Your own program, unmodified, with its real Kafka client. The scenario then starts commands, as a script does.
     Program(Program),
+    /// Members of a share group: they take single records, and acknowledge each.
+    ShareConsumer(ShareConsumer),
 }
 
 impl Actor {
@@ -40,6 +43,7 @@ impl Actor {
             Actor::Admin(it) => &it.name,
             Actor::Processor(it) => &it.name,
             Actor::Program(it) => &it.name,
+            Actor::ShareConsumer(it) => &it.name,
         }
     }
 
@@ -51,6 +55,7 @@ impl Actor {
             Actor::Admin(it) => it.user.as_deref(),
             Actor::Processor(it) => it.user.as_deref(),
             Actor::Program(it) => it.user.as_deref(),
+            Actor::ShareConsumer(it) => it.user.as_deref(),
         }
     }
 
@@ -67,6 +72,7 @@ impl Actor {
             Actor::Admin(_) => 1,
             Actor::Processor(it) => it.count,
             Actor::Program(it) => it.count,
+            Actor::ShareConsumer(it) => it.count,
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Which internal topics does a cluster have whose clients have been at work for a while?
 
 use trial_model::{
+    broker::share_state_topic,
     config::{BrokerConfig, GroupProtocolChoice},
     node::Role,
     offsets_topic::OFFSETS_TOPIC,
@@ -20,7 +21,7 @@ pub fn of(scenario: &Scenario, config: &BrokerConfig) -> Vec<NewTopic> {
         Role::Consumer(it) => {
             !it.group_id.0.is_empty() && it.group_protocol != GroupProtocolChoice::ZooKeeper
         }
-        Role::Processor(_) => true,
+        Role::Processor(_) | Role::ShareConsumer(_) => true,
         _ => false,
     };
     let has_transactions = |role: &Role| match role {
@@ -30,7 +31,9 @@ pub fn of(scenario: &Scenario, config: &BrokerConfig) -> Vec<NewTopic> {
     };
     let offsets = clients.iter().any(has_group).then(|| offsets_topic(config));
     let transactions = clients.iter().any(has_transactions).then(|| transactions_topic(config));
-    offsets.into_iter().chain(transactions).collect()
+    let shares =
+        clients.iter().any(|it| matches!(it, Role::ShareConsumer(_))).then(|| share_state_topic(config));
+    offsets.into_iter().chain(transactions).chain(shares).collect()
 }
 
 fn offsets_topic(config: &BrokerConfig) -> NewTopic {

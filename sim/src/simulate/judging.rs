@@ -8,10 +8,12 @@ use trial_model::{
     node::Role,
     processor::ProcessingGuarantee,
     producer::MOST_IN_FLIGHT,
+    protocol::share::SHARE_STATE_TOPIC,
     protocol::{features::ELIGIBLE_LEADERS, produce::Acks, transactions::IsolationLevel},
     quota::QuotaWindows,
     threads::ThreadCounts,
     transaction::TRANSACTIONS_TOPIC,
+    units::GroupId,
     units::NodeId,
 };
 
@@ -205,6 +207,10 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
     let transactions = transactional.filter(|it| !it.transactional_id.0.is_empty()).map(|it| {
         TransactionInfo { id: it.transactional_id.0.to_string(), timeout: it.transaction_timeout_ms }
     });
+    let shares = match &role {
+        Role::ShareConsumer(it) => Some((GroupId(it.consumer.group_id.0.clone()), it.topics[0].to_string())),
+        _ => None,
+    };
     let (kind, idempotent, acks, max_in_flight) = match role {
         Role::Producer(config) => (
             ClientKind::Producer,
@@ -215,6 +221,7 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
         // The mirror also writes its offset syncs there, with Kafka's default settings.
         Role::Consumer(_) if node == MIRROR => (ClientKind::Consumer, true, Acks::All, MOST_IN_FLIGHT),
         Role::Consumer(_) => (ClientKind::Consumer, false, Acks::All, 1),
+        Role::ShareConsumer(_) => (ClientKind::ShareConsumer, false, Acks::All, 1),
         Role::Processor(config) => (
             ClientKind::Consumer,
             config.producer.enable_idempotence,
@@ -241,6 +248,7 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
         read_committed,
         member,
         transactions,
+        shares,
         work: work::work_plan(scenario, all_nodes, node),
         reset,
         backoff,
@@ -282,8 +290,14 @@ fn all_topic_rules(
     let least = (broker.transaction_state_log_min_isr as usize).max(1);
     let of_transactions =
         TopicRules { min_insync: least, most_insync: least, unclean: false, ..ours(TRANSACTIONS_TOPIC) };
-    let internal =
-        [(OFFSETS_TOPIC.into(), ours(OFFSETS_TOPIC)), (TRANSACTIONS_TOPIC.into(), of_transactions)];
+    let least = usize::from(broker.share_coordinator_state_topic_min_isr);
+    let of_shares = TopicRules { min_insync: least, most_insync: least, ..ours(SHARE_STATE_TOPIC) };
+    let internal = [
+        (OFFSETS_TOPIC, ours(OFFSETS_TOPIC)),
+        (TRANSACTIONS_TOPIC, of_transactions),
+        (SHARE_STATE_TOPIC, of_shares),
+    ]
+    .map(|(name, rules)| (name.to_string(), rules));
     internal.into_iter().chain(topics).collect()
 }
 
@@ -395,7 +409,7 @@ fn offsets_retention(scenario: &Scenario) -> Duration {
 }
 
 /// How far all wall clocks together are moved.
-fn clock_shifts(scenario: &Scenario) -> Duration {
+pub(super) fn clock_shifts(scenario: &Scenario) -> Duration {
     let of = |shift: &Shift| Duration::from_nanos(shift.nanos().unsigned_abs());
     let from_the_start = scenario.topology.clocks.iter().filter_map(|clock| clock.offset.as_ref().map(of));
     let by_faults = scenario.faults.iter().flat_map(|fault| {

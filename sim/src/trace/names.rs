@@ -9,6 +9,7 @@ use trial_model::{
     event::{Event, EventNames},
     group::OFFSETS_TOPIC,
     protocol::TopicName,
+    protocol::share::SHARE_STATE_TOPIC,
     transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, TopicId, TopicPartition},
 };
@@ -21,7 +22,7 @@ pub const VERIFY: NodeId = NodeId::client(9_005);
 
 /// Whether only brokers write to the topic: it stores the state of groups or of transactions.
 pub fn is_internal(topic: &str) -> bool {
-    topic == OFFSETS_TOPIC || topic == TRANSACTIONS_TOPIC
+    [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC].contains(&topic)
 }
 
 /// The names of one run: clients as the scenario names them, topics as they were created.

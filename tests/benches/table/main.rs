@@ -31,6 +31,10 @@ const SMALL_CLUSTER: &str = "3 brokers, 30 partitions, direct";
 const LARGE_CLUSTER: &str = "100 brokers, 1,000 partitions, direct";
 /// The limit for a step in the large cluster, as a multiple of one in the small cluster.
 const CLUSTERS_RATIO: f64 = 3.0;
+const FEW_WORKERS: &str = "3 workers share a partition, direct";
+const MANY_WORKERS: &str = "100 workers share a partition, direct";
+/// The limit for a record with many workers, as a multiple of one with few. Both rows have the same records.
+const WORKERS_RATIO: f64 = 3.0;
 /// How many seeds run the large group, so that the clock's resolution does not matter.
 const LARGE_RUNS: u64 = 5;
 /// The limit for the CPU seconds of one run of the large group, in which the group rebalances three times.
@@ -47,6 +51,8 @@ const ROWS: &[Row] = &[
     Row { name: LARGE_CLUSTER, run: || cluster("brokers-100", Kind::Direct, 1) },
     Row { name: SMALL_GROUP, run: || cluster("group-5", Kind::Direct, 50) },
     Row { name: LARGE_GROUP, run: || cluster("group-200", Kind::Direct, LARGE_RUNS) },
+    Row { name: FEW_WORKERS, run: || cluster("shares-3", Kind::Direct, 3) },
+    Row { name: MANY_WORKERS, run: || cluster("shares-100", Kind::Direct, 3) },
 ];
 
 #[derive(Clone, Copy, PartialEq)]
@@ -118,6 +124,10 @@ fn main() {
             let ratio = format!("{:.2}", large.per_step() / small.per_step());
             println!("a step in the {}: at most {most}", what.replace("{}", &ratio));
         }
+    }
+    if let (Some(few), Some(many)) = (costs.get(FEW_WORKERS), costs.get(MANY_WORKERS)) {
+        let ratio = many.cpu_s / few.cpu_s;
+        println!("a record with 100 workers takes {ratio:.2} times one with 3: at most {WORKERS_RATIO}");
     }
     if args.is_empty() || args.iter().any(|wanted| command::NAME.contains(wanted.as_str())) {
         command::compare();

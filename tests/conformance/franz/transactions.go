@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -37,16 +38,16 @@ func readAll(ctx context.Context, topic string, level kgo.IsolationLevel) []stri
 	if level == kgo.ReadUncommitted() {
 		list = admin.ListEndOffsets
 	}
-	ends := must(list(ctx, topic))
+	var ends kadm.ListedOffsets
+	var err error
 	// The client may still have the metadata from before a broker's return.
 	until(ctx, "every partition has a leader", func() bool {
-		lacksLeader := errors.Is(ends.Error(), kerr.LeaderNotAvailable)
-		if lacksLeader {
-			ends = must(list(ctx, topic))
+		if ends, err = list(ctx, topic); err == nil {
+			err = ends.Error()
 		}
-		return !lacksLeader
+		return err == nil || !strings.Contains(err.Error(), kerr.LeaderNotAvailable.Message)
 	})
-	check(ends.Error())
+	check(err)
 	from, waits := map[int32]kgo.Offset{}, map[int32]int64{}
 	for partition, end := range ends[topic] {
 		if end.Offset > 0 {

@@ -77,9 +77,8 @@ upgrades() {
   same "$(level 1 metadata.version)" "4.3-IV0 3.9-IV0" || return 1
   restart broker-4 && becomes 4 serving || return 1
   prints "metadata.version was upgraded to 27" features upgrade --release-version 4.1 || return 1
-  # Later releases also ask for share groups, which the brokers do not have.
-  refused "share.version cannot get level 1" features upgrade --release-version 4.3 || return 1
-  prints "metadata.version was upgraded to 30" features upgrade --feature metadata.version=30 || return 1
+  prints "metadata.version was upgraded to 28" features upgrade --feature metadata.version=28 || return 1
+  prints "share.version was upgraded to 1" features upgrade --release-version 4.3 || return 1
   becomes "4.3-IV0 4.3-IV0" level 4 metadata.version || return 1
   same "$(level 1 group.version), $(level 2 transaction.version)" "1 1, 2 2" || return 1
   # The format of the metadata has changed since.
@@ -149,15 +148,19 @@ cancelled() {
 }
 tries "kafka-reassign-partitions --cancel" cancelled
 
+either_has_begun() { { has_begun killed 3; has_begun killed 4; } | sort -u; }
 # Both replicas move, so that in the end all records are read from copies.
 killed() {
   forget_rates && fill killed 1:2 && write_plan killed '"replicas":[3,4]' || return 1
-  reassign --execute --throttle 100 "${plan[@]}" && is_under_way killed 3 || return 1
+  reassign --execute --throttle 100 "${plan[@]}" && becomes yes either_has_begun || return 1
+  # The leader's throttle has room for one fetch, and either broker may get it.
+  local copier=3
+  [ "$(has_begun killed 3)" = yes ] || copier=4
   # A broker that copies, the leader, and the active controller.
-  for name in broker-3 broker-1 "controller-$(($(voters Leader) - 10000))"; do
+  for name in "broker-$copier" broker-1 "controller-$(($(voters Leader) - 10000))"; do
     "$node" kill "$name" && becomes "3,4,1,2 1,2" replicas killed || return 1
   done
-  is_under_way killed 3 && same "$(reassign --list | tail -n 1)" "killed-0: replicas: 3,4,1,2. adding: 3,4. removing: 1,2." || return 1
+  is_under_way killed "$copier" && same "$(reassign --list | tail -n 1)" "killed-0: replicas: 3,4,1,2. adding: 3,4. removing: 1,2." || return 1
   reassign --execute --additional --throttle 100000000 "${plan[@]}" || return 1
   becomes "3,4 3,4" replicas killed || return 1
   prints "killed-0 is completed" reassign --verify "${plan[@]}" || return 1

@@ -1,12 +1,12 @@
 """Draws sequences of calls from a seed. Each file draws the calls of one kind, and has one row here."""
 
-from draws import acls, admin, classic, ending, idempotence, logs, modern, offsets, transactions
+from draws import acls, admin, classic, ending, idempotence, logs, modern, offsets, shares, transactions
 from draws.draw import NAMES, TOPICS, Draw, call
 
 __all__ = ["NAMES", "TOPICS", "Action", "sequence"]
 
 # Each kind of calls, and how often a sequence has it.
-KINDS = {transactions: 60, idempotence: 30, classic: 40, modern: 30, offsets: 40, logs: 50, admin: 20}
+KINDS = {transactions: 60, idempotence: 30, classic: 40, modern: 30, offsets: 40, logs: 50, admin: 20, shares: 25}
 # Actions of a sequence, at the most.
 LENGTH = 25
 

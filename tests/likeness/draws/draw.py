@@ -8,7 +8,7 @@ from typing import Any
 # The topics of each sequence, with their partitions.
 TOPICS = {"orders": 2, "bills": 1}
 # All names of topics, groups and transactional ids that sequences use. Each sequence has these for itself.
-NAMES = (*TOPICS, "fresh", "missing", "shop", "mill", "nowhere", "pay", "ship", "unused")
+NAMES = (*TOPICS, "fresh", "missing", "shop", "mill", "queue", "nowhere", "pay", "ship", "unused")
 # No cluster gives so many producer ids.
 UNKNOWN_PRODUCER = 999_999_999
 NO_TOPIC = "AAAAAAAAAAAAAAAAAAAAAg"

@@ -41,7 +41,11 @@ func security() []kgo.Opt {
 
 func main() {
 	brokers := kgo.SeedBrokers(strings.Split(os.Getenv("BOOTSTRAP"), ",")...)
-	options := append(security(), brokers, kgo.DefaultProduceTopic("numbers"), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("numbers"))
+	group := kgo.ConsumerGroup
+	if os.Getenv("SHARES") != "" {
+		group = kgo.ShareGroup
+	}
+	options := append(security(), brokers, kgo.DefaultProduceTopic("numbers"), group("readers"), kgo.ConsumeTopics("numbers"))
 	client, err := kgo.NewClient(options...)
 	if err != nil {
 		log.Fatal(err)

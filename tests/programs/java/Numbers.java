@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -17,7 +20,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 class Numbers {
     public static void main(String[] arguments) throws Exception {
         var settings = new Properties();
-        settings.putAll(Map.of("bootstrap.servers", System.getenv("BOOTSTRAP"), "group.id", "readers", "auto.offset.reset", "earliest"));
+        settings.putAll(Map.of("bootstrap.servers", System.getenv("BOOTSTRAP"), "group.id", "readers"));
         if (System.getenv("SECURITY") != null) settings.load(Files.newBufferedReader(Path.of(System.getenv("SECURITY"), "client.properties")));
         var sender = new Thread(() -> {
             try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
@@ -28,18 +31,33 @@ class Numbers {
             }
         });
         sender.start();
+        if (System.getenv("SHARES") != null) {
+            try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+                consumer.subscribe(List.of("numbers"));
+                readAll(consumer::poll);
+            }
+        } else {
+            var own = new Properties();
+            own.putAll(settings);
+            own.put("auto.offset.reset", "earliest");
+            try (var consumer = new KafkaConsumer<>(own, new StringDeserializer(), new StringDeserializer())) {
+                consumer.subscribe(List.of("numbers"));
+                readAll(consumer::poll);
+            }
+        }
+        sender.join();
+        Files.createFile(Path.of("done"));
+    }
+
+    static void readAll(Function<Duration, ConsumerRecords<String, String>> poll) throws Exception {
         var seen = new HashSet<String>();
-        try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
-                var read = new PrintStream("read")) {
-            consumer.subscribe(List.of("numbers"));
+        try (var read = new PrintStream("read")) {
             while (seen.size() < 100) {
-                for (var record : consumer.poll(Duration.ofSeconds(1))) {
+                for (var record : poll.apply(Duration.ofSeconds(1))) {
                     read.println(record.partition() + " " + record.offset() + " " + record.value());
                     seen.add(record.value());
                 }
             }
         }
-        sender.join();
-        Files.createFile(Path.of("done"));
     }
 }

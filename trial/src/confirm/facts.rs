@@ -58,6 +58,10 @@ struct Heard {
     start: Start,
     /// The result of each call of an operator, the last time that he made it.
     calls: BTreeMap<String, &'static str>,
+    /// The errors with which acknowledgements have failed in share groups.
+    refused: BTreeSet<&'static str>,
+    /// The greatest count of deliveries that the application of a share group has seen.
+    deliveries: BTreeMap<String, u16>,
 }
 
 impl Watched {
@@ -80,6 +84,19 @@ impl Watched {
         let mut facts = Facts { all: run.end_state.clone(), findings: BTreeSet::new() };
         for (call, result) in &self.heard().calls {
             facts.state(&format!("the answer to `{call}`"), result);
+        }
+        for error in &self.heard().refused {
+            facts.state(&format!("an acknowledgement that fails with {error}"), "is there");
+        }
+        for (group, most) in &self.heard().deliveries {
+            facts.state(&format!("the greatest count of deliveries in {group}"), &most.to_string());
+        }
+        for it in run.clients.groups.iter().filter(|it| it.given_up > 0) {
+            facts.finding(&format!("a record that {} gives up", it.group), "is there");
+            facts.state(
+                &format!("the number of records that {} gives up", it.group),
+                &it.given_up.to_string(),
+            );
         }
         for error in run.given_up.keys() {
             facts.state(&format!("a record that fails with {}", error.name()), "is there");
@@ -111,10 +128,18 @@ impl Reader for Watched {
         let mut heard = self.heard();
         for event in step.events {
             heard.start.hear(step.at, step.node, event);
-            if let Event::AdminDone { what, error } = event
-                && names.node_name(step.node) != "setup"
-            {
-                heard.calls.insert(what.clone(), error.map_or("success", |it| it.name()));
+            match event {
+                Event::AdminDone { what, error } if names.node_name(step.node) != "setup" => {
+                    heard.calls.insert(what.clone(), error.map_or("success", |it| it.name()));
+                }
+                Event::ShareAcknowledged { error: Some(error), .. } => {
+                    heard.refused.insert(error.name());
+                }
+                Event::ShareProcessed { group, deliveries, .. } => {
+                    let most = heard.deliveries.entry(group.to_string()).or_default();
+                    *most = (*most).max(*deliveries);
+                }
+                _ => {}
             }
         }
     }

@@ -110,6 +110,11 @@ pub fn need_security(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "security" && bugs.has(it.bug.0))
 }
 
+/// Whether only share groups show one of these bugs.
+pub fn need_shares(bugs: Museum) -> bool {
+    bugs.bugs().any(|bug| bug.slug().starts_with("share-"))
+}
+
 /// Whether only quotas show one of these bugs.
 pub fn need_quotas(bugs: Museum) -> bool {
     bugs.bugs().any(|bug| bug.caught_by() == "quotas_are_kept")
@@ -136,7 +141,7 @@ mod tests {
 
     use super::*;
 
-    const AREAS: [&str; 12] = [
+    const AREAS: [&str; 13] = [
         "replication",
         "in-sync replicas",
         "log",
@@ -149,6 +154,7 @@ mod tests {
         "ZooKeeper",
         "operators",
         "security",
+        "share groups",
     ];
 
     #[test]

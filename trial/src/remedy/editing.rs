@@ -188,6 +188,18 @@ impl<'a> Edit<'a> {
         lower(&mut self.scenario.topology.broker_config, key, default, most);
     }
 
+    /// Changes a setting of the brokers for share groups, if the scenario has one.
+    pub(super) fn share_groups(&mut self, key: &str, default: i64, change: fn(i64) -> i64) {
+        if self.scenario.workload.iter().any(|it| matches!(it, Actor::ShareConsumer(_))) {
+            let brokers = &mut self.scenario.topology.broker_config;
+            let now = brokers.get(key).and_then(|it| it.0.trim().parse().ok()).unwrap_or(default);
+            self.applies = true;
+            if change(now) != now {
+                brokers.insert(key.into(), Self::value(change(now)));
+            }
+        }
+    }
+
     /// Gives each broker 32 request handlers, if they are simulated.
     pub(super) fn more_request_handlers(&mut self) {
         if self.scenario.topology.request_costs.is_some() {
@@ -300,7 +312,7 @@ impl<'a> Edit<'a> {
         self.scenario.workload.iter().any(|actor| match actor {
             Actor::Producer(producer) => producer.transactions.is_some(),
             Actor::Processor(processor) => processor.guarantee == Guarantee::ExactlyOnce,
-            Actor::Consumer(_) | Actor::Admin(_) | Actor::Program(_) => false,
+            Actor::Consumer(_) | Actor::ShareConsumer(_) | Actor::Admin(_) | Actor::Program(_) => false,
         })
     }
 

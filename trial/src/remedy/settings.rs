@@ -114,6 +114,25 @@ pub const REMEDIES: &[Remedy] = &[
     remedy("moves without a throttle", &[STEPS], "a move may fill the network", |it| {
         it.moves().for_each(|it| *it = None)
     }),
+    remedy(
+        "share.record.lock.duration.ms=60000",
+        &[LOSS, REPEATS],
+        "the records of a member that hangs come back later",
+        |it| {
+            it.share_groups("group.share.record.lock.duration.ms", 30_000, |now| now.max(60_000));
+        },
+    ),
+    remedy("share.record.lock.duration.ms=15000", &[LAG], "slow work is done twice", |it| {
+        it.share_groups("group.share.record.lock.duration.ms", 30_000, |now| now.min(15_000));
+    }),
+    remedy(
+        "share.delivery.count.limit=10",
+        &[LOSS],
+        "a record that always fails is tried more often",
+        |it| {
+            it.share_groups("group.share.delivery.count.limit", 5, |now| now.max(10));
+        },
+    ),
     remedy("acks=all", &[LOSS], "", |it| it.producers(|producer| producer.acks = Acks::All)),
     remedy("unclean.leader.election.enable=false", &[LOSS], "", |it| {
         it.replace_everywhere("unclean.leader.election.enable", "true", "false");

@@ -27,6 +27,7 @@ impl Witness {
                 | OffsetDelete
                 | InitProducerId
                 | Fetch
+                | ShareFetch
                 | AlterPartitionReassignments
         )
     }
@@ -110,6 +111,14 @@ impl Witness {
                         isr: log.isr.clone(),
                     });
                 }
+            }
+            (Request::ShareFetch(request), Response::ShareFetch(it)) => {
+                self.shares.fetched(
+                    (node, client),
+                    (&request.session.group, it),
+                    &self.metadata.image,
+                    events,
+                );
             }
             (_, Response::AlterPartitionReassignments(_)) => self.metadata.moves.clear(),
             (_, Response::Fetch(it)) => {

@@ -47,7 +47,7 @@ pub fn file_named(name: &str) -> Option<FileKind> {
     fixed.iter().find(|(it, _)| *it == name).map(|(_, kind)| *kind).or_else(numbered)
 }
 
-/// Kafka's group coordinator gives all its batches the sequence 0, which no leader checks. The model's have none, so whole
+/// Kafka's group and share coordinators give all their batches the sequence 0, which no leader checks. The model's have none, so whole
 /// batches get -1, and the checksum that goes with it.
 fn without_sequences(mut rest: &mut [u8]) {
     const CHECKSUM: Range<usize> = 17..21;
@@ -117,11 +117,8 @@ impl LogFiles {
         let opened = File::open(self.directory.join(format!("{segment:020}.log")));
         let _ = opened
             .and_then(|mut file| file.seek(SeekFrom::Start(position)).and(file.read_to_end(&mut bytes)));
-        if self
-            .directory
-            .file_name()
-            .is_some_and(|it| it.to_string_lossy().starts_with("__consumer_offsets-"))
-        {
+        let name = self.directory.file_name().unwrap_or_default().to_string_lossy();
+        if ["__consumer_offsets-", "__share_group_state-"].iter().any(|it| name.starts_with(it)) {
             without_sequences(&mut bytes);
         }
         let (end, mut rest) = (position + bytes.len() as u64, Bytes::from(bytes));

@@ -45,18 +45,7 @@ pub struct Around<'a> {
 
 /// The records of a batch, with the model's numbers in place of the ids of topics.
 fn records(batch: &Batch, metadata: &Metadata) -> Vec<(Offset, GroupRecord)> {
-    let ids = metadata.ids.all();
-    let numbered = |value: Bytes| {
-        let mut value = value.to_vec();
-        for at in 0..value.len().saturating_sub(15) {
-            if let Some(topic) =
-                ids.iter().find(|id| value[at..].starts_with(*id)).and_then(|id| metadata.ids.find(*id))
-            {
-                value[at..at + 16].copy_from_slice(&u128::from(topic.0).to_be_bytes());
-            }
-        }
-        Bytes::from(value)
-    };
+    let numbered = |value: Bytes| Bytes::from(metadata.numbered(&value));
     let stored = batch.decode_records().map_while(Result::ok).filter(|_| !batch.is_control());
     stored
         .filter_map(|it| Some((it.offset, GroupRecord::decode(&it.key?, it.value.map(numbered).as_ref())?)))

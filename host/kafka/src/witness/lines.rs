@@ -36,6 +36,8 @@ pub enum Said<'a> {
     Throttles(ReplicaRole),
     /// The authorizer refuses a request from this address.
     Denies(&'a str, Box<AccessDecision>),
+    /// A leader has read the state of a share group in a partition, with its start.
+    Shares(&'a str, &'a str, Option<Offset>),
 }
 
 #[derive(Debug, PartialEq)]
@@ -264,6 +266,12 @@ fn of_server(text: &str) -> Option<Said<'_>> {
     let epoch = |words| number(text, words).map(LeaderEpoch);
     Some(match text {
         _ if starts("Principal = ") => denial(text)?,
+        // `Initialized share partition: workers-<22 letters of the topic's id>:jobs-0 with persister read state: …`
+        _ if starts("Initialized share partition: ") => {
+            let (group, partition) = between(text, "partition: ", " with persister")?.rsplit_once(':')?;
+            let group = group.get(..group.len().checked_sub(23)?)?;
+            Said::Shares(group, partition, number(text, "startOffset=").map(Offset))
+        }
         _ if starts("Publishing ") => Said::Publishes(Offset(number(text, "offset=")?), epoch("epoch=")?),
         // The model's broker loads its logs first, and Kafka's after it has registered.
         _ if starts("Incarnation ") => Said::State(BrokerState::Recovery),

@@ -55,6 +55,19 @@ struct Committed {
 }
 
 impl Metadata {
+    /// The key or the value of a record, with the model's numbers in place of the ids of topics.
+    pub fn numbered(&self, bytes: &[u8]) -> Vec<u8> {
+        let (ids, mut bytes) = (self.ids.all(), bytes.to_vec());
+        for at in 0..bytes.len().saturating_sub(15) {
+            if let Some(topic) =
+                ids.iter().find(|id| bytes[at..].starts_with(*id)).and_then(|id| self.ids.find(*id))
+            {
+                bytes[at..at + 16].copy_from_slice(&u128::from(topic.0).to_be_bytes());
+            }
+        }
+        bytes
+    }
+
     /// The topic that has this name for a broker which has applied the records before `end`.
     pub fn topic_named(&self, name: &str, end: Offset) -> Option<TopicId> {
         let named = || self.topics.iter().rev().filter(|it| it.1.as_str() == name);

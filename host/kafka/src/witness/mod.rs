@@ -5,6 +5,7 @@
 //! - `fields`, `metadata`: the records of the metadata log.
 //! - `groups`, `members`: the group coordinators.
 //! - `transactions`: the transaction coordinators.
+//! - `shares`: share groups.
 //! - `answers`: what a broker tells clients.
 
 mod lines;
@@ -15,6 +16,7 @@ mod metadata;
 mod groups;
 mod members;
 mod transactions;
+mod shares;
 mod answers;
 
 use std::{
@@ -23,9 +25,11 @@ use std::{
 };
 
 use trial_model::{
+    config::BrokerConfig,
     disk::{DiskId, FileKind},
     event::{BrokerState, Event, QuorumRole, ReplicaRole},
     group::{OFFSETS_TOPIC, partition_of},
+    protocol::share::SHARE_STATE_TOPIC,
     units::{DirectoryId, GroupId, LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition},
 };
 use trial_wire::{ClusterBook, Endpoint, LearnedTopicIds, directory_text};
@@ -38,6 +42,7 @@ use self::{
     members::Members,
     metadata::Metadata,
     replica::Replica,
+    shares::Shares,
 };
 
 const METADATA_LOG: &str = "__cluster_metadata-0";
@@ -50,6 +55,7 @@ pub struct Witness {
     pub nodes: BTreeMap<String, NodeId>,
     metadata: Metadata,
     members: Members,
+    shares: Shares,
     servers: BTreeMap<NodeId, Server>,
     /// The votes of the controllers in each epoch.
     votes: BTreeSet<(LeaderEpoch, NodeId, NodeId)>,
@@ -75,6 +81,7 @@ struct Server {
     active: Option<LeaderEpoch>,
     groups: BTreeMap<String, Coordinator>,
     transactions: BTreeMap<String, LeaderEpoch>,
+    share_states: BTreeMap<String, LeaderEpoch>,
     /// The log whose cleaning has swapped in a segment.
     cleaning: Option<String>,
 }
@@ -99,14 +106,19 @@ impl Server {
 
 impl Default for Witness {
     fn default() -> Witness {
-        let (metadata, members, servers, votes) = <(Metadata, _, _, _)>::default();
+        let (metadata, members, shares, servers, votes) = <(Metadata, _, _, _, _)>::default();
         let book =
             ClusterBook { learned: LearnedTopicIds::listed(metadata.ids.clone()), ..ClusterBook::default() };
-        Witness { book, nodes: BTreeMap::new(), metadata, members, servers, votes }
+        Witness { book, nodes: BTreeMap::new(), metadata, members, shares, servers, votes }
     }
 }
 
 impl Witness {
+    /// The brokers have these settings. No line of theirs says how often a share group delivers a record.
+    pub fn set_broker_config(&mut self, config: BrokerConfig) {
+        self.shares.config = config;
+    }
+
     /// A process of a server starts. `directories` are its log directories, each with its real place. `replacements`
     /// counts its lost disks.
     pub fn started(&mut self, node: NodeId, replacements: u32, directories: Vec<(String, PathBuf)>) {
@@ -205,6 +217,10 @@ impl Witness {
                 (decision.client, decision.applied) =
                     (self.nodes.get(address).copied(), Some(server.applied));
                 events.push(Event::AccessDenied { decision });
+            }
+            Said::Shares(group, name, start) => {
+                let partition = server.logs.get(name).map(|it| it.partition);
+                events.extend(partition.and_then(|it| self.shares.loaded(node, group.into(), it, start)));
             }
             Said::Throttles(role) => {
                 let logs = server.logs.values().filter(|log| log.role == Some(role));
@@ -337,8 +353,8 @@ impl Witness {
         said: &OfLog<'_>,
         events: &mut Vec<Event>,
     ) -> Option<()> {
-        let Witness { metadata, members, servers, book, .. } = self;
-        let Server { logs, groups, transactions, active, .. } = servers.get_mut(&node)?;
+        let Witness { metadata, members, shares, servers, book, .. } = self;
+        let Server { logs, groups, transactions, share_states, active, .. } = servers.get_mut(&node)?;
         let log = logs.get_mut(name).filter(|log| directory.is_none_or(|it| it == log.directory))?;
         let (partition, committed_before) = (log.partition, log.high_watermark);
         events.extend(log.hear(said));
@@ -358,6 +374,26 @@ impl Witness {
                 if book.names.count() != metadata.topics.len() {
                     book.names.set(metadata.topics.iter().map(|(_, name, id)| (*id, name.clone())));
                 }
+            }
+            OfLog::HighWatermark(to) if log.leads() && name.starts_with(SHARE_STATE_TOPIC) => {
+                log.between(committed_before, to)
+                    .iter()
+                    .for_each(|it| shares::committed(it, metadata, events));
+            }
+            // The coordinator goes on without a load, if its broker stays the leader.
+            OfLog::Leads { epoch, .. } if share_states.contains_key(name) => {
+                events.extend(shares.coordinates(
+                    partition,
+                    share_states.insert(name.into(), epoch),
+                    Some(epoch),
+                ));
+            }
+            OfLog::Coordinates(epoch) if name.starts_with(SHARE_STATE_TOPIC) => {
+                events.extend(shares.coordinates(
+                    partition,
+                    share_states.insert(name.into(), epoch),
+                    Some(epoch),
+                ));
             }
             OfLog::HighWatermark(to) if log.leads() => {
                 let committed = log.between(committed_before, to);
@@ -392,6 +428,7 @@ impl Witness {
                 });
             }
             OfLog::CoordinatesNoMore => {
+                events.extend(shares.coordinates(partition, share_states.remove(name), None));
                 events.extend(
                     groups.remove(name).map(|it| Event::CoordinatorUnloaded { partition, epoch: it.epoch }),
                 );

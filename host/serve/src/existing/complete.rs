@@ -14,7 +14,7 @@ use super::{
 const INTERNAL: [(&str, Option<&str>); 3] = [
     ("__consumer_offsets", Some("offsets.topic")),
     ("__transaction_state", Some("transaction.state.log")),
-    ("__share_group_state", None),
+    ("__share_group_state", Some("share.coordinator.state.topic")),
 ];
 
 impl ExistingCluster {

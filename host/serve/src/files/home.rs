@@ -22,10 +22,11 @@ use crate::system;
 /// format 5 logs may contain transactions, and producer snapshots are Kafka's. Since format 6 the metadata log may contain
 /// the level of a feature, since format 7 racks and quotas, and since format 8 versions, log directories, voters
 /// and the settings of running brokers. Since format 9 the log of ZooKeeper may contain containers and invalid requests.
-/// Since format 10 the metadata log may contain ACLs and credentials of SCRAM.
-const FORMAT: &str = "10";
+/// Since format 10 the metadata log may contain ACLs and credentials of SCRAM. Since format 11 `__consumer_offsets` may
+/// contain share groups, and the metadata log their settings.
+const FORMAT: &str = "11";
 /// Older formats that can still be opened. Opening a directory marks it with the current format.
-const WITH_ID: [&str; 6] = ["4", "5", "6", "7", "8", "9"];
+const WITH_ID: [&str; 7] = ["4", "5", "6", "7", "8", "9", "10"];
 /// The same for formats without an id. The cluster keeps its name as its id.
 const WITHOUT_ID: [&str; 3] = ["1", "2", "3"];
 const LOCK: &str = ".lock";

@@ -251,8 +251,15 @@ async fn serve_requests(
             responses.thread.free();
             server.life.until_resumed().await;
         }
-        if requests.authentication.is_some() && !requests.may_serve(&frame, &mut responses).await? {
-            continue;
+        if requests.authentication.is_some() {
+            match requests.may_serve(&frame, &mut responses).await {
+                Ok(true) => {}
+                Ok(false) => continue,
+                Err(why) => {
+                    streams::close(reader, responses.writer).await;
+                    return Err(why);
+                }
+            }
         }
         let stopwatch = Stopwatch::start();
         state = match requests.receive(frame, stopwatch, &mut responses.thread).await? {

@@ -3,9 +3,9 @@
 //! In a secure cluster, nodes and clients use the same port. A node asks for the server name [`tls::NODES`], and both sides
 //! show the certificate that only the nodes have.
 
-use std::{io, ops::Deref, sync::Arc};
+use std::{io, ops::Deref, sync::Arc, time::Duration};
 
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, BufReader};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio_rustls::{LazyConfigAcceptor, TlsConnector};
 use trial_model::units::UserName;
 use trial_secure::{
@@ -19,6 +19,11 @@ use crate::runtime::{TcpStream, split};
 
 /// rustls asks for 4 KiB at a time. This buffer saves the system calls.
 const TLS_BUFFER: usize = 64 << 10;
+
+/// kafka-python drops a response if it reads the end of the connection with it.
+const BEFORE_THE_END: Duration = Duration::from_millis(20);
+/// How long a refused client has to close its side, and how many bytes it may still send.
+const LINGER: (Duration, u64) = (Duration::from_secs(1), 64 << 10);
 
 /// The reading and the writing half.
 pub(crate) type Halves<'a> =
@@ -106,4 +111,15 @@ pub(crate) async fn accept<'a>(
         stream.get_ref().1.peer_certificates().and_then(<[_]>::first).filter(|_| !protocol.has_sasl());
     let user = security.user_of(shown.map(|it| &it[..]))?;
     Ok((halves(stream), Opener::Client(user)))
+}
+
+/// Ends the connection of a refused client. A socket that is closed with unread bytes is reset, and the client could lose
+/// the reason.
+pub(crate) async fn close(reader: impl AsyncRead + Unpin, mut writer: impl AsyncWrite + Unpin) {
+    let drain = async {
+        tokio::time::sleep(BEFORE_THE_END).await;
+        writer.shutdown().await?;
+        tokio::io::copy(&mut reader.take(LINGER.1), &mut tokio::io::sink()).await
+    };
+    let _ = tokio::time::timeout(LINGER.0, drain).await;
 }

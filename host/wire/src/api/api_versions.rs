@@ -96,7 +96,12 @@ impl Codec for ApiVersions {
             ..Default::default()
         };
         ApiVersionsResponseData {
-            api_keys: supported(listener).iter().map(api_version).map(of_release).collect(),
+            api_keys: supported(listener)
+                .iter()
+                .map(api_version)
+                .map(of_release)
+                .filter(|it| it.min_version <= it.max_version)
+                .collect(),
             supported_features: listed.map(supported_feature).collect(),
             finalized_features_epoch: offset_number(response.epoch),
             finalized_features: enabled.map(finalized).collect(),
@@ -150,7 +155,7 @@ impl Codec for ApiVersions {
         let response = ApiVersionsResponse {
             epoch: Some(Offset(44)),
             transaction_version: V2,
-            levels: Unhashed(FeatureLevels([0, 1, 1, 25, 2])),
+            levels: Unhashed(FeatureLevels([0, 1, 1, 25, 1, 2])),
             release: Unhashed(trial_model::config::Release::V4_1),
         };
         // Versions without features are tried with the last sample. They cannot tell an older release.

@@ -428,7 +428,7 @@ fn write_partition(reported: &PartitionFetched, read_committed: bool) -> Partiti
 
 /// The bytes of all batches in a row. Without batches they are empty, not null, since librdkafka treats null as an
 /// error.
-fn join(batches: &Batches) -> Bytes {
+pub(super) fn join(batches: &Batches) -> Bytes {
     match batches.as_slice() {
         [] => Bytes::new(),
         [only] => only.encode(),
@@ -456,7 +456,7 @@ fn read_transactions(
 
 /// The complete batches in `records`, and whether the first one is damaged. The last batch may be cut off, and is then
 /// ignored. Kafka sends its files unread, so the reader meets a wrong checksum, and stops there.
-fn split(mut records: Bytes) -> Result<(Batches, bool), FrameError> {
+pub(super) fn split(mut records: Bytes) -> Result<(Batches, bool), FrameError> {
     let mut batches = Batches::new();
     while !records.is_empty() {
         match Batch::decode(&mut records) {

@@ -32,6 +32,9 @@ const KINDS: i16 = 1;
 /// Since version 4 for many keys at once (KIP-699).
 const MANY_KEYS: i16 = 4;
 
+/// The first version that finds share coordinators (KIP-932).
+const SHARE: i16 = 6;
+
 impl Codec for FindCoordinator {
     type Node = Self;
     type RequestData = FindCoordinatorRequestData;
@@ -53,7 +56,7 @@ impl Codec for FindCoordinator {
         let kind = match data.key_type {
             0 => CoordinatorKind::Group,
             1 => CoordinatorKind::Transaction,
-            // Other kinds, such as share groups (KIP-932), are not supported.
+            2 if call.version >= SHARE => CoordinatorKind::Share,
             _ => {
                 let refused = keys.into_iter().map(|key| (key, Err(ErrorCode::InvalidRequest)));
                 let response = FindCoordinatorResponse { coordinators: refused.collect() };
@@ -96,6 +99,7 @@ impl Codec for FindCoordinator {
     ) -> FindCoordinatorRequestData {
         let key_type = match request.kind {
             CoordinatorKind::Transaction if call.version >= KINDS => 1,
+            CoordinatorKind::Share if call.version >= SHARE => 2,
             _ => 0,
         };
         let mut keys = request.keys.iter().map(|key| string(key.as_str()));

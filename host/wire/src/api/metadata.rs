@@ -257,7 +257,7 @@ pub(crate) fn identify(topic: &TopicMetadata, call: &Call) -> (Option<TopicName>
 
 /// Whether a topic is internal. Clients that subscribe to all topics leave internal ones out.
 pub(crate) fn is_internal(name: &TopicName) -> bool {
-    matches!(name.as_str(), OFFSETS_TOPIC | "__transaction_state")
+    matches!(name.as_str(), OFFSETS_TOPIC | "__transaction_state" | "__share_group_state")
 }
 
 fn write_topic(topic: &TopicMetadata, call: &Call) -> MetadataResponseTopic {

@@ -71,6 +71,14 @@ mod list_config_resources;
 mod describe_topic_partitions;
 mod add_raft_voter;
 mod remove_raft_voter;
+mod share_group_heartbeat;
+mod share_group_describe;
+mod share_fetch;
+mod share_acknowledge;
+mod share_group_state;
+mod describe_share_group_offsets;
+mod alter_share_group_offsets;
+mod delete_share_group_offsets;
 
 use std::{convert::Infallible, ops::RangeInclusive};
 
@@ -154,8 +162,20 @@ pub(crate) const APIS: &[Entry] = &[
     Entry::of::<api::AssignReplicasToDirs>(),
     Entry::of::<api::ListConfigResources>(),
     Entry::of::<api::DescribeTopicPartitions>(),
+    Entry::of::<api::ShareGroupHeartbeat>(),
+    Entry::of::<api::ShareGroupDescribe>(),
+    Entry::of::<api::ShareFetch>(),
+    Entry::of::<api::ShareAcknowledge>(),
     Entry::of::<api::AddRaftVoter>(),
     Entry::of::<api::RemoveRaftVoter>(),
+    Entry::of::<api::InitializeShareGroupState>(),
+    Entry::of::<api::ReadShareGroupState>(),
+    Entry::of::<api::WriteShareGroupState>(),
+    Entry::of::<api::DeleteShareGroupState>(),
+    Entry::of::<api::ReadShareGroupStateSummary>(),
+    Entry::of::<api::DescribeShareGroupOffsets>(),
+    Entry::of::<api::AlterShareGroupOffsets>(),
+    Entry::of::<api::DeleteShareGroupOffsets>(),
 ];
 
 /// Every version since `first`.

@@ -5,7 +5,6 @@
 //! |---|---|
 //! | `hosting.rs` | what a [`TransactionCoordinator`] needs of the broker that hosts it |
 //! | `requests.rs` | the requests of clients and brokers about transactions |
-//! | `channel.rs` | requests to other brokers, and to this one |
 //! | `sending.rs` | the coordinators' markers on their way to the leaders |
 //! | `marking.rs` | WriteTxnMarkers: appends markers to the partitions that are led here |
 //! | `verifying.rs` | asks the coordinator before the first batch of a transaction is appended (KIP-890) |
@@ -13,27 +12,23 @@
 
 mod hosting;
 mod requests;
-mod channel;
 mod sending;
 mod marking;
 mod verifying;
 mod offsets;
 
-use alloc::collections::VecDeque;
-
+use self::{marking::Marking, requests::PartitionsToAdd, verifying::Verifying};
 pub(super) use self::{
-    channel::LOOPBACK,
+    sending::SentMarker,
     verifying::{Permissions, needs_permission},
 };
-use self::{channel::Sent, marking::Marking, requests::PartitionsToAdd, verifying::Verifying};
 use super::{Broker, hosting::Hosted, replicas::Slot};
 use crate::{
     flat::{FlatMap, FlatSet},
     machine::{Caller, Effects},
-    protocol::{Request, Response},
     time::{Instant, Now},
     transaction::TransactionCoordinator,
-    units::{CorrelationId, NodeId, TopicId},
+    units::{NodeId, TopicId},
 };
 
 /// Everything that a broker keeps for transactions.
@@ -43,11 +38,6 @@ pub struct Transactions {
     hosted: Hosted<TransactionCoordinator>,
     /// AddPartitionsToTxn requests with several transactions that are not finished.
     adding: FlatMap<Caller, PartitionsToAdd>,
-    /// Requests to brokers that are not answered yet.
-    sent: FlatMap<CorrelationId, Sent>,
-    /// Requests from this broker to itself, and their responses.
-    to_self: VecDeque<(CorrelationId, Request)>,
-    from_self: VecDeque<(CorrelationId, Response)>,
     /// Brokers with a WriteTxnMarkers request in flight.
     marking_at: FlatSet<NodeId>,
     /// Brokers that get no markers until this time, after an error.
@@ -72,11 +62,6 @@ impl Transactions {
         }
     }
 
-    /// Answers a request that this broker has sent to itself.
-    pub fn answer_self(&mut self, correlation: CorrelationId, response: Response) {
-        self.from_self.push_back((correlation, response));
-    }
-
     /// Whether a topic is `__transaction_state`, to which clients may not produce.
     pub fn owns(&self, topic: TopicId) -> bool {
         self.hosted.owns(topic)
@@ -94,12 +79,7 @@ impl Broker {
         if let Some(slot) = self.transactions.hosted.next_advanced() {
             self.settle_markers(slot, effects);
             self.continue_hosted::<TransactionCoordinator>(now, slot, effects);
-        } else if let Some((correlation, request)) = self.transactions.to_self.pop_front() {
-            let caller = Caller { node: self.setup.id, connection: LOOPBACK, correlation };
-            self.serve(now, caller, request, effects);
-        } else if let Some((correlation, response)) = self.transactions.from_self.pop_front() {
-            self.on_transaction_response(now, correlation, response, effects);
-        } else {
+        } else if !self.continue_loopback(now, effects) {
             return self.send_markers(now, effects);
         }
         true

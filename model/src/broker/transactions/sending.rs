@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{
+    super::peers::Purpose,
     super::{Broker, Timer, replicas::Slot},
-    channel::Purpose,
 };
 use crate::{
     flat::FlatMap,
@@ -27,7 +27,7 @@ const BACKOFF: Duration = Duration::from_millis(50);
 
 /// A marker in a request, and the coordinator that it belongs to.
 #[derive(Clone, Debug)]
-pub(super) struct SentMarker {
+pub(in crate::broker) struct SentMarker {
     coordinator: Slot,
     id: TransactionalId,
     marker: TxnMarker,
@@ -98,7 +98,7 @@ impl Broker {
     }
 
     /// A broker has answered: tells the coordinators which markers are written.
-    pub(super) fn on_markers_written(
+    pub(in crate::broker) fn on_markers_written(
         &mut self,
         now: Now,
         from: NodeId,
@@ -116,7 +116,7 @@ impl Broker {
     }
 
     /// The request failed: all its markers are sent again.
-    pub(super) fn on_markers_lost(
+    pub(in crate::broker) fn on_markers_lost(
         &mut self,
         now: Now,
         peer: NodeId,

@@ -8,8 +8,8 @@
 use alloc::vec::Vec;
 
 use super::{
+    super::peers::Purpose,
     super::{Broker, Timer, replicas::Slot},
-    channel::Purpose,
 };
 use crate::{
     config::BrokerConfig,
@@ -200,7 +200,7 @@ impl Broker {
     }
 
     /// The coordinator has answered.
-    pub(super) fn on_verification(
+    pub(in crate::broker) fn on_verification(
         &mut self,
         now: Now,
         number: u64,
@@ -252,7 +252,7 @@ impl Broker {
     }
 
     /// The coordinator could not be asked.
-    pub(super) fn verification_failed(
+    pub(in crate::broker) fn verification_failed(
         &mut self,
         now: Now,
         number: u64,

@@ -16,7 +16,7 @@ use crate::{
         configs::ConfigOwner,
         features::{
             ELIGIBLE_LEADERS, FEATURES, FeatureLevels, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION,
-            TRANSACTION_VERSION,
+            SHARE_VERSION, TRANSACTION_VERSION,
         },
         transactions::TransactionVersion,
     },
@@ -58,6 +58,11 @@ impl Image {
     /// Whether the cluster has the consumer groups of KIP-848.
     pub fn has_modern_groups(&self) -> bool {
         self.feature(GROUP_VERSION) != Some(0)
+    }
+
+    /// Whether the cluster has share groups.
+    pub fn has_share_groups(&self) -> bool {
+        self.feature(SHARE_VERSION) != Some(0)
     }
 
     /// The levels of all features but `transaction.version`, which keeps its default. The quorum knows `kraft.version`.

@@ -53,7 +53,7 @@ use crate::{
 
 /// The group epoch of a new group, and the epoch of its target assignment, which is empty. The first member with a
 /// subscription raises it to 2.
-const FIRST_EPOCH: i32 = 1;
+pub(super) const FIRST_EPOCH: i32 = 1;
 
 /// The state of a modern group, replayed from its records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -271,7 +271,7 @@ impl ModernGroup {
                 put(&mut self.current, member, value);
             }
             GroupRecord::Pattern { pattern, value, .. } => put(&mut self.resolved, pattern, value),
-            GroupRecord::Offset { .. } | GroupRecord::Classic { .. } => {}
+            GroupRecord::Offset { .. } | GroupRecord::Classic { .. } | GroupRecord::Share { .. } => {}
         }
     }
 

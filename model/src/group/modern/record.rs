@@ -326,13 +326,13 @@ impl MatchingTopics {
 }
 
 /// Starts to read a record of version 0. `None` for any other version.
-fn versioned(bytes: &[u8]) -> Option<Reader<'_>> {
+pub(in crate::group) fn versioned(bytes: &[u8]) -> Option<Reader<'_>> {
     let mut from = Reader::new(bytes);
     (from.i16()? == 0).then_some(from)
 }
 
 /// Encodes partitions by topic, if `with_epochs` with the member epochs in which they were assigned.
-fn spell_held(held: &PartitionEpochs, with_epochs: bool, out: &mut Writer) {
+pub(in crate::group) fn spell_held(held: &PartitionEpochs, with_epochs: bool, out: &mut Writer) {
     let mut topics: FlatMap<TopicId, Vec<(u32, i32)>> = FlatMap::new();
     for (at, epoch) in held {
         topics.entry(at.topic).or_default().push((at.partition, *epoch));
@@ -353,7 +353,7 @@ fn spell_held(held: &PartitionEpochs, with_epochs: bool, out: &mut Writer) {
 }
 
 /// Decodes partitions by topic. Those without an epoch get `unknown`.
-fn read_held(from: &mut Reader<'_>, unknown: i32) -> Option<PartitionEpochs> {
+pub(in crate::group) fn read_held(from: &mut Reader<'_>, unknown: i32) -> Option<PartitionEpochs> {
     let mut held = PartitionEpochs::new();
     for _ in 0..from.count()?? {
         let topic = from.topic()?;

@@ -19,6 +19,8 @@ pub enum CoordinatorKind {
     Group,
     /// For a transaction: 1 on the wire.
     Transaction,
+    /// For the state of a share group in a partition: 2 on the wire. Its key is `GROUP:TOPIC_ID:PARTITION`.
+    Share,
 }
 
 /// Asks for the coordinators of groups or transactions.
@@ -55,6 +57,10 @@ impl NeedsRights for FindCoordinator {
         let kind = match request.kind {
             CoordinatorKind::Group => ResourceType::Group,
             CoordinatorKind::Transaction => ResourceType::TransactionalId,
+            CoordinatorKind::Share => {
+                let refusal = rights.cluster(Operation::ClusterAction).err();
+                return refusal.map_or(Verdict::WHOLE, |it| Verdict::Refused(Self::refused(request, it)));
+            }
         };
         let check = |key: &GroupId| rights.needs(Operation::Describe, Resource::new(kind, key.as_str()));
         verdict::<Self>(take_refused::<Self, _>(request, |it| &mut it.keys, check), request.keys.is_empty())

@@ -66,6 +66,14 @@ pub mod list_config_resources;
 pub mod describe_topic_partitions;
 pub mod add_raft_voter;
 pub mod remove_raft_voter;
+pub mod share_group_heartbeat;
+pub mod share_group_describe;
+pub mod share_fetch;
+pub mod share_acknowledge;
+pub mod share_group_state;
+pub mod describe_share_group_offsets;
+pub mod alter_share_group_offsets;
+pub mod delete_share_group_offsets;
 pub mod zookeeper;
 pub mod zab;
 pub mod describe_acls;
@@ -473,10 +481,34 @@ apis! {
     ListConfigResources = 74 "LIST_CONFIG_RESOURCES",
     /// Describes topics and their partitions.
     DescribeTopicPartitions = 75 "DESCRIBE_TOPIC_PARTITIONS",
+    /// Joins a share group, and keeps the member alive.
+    ShareGroupHeartbeat = 76 "SHARE_GROUP_HEARTBEAT",
+    /// Describes share groups.
+    ShareGroupDescribe = 77 "SHARE_GROUP_DESCRIBE",
+    /// Acquires records for a member of a share group.
+    ShareFetch = 78 "SHARE_FETCH",
+    /// Accepts, releases or rejects acquired records, or renews their locks.
+    ShareAcknowledge = 79 "SHARE_ACKNOWLEDGE",
     /// Adds a voter to the metadata quorum.
     AddRaftVoter = 80 "ADD_RAFT_VOTER",
     /// Removes a voter from the metadata quorum.
     RemoveRaftVoter = 81 "REMOVE_RAFT_VOTER",
+    /// Gives a share group its first state in partitions.
+    InitializeShareGroupState = 83 "INITIALIZE_SHARE_GROUP_STATE",
+    /// Reads that state for a leader.
+    ReadShareGroupState = 84 "READ_SHARE_GROUP_STATE",
+    /// Adds acknowledgements to it.
+    WriteShareGroupState = 85 "WRITE_SHARE_GROUP_STATE",
+    /// Deletes it.
+    DeleteShareGroupState = 86 "DELETE_SHARE_GROUP_STATE",
+    /// Reads its start offsets.
+    ReadShareGroupStateSummary = 87 "READ_SHARE_GROUP_STATE_SUMMARY",
+    /// Returns the start offsets and the lag of share groups.
+    DescribeShareGroupOffsets = 90 "DESCRIBE_SHARE_GROUP_OFFSETS",
+    /// Sets the start offsets of a share group.
+    AlterShareGroupOffsets = 91 "ALTER_SHARE_GROUP_OFFSETS",
+    /// Deletes the state of topics in a share group.
+    DeleteShareGroupOffsets = 92 "DELETE_SHARE_GROUP_OFFSETS",
     /// All messages between a client of ZooKeeper and its server. The key is Trial's own.
     ZooKeeper = 1000 "ZOOKEEPER",
     /// All messages between ZooKeeper's servers. The key is Trial's own.

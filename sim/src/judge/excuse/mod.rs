@@ -7,6 +7,7 @@
 //! `questions` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
 //! that reports describe. "Adding an excuse" in `ARCHITECTURE.md` has all steps; `wall_clocks.rs` is a small example.
 
+mod added_partitions;
 mod cancelled_moves;
 mod close_elections;
 mod damaged_files;
@@ -38,6 +39,7 @@ mod lost_group_state;
 mod lost_markers;
 mod lost_places;
 mod lost_replicas;
+mod lost_share_state;
 mod lost_transaction_state;
 mod lowered_version;
 mod misread_epochs;
@@ -55,6 +57,7 @@ mod refused_clients;
 mod removed_replicas;
 mod renumbered_batches;
 mod repeated_epochs;
+mod repeated_initializations;
 mod repeated_releases;
 mod repeated_requests;
 mod replaced_coordinators;
@@ -69,6 +72,7 @@ mod trusted_restarts;
 mod unclean_elections;
 mod unrestored_stores;
 mod untruncated_followers;
+mod unwritten_starts;
 mod unwritten_states;
 mod throttled_clients;
 mod throttled_replicas;
@@ -205,6 +209,10 @@ excuses! {
     pending_offsets
     old_changelog_ends
     unrestored_stores
+    lost_share_state
+    repeated_initializations
+    added_partitions
+    unwritten_starts
     lost_transaction_state
     repeated_epochs
     lost_markers

@@ -16,10 +16,11 @@ use crate::{
 
 declare! {
     requirement(no_loss);
-    about "No acknowledged record is lost, also where Kafka permits it: by an unclean election, or when more disks lose data than the settings protect from.";
+    about "No acknowledged record is lost, also where Kafka permits it: by an unclean election, or when more disks lose data than the settings protect from. No share group gives a record up.";
     leads_to [];
     finds RecordsNotMirrored "acknowledged records are missing in a second cluster";
     finds AcknowledgedRecordsLost "acknowledged records are lost";
+    finds RecordsGivenUp "a share group gives records up";
 }
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
@@ -32,7 +33,7 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
     let silent: u64 = unconfirmed_losses(scene, names).iter().map(|lost| lost.records).sum();
     let records: u64 = losses.iter().map(|lost| lost.records).sum();
     let headline = match (records, silent) {
-        (0, 0) => return None,
+        (0, 0) => return given_up(run),
         (0, silent) => format!("{} lost that were sent with acks=0", are(silent, "record")),
         (records, 0) => format!("{} lost", are(records, "acknowledged record")),
         (records, silent) => {
@@ -71,6 +72,18 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
         violation = violation.line(Label::Flushed, why.into());
     }
     Some(violation)
+}
+
+/// The records that a share group has archived without processing them. They are still in the log.
+fn given_up(run: Outcome<'_>) -> Option<Violation> {
+    let it = run.clients.groups.iter().find(|it| it.given_up > 0)?;
+    let headline = format!("{} given up by {}", are(it.given_up, "record"), it.group);
+    let why = "they were rejected, or have reached share.delivery.count.limit".into();
+    Some(
+        Violation::new(Finding::RecordsGivenUp, headline)
+            .of_group(&trial_model::units::GroupId::from(it.group.as_str()))
+            .line(Label::Cause, why),
+    )
 }
 
 /// Where the replicas of a partition are, if they share a rack or may do so, and there are brokers elsewhere.

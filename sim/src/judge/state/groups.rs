@@ -289,6 +289,7 @@ impl Groups {
     pub fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
         match event {
             Event::CoordinatorLoaded { partition, epoch, .. }
+            | Event::ShareCoordinatorLoaded { partition, epoch, .. }
             | Event::TransactionsLoaded { partition, epoch, .. } => {
                 self.hosted.push(CoordinatorState {
                     partition: *partition,
@@ -298,6 +299,7 @@ impl Groups {
                 });
             }
             Event::CoordinatorUnloaded { partition, epoch }
+            | Event::ShareCoordinatorUnloaded { partition, epoch }
             | Event::TransactionsUnloaded { partition, epoch } => {
                 let this = |it: &&mut CoordinatorState| {
                     it.partition == *partition && it.epoch == *epoch && it.node == node && it.until.is_none()

@@ -15,10 +15,12 @@
 //! - `directories`: the log directories of brokers that have several.
 //! - `versions`: the versions of the nodes, and the features of the cluster.
 //! - `access`: the ACLs, and who was refused.
+//! - `shares`: the records of share groups.
 //! - `calm`: whether only planned operations have happened.
 //! - `per_node`: a table for checks.
 
 mod access;
+pub mod shares;
 mod calm;
 mod damage;
 mod directories;
@@ -114,6 +116,8 @@ pub struct Cluster {
     pub calm: Calm,
     /// The ACLs, and who was refused.
     pub access: Access,
+    /// The records of share groups.
+    pub shares: shares::Shares,
 }
 
 impl Cluster {
@@ -145,6 +149,7 @@ impl Cluster {
             faults: Vec::new(),
             calm: Calm::default(),
             access: Access::default(),
+            shares: shares::Shares::default(),
             setup: setup.clone(),
         }
     }
@@ -327,6 +332,15 @@ impl Cluster {
     /// One arm for each kind of event.
     fn follow(&mut self, now: Instant, node: NodeId, event: &Event) {
         match event {
+            Event::SharePartitionLoaded { .. }
+            | Event::SharePartitionDropped { .. }
+            | Event::ShareAcquired { .. }
+            | Event::ShareRenewed { .. }
+            | Event::ShareChanged { .. }
+            | Event::ShareWritten { .. }
+            | Event::ShareLockExpired { .. }
+            | Event::ShareSnapshotKept { .. }
+            | Event::ShareProcessed { .. } => self.shares.apply(now, node, event),
             Event::Truncated { partition, from, to, why, .. } => {
                 // A starting node may find a snapshot that became durable right before it crashed. No event has
                 // announced that snapshot.
@@ -527,6 +541,8 @@ impl Cluster {
             | Event::TransactionsUnloaded { .. }
             | Event::CoordinatorLoaded { .. }
             | Event::CoordinatorUnloaded { .. }
+            | Event::ShareCoordinatorLoaded { .. }
+            | Event::ShareCoordinatorUnloaded { .. }
             | Event::GroupStateChanged { .. }
             | Event::MemberReconciled { .. }
             | Event::MemberAdded { .. }
@@ -635,6 +651,7 @@ impl Cluster {
             WorldEvent::NodeStarted { node } => {
                 self.versions.started(*node);
                 self.access.refused.remove(node);
+                self.shares.stopped(*node);
                 // The last step of a process comes after its end.
                 self.directories.stopped(*node);
                 if let Some(process) = self.process_mut(*node) {

@@ -128,6 +128,8 @@ pub struct Partition {
     pub truth: Option<PartitionState>,
     /// When that state was reported.
     pub truth_since: Instant,
+    /// When it first had a state.
+    pub created_at: Instant,
     /// The reassignment that is under way.
     pub moving: Option<Box<MovedReplicas>>,
     /// The replicas of the last request that has replaced that reassignment.
@@ -212,6 +214,7 @@ impl Partition {
             deleted: false,
             truth: None,
             truth_since: Instant::ZERO,
+            created_at: Instant::FOREVER,
             moving: None,
             asked: None,
             unmet: None,
@@ -396,7 +399,7 @@ impl Partition {
         if let Some(before) = self.truth.replace(state.clone()) {
             self.dropped_copies = self.copies_dropped_since(&before);
         }
-        self.truth_since = at;
+        (self.truth_since, self.created_at) = (at, self.created_at.min(at));
     }
 
     pub(super) fn advance_high_watermark(&mut self, moved: HighWatermarkAdvance) {

@@ -48,6 +48,12 @@ pub struct GroupTotal {
     /// Records that it will never process, although they are there: its position is behind them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub skipped: u64,
+    /// How often a share group was given a record again, whether it has processed it before or not.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub redelivered: u64,
+    /// Records that a share group has given up without processing them: rejected, or at the limit of deliveries.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub given_up: u64,
     /// Records that it has not processed yet, or should have committed long ago.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub lag: u64,

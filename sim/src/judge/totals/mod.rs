@@ -2,6 +2,7 @@
 //!
 //! - `producers`: records that were acknowledged, refused and lost, and how long acknowledgements took.
 //! - `groups`: records that were processed, processed again, and never processed.
+//! - `shares`: the same for share groups.
 //! - `copies`: what a mirror has brought to a second cluster.
 //! - `disturbances`: when faults disturbed the cluster.
 //! - `controllers`: when the cluster had no controller.
@@ -20,6 +21,7 @@ mod programs;
 pub mod queued;
 mod queues;
 pub mod refusals;
+mod shares;
 mod throttles;
 pub mod timeline;
 mod waits;
@@ -198,7 +200,8 @@ impl Accounts {
         for (total, examples) in groups.iter_mut().filter(|_| !self.requests.is_empty()) {
             total.queued = self.queued_of_slowest(scene, total, examples);
         }
-        let (groups, examples) = groups.into_iter().chain(programs::groups(scene)).unzip();
+        let (groups, examples) =
+            groups.into_iter().chain(programs::groups(scene)).chain(shares::groups(scene)).unzip();
         let (queues, throttles) = (self.queues.totals(scene), self.throttles.totals(scene));
         (
             ClientTotals {

@@ -177,8 +177,8 @@ impl Workload {
                 file::Actor::Processor(it) => {
                     (Behaviour::Consumer(Consumer::new(&it.consumer(), scenario)), None)
                 }
-                // A program takes no commands.
-                file::Actor::Program(_) => continue,
+                // These take no commands.
+                file::Actor::Program(_) | file::Actor::ShareConsumer(_) => continue,
                 file::Actor::Admin(it) => {
                     let admin = Admin::new(it, rng);
                     let first = admin.due(chaos_ends);

@@ -24,7 +24,7 @@ use super::{
 use crate::{
     scenario::{
         Scenario,
-        file::{Action, Disk, Topology},
+        file::{Action, Actor, Disk, Topology},
     },
     simulate::{AllNodes, broker_config, controller_config, server_role},
     world::programs::address_of,
@@ -163,6 +163,7 @@ pub fn cluster(
     let installations = installations(scenario, &mut |_| ())?;
     let (mut witness, clients) = (Witness::default(), client_names(scenario));
     witness.nodes = nodes.iter().chain(clients.keys()).map(|it| (address_of(*it).to_string(), *it)).collect();
+    witness.set_broker_config(broker_config(topology, NodeId::broker(1)));
     let shared = Shared { stage, witness, installations, clients };
     let has = |is_it: fn(&Action) -> bool| scenario.faults.iter().any(|fault| is_it(&fault.act));
     let has_disk_faults = has(|it| {
@@ -173,8 +174,14 @@ pub fn cluster(
     let server = |node: &NodeId| {
         let mut settings = settings(topology, *node);
         settings.keys.extend(security_keys(scenario));
+        let of_groups: Vec<Request> = (scenario.workload.iter())
+            .filter_map(|it| {
+                if let Actor::ShareConsumer(it) = it { settings.of_share_group(&it.group) } else { None }
+            })
+            .collect();
         let first = first_quotas(scenario)
             .into_iter()
+            .chain(of_groups)
             .chain(first_acls(scenario))
             .filter(|_| *node == NodeId::broker(1));
         let plan = Plan {

@@ -80,6 +80,8 @@ fn queued(waits: Option<Waits>, part: Option<&QueuedPart>) -> Option<String> {
 fn group(it: &GroupTotal) -> Vec<String> {
     let more = counts(&[
         (it.again, "processed again"),
+        (it.redelivered, "delivered again"),
+        (it.given_up, "given up"),
         (it.aborted, "of aborted transactions"),
         (it.deleted, "deleted unread"),
         (it.skipped, "skipped"),

@@ -2,7 +2,7 @@
 
 use trial_model::{
     event::{Event, GroupState, MembershipEnd, RebalanceReason, RemovalReason, SeekReason, TruncateReason},
-    protocol::ErrorCode,
+    protocol::{ErrorCode, share::RecordState},
     time::Instant,
     units::{MemberId, NodeId, NodeSet, TopicPartition},
 };
@@ -21,7 +21,8 @@ pub fn moment(teller: &Teller, at: Instant, node: NodeId, event: &Event, names: 
         .or_else(|| words.of_replica(event))
         .or_else(|| words.of_coordinator(event))
         .or_else(|| words.of_client(event))
-        .or_else(|| words.of_security(event))?;
+        .or_else(|| words.of_security(event))
+        .or_else(|| words.of_share_group(event))?;
     // Kafka's own topics matter less than the user's.
     let internal = event.partition().is_some_and(|id| names.partition_name(id).starts_with("__"));
     Some(if internal { moment.halved() } else { moment })
@@ -75,6 +76,29 @@ impl Words<'_> {
             _ => return None,
         };
         self.sentence(90, text).map(Moment::repeated)
+    }
+
+    fn of_share_group(&self, event: &Event) -> Option<Moment> {
+        let (weight, before, after) = match event {
+            Event::SharePartitionLoaded { group, start, is_reset: false, .. } => (
+                90,
+                format!("{} goes on with {group} in ", self.me()),
+                format!(" at {start}. It knows no locks."),
+            ),
+            Event::ShareChanged { group, records, .. } if records.state == RecordState::Archived => {
+                (110, format!("{group} gives up records of "), ".".into())
+            }
+            Event::ShareLockExpired { group, .. } => (
+                90,
+                "A lock in ".into(),
+                format!(" ends before a member of {group} has acknowledged its records."),
+            ),
+            Event::ShareAcknowledged { error: Some(error), .. } => {
+                (80, format!("An acknowledgement of {} in ", self.me()), format!(" fails: {}.", error.name()))
+            }
+            _ => return None,
+        };
+        self.partition(weight, &before, event.partition()?, &after).map(Moment::repeated)
     }
 
     /// Decisions of the active controller. The other controllers report the same records later.

@@ -219,6 +219,8 @@ lessons! {
     "24-a-partition-moves"
     "25-a-rolling-upgrade"
     "26-the-certificate-that-expired-last-week"
+    "27-ten-workers-on-two-partitions"
+    "28-a-record-that-always-fails"
 }
 
 /// All lessons, each with its name.

@@ -69,7 +69,8 @@ pub fn of(run: &FilmedRun<'_>, excerpt: &Excerpt, nodes: &mut NodeNumbers) -> Fa
             continue;
         }
         let frequent = if excerpt.has(entry.at) { it.frequent(node, event) } else { None };
-        if let Some(values) = frequent.or_else(|| it.of_group(event)).or_else(|| it.of_cluster(node, event)) {
+        let of_groups = frequent.or_else(|| it.of_group(event)).or_else(|| it.of_share_group(event));
+        if let Some(values) = of_groups.or_else(|| it.of_cluster(node, event)) {
             it.add(entry.at, kind, node, values);
         }
     }
@@ -215,6 +216,41 @@ impl Collector<'_> {
             Event::PositionMoved { partition, to, .. } => vec![self.filmed(partition)?, count(to.0)],
             _ => return None,
         })
+    }
+
+    /// A fact about records begins with the group, the partition, and the first and the last offset.
+    fn of_share_group(&mut self, event: &Event) -> Option<Vec<FactValue>> {
+        let (group, partition, (first, last), more) = match event {
+            Event::ShareAssigned { group, .. } => return Some(vec![text(group)]),
+            Event::SharePartitionLoaded { group, partition, start, .. } => {
+                (group, partition, (*start, *start), vec![])
+            }
+            Event::ShareAcquired { group, partition, client, records, lock, .. } => {
+                let more = vec![self.node(Some(*client)), count(records.deliveries), count(lock.as_micros())];
+                (group, partition, (records.first, records.last), more)
+            }
+            Event::ShareRenewed { group, partition, records, lock } => {
+                (group, partition, (records.first, records.last), vec![count(lock.as_micros())])
+            }
+            Event::ShareWritten { group, partition, records, error: None, .. }
+            | Event::ShareLockExpired { group, partition, records } => {
+                let more = vec![text(&records.state.name()), count(records.deliveries)];
+                (group, partition, (records.first, records.last), more)
+            }
+            Event::ShareProcessed { group, partition, offset, has_failed, .. } => {
+                (group, partition, (*offset, *offset), vec![count(u8::from(*has_failed))])
+            }
+            Event::ShareAcknowledged { group, partition, first, last, error: Some(_), .. } => {
+                (group, partition, (*first, *last), vec![])
+            }
+            _ => return None,
+        };
+        Some(
+            [text(group), self.filmed(partition)?, count(first.0), count(last.0)]
+                .into_iter()
+                .chain(more)
+                .collect(),
+        )
     }
 
     fn of_cluster(&mut self, node: NodeId, event: &Event) -> Option<Vec<FactValue>> {

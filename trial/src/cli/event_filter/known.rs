@@ -6,6 +6,7 @@ use trial_model::{
     event::{Event, EventKind},
     group::OFFSETS_TOPIC,
     printable::printable,
+    protocol::share::SHARE_STATE_TOPIC,
     transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, NodeSet},
 };
@@ -77,6 +78,7 @@ impl KnownNames {
         names.topics.insert(METADATA_TOPIC.into(), Some(1));
         names.topics.insert(OFFSETS_TOPIC.into(), None);
         names.topics.insert(TRANSACTIONS_TOPIC.into(), None);
+        names.topics.insert(SHARE_STATE_TOPIC.into(), None);
         names
     }
 

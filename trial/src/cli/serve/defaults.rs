@@ -33,6 +33,7 @@ pub fn of_tests(topology: &mut Topology) {
     suggest(brokers, "group.initial.rebalance.delay.ms", 0);
     suggest(brokers, "offsets.topic.num.partitions", 3);
     suggest(brokers, "transaction.state.log.num.partitions", 3);
+    suggest(brokers, "share.coordinator.state.topic.num.partitions", 3);
     // A session must outlast several heartbeats, so both keys change or neither.
     if !brokers.contains_key(HEARTBEAT) && !topology.controller_config.contains_key(SESSION) {
         suggest(brokers, HEARTBEAT, 200);

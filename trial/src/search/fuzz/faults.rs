@@ -7,6 +7,7 @@
 use trial_model::{
     event::EventKind,
     group::OFFSETS_TOPIC,
+    protocol::share::SHARE_STATE_TOPIC,
     protocol::{
         ApiKey,
         api::{self, Party},
@@ -118,9 +119,11 @@ impl FaultTargets {
             |actor: &Actor| matches!(actor, Actor::Producer(producer) if producer.transactions.is_some());
         let transactions = scenario.workload.iter().any(writes);
         let states = transactions.then(|| (partition(TRANSACTIONS_TOPIC, 0), replication));
+        let has_shares = scenario.workload.iter().any(|it| matches!(it, Actor::ShareConsumer(_)));
+        let shares = has_shares.then(|| (partition(SHARE_STATE_TOPIC, 0), replication));
         FaultTargets {
             transactions,
-            partitions: partitions.chain(offsets).chain(states).collect(),
+            partitions: partitions.chain(offsets).chain(states).chain(shares).collect(),
             members,
             modern: are_modern(scenario),
             brokers: scenario.topology.brokers,
@@ -491,7 +494,7 @@ fn members_of(scenario: &Scenario) -> Vec<String> {
     let is_member = |actor: &Actor| match actor {
         Actor::Consumer(consumer) => consumer.group.is_some(),
         Actor::Processor(_) => true,
-        Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => false,
+        Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) | Actor::ShareConsumer(_) => false,
     };
     let clients = scenario.clients().into_iter();
     clients.filter(|it| is_member(&scenario.workload[it.actor])).map(|it| it.name).collect()

@@ -97,7 +97,7 @@ impl RunFeedback {
 }
 
 /// A portfolio begins with so many tours. They have every area twice.
-const OPENING: u64 = 18;
+const OPENING: u64 = 20;
 
 /// What a strategy begins with.
 struct Start<'a> {

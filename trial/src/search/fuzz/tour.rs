@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn the_first_round_has_every_area() {
-        let round = tours(DrawOptions::default(), 9);
+        let round = tours(DrawOptions::default(), 10);
         for area in Area::ALL {
             assert!(round.iter().any(|it| area.fits(it)), "no tour has {}", area.name);
         }
@@ -127,8 +127,8 @@ mod tests {
 
     #[test]
     fn every_area_meets_every_choice_of_clients() {
-        let all = (0..36).map(|turn| format!("{:?}", with_areas(DrawOptions::default(), turn).areas));
-        assert_eq!(all.collect::<BTreeSet<_>>().len(), 9 * 3);
+        let all = (0..40).map(|turn| format!("{:?}", with_areas(DrawOptions::default(), turn).areas));
+        assert_eq!(all.collect::<BTreeSet<_>>().len(), 10 * 3);
     }
 
     #[test]

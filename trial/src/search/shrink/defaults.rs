@@ -58,6 +58,7 @@ fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
         candidate.workload.iter_mut().for_each(|actor| match actor {
             Actor::Producer(it) => it.user = None,
             Actor::Consumer(it) => it.user = None,
+            Actor::ShareConsumer(it) => it.user = None,
             Actor::Processor(it) => it.user = None,
             Actor::Admin(it) => it.user = None,
             Actor::Program(_) => {}
@@ -93,6 +94,7 @@ fn configs(scenario: &mut Scenario) -> Vec<&mut Config> {
     all.extend(scenario.workload.iter_mut().flat_map(|actor| match actor {
         Actor::Producer(it) => vec![&mut it.config],
         Actor::Consumer(it) => vec![&mut it.config],
+        Actor::ShareConsumer(it) => vec![&mut it.config],
         Actor::Processor(it) => vec![&mut it.consumer_config, &mut it.producer_config],
         Actor::Admin(_) | Actor::Program(_) => Vec::new(),
     }));

@@ -63,6 +63,7 @@ fn counts(lab: &mut Lab<'_>, now: &mut Scenario) {
             match &mut candidate.workload[at] {
                 Actor::Producer(it) => it.count = fewer,
                 Actor::Consumer(it) => it.count = fewer,
+                Actor::ShareConsumer(it) => it.count = fewer,
                 Actor::Processor(it) => it.count = fewer,
                 Actor::Admin(_) | Actor::Program(_) => continue,
             }
@@ -138,7 +139,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                     lab.adopt(now, candidate)
                 });
             }
-            Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_) => {}
+            Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_) | Actor::ShareConsumer(_) => {}
         }
     }
 }

@@ -100,7 +100,7 @@ pub fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) 
                 }
                 it.steps.retain(|step| partitions_of(&step.act).iter().all(&exists));
             }
-            Actor::Processor(_) => {}
+            Actor::Processor(_) | Actor::ShareConsumer(_) => {}
             Actor::Admin(it) => {
                 it.steps.retain_mut(|step| has_its_partitions(&mut step.act, &exists));
                 it.ops.retain_mut(|act| has_its_partitions(act, &exists));
@@ -141,6 +141,7 @@ pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
     scenario.workload.retain_mut(|actor| match actor {
         Actor::Program(_) => true,
         Actor::Producer(it) => it.topic != topic,
+        Actor::ShareConsumer(it) => it.topic != topic,
         Actor::Consumer(it) => {
             let read_others = it.topics.len() > 1;
             it.topics.retain(|name| name != topic);
@@ -167,6 +168,7 @@ pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
 pub fn drop_groups(scenario: &mut Scenario) -> Vec<String> {
     let groups = scenario.workload.iter().filter_map(|actor| match actor {
         Actor::Consumer(it) => it.group.clone(),
+        Actor::ShareConsumer(it) => Some(it.group.clone()),
         Actor::Processor(it) => Some(it.name.clone()),
         Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => None,
     });

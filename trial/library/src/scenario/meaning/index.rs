@@ -75,6 +75,7 @@ impl<'a> Index<'a> {
             match actor {
                 Actor::Producer(producer) => it.has_transactions |= producer.transactions.is_some(),
                 Actor::Consumer(consumer) => it.groups.extend(consumer.group.as_deref()),
+                Actor::ShareConsumer(member) => drop(it.groups.insert(&member.group)),
                 Actor::Processor(processor) => {
                     it.groups.insert(&processor.name);
                     it.has_transactions |= processor.guarantee == Guarantee::ExactlyOnce;

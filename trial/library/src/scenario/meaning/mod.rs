@@ -9,6 +9,7 @@ mod workload;
 mod zookeeper;
 mod operations;
 mod groups;
+mod share_consumers;
 mod transactions;
 mod processors;
 mod programs;
@@ -171,7 +172,8 @@ impl<'a> Checker<'a> {
         }
         // Brokers create the topic of group offsets when the first group needs it.
         let has_groups = !self.index.groups.is_empty() || self.scenario.starts_commands();
-        if it.topic == trial_model::group::OFFSETS_TOPIC && has_groups {
+        let of_groups = [trial_model::group::OFFSETS_TOPIC, trial_model::protocol::share::SHARE_STATE_TOPIC];
+        if of_groups.contains(&it.topic.as_str()) && has_groups {
             return;
         }
         // In the same way, they create the topic of transactions for the first transactional producer.

@@ -117,6 +117,7 @@ fn actors(scenario: &Scenario) -> impl Iterator<Item = &Actor> {
 fn readers<'a>(it: &Checker<'a>) -> impl Iterator<Item = String> + use<'a> {
     actors(it.scenario).flat_map(|actor| match actor {
         Actor::Processor(processor) => vec![processor.name.clone()],
+        Actor::ShareConsumer(member) => vec![member.group.clone()],
         Actor::Consumer(consumer) => match &consumer.group {
             Some(group) => vec![group.clone()],
             None => (0..consumer.count).map(|nth| actor.process(nth)).collect(),

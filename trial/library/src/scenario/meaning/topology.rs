@@ -80,7 +80,7 @@ pub(super) fn internal_topics(it: &mut Checker<'_>, broker: &BrokerConfig, at: J
     let workload = &it.scenario.workload;
     let has_group = |actor: &Actor| match actor {
         Actor::Consumer(consumer) => consumer.group.is_some(),
-        other => matches!(other, Actor::Processor(_)),
+        other => matches!(other, Actor::Processor(_) | Actor::ShareConsumer(_)),
     };
     let has_transactions = |actor: &Actor| match actor {
         Actor::Producer(producer) => producer.transactions.is_some(),
@@ -101,6 +101,13 @@ pub(super) fn internal_topics(it: &mut Checker<'_>, broker: &BrokerConfig, at: J
             "transaction.state.log.num.partitions",
             workload.iter().any(has_transactions),
             broker.transaction_state_log_num_partitions,
+            5,
+        ),
+        (
+            trial_model::protocol::share::SHARE_STATE_TOPIC,
+            "share.coordinator.state.topic.num.partitions",
+            workload.iter().any(|it| matches!(it, Actor::ShareConsumer(_))),
+            broker.share_coordinator_state_topic_num_partitions,
             5,
         ),
     ];

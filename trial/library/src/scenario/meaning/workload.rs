@@ -36,6 +36,7 @@ pub fn check(it: &mut Checker<'_>) {
         match actor {
             Actor::Producer(producer) => check_producer(it, producer, at),
             Actor::Consumer(consumer) => check_consumer(it, consumer, at),
+            Actor::ShareConsumer(member) => super::share_consumers::check(it, member, at),
             Actor::Admin(admin) => operations::check(it, admin, at),
             Actor::Processor(processor) => processors::check(it, processor, at),
             Actor::Program(program) => super::programs::check(it, program, at),

@@ -13,6 +13,7 @@ pub(super) mod zookeeper;
 pub(super) mod operators;
 mod mirror;
 mod security;
+mod shares;
 
 mod set;
 
@@ -38,6 +39,7 @@ impl Area {
         &operators::AREA,
         &mirror::AREA,
         &security::AREA,
+        &shares::AREA,
     ];
 }
 

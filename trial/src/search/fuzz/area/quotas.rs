@@ -68,6 +68,7 @@ fn user_of(actor: &mut Actor) -> Option<&mut Option<String>> {
         Actor::Consumer(it) => Some(&mut it.user),
         Actor::Admin(it) => Some(&mut it.user),
         Actor::Processor(it) => Some(&mut it.user),
+        Actor::ShareConsumer(it) => Some(&mut it.user),
         Actor::Program(_) => None,
     }
 }

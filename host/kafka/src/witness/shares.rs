@@ -1,0 +1,93 @@
+//! Share groups. A leader's line tells that it has loaded a share partition, and its responses tell what it has acquired.
+//! `__share_group_state` tells what has become of the records. Locks cannot be seen.
+
+use std::collections::BTreeSet;
+
+use trial_model::{
+    config::BrokerConfig,
+    controller::image::Image,
+    event::Event,
+    museum::Museum,
+    protocol::share::ShareResponse,
+    record::batch::Batch,
+    share::{ShareRules, record::StateRecord},
+    units::{GroupId, LeaderEpoch, NodeId, Offset, TopicPartition},
+};
+
+use super::metadata::Metadata;
+
+#[derive(Default)]
+pub struct Shares {
+    /// The settings of the brokers.
+    pub config: BrokerConfig,
+    /// The share partitions that were loaded without a start. Their first delivery shows it.
+    unstarted: BTreeSet<(NodeId, GroupId, TopicPartition)>,
+}
+
+impl Shares {
+    /// A broker was the coordinator of a partition of `__share_group_state` in one epoch, and now is in another.
+    pub fn coordinates(
+        &self,
+        partition: TopicPartition,
+        before: Option<LeaderEpoch>,
+        now: Option<LeaderEpoch>,
+    ) -> impl Iterator<Item = Event> {
+        let prunes_every = self.config.share_coordinator_state_topic_prune_interval_ms;
+        let unloaded = before.map(|epoch| Event::ShareCoordinatorUnloaded { partition, epoch });
+        unloaded.into_iter().chain(now.map(|epoch| Event::ShareCoordinatorLoaded {
+            partition,
+            epoch,
+            prunes_every,
+        }))
+    }
+
+    /// A leader has read the state of a group.
+    pub fn loaded(
+        &mut self,
+        leader: NodeId,
+        group: GroupId,
+        partition: TopicPartition,
+        start: Option<Offset>,
+    ) -> Option<Event> {
+        let key = (leader, group.clone(), partition);
+        match start {
+            Some(_) => self.unstarted.remove(&key),
+            None => self.unstarted.insert(key),
+        };
+        Some(Event::SharePartitionLoaded { group, partition, start: start?, is_reset: false })
+    }
+
+    /// A leader answers the ShareFetch of a member.
+    pub fn fetched(
+        &mut self,
+        (leader, client): (NodeId, NodeId),
+        (group, response): (&GroupId, &ShareResponse),
+        image: &Image,
+        events: &mut Vec<Event>,
+    ) {
+        let limit = ShareRules::of(group, image, &self.config, Museum::default()).most_deliveries;
+        for (partition, records) in response
+            .partitions
+            .iter()
+            .flat_map(|it| it.acquired.iter().map(|records| (it.partition, *records)))
+        {
+            if self.unstarted.remove(&(leader, group.clone(), partition)) {
+                let (group, start) = (group.clone(), records.first);
+                events.push(Event::SharePartitionLoaded { group, partition, start, is_reset: true });
+            }
+            let (group, lock) = (group.clone(), response.lock);
+            events.push(Event::ShareAcquired { group, partition, client, records, lock, limit });
+        }
+    }
+}
+
+/// A share coordinator has committed a batch.
+pub fn committed(batch: &Batch, metadata: &Metadata, events: &mut Vec<Event>) {
+    let stored = batch.decode_records().map_while(Result::ok).filter(|_| !batch.is_control());
+    for it in stored.filter_map(|it| StateRecord::decode(&metadata.numbered(&it.key?), it.value.as_deref())) {
+        let (group, partition) = (it.group, it.partition);
+        events.extend(it.value.into_iter().flat_map(|it| it.state.batches).map(|records| {
+            Event::ShareWritten { group: group.clone(), partition, records, error: None, is_late: true }
+        }));
+    }
+}

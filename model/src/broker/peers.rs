@@ -1,0 +1,142 @@
+//! Requests to other brokers, about transactions and share groups. Kafka sends them to its own broker, too; here they take a
+//! short way.
+
+use alloc::{collections::VecDeque, vec::Vec};
+
+use super::{Broker, Timer, transactions::SentMarker};
+use crate::{
+    flat::FlatMap,
+    machine::{Caller, Channel, ConnectionId, Effects, Outgoing},
+    protocol::{ErrorCode, Request, Response},
+    time::Now,
+    units::{CorrelationId, NodeId},
+};
+
+/// The connection of requests that this broker sends to itself.
+pub(super) const LOOPBACK: ConnectionId = ConnectionId(u64::MAX);
+
+/// What a request to a broker is for.
+#[derive(Clone, Debug)]
+pub(super) enum Purpose {
+    /// WriteTxnMarkers, with the markers that it contains.
+    Markers(Vec<SentMarker>),
+    /// AddPartitionsToTxn for the request with this number.
+    Verification(u64),
+    /// The state of share groups. Only one such request is in flight to each broker.
+    Share,
+}
+
+impl Purpose {
+    fn channel(&self) -> Channel {
+        if matches!(self, Purpose::Share) { Channel::SHARE } else { Channel::TRANSACTIONS }
+    }
+}
+
+/// The requests of a broker to brokers.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Peers {
+    /// The requests that are not answered yet, with their receivers.
+    sent: FlatMap<CorrelationId, (NodeId, Purpose)>,
+    /// Requests from this broker to itself, and their responses.
+    to_self: VecDeque<(CorrelationId, Request)>,
+    from_self: VecDeque<(CorrelationId, Response)>,
+}
+
+impl Peers {
+    /// Answers a request that this broker has sent to itself.
+    pub(super) fn answer_self(&mut self, correlation: CorrelationId, response: Response) {
+        self.from_self.push_back((correlation, response));
+    }
+}
+
+impl Broker {
+    /// Sends a request to a broker. Its purpose gets the answer, or learns of the failure.
+    pub(super) fn ask_broker(
+        &mut self,
+        now: Now,
+        to: NodeId,
+        request: Request,
+        purpose: Purpose,
+        effects: &mut Effects,
+    ) {
+        let (correlation, channel) = (self.next_correlation(), purpose.channel());
+        self.peers.sent.insert(correlation, (to, purpose));
+        let until = now.monotonic + self.config.request_timeout_ms;
+        self.timers.set(until, Timer::PeerRequest(correlation));
+        if to == self.setup.id {
+            self.peers.to_self.push_back((correlation, request));
+        } else {
+            effects.request(to, channel, correlation, request);
+        }
+    }
+
+    /// Serves a request of this broker to itself, or takes a response. Returns whether there was one.
+    #[inline]
+    pub(super) fn continue_loopback(&mut self, now: Now, effects: &mut Effects) -> bool {
+        if let Some((correlation, request)) = self.peers.to_self.pop_front() {
+            let caller = Caller { node: self.setup.id, connection: LOOPBACK, correlation };
+            self.serve(now, caller, request, effects);
+        } else if let Some((correlation, response)) = self.peers.from_self.pop_front() {
+            self.on_peer_response(now, correlation, response, effects);
+        } else {
+            return false;
+        }
+        true
+    }
+
+    /// Takes a response of a broker, or of this one.
+    pub(super) fn on_peer_response(
+        &mut self,
+        now: Now,
+        correlation: CorrelationId,
+        response: Response,
+        effects: &mut Effects,
+    ) {
+        let Some((peer, purpose)) = self.peers.sent.remove(&correlation) else { return };
+        self.timers.cancel(&Timer::PeerRequest(correlation));
+        match (purpose, response) {
+            (Purpose::Markers(markers), Response::WriteTxnMarkers(response)) => {
+                self.on_markers_written(now, peer, markers, &response, effects);
+            }
+            (Purpose::Verification(number), Response::AddPartitionsToTxn(response)) => {
+                self.on_verification(now, number, &response, effects);
+            }
+            (Purpose::Share, response) => self.on_state_response(now, peer, Some(response), effects),
+            (purpose, _) => self.request_failed(now, peer, purpose, effects),
+        }
+    }
+
+    /// A connection to a broker is gone: its requests failed.
+    pub(super) fn on_peer_lost(&mut self, now: Now, peer: NodeId, channel: Channel, effects: &mut Effects) {
+        let lost =
+            self.peers.sent.iter().filter(|(_, (to, purpose))| *to == peer && purpose.channel() == channel);
+        for correlation in lost.map(|(correlation, _)| *correlation).collect::<Vec<_>>() {
+            if let Some((_, purpose)) = self.peers.sent.remove(&correlation) {
+                self.timers.cancel(&Timer::PeerRequest(correlation));
+                self.request_failed(now, peer, purpose, effects);
+            }
+        }
+    }
+
+    /// A request has timed out: closes its connection, so that no late response can arrive.
+    pub(super) fn on_peer_timer(&mut self, now: Now, correlation: CorrelationId, effects: &mut Effects) {
+        let Some((peer, channel)) = self.peers.sent.get(&correlation).map(|(to, it)| (*to, it.channel()))
+        else {
+            return;
+        };
+        if peer != self.setup.id {
+            effects.mail.push(Outgoing::Disconnect { peer, channel });
+        }
+        self.on_peer_lost(now, peer, channel, effects);
+    }
+
+    fn request_failed(&mut self, now: Now, peer: NodeId, purpose: Purpose, effects: &mut Effects) {
+        match purpose {
+            Purpose::Markers(markers) => self.on_markers_lost(now, peer, markers, effects),
+            Purpose::Verification(number) => {
+                self.verification_failed(now, number, ErrorCode::NetworkException, effects);
+            }
+            Purpose::Share => self.on_state_response(now, peer, None, effects),
+        }
+    }
+}

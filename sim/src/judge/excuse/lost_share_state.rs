@@ -1,0 +1,47 @@
+//! The log of a share coordinator loses committed records.
+
+use trial_model::protocol::share::SHARE_STATE_TOPIC;
+
+use super::{Excuse, OnKafka};
+use crate::judge::{scene::Scene, state::shares::SharedLog};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    name: "lost_share_state",
+    is_bug: false,
+    lasts: true,
+    happens: "a partition of `__share_group_state` loses committed records",
+    then: "its share groups get records again that they have acknowledged. A group whose whole state is lost gets no records",
+    ticket: "",
+    on_kafka: OnKafka::Seen("excuses/power-loss-takes-acknowledgements"),
+};
+
+impl Scene<'_> {
+    /// Whether the state of a share group in a partition may be gone. If no event has told which partition of
+    /// `__share_group_state` has it, any of them counts.
+    pub(crate) fn has_lost_share_state(&self, check: &str, log: Option<&SharedLog>) -> bool {
+        let kept_in = log.and_then(|it| it.kept_in);
+        let mut logs = self.cluster.partitions.iter().filter(|it| {
+            self.cluster.topic_name(it.id.topic) == Some(SHARE_STATE_TOPIC)
+                && kept_in.is_none_or(|own| own == it.id)
+        });
+        !self.setup.demands(check)
+            && (self.grants(&EXCUSE, logs.any(|it| self.may_lack_records(it)))
+                || log.is_some_and(|it| self.is_initialized_again(it)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SHARE_STATE_TOPIC;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_group_whose_state_is_gone_may_begin_again() {
+        for (lost, fired) in [(true, 0), (false, 1)] {
+            let mut bench = Bench::of("share_groups_keep_their_start").begun();
+            bench.internal(G, SHARE_STATE_TOPIC, lost).wait(1).loads_share(1, P, 0, false);
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
+            assert_eq!(bench.loads_share(2, P, 1, true).fired(), fired, "the log is gone: {lost}");
+        }
+    }
+}
