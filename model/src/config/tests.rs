@@ -203,7 +203,12 @@ fn broker_keys_have_the_types_of_kafka() {
     for key in ["log.retention.ms", "log.retention.bytes", "replica.lag.time.max.ms", "log.roll.ms"] {
         assert!(of(ConfigType::Long).contains(&key), "{key}");
     }
-    let replication = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"];
+    let replication = [
+        "offsets.topic.replication.factor",
+        "transaction.state.log.replication.factor",
+        "share.coordinator.state.topic.replication.factor",
+        "share.coordinator.state.topic.min.isr",
+    ];
     assert_eq!(of(ConfigType::Short), replication);
 }
 

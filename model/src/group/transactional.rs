@@ -149,6 +149,9 @@ impl Coordinator {
             return Ok(());
         }
         let TxnOffsetCommitRequest { group, generation, member, instance, .. } = request;
+        if self.shard.state().is_some_and(|state| state.share(group).is_some()) {
+            return Err(ErrorCode::GroupIdNotFound);
+        }
         let anonymous = *generation < 0 && member.is_empty() && instance.is_none();
         if let Some(modern) = self.shard.state().and_then(|state| state.consumer(group)) {
             if anonymous {

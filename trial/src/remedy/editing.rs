@@ -200,6 +200,17 @@ impl<'a> Edit<'a> {
         }
     }
 
+    /// Lets share groups begin at the start of each partition, if the scenario has one.
+    pub(super) fn share_from_the_start(&mut self) {
+        if self.scenario.workload.iter().any(|it| matches!(it, Actor::ShareConsumer(_))) {
+            self.applies = true;
+            self.scenario
+                .topology
+                .broker_config
+                .insert("group.share.auto.offset.reset".into(), Self::value("earliest"));
+        }
+    }
+
     /// Gives each broker 32 request handlers, if they are simulated.
     pub(super) fn more_request_handlers(&mut self) {
         if self.scenario.topology.request_costs.is_some() {

@@ -213,6 +213,9 @@ pub const REMEDIES: &[Remedy] = &[
         it.keep_mirror()
     }),
     remedy("auto.offset.reset=earliest", &[GAPS], "", |it| it.read_from_the_start()),
+    remedy("share.auto.offset.reset=earliest", &[GAPS], "a new group gets all old records", |it| {
+        it.share_from_the_start()
+    }),
     remedy("retention.ms=604800000", &[GAPS], "more disk space", |it| {
         it.raise_retention("retention.ms", "log.retention.ms", 604_800_000);
     }),
@@ -357,6 +360,7 @@ mod tests {
                 "topics": [{ "name": "orders", "config": { "leader.replication.throttled.replicas": "*" } }] },
               "workload": [
                 { "consumer": { "name": "billing", "topic": "orders", "config": { "fetch.min.bytes": 999 } } },
+                { "share_consumer": { "name": "worker", "group": "workers", "topic": "orders" } },
                 { "admin": { "name": "op", "steps": [{ "at": "3s", "do": { "evacuate": { "broker": 1, "throttle": "1MB/s" } } }] } } ],
               "faults": [{ "id": "roll", "when": { "at": "2s" }, "do": { "roll": { "node": "all:brokers" } } }],
               "phases": { "chaos": "25s" } }"#

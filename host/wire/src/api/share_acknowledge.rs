@@ -86,8 +86,9 @@ impl Codec for ShareAcknowledge {
         read_shared!(data, call, partition)
     }
 
-    fn carrying(request: &RequestOf<Self>) -> RangeInclusive<i16> {
-        since(if request.renews { RENEWS } else { 0 })
+    /// An older response does not say how long locks last.
+    fn carrying(_: &RequestOf<Self>) -> RangeInclusive<i16> {
+        since(RENEWS)
     }
 
     fn divide(request: &RequestOf<Self>, chosen: &RequestParts) -> Option<Divided<RequestOf<Self>>> {

@@ -1,7 +1,7 @@
 //! Requests to share coordinators.
 //!
 //! One request is in flight to each broker. The calls that have gathered meanwhile go together in the next one. A call that
-//! finds no coordinator is made five times, with a back-off of a second that doubles.
+//! finds no coordinator is made five times, with a back-off of two seconds that doubles.
 //!
 //! Kafka: `PersisterStateManager`. It asks with FindCoordinator what a broker here looks up in its own metadata.
 
@@ -26,7 +26,7 @@ use crate::{
 };
 
 const ATTEMPTS: u32 = 5;
-const FIRST_BACKOFF: Duration = Duration::from_secs(1);
+const FIRST_BACKOFF: Duration = Duration::from_secs(2);
 
 /// What is asked about a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

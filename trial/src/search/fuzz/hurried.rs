@@ -62,6 +62,8 @@ mod tests {
         "connections.max.idle.ms",
         "group.max.session.timeout.ms",
         "group.consumer.max.session.timeout.ms",
+        "group.share.max.session.timeout.ms",
+        "group.share.max.record.lock.duration.ms",
         "transaction.max.timeout.ms",
         "message.timestamp.before.max.ms",
         "message.timestamp.after.max.ms",

@@ -31,7 +31,7 @@ pub static AREA: Area = Area {
     excludes: Some((&super::security::AREA, "security needs a single cluster")),
     dice: "mirror",
     stage: Stage::Last,
-    applies: |_, drawing| drawing.unless_asked_for(&[&super::security::AREA]),
+    applies: |_, drawing| drawing.unless_asked_for(&[&super::security::AREA, &super::shares::AREA]),
     is_needed: |planted| planted.bugs().any(|bug| bug.caught_by().starts_with("mirror_")),
     fits: |scenario| scenario.second_cluster.is_some(),
     add,
@@ -194,8 +194,8 @@ mod tests {
         };
         for index in 0..40 {
             let [plain, asked] = [Areas::default(), Areas::default().with(&AREA)].map(|it| drawn(index, it));
-            // A mirror takes the place of security.
-            if plain.topology.security.is_none() {
+            // A mirror takes the place of security and of share groups.
+            if plain.topology.security.is_none() && !super::super::shares::AREA.fits(&plain) {
                 assert_eq!(without_mirror(plain), without_mirror(asked));
             }
         }

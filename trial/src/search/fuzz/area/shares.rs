@@ -59,6 +59,7 @@ fn add(scenario: &mut Scenario, _: &Drawing<'_>, dice: &mut Dice) {
             ("group.share.partition.max.record.locks", &[100, 500]),
             ("share.coordinator.snapshot.update.records.per.snapshot", &[0, 5, 50]),
             ("share.coordinator.state.topic.prune.interval.ms", &[300, 2_000]),
+            ("share.coordinator.cold.partition.snapshot.interval.ms", &[500, 3_000]),
             ("share.coordinator.load.buffer.size", &[1, 500]),
             ("share.coordinator.write.timeout.ms", &[300, 2_000]),
         ],

@@ -51,12 +51,12 @@ class SharesScene {
     const counts = [`${grouped(now.accepted)} done`, `${grouped(waiting)} waiting`, now.again ? `${grouped(now.again)} delivered again` : '', now.givenUp ? `${grouped(now.givenUp)} given up` : ''];
     this.drawHead(sheet, 0, `share group ${this.group}`, counts);
     const bottom = height - (this.other ? unit * 6.4 : 0);
-    const row = Math.min(unit * 6, (bottom * 0.46) / this.lanes.length);
+    const row = Math.min(unit * 7, (bottom * 0.46) / this.lanes.length);
     this.lanes.forEach((lane, nth) => this.drawLane(sheet, now, lane, { x: 2, y: unit * 2.8 + row * nth, width: width - 4, height: row - unit * 0.3 }));
     const top = unit * 3 + row * this.lanes.length;
     const lines = Math.ceil(this.members.length / Math.max(1, Math.min(6, Math.floor(width / (unit * 5.8)))));
     const columns = Math.ceil(this.members.length / lines);
-    const [wide, high] = [Math.min(width / columns, unit * 13), Math.min((bottom - top) / lines, unit * 7)];
+    const [wide, high] = [Math.min(width / columns, unit * 13), Math.min((bottom - top) / lines, unit * 9)];
     const left = (width - wide * columns) / 2;
     this.members.forEach((node, nth) => this.drawMember(sheet, now, node, { x: left + wide * (nth % columns) + 3, y: top + high * Math.floor(nth / columns), width: wide - 6, height: high - 6 }));
     if (this.other) this.drawOther(sheet, this.other, Math.min(bottom, top + high * lines + unit));
@@ -88,9 +88,8 @@ class SharesScene {
     sheet.frame(track, isDown ? 'down' : 'plain');
     const room = Math.floor((track.width - 8) / (unit * 2.6));
     const wide = (track.width - 8) / room;
-    // The lane turns a page when the first open record has passed its middle.
-    const page = Math.max(1, Math.floor(room / 2));
-    const first = Math.max(0, Math.floor((start - 1) / page) * page);
+    // A backlog takes at most the right half of the lane.
+    const first = Math.max(0, Math.min(start - Math.floor(room / 2), safe - room));
     for (let offset = first; offset < Math.min(safe, first + room); offset++) {
       brush.about(`${reel.name} #${offset}`);
       this.drawRecord(sheet, offset, records.get(offset), offset < start, { x: track.x + 5 + wide * (offset - first), y: track.y + 4, width: wide - 2, height: track.height - 8 });
@@ -161,7 +160,7 @@ SCENES.push({
   name: 'shares',
   title: 'Share groups',
   signs: [
-    ['Lane', 'A partition, from a little before the first record that is not done.'],
+    ['Lane', 'A partition, around the first record that is not done.'],
     ['Record', 'A solid one waits, a hollow one is locked for a member, a pale one is done. One with red dashes is given up.'],
     ['3×', 'The record was delivered three times.'],
     ['Card', 'A member, with the record that it works on. The bar is the rest of its lock.'],
