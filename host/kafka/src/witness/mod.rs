@@ -378,7 +378,7 @@ impl Witness {
             OfLog::HighWatermark(to) if log.leads() && name.starts_with(SHARE_STATE_TOPIC) => {
                 log.between(committed_before, to)
                     .iter()
-                    .for_each(|it| shares::committed(it, metadata, events));
+                    .for_each(|it| shares.committed((partition, it), metadata, events));
             }
             // The coordinator goes on without a load, if its broker stays the leader.
             OfLog::Leads { epoch, .. } if share_states.contains_key(name) => {

@@ -1,7 +1,7 @@
 //! Share groups. A leader's line tells that it has loaded a share partition, and its responses tell what it has acquired.
 //! `__share_group_state` tells what has become of the records. Locks cannot be seen.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     config::BrokerConfig,
@@ -22,6 +22,8 @@ pub struct Shares {
     pub config: BrokerConfig,
     /// The share partitions that were loaded without a start. Their first delivery shows it.
     unstarted: BTreeSet<(NodeId, GroupId, TopicPartition)>,
+    /// The last start that was committed for each group and partition.
+    starts: BTreeMap<(GroupId, TopicPartition), Option<Offset>>,
 }
 
 impl Shares {
@@ -79,15 +81,35 @@ impl Shares {
             events.push(Event::ShareAcquired { group, partition, client, records, lock, limit });
         }
     }
-}
 
-/// A share coordinator has committed a batch.
-pub fn committed(batch: &Batch, metadata: &Metadata, events: &mut Vec<Event>) {
-    let stored = batch.decode_records().map_while(Result::ok).filter(|_| !batch.is_control());
-    for it in stored.filter_map(|it| StateRecord::decode(&metadata.numbered(&it.key?), it.value.as_deref())) {
-        let (group, partition) = (it.group, it.partition);
-        events.extend(it.value.into_iter().flat_map(|it| it.state.batches).map(|records| {
-            Event::ShareWritten { group: group.clone(), partition, records, error: None, is_late: true }
-        }));
+    /// A share coordinator has committed a batch of its log.
+    pub fn committed(
+        &mut self,
+        (log, batch): (TopicPartition, &Batch),
+        metadata: &Metadata,
+        events: &mut Vec<Event>,
+    ) {
+        for stored in batch.decode_records().map_while(Result::ok).filter(|_| !batch.is_control()) {
+            let read = stored
+                .key
+                .and_then(|key| StateRecord::decode(&metadata.numbered(&key), stored.value.as_deref()));
+            let Some(StateRecord { group, partition, value }) = read else { continue };
+            let start = value.as_ref().and_then(|it| it.state.start);
+            let before = self.starts.insert((group.clone(), partition), start).flatten();
+            // Only an initialisation or a deletion takes the start back.
+            if start < before && value.as_ref().is_none_or(|it| it.times.is_some()) {
+                let (group, at) = (group.clone(), value.as_ref().map(|_| stored.offset));
+                events.push(Event::ShareSnapshotKept { group, partition, log, at, is_reset: true });
+            }
+            for records in value.into_iter().flat_map(|it| it.state.batches) {
+                events.push(Event::ShareWritten {
+                    group: group.clone(),
+                    partition,
+                    records,
+                    error: None,
+                    is_late: true,
+                });
+            }
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! ShareGroupDescribe (API key 77, KIP-932). No node sends it.
+//! ShareGroupDescribe (API key 77, KIP-932).
 
 use std::ops::RangeInclusive;
 
@@ -10,11 +10,15 @@ use kacrab_protocol::generated::{
 };
 use trial_model::{
     protocol::{
+        TopicName,
         api::{ConsumerGroupDescribe, ShareGroupDescribe},
-        consumer_group::{ConsumerGroupDescribeRequest, ConsumerGroupDescription, ConsumerGroupMember},
+        consumer_group::{
+            ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupDescription,
+            ConsumerGroupMember,
+        },
     },
     security::Resource,
-    units::GroupId,
+    units::{GroupId, MemberId},
 };
 
 use super::{Caller, Codec, Divided, Instead, RequestOf, ResponseOf};
@@ -22,8 +26,8 @@ use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
-    frame::impl_messages,
-    groups::numbers,
+    frame::{FrameError, impl_messages},
+    groups::{indexes, numbers},
     permissions,
     refusal::{InjectedError, NamedParts, RequestParts, inject},
     shares::message,
@@ -92,6 +96,48 @@ impl Codec for ShareGroupDescribe {
         }
     }
 
+    fn write_request(request: &RequestOf<Self>, _: &mut Call, _: &ClusterBook) -> Self::RequestData {
+        let group_ids = request.groups.iter().map(|it| string(it.as_str())).collect();
+        ShareGroupDescribeRequestData { group_ids, ..Default::default() }
+    }
+
+    fn read_response(data: Self::ResponseData, call: &mut Call) -> Result<ResponseOf<Self>, FrameError> {
+        let mut member = |it: &Member| ConsumerGroupMember {
+            member: MemberId(text(&it.member_id)),
+            instance: None,
+            epoch: it.member_epoch,
+            client: text(&it.client_id),
+            host: text(&it.client_host),
+            rack: text_or_null(it.rack_id.as_ref()),
+            topics: it.subscribed_topic_names.iter().map(|name| TopicName(text(name))).collect(),
+            pattern: None,
+            assignment: (it.assignment.topic_partitions.iter())
+                .map(|it| {
+                    (
+                        call.foreign_ids.id(it.topic_id),
+                        TopicName(text(&it.topic_name)),
+                        indexes(&it.partitions),
+                    )
+                })
+                .collect(),
+            target: Vec::new(),
+            classic: false,
+        };
+        let group = |it: &DescribedGroup| ConsumerGroupDescription {
+            group: GroupId(text(&it.group_id)),
+            error: error(it.error_code),
+            state: ["Empty", "Stable", "Dead"]
+                .into_iter()
+                .find(|name| *name == it.group_state.as_str())
+                .unwrap_or_default(),
+            epoch: it.group_epoch,
+            assignment_epoch: it.assignment_epoch,
+            assignor: text(&it.assignor_name),
+            members: it.members.iter().map(&mut member).collect(),
+        };
+        Ok(ConsumerGroupDescribeResponse { groups: data.groups.iter().map(group).collect() })
+    }
+
     fn divide(request: &RequestOf<Self>, chosen: &RequestParts) -> Option<Divided<RequestOf<Self>>> {
         <ConsumerGroupDescribe as Codec>::divide(request, chosen)
     }
@@ -102,5 +148,32 @@ impl Codec for ShareGroupDescribe {
 
     fn inject(data: &mut Self::ResponseData, error: &InjectedError) {
         inject!(error, data: groups [error_code error_message]);
+    }
+
+    #[cfg(test)]
+    fn samples() -> Vec<(RequestOf<Self>, ResponseOf<Self>)> {
+        use crate::tests::samples::*;
+
+        let member = ConsumerGroupMember {
+            instance: None,
+            pattern: None,
+            target: Vec::new(),
+            classic: false,
+            ..consumer_member()
+        };
+        let known = ConsumerGroupDescription {
+            state: "Stable",
+            epoch: 5,
+            assignment_epoch: 4,
+            assignor: "simple".into(),
+            members: vec![member],
+            ..consumer_group("g", None)
+        };
+        let groups =
+            vec![known, consumer_group("h", Some(trial_model::protocol::ErrorCode::GroupIdNotFound))];
+        vec![(
+            ConsumerGroupDescribeRequest { groups: vec!["g".into(), "h".into()] },
+            ConsumerGroupDescribeResponse { groups },
+        )]
     }
 }

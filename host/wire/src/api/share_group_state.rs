@@ -135,6 +135,10 @@ macro_rules! codec {
                 since($version)
             }
 
+            fn inject(data: &mut $response, error: &crate::refusal::InjectedError) {
+                crate::refusal::inject!(error, data: results [partitions [error_code error_message]]);
+            }
+
             #[cfg(test)]
             fn samples() -> Vec<(ShareStateRequest, ShareStateResponse)> {
                 let partition = TopicPartition::new(trial_model::units::TopicId(9), 2);

@@ -134,12 +134,12 @@ fn a_coordinator_is_reported_with_its_address() {
 }
 
 #[test]
-fn share_groups_have_no_coordinator() {
+fn an_old_version_finds_no_share_coordinator() {
     // Version 3: an empty list of tags, a compact string, the type, another empty list.
     let old = [0, 10, 0, 3, 0, 0, 0, 5, 0xff, 0xff, 0, 2, b'g', 2, 0];
-    // Version 6: an empty list of tags, the type, one compact string, another empty list.
-    let new = [0, 10, 0, 6, 0, 0, 0, 5, 0xff, 0xff, 0, 2, 2, 2, b'g', 0];
-    for (frame, version) in [(Bytes::copy_from_slice(&old), 3), (Bytes::copy_from_slice(&new), 6)] {
+    // Version 5: an empty list of tags, the type, one compact string, another empty list.
+    let new = [0, 10, 0, 5, 0, 0, 0, 5, 0xff, 0xff, 0, 2, 2, 2, b'g', 0];
+    for (frame, version) in [(Bytes::copy_from_slice(&old), 3), (Bytes::copy_from_slice(&new), 5)] {
         let requested = read_request(frame, Listener::Broker, &mut FetchSession::default(), &book());
         let Ok(ReceivedRequest::Answer(frame)) = requested else {
             panic!("the broker must answer the request itself: {version}: {requested:?}")

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a group coordinator initialises a share partition again: it has lost its log, or `group.share.initialize.retry.interval.ms` is shorter than its attempts",
     then: "the share coordinator forgets what is done. The next leader may deliver those records again, or begin where `share.auto.offset.reset` says",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("Kafka's servers do not show that they initialise a state"),
+    on_kafka: OnKafka::Seen("excuses/share-group-is-initialised-again"),
 };
 
 impl Scene<'_> {
