@@ -157,3 +157,11 @@ pub(crate) fn sample(
     response.of(other);
     (request, response)
 }
+
+/// The id of a topic in a response. An unknown topic has zero.
+pub(crate) fn known_topic(
+    id: kacrab_protocol::KafkaUuid,
+    call: &mut crate::call::Call,
+) -> Option<trial_model::units::TopicId> {
+    (id != Default::default()).then(|| call.foreign_ids.id(id))
+}

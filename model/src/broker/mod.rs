@@ -706,8 +706,8 @@ impl Broker {
                 self.serve(now, caller, *request, effects);
             } else if let Some(leader) = self.fetchers.next_ready() {
                 self.send_next_request(now, leader, effects);
-            } else if !self.continue_transactions(now, effects)
-                && !(self.shares.has_work && self.continue_shares(now, effects))
+            } else if !(self.continue_transactions(now, effects)
+                || self.shares.has_work && self.continue_shares(now, effects))
             {
                 break;
             }

@@ -1,15 +1,21 @@
-//! DeleteShareGroupOffsets (API key 92, KIP-932). No node sends it.
+//! DeleteShareGroupOffsets (API key 92, KIP-932).
 
 use std::ops::RangeInclusive;
 
 use kacrab_protocol::generated::{
-    delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestData,
+    delete_share_group_offsets_request::{
+        DeleteShareGroupOffsetsRequestData, DeleteShareGroupOffsetsRequestTopic as TopicAsked,
+    },
     delete_share_group_offsets_response::{
         DeleteShareGroupOffsetsResponseData, DeleteShareGroupOffsetsResponseTopic as TopicData,
     },
 };
 use trial_model::{
-    protocol::{TopicName, api::DeleteShareGroupOffsets, share::DeleteShareGroupOffsetsRequest},
+    protocol::{
+        TopicName,
+        api::DeleteShareGroupOffsets,
+        share::{DeleteShareGroupOffsetsRequest, ShareOffsetsChanged},
+    },
     units::GroupId,
 };
 
@@ -18,9 +24,9 @@ use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
-    frame::impl_messages,
+    frame::{FrameError, impl_messages},
     refusal::{InjectedError, NamedParts, RequestParts, inject},
-    shares::message,
+    shares::{known_topic, message},
 };
 
 impl_messages!(DeleteShareGroupOffsetsRequestData, DeleteShareGroupOffsetsResponseData);
@@ -59,11 +65,43 @@ impl Codec for DeleteShareGroupOffsets {
         }
     }
 
+    fn write_request(request: &RequestOf<Self>, _: &mut Call, _: &ClusterBook) -> Self::RequestData {
+        let topics = request
+            .topics
+            .iter()
+            .map(|it| TopicAsked { topic_name: string(it.as_str()), ..Default::default() });
+        DeleteShareGroupOffsetsRequestData {
+            group_id: string(request.group.as_str()),
+            topics: topics.collect(),
+            ..Default::default()
+        }
+    }
+
+    fn read_response(data: Self::ResponseData, call: &mut Call) -> Result<ResponseOf<Self>, FrameError> {
+        let parts = data.responses.iter().map(|it| {
+            (TopicName(text(&it.topic_name)), known_topic(it.topic_id, call), error(it.error_code))
+        });
+        Ok(ShareOffsetsChanged { error: error(data.error_code), parts: parts.collect() })
+    }
+
     fn divide(request: &RequestOf<Self>, chosen: &RequestParts) -> Option<Divided<RequestOf<Self>>> {
         chosen.has_group(&request.group).then(|| (request.clone(), None))
     }
 
     fn inject(data: &mut Self::ResponseData, error: &InjectedError) {
         inject!(error, data: error_code error_message);
+    }
+
+    #[cfg(test)]
+    fn samples() -> Vec<(RequestOf<Self>, ResponseOf<Self>)> {
+        use trial_model::{protocol::ErrorCode, units::*};
+
+        let request =
+            DeleteShareGroupOffsetsRequest { group: "g".into(), topics: vec!["a".into(), "b".into()] };
+        let parts = vec![
+            ("a".into(), Some(TopicId(9)), None),
+            ("b".into(), None, Some(ErrorCode::UnknownTopicOrPartition)),
+        ];
+        vec![(request, ShareOffsetsChanged { error: None, parts })]
     }
 }

@@ -1,10 +1,11 @@
-//! DescribeShareGroupOffsets (API key 90, KIP-932). No node sends it.
+//! DescribeShareGroupOffsets (API key 90, KIP-932).
 
 use std::ops::RangeInclusive;
 
 use kacrab_protocol::generated::{
     describe_share_group_offsets_request::{
-        DescribeShareGroupOffsetsRequestData, DescribeShareGroupOffsetsRequestTopic as TopicAsked,
+        DescribeShareGroupOffsetsRequestData, DescribeShareGroupOffsetsRequestGroup as GroupAsked,
+        DescribeShareGroupOffsetsRequestTopic as TopicAsked,
     },
     describe_share_group_offsets_response::{
         DescribeShareGroupOffsetsResponseData, DescribeShareGroupOffsetsResponseGroup as GroupData,
@@ -13,18 +14,22 @@ use kacrab_protocol::generated::{
     },
 };
 use trial_model::{
-    protocol::{TopicName, api::DescribeShareGroupOffsets, share::DescribeShareGroupOffsetsRequest},
+    protocol::{
+        ErrorCode, NamedPartition, TopicName,
+        api::DescribeShareGroupOffsets,
+        share::{DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ShareOffset},
+    },
     units::GroupId,
 };
 
-use super::{Caller, Codec, Divided, Instead, RequestOf, ResponseOf};
+use super::{Caller, Codec, Divided, Instead, RequestOf, ResponseOf, since};
 use crate::{
     book::ClusterBook,
     call::Call,
     convert::*,
-    frame::impl_messages,
+    frame::{FrameError, impl_messages},
     refusal::{InjectedError, NamedParts, RequestParts, divide, inject, replace},
-    shares::message,
+    shares::{known_topic, message},
 };
 
 /// The first version with the lag (KIP-1226).
@@ -65,9 +70,7 @@ impl Codec for DescribeShareGroupOffsets {
                 let data = PartitionData {
                     partition_index: it.partition.partition as i32,
                     start_offset: match it.error {
-                        None | Some(trial_model::protocol::ErrorCode::TopicAuthorizationFailed) => {
-                            offset_number(it.start)
-                        }
+                        None | Some(ErrorCode::TopicAuthorizationFailed) => offset_number(it.start),
                         Some(_) => 0,
                     },
                     leader_epoch: it.leader_epoch,
@@ -95,6 +98,46 @@ impl Codec for DescribeShareGroupOffsets {
         DescribeShareGroupOffsetsResponseData { groups: groups.collect(), ..Default::default() }
     }
 
+    fn write_request(request: &RequestOf<Self>, _: &mut Call, _: &ClusterBook) -> Self::RequestData {
+        let topics = |all: &Vec<NamedPartition>| {
+            let topics = by_topic(all.iter().map(|it| (&it.topic, it.partition as i32))).into_iter();
+            topics
+                .map(|(name, partitions)| TopicAsked {
+                    topic_name: string(name.as_str()),
+                    partitions,
+                    ..Default::default()
+                })
+                .collect()
+        };
+        let groups = request.groups.iter().map(|(group, named)| GroupAsked {
+            group_id: string(group.as_str()),
+            topics: named.as_ref().map(topics),
+            ..Default::default()
+        });
+        DescribeShareGroupOffsetsRequestData { groups: groups.collect(), ..Default::default() }
+    }
+
+    fn read_response(data: Self::ResponseData, call: &mut Call) -> Result<ResponseOf<Self>, FrameError> {
+        let groups = data.groups.iter().map(|group| {
+            let all =
+                group.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+            let offsets = all.map(|(topic, it)| ShareOffset {
+                partition: named(&TopicName(text(&topic.topic_name)), it.partition_index),
+                topic: known_topic(topic.topic_id, call),
+                start: some_offset(it.start_offset).filter(|_| it.error_code == 0),
+                leader_epoch: it.leader_epoch,
+                lag: it.lag,
+                error: error(it.error_code),
+            });
+            (GroupId(text(&group.group_id)), result(group.error_code, offsets.collect()))
+        });
+        Ok(DescribeShareGroupOffsetsResponse { groups: groups.collect() })
+    }
+
+    fn carrying(_: &RequestOf<Self>) -> RangeInclusive<i16> {
+        since(LAG)
+    }
+
     fn divide(request: &RequestOf<Self>, chosen: &RequestParts) -> Option<Divided<RequestOf<Self>>> {
         divide(request, |request| &mut request.groups, |it| chosen.has_group(&it.0))
     }
@@ -105,5 +148,26 @@ impl Codec for DescribeShareGroupOffsets {
 
     fn inject(data: &mut Self::ResponseData, error: &InjectedError) {
         inject!(error, data: groups [error_code error_message]);
+    }
+
+    #[cfg(test)]
+    fn samples() -> Vec<(RequestOf<Self>, ResponseOf<Self>)> {
+        use trial_model::units::*;
+
+        let partition = named(&"a".into(), 2);
+        let request = vec![("g".into(), Some(vec![partition.clone()])), ("h".into(), None)];
+        let offset = ShareOffset {
+            partition,
+            topic: Some(TopicId(9)),
+            start: Some(Offset(4)),
+            leader_epoch: 3,
+            lag: 5,
+            error: None,
+        };
+        let groups = vec![("g".into(), Ok(vec![offset])), ("h".into(), Err(ErrorCode::NotCoordinator))];
+        vec![(
+            DescribeShareGroupOffsetsRequest { groups: request },
+            DescribeShareGroupOffsetsResponse { groups },
+        )]
     }
 }

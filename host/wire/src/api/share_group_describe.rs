@@ -27,7 +27,7 @@ use crate::{
     call::Call,
     convert::*,
     frame::{FrameError, impl_messages},
-    groups::{indexes, numbers},
+    groups::{STATE_NAMES, indexes, known, numbers},
     permissions,
     refusal::{InjectedError, NamedParts, RequestParts, inject},
     shares::message,
@@ -126,10 +126,7 @@ impl Codec for ShareGroupDescribe {
         let group = |it: &DescribedGroup| ConsumerGroupDescription {
             group: GroupId(text(&it.group_id)),
             error: error(it.error_code),
-            state: ["Empty", "Stable", "Dead"]
-                .into_iter()
-                .find(|name| *name == it.group_state.as_str())
-                .unwrap_or_default(),
+            state: known(STATE_NAMES, it.group_state.as_str()),
             epoch: it.group_epoch,
             assignment_epoch: it.assignment_epoch,
             assignor: text(&it.assignor_name),
