@@ -875,7 +875,7 @@ museum! {
     /// KAFKA-18016: the response to a ShareFetch also removes acknowledgements that were not sent with it.
     ShareAcksDroppedWithFetchInFlight = "share-acks-dropped-with-fetch-in-flight", "KAFKA-18016", "acknowledgements_get_outcomes",
         "acknowledgements are never sent, and their records come again";
-    /// KAFKA-20330: the consumer drops the acknowledgements of a session that is gone, and tells nobody.
+    /// KAFKA-20330: the consumer drops the acknowledgements of a session that is gone, and does not tell the application.
     ShareAcksLostWhenLeaderRestarts = "share-acks-lost-when-leader-restarts", "KAFKA-20330", "acknowledgements_get_outcomes",
         "the application never learns that its records come again";
     /// A mutant: a leader gives records away that another member holds.

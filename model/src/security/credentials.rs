@@ -160,9 +160,6 @@ pub struct Credentials {
     pub password: PasswordVersion,
     /// Whether it gets new tokens.
     pub reaches_issuer: bool,
-    /// How much longer than usual its tokens last.
-    #[serde(default)]
-    pub token_grace: core::time::Duration,
     /// Whether it can authenticate again on an open connection (KIP-368).
     pub reauthenticates: bool,
 }
@@ -184,8 +181,6 @@ pub enum CredentialChange {
     Password(PasswordVersion),
     /// The issuer of tokens answers, or does not.
     Issuer(bool),
-    /// Its tokens last so much longer.
-    Grace(core::time::Duration),
 }
 
 impl Credentials {
@@ -201,7 +196,6 @@ impl Credentials {
             CredentialChange::Expire(at) => own.expires = own.expires.into_iter().chain([*at]).min(),
             CredentialChange::ExpireAuthority(name, at) if *name == own.issuer => own.issuer_expires = *at,
             CredentialChange::ExpireAuthority(..) => {}
-            CredentialChange::Grace(time) => self.token_grace = *time,
             CredentialChange::Renew => (own.valid_from, own.expires) = (None, None),
             CredentialChange::Issue(issuer, ends) => {
                 (own.issuer, own.issuer_expires, own.valid_from, own.expires) =

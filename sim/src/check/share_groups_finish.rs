@@ -55,10 +55,12 @@ impl Check for ShareGroupsFinish {
                 let Some(left) = first_left(scene, group, known, known.high_watermark.min(*mark)) else {
                     continue;
                 };
+                let log = cluster.shares.log(group, known.id);
                 let mut members = scene.setup.clients.iter().filter(|it| it.shares == client.shares);
                 if members.any(|it| scene.excuses_waiting(INFO.name, it.node))
                     || scene.excuses_outcome_in(INFO.name, None, known.id)
-                    || scene.has_lost_share_state(INFO.name, cluster.shares.log(group, known.id))
+                    // A leader that has read the state needs nothing more of it.
+                    || log.is_none_or(|it| it.leaders.is_empty()) && scene.has_lost_share_state(INFO.name, log)
                 {
                     continue;
                 }

@@ -41,9 +41,11 @@ impl Check for ShareGroupsKeepTheirStart {
         };
         let excuse = scene.excuse(|scene| match log {
             Some(log) => {
-                scene.has_unwritten_start(INFO.name, log) || scene.has_lost_share_state(INFO.name, Some(log))
+                scene.has_unwritten_start(INFO.name, group, log)
+                    || scene.has_lost_share_state(INFO.name, Some(log))
+                    || scene.is_initialized_again(INFO.name, log)
             }
-            None => scene.is_added_partition(INFO.name),
+            None => scene.is_added_partition(INFO.name, group),
         });
         found.report_unless(excuse, INFO.name, |n| {
             let what = format!("let {group} begin at {} @{start}", Name(n, *partition));

@@ -31,7 +31,9 @@ impl Check for SharedRecordsStayDone {
         };
         let Some((offset, record)) = log.records.range(offsets(records)).find(is_done) else { return };
         found.report_unless(
-            scene.excuse(|scene| scene.has_lost_share_state(INFO.name, Some(log))),
+            scene.excuse(|scene| {
+                scene.has_lost_share_state(INFO.name, Some(log)) || scene.is_initialized_again(INFO.name, log)
+            }),
             INFO.name,
             |n| {
                 let what = format!("delivered {} @{offset} to {}", Name(n, *partition), Name(n, *client));

@@ -137,7 +137,6 @@ mod tests {
                 trusts,
                 password: 1,
                 reaches_issuer: true,
-                token_grace: Default::default(),
                 reauthenticates: true,
             };
             for node in [b(1), c(1)] {

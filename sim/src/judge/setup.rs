@@ -58,7 +58,7 @@ pub struct ClientInfo {
     pub transactions: Option<TransactionInfo>,
     /// The work of its application, if it never rests.
     pub work: Option<WorkPlan>,
-    /// `auto.offset.reset` of a consumer.
+    /// `auto.offset.reset` of a consumer, or `share.auto.offset.reset` of a share consumer.
     pub reset: Option<AutoOffsetReset>,
     /// How long it may linger and back off before a request goes to a new leader or coordinator.
     pub backoff: Duration,

@@ -195,6 +195,9 @@ fn client_info(scenario: &Scenario, all_nodes: &AllNodes, node: NodeId, name: &s
     };
     let reset = match &role {
         Role::Consumer(config) if node != MIRROR => Some(config.auto_offset_reset),
+        Role::ShareConsumer(_) => {
+            Some(broker_config(&scenario.topology, NodeId::broker(1)).group_share_auto_offset_reset)
+        }
         _ => None,
     };
     let (backoff, spare_session) =
@@ -409,7 +412,7 @@ fn offsets_retention(scenario: &Scenario) -> Duration {
 }
 
 /// How far all wall clocks together are moved.
-pub(super) fn clock_shifts(scenario: &Scenario) -> Duration {
+fn clock_shifts(scenario: &Scenario) -> Duration {
     let of = |shift: &Shift| Duration::from_nanos(shift.nanos().unsigned_abs());
     let from_the_start = scenario.topology.clocks.iter().filter_map(|clock| clock.offset.as_ref().map(of));
     let by_faults = scenario.faults.iter().flat_map(|fault| {

@@ -49,7 +49,6 @@ pub fn auth_setup(scenario: &Scenario) -> Option<AuthSetup> {
 pub(super) fn of_nodes(scenario: &Scenario) -> impl Fn(NodeId) -> Option<Box<NodeSecurity>> {
     let shared = auth_setup(scenario).map(|auth| (Arc::new(access_setup(scenario, &auth)), Arc::new(auth)));
     let clients = if shared.is_some() { scenario.clients() } else { Vec::new() };
-    let clock_shifts = super::judging::clock_shifts(scenario);
     move |node| {
         let (security, (access, auth)) = scenario.topology.security.as_ref().zip(shared.clone())?;
         let user = match clients.iter().find(|it| it.id == node) {
@@ -75,11 +74,10 @@ pub(super) fn of_nodes(scenario: &Scenario) -> impl Fn(NodeId) -> Option<Box<Nod
             trusts: trusts.iter().map(|it| it.as_str().into()).collect(),
             password: 1,
             reaches_issuer: true,
-            token_grace: Default::default(),
             reauthenticates: security.user(&user).and_then(|it| it.reauthenticates).unwrap_or(true),
         };
         let authorities = names.iter().map(|name| ((*name).into(), expires(name))).collect();
-        Some(Box::new(NodeSecurity { access, auth, credentials, authorities, clock_shifts }))
+        Some(Box::new(NodeSecurity { access, auth, credentials, authorities }))
     }
 }
 

@@ -22,8 +22,6 @@ pub struct NodeSecurity {
     pub credentials: Credentials,
     /// All authorities, each with its end.
     pub authorities: Vec<(AuthorityName, Option<Timestamp>)>,
-    /// How far the wall clocks of the run are moved. A token is valid for all servers if it lasts so much longer.
-    pub clock_shifts: std::time::Duration,
 }
 
 impl World {
@@ -67,13 +65,11 @@ impl World {
             let issuer = own.credentials.certificate.issuer.clone();
             let (certificate, trusts) =
                 (CredentialChange::Issue(issuer.clone(), None), CredentialChange::Trust(names));
-            let grace = CredentialChange::Grace(own.clock_shifts);
             for change in [
                 CredentialChange::ExpireAuthority(issuer, None),
                 certificate,
                 trusts,
                 CredentialChange::Password(password),
-                grace,
             ] {
                 self.change_credentials(node, change, false);
             }

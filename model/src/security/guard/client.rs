@@ -210,9 +210,7 @@ impl Guarded {
             (.., Some(Mechanism::Scram(_))) => AuthenticateRequest::ScramUser(user),
             (.., Some(Mechanism::OAuthBearer)) => {
                 self.refresh_token(now);
-                let ends = self.client.token.ok_or(AuthFailure::NoToken)?
-                    + self.setup.token_lifetime
-                    + self.credentials.token_grace;
+                let ends = self.client.token.ok_or(AuthFailure::NoToken)? + self.setup.token_lifetime;
                 let millis = i64::try_from(ends.since(Instant::ZERO).as_millis()).unwrap_or(i64::MAX);
                 AuthenticateRequest::Token(user, Timestamp(self.setup.epoch.0.saturating_add(millis)))
             }

@@ -1,5 +1,7 @@
 //! A share group begins at the end of a partition that was added to its topic.
 
+use trial_model::{config::AutoOffsetReset, units::GroupId};
+
 use super::{Excuse, OnKafka};
 use crate::judge::scene::Scene;
 
@@ -15,8 +17,15 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Scene<'_> {
     /// Whether a share group may skip the first records of an added partition.
-    pub(crate) fn is_added_partition(&self, check: &str) -> bool {
-        self.grants(&EXCUSE, !self.setup.demands(check))
+    pub(crate) fn is_added_partition(&self, check: &str, group: &GroupId) -> bool {
+        self.grants(&EXCUSE, !self.setup.demands(check) && self.may_begin_late(group))
+    }
+
+    /// False if the scenario gives a share group `earliest`. The setting of a program's group is not known.
+    pub(super) fn may_begin_late(&self, group: &GroupId) -> bool {
+        let mut members =
+            self.setup.clients.iter().filter(|it| it.shares.as_ref().is_some_and(|it| it.0 == *group));
+        members.all(|it| it.reset != Some(AutoOffsetReset::Earliest))
     }
 }
 

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: true,
     happens: "a partition of `__share_group_state` loses committed records",
-    then: "its share groups get records again that they have acknowledged. A group whose whole state is lost gets no records",
+    then: "its share groups get records again that they have acknowledged. By the source of Kafka, a group whose whole state is lost gets no records; that is not confirmed",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/power-loss-takes-acknowledgements"),
 };
@@ -24,9 +24,7 @@ impl Scene<'_> {
             self.cluster.topic_name(it.id.topic) == Some(SHARE_STATE_TOPIC)
                 && kept_in.is_none_or(|own| own == it.id)
         });
-        !self.setup.demands(check)
-            && (self.grants(&EXCUSE, logs.any(|it| self.may_lack_records(it)))
-                || log.is_some_and(|it| self.is_initialized_again(it)))
+        self.grants(&EXCUSE, !self.setup.demands(check) && logs.any(|it| self.may_lack_records(it)))
     }
 }
 

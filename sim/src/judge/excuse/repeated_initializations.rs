@@ -1,5 +1,7 @@
 //! A group coordinator initialises the state of a share group that is in use.
 
+use trial_model::group::OFFSETS_TOPIC;
+
 use super::{Excuse, OnKafka};
 use crate::judge::{scene::Scene, state::shares::SharedLog};
 
@@ -7,16 +9,21 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_initializations",
     is_bug: false,
     lasts: true,
-    happens: "a group coordinator initialises a share partition again: it has lost its log, or `group.share.initialize.retry.interval.ms` is shorter than its attempts",
+    happens: "the log of a group coordinator loses committed records, and the coordinator initialises a share partition again",
     then: "the share coordinator forgets what is done. The next leader may deliver those records again, or begin where `share.auto.offset.reset` says",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/share-group-is-initialised-again"),
 };
 
 impl Scene<'_> {
-    /// Whether a state was replaced by an empty one, and no operator has asked for that.
-    pub(super) fn is_initialized_again(&self, log: &SharedLog) -> bool {
-        self.grants(&EXCUSE, log.is_initialized_again || log.replaced.is_some())
+    /// Whether a state was replaced by an empty one, while a log of `__consumer_offsets` may lack records.
+    pub(crate) fn is_initialized_again(&self, check: &str, log: &SharedLog) -> bool {
+        let is_of_groups = |topic| self.cluster.topic_name(topic) == Some(OFFSETS_TOPIC);
+        let has_cause = || {
+            self.cluster.partitions.iter().any(|it| is_of_groups(it.id.topic) && self.may_lack_records(it))
+        };
+        let is_replaced = log.is_initialized_again || log.replaced.is_some();
+        self.grants(&EXCUSE, !self.setup.demands(check) && is_replaced && has_cause())
     }
 }
 
@@ -27,21 +34,20 @@ mod tests {
     use crate::judge::testing::*;
 
     #[test]
-    fn only_a_deleted_state_may_begin_anew_without_an_excuse() {
-        for (at, excused) in [(Some(Offset(5)), vec!["repeated_initializations"]), (None, vec![])] {
+    fn a_state_begins_anew_only_after_a_deletion_or_a_lost_log() {
+        let (initialized, excused) = (Some(Offset(5)), vec!["repeated_initializations"]);
+        for (at, lost, result) in
+            [(initialized, true, (0, excused)), (initialized, false, (1, vec![])), (None, false, (0, vec![]))]
+        {
             let mut bench = Bench::of("share_groups_keep_their_start").begun();
-            bench
-                .wait(1)
-                .loads_share(1, P, 0, false)
-                .replicated(0, 1, 7, &[2, 3])
-                .hw(1, 1, 1, &[1, 2, 3])
-                .wait(1);
+            bench.internal(G, "__consumer_offsets", lost).wait(1).loads_share(1, P, 0, false);
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).wait(1);
             bench.say(
                 b(1),
-                Event::ShareSnapshotKept { group: GROUP.into(), partition: P, log: G, at, is_reset: true },
+                Event::ShareSnapshotKept { group: GROUP.into(), partition: P, log: T, at, is_reset: true },
             );
             bench.wait(1).loads_share(2, P, 1, true);
-            assert_eq!((bench.fired(), bench.excuses()), (0, excused));
+            assert_eq!((bench.fired(), bench.excuses()), result);
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The start of a share group is written only with its first acknowledgement.
 
+use trial_model::units::GroupId;
+
 use super::{Excuse, OnKafka};
 use crate::judge::{scene::Scene, state::shares::SharedLog};
 
@@ -15,19 +17,25 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Scene<'_> {
     /// Whether the share coordinator knows no start of a partition that a group has begun to read.
-    pub(crate) fn has_unwritten_start(&self, check: &str, log: &SharedLog) -> bool {
-        self.grants(&EXCUSE, !log.has_start && !self.setup.demands(check))
+    pub(crate) fn has_unwritten_start(&self, check: &str, group: &GroupId, log: &SharedLog) -> bool {
+        self.grants(&EXCUSE, !log.has_start && !self.setup.demands(check) && self.may_begin_late(group))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use trial_model::config::AutoOffsetReset::{Earliest, Latest};
+
     use crate::judge::testing::*;
 
     #[test]
-    fn a_start_that_the_coordinator_has_told_is_never_chosen_again() {
-        for (is_reset, fired) in [(true, 0), (false, 1)] {
-            let mut bench = Bench::of("share_groups_keep_their_start").begun();
+    fn only_an_unwritten_start_at_the_end_is_chosen_again() {
+        for (is_reset, reset, fired) in [(true, Latest, 0), (false, Latest, 1), (true, Earliest, 1)] {
+            let mut bench = Bench::with("share_groups_keep_their_start", |it| {
+                (it.clients[1].shares, it.clients[1].reset) =
+                    (Some((GROUP.into(), "orders".into())), Some(reset));
+            })
+            .begun();
             bench.wait(1).loads_share(1, P, 0, is_reset).replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
             assert_eq!(bench.loads_share(2, P, 1, true).fired(), fired);
         }
