@@ -1488,6 +1488,17 @@ pub enum Event {
         /// Why they may not.
         error: Option<ErrorCode>,
     } = 222,
+    /// `share.rewind`: A late write takes the start of a share group back. The records up to the former start are open again.
+    ShareStartRewound {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The start before.
+        from: Offset,
+        /// The start now.
+        to: Offset,
+    } = 223,
     /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.
     ZooKeeperRoleChanged {
         /// Its role.

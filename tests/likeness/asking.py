@@ -137,6 +137,8 @@ class Conversation:
             time.sleep(0.05)
         if call.api in CHANGES and not (self.cluster.secure and is_refusal(text)):
             self.settle()
+        if call.closes:
+            self.cluster.close(call.connection)
         time.sleep(call.pause)
         return objects
 

@@ -47,8 +47,8 @@ class Call:
         self.kept: dict[str, str] = {}
         self.until: str | None = None
         self.unless: list[str] = []
-        # Seconds to wait afterwards.
-        self.pause = 0.0
+        # Whether its connection ends afterwards, and the seconds to wait then.
+        self.closes, self.pause = False, 0.0
 
     def __str__(self) -> str:
         name = f"{self.api}/{self.version}" if self.api else "answer"
@@ -180,6 +180,8 @@ def parse(text: Iterable[str], name: str) -> Steps:
             calls[-1].kept[keep[1]] = keep[2]
         elif pause := re.fullmatch(r"pause ([\d.]+)", line):
             calls[-1].pause = float(pause[1])
+        elif line == "close":
+            calls[-1].closes = True
         elif until := re.fullmatch(r"until (.+)", line):
             calls[-1].until = until[1]
         elif unless := re.fullmatch(r"while (.+)", line):

@@ -223,13 +223,17 @@ fn features_are_listed_in_versions_that_can_parse_them() {
         ("group.version", 1),
         ("metadata.version", 30),
         ("share.version", 1),
+        ("streams.version", 1),
         ("transaction.version", 2),
     ];
     let is: Vec<_> = is.into_iter().map(|(name, level)| (name.to_owned(), level)).collect();
     let v2 = TransactionVersion::V2;
     assert_eq!(reported(2, v2), (vec![], vec![], -1));
     assert_eq!(reported(3, v2), (vec![(7, 30)], is.clone(), 12));
-    assert_eq!(reported(4, v2), (vec![(0, 1), (0, 1), (0, 1), (7, 30), (0, 1), (0, 2)], is.clone(), 12));
+    assert_eq!(
+        reported(4, v2),
+        (vec![(0, 1), (0, 1), (0, 1), (7, 30), (0, 1), (0, 1), (0, 2)], is.clone(), 12)
+    );
     // A feature of level 0 is left out.
     assert_eq!(reported(4, TransactionVersion::V0).1, is[..4]);
 }

@@ -236,6 +236,7 @@ kinds! {
     ShareCoordinatorLoaded(partition) = "share.coordinate" by Server, "A broker has loaded a partition of `__share_group_state` that it leads.";
     ShareCoordinatorUnloaded(partition) = "share.resign" by Server, "A broker has lost such a partition.";
     ShareSnapshotKept(group partition) = "share.snapshot" by Server, "A share coordinator writes, loads or deletes the snapshot of a share group in a partition.";
+    ShareStartRewound(group partition) = "share.rewind" by Server, "A late write takes the start of a share group back. The records up to the former start are open again.";
     ShareAssigned(group) = "share.assign" by Client, "A member of a share group learns which partitions it reads.";
     ShareProcessed(group partition) = "share.process" by Client, "The application of a share consumer has worked on a record.";
     ShareAcknowledging(group partition) = "share.ack" by Client, "The application acknowledges a record. The next poll sends that.";

@@ -485,6 +485,9 @@ impl fmt::Display for EventText<'_> {
                 at.map_or(Ok(()), |at| write!(f, " @{at}"))?;
                 f.write_str(if at.is_none() { ": deleted" } else { "" })
             }
+            Event::ShareStartRewound { group, partition, from, to } => {
+                write!(f, "{group} {} {from} → {to}", Named(n, partition))
+            }
             Event::ShareAssigned { group, partitions } => {
                 write!(f, "{group}:{}", if partitions.is_empty() { " nothing" } else { "" })?;
                 partitions.iter().try_for_each(|it| write!(f, " {}", Named(n, it)))

@@ -13,6 +13,8 @@ pub const ELIGIBLE_LEADERS: &str = "eligible.leader.replicas.version";
 pub const GROUP_VERSION: &str = "group.version";
 /// The feature of share groups (KIP-932).
 pub const SHARE_VERSION: &str = "share.version";
+/// The feature of streams groups (KIP-1071). Its level changes nothing: brokers have no such groups.
+pub const STREAMS_VERSION: &str = "streams.version";
 /// The feature of a quorum whose voters can change (KIP-853).
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -32,12 +34,13 @@ const fn feature(name: &'static str, lowest: u16, highest: u16) -> Feature {
 }
 
 /// The features of a cluster, in the order of their names.
-pub const FEATURES: [Feature; 6] = [
+pub const FEATURES: [Feature; 7] = [
     feature(ELIGIBLE_LEADERS, 0, 1),
     feature(GROUP_VERSION, 0, 1),
     feature(KRAFT_VERSION, 0, 1),
     feature(METADATA_VERSION, 7, MetadataVersion::NEWEST.0),
     feature(SHARE_VERSION, 0, 1),
+    feature(STREAMS_VERSION, 0, 1),
     feature(TRANSACTION_VERSION, 0, 2),
 ];
 
@@ -53,6 +56,7 @@ impl Feature {
             METADATA_VERSION => release.metadata_version().0,
             KRAFT_VERSION => self.highest,
             SHARE_VERSION if release < Release::V4_1 => 0,
+            STREAMS_VERSION if release < Release::V4_2 => 0,
             _ if release == Release::V3_9 => 0,
             _ => self.highest,
         }
@@ -67,6 +71,7 @@ impl Feature {
             TRANSACTION_VERSION => since("4.0-IV2"),
             ELIGIBLE_LEADERS => since("4.1-IV0"),
             SHARE_VERSION => since("4.2-IV0"),
+            STREAMS_VERSION => since("4.2-IV1"),
             _ => 0,
         }
     }

@@ -299,7 +299,15 @@ impl ShareCoordinator {
             }
             (Write, Some(kept)) => {
                 let change = ShareState { leader_epoch: kept.value.state.leader_epoch, ..asked };
+                let back = kept.value.state.start.zip(change.start).filter(|(from, to)| to < from);
                 self.write(key, Some(self.changed(kept, change, times)), cx)?;
+                let (partition, group) = (key.0, &key.1);
+                cx.events.extend(back.map(|(from, to)| Event::ShareStartRewound {
+                    group: group.clone(),
+                    partition,
+                    from,
+                    to,
+                }));
             }
             (Delete, Some(_)) => self.write(key, None, cx)?,
             (Summarize, Some(kept)) => return Ok(ShareState { batches: Vec::new(), ..kept.value.state }),
@@ -377,6 +385,7 @@ fn intervals(config: &BrokerConfig) -> (Duration, Duration) {
 }
 
 /// Adds a change to a state. Writes may arrive in any order, so the greater count of deliveries wins, and then the later state.
+/// The start is that of the last write, also if it is lower.
 pub(super) fn merge(state: &mut ShareState, change: ShareState) {
     (state.start, state.done, state.leader_epoch) =
         (change.start.or(state.start), change.done, change.leader_epoch);

@@ -36,14 +36,14 @@ struct LogsAreMaintained {
     overdue: Overdue<(Chore, u64)>,
     /// The longest `log.cleaner.backoff.ms` of each broker so far. A change does not shorten a wait that has begun.
     backoffs: BTreeMap<NodeId, Duration>,
-    /// How often each broker has begun a cleaning, or cut a log at either end. After that a chore may look the same,
-    /// although it was not due all the time.
+    /// How often each broker has begun a cleaning, cut a log at either end, or stopped a replica. After that a chore may look
+    /// the same, although it was not due all the time.
     changes: BTreeMap<NodeId, u64>,
 }
 
 impl Inspect for LogsAreMaintained {
     fn inspects(&self) -> &'static [EventKind] {
-        &[EventKind::LogCleaning, EventKind::Truncated, EventKind::LogStartMoved]
+        &[EventKind::LogCleaning, EventKind::Truncated, EventKind::LogStartMoved, EventKind::ReplicaStopped]
     }
 
     fn inspect(&mut self, inside: Inside<'_>, _: &mut Found) {

@@ -30,7 +30,9 @@ impl Check for ShareGroupsSkipNothing {
             return;
         };
         let Some(replica) = known.replica(scene.node).filter(|_| !log.was_reset_since_use()) else { return };
-        let there = log.began.max(replica.start.max(replica.cleaned).max(known.committed_log.cleaned).0);
+        // A former leader may have deleted records that this one still has, and has then written a start behind them.
+        let gone = known.committed_log.start.max(known.committed_log.cleaned);
+        let there = log.began.max(replica.start.max(replica.cleaned).max(gone).0);
         let (goes_on, unfinished) = match *event {
             Event::SharePartitionLoaded { start, is_reset: false, .. } => {
                 let mut before = log.records.range(there.min(start.0)..start.0);

@@ -29,10 +29,14 @@ impl Check for SharedRecordsStayDone {
             leader.done.contains(offset)
                 || it.written_at.is_some_and(|at| log.reset_at < at && at < leader.loaded_at)
         };
-        let Some((offset, record)) = log.records.range(offsets(records)).find(is_done) else { return };
+        // A record that the coordinator has forgotten must not hide one that it knows.
+        let done = log.records.range(offsets(records)).filter(is_done);
+        let Some((offset, record)) = done.min_by_key(|(_, it)| it.forgotten_at) else { return };
         found.report_unless(
             scene.excuse(|scene| {
-                scene.has_lost_share_state(INFO.name, Some(log)) || scene.is_initialized_again(INFO.name, log)
+                scene.has_lost_share_state(INFO.name, Some(log))
+                    || scene.is_initialized_again(INFO.name, log)
+                    || scene.is_behind_late_write(INFO.name, record, leader)
             }),
             INFO.name,
             |n| {

@@ -96,8 +96,12 @@ impl Shares {
             let Some(StateRecord { group, partition, value }) = read else { continue };
             let start = value.as_ref().and_then(|it| it.state.start);
             let before = self.starts.insert((group.clone(), partition), start).flatten();
-            // Only an initialisation or a deletion takes the start back.
-            if start < before && value.as_ref().is_none_or(|it| it.times.is_some()) {
+            // A late write takes the start back, or else an initialisation or a deletion.
+            let is_write =
+                value.as_ref().is_some_and(|it| it.times.is_none() || !it.state.batches.is_empty());
+            if let Some((from, to)) = before.zip(start).filter(|(from, to)| is_write && to < from) {
+                events.push(Event::ShareStartRewound { group: group.clone(), partition, from, to });
+            } else if start < before && !is_write {
                 let (group, at) = (group.clone(), value.as_ref().map(|_| stored.offset));
                 events.push(Event::ShareSnapshotKept { group, partition, log, at, is_reset: true });
             }

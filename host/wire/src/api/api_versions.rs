@@ -155,7 +155,7 @@ impl Codec for ApiVersions {
         let response = ApiVersionsResponse {
             epoch: Some(Offset(44)),
             transaction_version: V2,
-            levels: Unhashed(FeatureLevels([0, 1, 1, 25, 1, 2])),
+            levels: Unhashed(FeatureLevels([0, 1, 1, 25, 1, 0, 2])),
             release: Unhashed(trial_model::config::Release::V4_1),
         };
         // Versions without features are tried with the last sample. They cannot tell an older release.

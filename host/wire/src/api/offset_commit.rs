@@ -75,6 +75,12 @@ impl Codec for OffsetCommit {
                 offsets.push((partition, CommittedOffset { offset, epoch, metadata }));
             }
         }
+        // Only a partition can carry the refusal of the group. So one of no topic stands in for unknown ids.
+        if offsets.is_empty() && !refused.is_empty() {
+            let nothing =
+                CommittedOffset { offset: committed_offset(0), epoch: None, metadata: Default::default() };
+            offsets.push((named(&TopicName::from(""), 0), nothing));
+        }
         call.echo = Echo::RefusedPartitions(refused);
         Ok(OffsetCommitRequest {
             group: GroupId(text(&data.group_id)),
@@ -95,8 +101,11 @@ impl Codec for OffsetCommit {
         call: &Call,
         _: &ClusterBook,
     ) -> OffsetCommitResponseData {
-        let reported =
-            response.partitions.iter().map(|(partition, error)| (by_name(partition), code(*error)));
+        let asked = response
+            .partitions
+            .iter()
+            .filter(|(it, _)| call.version < BY_ID || !it.topic.as_str().is_empty());
+        let reported = asked.map(|(partition, error)| (by_name(partition), code(*error)));
         let refused = match &call.echo {
             Echo::RefusedPartitions(refused) => refused.as_slice(),
             _ => &[],

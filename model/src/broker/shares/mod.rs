@@ -63,6 +63,8 @@ pub(super) struct Shares {
     /// The requests to these coordinators. Each partition gets its result when its coordinator answers.
     gathering: FlatMap<Caller, hosting::Gathering>,
     sessions: FlatMap<(GroupId, MemberId), Session>,
+    /// The group for which each connection has last opened a session. That session may be closed.
+    opened: FlatMap<ConnectionId, GroupId>,
     /// The ShareFetch or ShareAcknowledge of each connection that is not answered yet.
     pending: FlatMap<ConnectionId, Pending>,
     led: FlatMap<StateKey, Led>,
@@ -103,7 +105,7 @@ impl Shares {
     }
 
     pub(super) fn connection_closed(&mut self, connection: ConnectionId) {
-        if !self.sessions.is_empty() || !self.pending.is_empty() {
+        if !self.opened.is_empty() || !self.pending.is_empty() {
             self.closed.push(connection);
             self.has_work = true;
         }

@@ -162,6 +162,7 @@ impl Broker {
                 key.clone(),
                 Session { connection: caller.connection, epoch: 0, partitions: FlatMap::new() },
             );
+            self.shares.opened.insert(caller.connection, request.group.clone());
         }
         let session = sessions.get_mut(&key).ok_or(ErrorCode::ShareSessionNotFound)?;
         if request.epoch == ShareAcknowledgeRequest::CLOSES {
@@ -253,17 +254,18 @@ impl Broker {
         );
     }
 
-    /// A connection has ended, and so have the sessions that it has opened. The broker forgets the share partitions of a
-    /// group that loses its last session so.
+    /// A connection has ended, and so have the sessions that it has opened. The broker forgets the share partitions of its
+    /// group if that has no session left. Only then does it see offsets that an operator sets.
     pub(super) fn end_share_sessions(&mut self, now: Now, connection: ConnectionId, effects: &mut Effects) {
         self.stop_share_reads(connection);
         self.shares.pending.remove(&connection);
         let ended = self.shares.sessions.iter().filter(|(_, it)| it.connection == connection);
         for key in ended.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             self.end_share_session(now, &key, effects);
-            if self.shares.sessions.keys().all(|(group, _)| *group != key.0) {
-                self.drop_shares(|(_, group), _| *group == key.0, ErrorCode::NotLeaderOrFollower);
-            }
+        }
+        let Some(left) = self.shares.opened.remove(&connection) else { return };
+        if self.shares.sessions.keys().all(|(group, _)| *group != left) {
+            self.drop_shares(|(_, group), _| *group == left, ErrorCode::NotLeaderOrFollower);
         }
     }
 

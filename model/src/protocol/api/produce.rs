@@ -169,10 +169,9 @@ impl Exchange for Produce {
 needs! {
     Produce(request, rights)
     whole match &request.transaction {
-        Some(it) if request.partitions.iter().any(|it| it.batch.is_transactional()) => {
-            rights.transactional_id(Write, &it.transactional_id)
-        }
-        _ => Ok(()),
+        _ if !request.partitions.iter().any(|it| it.batch.is_transactional()) => Ok(()),
+        Some(it) => rights.transactional_id(Write, &it.transactional_id),
+        None => Err(ErrorCode::TransactionalIdAuthorizationFailed),
     };
     each it in partitions => partitions: rights.partition(Write, &it.partition);
 }

@@ -34,6 +34,7 @@ mod late_eligible_leaders;
 mod late_identities;
 mod late_markers;
 mod late_metadata;
+mod late_share_writes;
 mod lost_group_epochs;
 mod lost_group_state;
 mod lost_markers;
@@ -213,6 +214,7 @@ excuses! {
     repeated_initializations
     added_partitions
     unwritten_starts
+    late_share_writes
     lost_transaction_state
     repeated_epochs
     lost_markers

@@ -340,6 +340,7 @@ impl Cluster {
             | Event::ShareWritten { .. }
             | Event::ShareLockExpired { .. }
             | Event::ShareSnapshotKept { .. }
+            | Event::ShareStartRewound { .. }
             | Event::ShareProcessed { .. } => self.shares.apply(now, node, event),
             Event::Truncated { partition, from, to, why, .. } => {
                 // A starting node may find a snapshot that became durable right before it crashed. No event has

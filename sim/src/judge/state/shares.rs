@@ -53,6 +53,8 @@ pub struct SharedRecord {
     pub ended: Option<RecordState>,
     /// When a leader has first learned that such a state is written.
     pub written_at: Option<Instant>,
+    /// When its share coordinator has forgotten that, unless a final state was written since.
+    pub forgotten_at: Option<Instant>,
     /// When it was first delivered.
     pub delivered_at: Instant,
     /// Whether a final state was written after its last delivery.
@@ -144,6 +146,9 @@ impl Shares {
                     log.has_start &= at.is_some();
                 }
             }
+            Event::ShareStartRewound { from, to, .. } => {
+                log.records.range_mut(to.0..from.0.max(to.0)).for_each(|(_, it)| it.forgotten_at = Some(now));
+            }
             Event::SharePartitionLoaded { start: Offset(start), is_reset, .. } => {
                 log.goes_on(is_reset);
                 if is_reset || log.was_reset_since_use() {
@@ -193,7 +198,8 @@ impl Shares {
                     .for_each(|it| it.hold = hold);
                 if error.is_none() && records.state.is_final() {
                     log.records.range_mut(offsets(&records)).for_each(|(_, it)| {
-                        (it.written_at, it.is_settled) = (it.written_at.or(Some(now)), true)
+                        (it.written_at, it.forgotten_at, it.is_settled) =
+                            (it.written_at.or(Some(now)), None, true)
                     });
                     log.end_records(node, &records, !is_late);
                 }

@@ -142,7 +142,7 @@ fn numbered(value: Value, key: &str, names: &RunNames) -> Value {
     match value {
         Value::String(text) => {
             let number = match key {
-                "partition" | "changelog" | "partitions" | "by" | "assigned" | "revoking" => {
+                "partition" | "changelog" | "log" | "partitions" | "by" | "assigned" | "revoking" => {
                     names.partition_named(&text).map(|partition| partition.to_string())
                 }
                 "reader" | "node" | "to" | "of" | "client" => {
@@ -161,5 +161,33 @@ fn numbered(value: Value, key: &str, names: &RunNames) -> Value {
             Value::Object(fields.into_iter().map(number).collect())
         }
         other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use trial_model::units::{Offset, TopicId};
+
+    use super::*;
+
+    #[test]
+    fn each_field_of_an_event_that_has_a_partition_is_read_back() {
+        let mut names = RunNames::default();
+        names.learn(&Event::TopicCreated {
+            topic: TopicId(2),
+            name: "orders".into(),
+            at: Offset::ZERO,
+            active: true,
+        });
+        let fields = include_str!("../../../../model/src/event.rs")
+            .lines()
+            .filter_map(|it| it.trim().split_once(": "));
+        let keys: Vec<&str> =
+            fields.filter(|(_, of)| of.contains("TopicPartition")).map(|(key, _)| key).collect();
+        assert!(keys.contains(&"changelog"), "{keys:?}");
+        for key in keys {
+            assert_eq!(numbered(json!("orders-0"), key, &names), json!("topic#2-0"), "{key}");
+        }
     }
 }
