@@ -183,8 +183,10 @@ mod tests {
         let fields = include_str!("../../../../model/src/event.rs")
             .lines()
             .filter_map(|it| it.trim().split_once(": "));
-        let keys: Vec<&str> =
-            fields.filter(|(_, of)| of.contains("TopicPartition")).map(|(key, _)| key).collect();
+        let keys: Vec<&str> = fields
+            .filter(|(key, of)| !key.contains(' ') && of.contains("TopicPartition"))
+            .map(|(key, _)| key)
+            .collect();
         assert!(keys.contains(&"changelog"), "{keys:?}");
         for key in keys {
             assert_eq!(numbered(json!("orders-0"), key, &names), json!("topic#2-0"), "{key}");
