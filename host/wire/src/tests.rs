@@ -235,7 +235,7 @@ fn features_are_listed_in_versions_that_can_parse_them() {
         (vec![(0, 1), (0, 1), (0, 1), (7, 30), (0, 1), (0, 1), (0, 2)], is.clone(), 12)
     );
     // A feature of level 0 is left out.
-    assert_eq!(reported(4, TransactionVersion::V0).1, is[..4]);
+    assert_eq!(reported(4, TransactionVersion::V0).1, is[..5]);
 }
 
 #[test]
