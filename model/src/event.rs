@@ -1499,6 +1499,15 @@ pub enum Event {
         /// The start now.
         to: Offset,
     } = 223,
+    /// `share.initialize`: The broker of a group coordinator tries to initialise the state of a share partition.
+    ShareInitializing {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// Which attempt of this call it is, from 1. Kafka's own servers do not show that.
+        attempt: Option<u32>,
+    } = 224,
     /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.
     ZooKeeperRoleChanged {
         /// Its role.

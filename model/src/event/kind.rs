@@ -237,6 +237,7 @@ kinds! {
     ShareCoordinatorUnloaded(partition) = "share.resign" by Server, "A broker has lost such a partition.";
     ShareSnapshotKept(group partition) = "share.snapshot" by Server, "A share coordinator writes, loads or deletes the snapshot of a share group in a partition.";
     ShareStartRewound(group partition) = "share.rewind" by Server, "A late write takes the start of a share group back. The records up to the former start are open again.";
+    ShareInitializing(group partition) = "share.initialize" by Server, "The broker of a group coordinator tries to initialise the state of a share partition.";
     ShareAssigned(group) = "share.assign" by Client, "A member of a share group learns which partitions it reads.";
     ShareProcessed(group partition) = "share.process" by Client, "The application of a share consumer has worked on a record.";
     ShareAcknowledging(group partition) = "share.ack" by Client, "The application acknowledges a record. The next poll sends that.";

@@ -488,6 +488,10 @@ impl fmt::Display for EventText<'_> {
             Event::ShareStartRewound { group, partition, from, to } => {
                 write!(f, "{group} {} {from} → {to}", Named(n, partition))
             }
+            Event::ShareInitializing { group, partition, attempt } => {
+                write!(f, "{group} {}", Named(n, partition))?;
+                attempt.map_or(Ok(()), |nth| write!(f, ", attempt {nth}"))
+            }
             Event::ShareAssigned { group, partitions } => {
                 write!(f, "{group}:{}", if partitions.is_empty() { " nothing" } else { "" })?;
                 partitions.iter().try_for_each(|it| write!(f, " {}", Named(n, it)))

@@ -34,8 +34,8 @@ struct Progress {
     target: Option<TopicName>,
     /// The copies of all records before this offset are acknowledged.
     copied: Option<Offset>,
-    /// The value of `copied` that was stored last.
-    stored: Option<Offset>,
+    /// Whether a copy was acknowledged since `copied` was stored. After a truncation of the source, `copied` may be the same.
+    is_unstored: bool,
     /// The records behind `copied` by the numbers of their copies, and whether each is acknowledged.
     sent: BTreeMap<RecordTag, (Offset, bool)>,
     syncs: SyncWriter,
@@ -63,7 +63,7 @@ impl Copying {
     /// Learns an offset that an earlier process has stored.
     pub fn load(&mut self, source: NamedPartition, end: Offset) {
         let progress = self.partitions.get_or_insert_with(source, Progress::default);
-        (progress.copied, progress.stored) = (Some(end), Some(end));
+        (progress.copied, progress.is_unstored) = (Some(end), false);
     }
 
     fn read(&self) -> Vec<NamedPartition> {
@@ -176,7 +176,7 @@ impl Mirror {
             progress.syncs.copied(OffsetPair { upstream: *upstream, downstream }, self.config.offset_lag_max);
         }
         while let Some(first) = progress.sent.first_entry().filter(|first| first.get().1) {
-            progress.copied = Some(first.remove().0.next());
+            (progress.copied, progress.is_unstored) = (Some(first.remove().0.next()), true);
         }
         self.write_syncs(now);
     }
@@ -194,10 +194,9 @@ impl Mirror {
     pub(super) fn store_offsets(&mut self, now: Now) {
         for (source, progress) in self.copying.partitions.iter_mut() {
             progress.syncs.catch_up();
-            let Some(offset) = progress.copied.filter(|_| progress.copied != progress.stored) else {
+            let Some(offset) = progress.copied.filter(|_| core::mem::take(&mut progress.is_unstored)) else {
                 continue;
             };
-            progress.stored = progress.copied;
             let (topic, nth) = (source.topic.clone(), source.partition);
             self.target.effects.note(Event::MirrorStored { topic, nth, offset });
             self.target.note(now, self.config.offsets_topic().name, &Note::Copied(source.clone(), offset));

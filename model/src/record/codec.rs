@@ -390,11 +390,16 @@ impl Batch {
         sealed(BatchHeader { attributes, max_timestamp: now, ..*self.header() }, self.records().clone())
     }
 
-    /// The batch without records and without a timestamp: only the range of its offsets is left.
+    /// The batch without records and without a timestamp: only the range of its offsets is left. Kafka has no such batch, so
+    /// it tells a follower nothing about a producer, unless it was a marker.
     #[must_use]
     pub fn placeholder(&self) -> Batch {
-        let empty = self.with_records(&[], None);
-        sealed(BatchHeader { max_timestamp: Timestamp(-1), ..*empty.header() }, Bytes::new())
+        let mut header =
+            BatchHeader { max_timestamp: Timestamp(-1), ..*self.with_records(&[], None).header() };
+        if !self.is_control() {
+            (header.producer, header.attributes) = (None, header.attributes & !Batch::TRANSACTIONAL);
+        }
+        sealed(header, Bytes::new())
     }
 
     /// Whether it is a [`placeholder`](Batch::placeholder).

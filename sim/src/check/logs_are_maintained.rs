@@ -36,9 +36,11 @@ struct LogsAreMaintained {
     overdue: Overdue<(Chore, u64)>,
     /// The longest `log.cleaner.backoff.ms` of each broker so far. A change does not shorten a wait that has begun.
     backoffs: BTreeMap<NodeId, Duration>,
-    /// How often each broker has begun a cleaning, cut a log at either end, or stopped a replica. After that a chore may look
-    /// the same, although it was not due all the time.
+    /// How often each broker has begun a cleaning or cut a log at either end. After that a chore may look the same, although
+    /// it was not due all the time.
     changes: BTreeMap<NodeId, u64>,
+    /// How often each replica was stopped. That is such a change for its own chores.
+    stops: BTreeMap<(NodeId, TopicPartition), u64>,
 }
 
 impl Inspect for LogsAreMaintained {
@@ -47,10 +49,16 @@ impl Inspect for LogsAreMaintained {
     }
 
     fn inspect(&mut self, inside: Inside<'_>, _: &mut Found) {
-        let is_of_topic = |it: &Event| it.partition().is_some_and(|id| id != TopicPartition::METADATA);
-        let changes =
-            inside.events.iter().filter(|it| self.inspects().contains(&it.kind()) && is_of_topic(it));
-        *self.changes.entry(inside.node).or_default() += changes.count() as u64;
+        let kinds = self.inspects();
+        for event in inside.events.iter().filter(|it| kinds.contains(&it.kind())) {
+            match (event, event.partition().filter(|id| *id != TopicPartition::METADATA)) {
+                (_, None) => {}
+                (Event::ReplicaStopped { .. }, Some(id)) => {
+                    *self.stops.entry((inside.node, id)).or_default() += 1
+                }
+                _ => *self.changes.entry(inside.node).or_default() += 1,
+            }
+        }
     }
 
     fn world(&mut self, event: &WorldEvent) {
@@ -69,7 +77,8 @@ impl Inspect for LogsAreMaintained {
             }
         }
         let changes = self.changes.get(&node).copied().unwrap_or(0);
-        let due = due.into_iter().map(|(chore, patience)| ((chore, changes), patience));
+        let stops = |id| self.stops.get(&(node, id)).copied().unwrap_or(0);
+        let due = due.into_iter().map(|(chore, patience)| ((chore, changes + stops(chore.0)), patience));
         let Some((((id, chore, _), _), waited)) = self.overdue.look(node, inside.now.monotonic, due) else {
             return;
         };

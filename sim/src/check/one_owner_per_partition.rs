@@ -8,7 +8,10 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::{excuse::RepeatedReleases, state::groups::OwnedPartitions};
+use crate::judge::{
+    excuse::{ForgottenOwners, RepeatedReleases},
+    state::groups::OwnedPartitions,
+};
 
 declare! {
     safety(one_owner_per_partition, "WB-TwoOwners").about_groups();
@@ -21,12 +24,13 @@ declare! {
 #[derive(Default)]
 struct OneOwnerPerPartition {
     releases: RepeatedReleases,
+    conversions: ForgottenOwners,
 }
 
 impl Check for OneOwnerPerPartition {
     fn hears(&self) -> Hears {
         Hears {
-            before: &[EventKind::ZooKeeperApplied],
+            before: &[EventKind::ZooKeeperApplied, EventKind::GroupStateChanged],
             after: &[EventKind::PartitionsOwned, EventKind::GroupJoined],
             ..Hears::default()
         }
@@ -34,6 +38,7 @@ impl Check for OneOwnerPerPartition {
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         self.releases.hear(scene, event);
+        self.conversions.hear(scene, event);
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
@@ -61,7 +66,11 @@ impl Check for OneOwnerPerPartition {
             };
             let Some(&both) = shared.iter().min_by_key(|it| has_lost_znode(scene, **it)) else { continue };
             // After its log was lost, a group counts its generations from the start.
-            let excuse = scene.excuse(|scene| has_lost_znode(scene, both) || scene.excuses_group(group));
+            let excuse = scene.excuse(|scene| {
+                has_lost_znode(scene, both)
+                    || scene.excuses_group(group)
+                    || self.conversions.excuses(scene, INFO.name, [mine, other])
+            });
             found.report_unless(excuse, INFO.name, |n| {
                 let owner = |it: &OwnedPartitions| {
                     format!(

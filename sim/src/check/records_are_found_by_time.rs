@@ -1,32 +1,56 @@
 //! Does a search by time find the right record? (`WB-Time`)
 
+use std::collections::BTreeSet;
+
 use trial_model::{
     broker::Broker,
+    disk::Dir,
     node::Node,
     partition::Partition,
     protocol::{ApiKey, PartitionRef, Request, Response, TopicRef, list_offsets::OffsetSpec},
     record::batch::Batch,
     time::Timestamp,
-    units::{Offset, TopicPartition},
+    units::{NodeId, Offset, TopicPartition},
 };
 
 use super::{Answer, Finding, Found, Inside, Inspect, Name, Rest, Violation, declare};
+use crate::trace::world_event::WorldEvent;
 
 declare! {
     safety(records_are_found_by_time, "WB-Time").early();
     about "A search by time finds the first record that is not older (KIP-79). A batch states the greatest timestamp of its records, by which brokers search and retain.";
-    judged_by Inspect: RecordsAreFoundByTime;
+    judged_by Inspect: RecordsAreFoundByTime::default();
     leads_to [];
     finds WrongRecordByTime "{node} finds the wrong record of {partition} by time";
     finds WrongTimeOfBatch "a batch of {partition} on {node} states the wrong time";
 }
 
 /// The records come from the batches that a log still has in memory.
-struct RecordsAreFoundByTime;
+#[derive(Default)]
+struct RecordsAreFoundByTime {
+    /// The replicas that have had a damaged segment.
+    damaged: BTreeSet<(NodeId, TopicPartition)>,
+}
 
 impl Inspect for RecordsAreFoundByTime {
     fn judges(&self) -> &'static [ApiKey] {
         &[ApiKey::ListOffsets]
+    }
+
+    fn world(&mut self, event: &WorldEvent) {
+        match event {
+            WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) }
+                if done.records.is_some() =>
+            {
+                if let Dir::Log(id) = file.dir {
+                    self.damaged.insert((*node, id));
+                }
+            }
+            WorldEvent::NodeStopped { node, lost_disk: true, .. } => {
+                self.damaged.retain(|(it, _)| it != node)
+            }
+            _ => {}
+        }
     }
 
     fn answered(&mut self, inside: Inside<'_>, answer: Answer<'_>, found: &mut Found) {
@@ -38,6 +62,10 @@ impl Inspect for RecordsAreFoundByTime {
         for (asked, told) in request.partitions.iter().zip(&response.partitions) {
             let (OffsetSpec::Time(time), Ok(told)) = (&asked.spec, &told.result) else { continue };
             let Some(replica) = replica(broker, &asked.partition) else { continue };
+            // Kafka searches one segment, and finds nothing if damage has taken its late records.
+            if told.is_none() && self.damaged.contains(&(inside.node, replica.id())) {
+                continue;
+            }
             let Some(but) = wrong(replica, *time, told.as_ref().map(|it| it.offset)) else { continue };
             found.report(INFO.name, |n| {
                 let told = told.as_ref().map_or("no record".into(), |it| format!("@{}", it.offset));

@@ -44,6 +44,7 @@ impl Check for ShareGroupsKeepTheirStart {
                 scene.has_unwritten_start(INFO.name, group, log)
                     || scene.has_lost_share_state(INFO.name, Some(log))
                     || scene.is_initialized_again(INFO.name, log)
+                    || scene.is_initialized_late(INFO.name, log)
             }
             None => scene.is_added_partition(INFO.name, group),
         });

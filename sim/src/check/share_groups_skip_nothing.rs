@@ -1,8 +1,10 @@
 //! Does a share group get every record from its start on? (`SH-NoSkip`)
 
+use std::collections::BTreeMap;
+
 use trial_model::{
     event::{Event, EventKind},
-    units::Offset,
+    units::{GroupId, Offset, TopicPartition},
 };
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
@@ -10,16 +12,35 @@ use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
 declare! {
     safety(share_groups_skip_nothing, "SH-NoSkip");
     about "A leader neither loads nor delivers behind a record that its share group has not finished, unless that record is deleted, compacted away or aborted (KIP-932).";
-    judged_by Check: ShareGroupsSkipNothing;
+    judged_by Check: ShareGroupsSkipNothing::default();
     leads_to [share_groups_finish];
     finds SkipsSharedRecord "{node} passes over a record of {partition} in {group}" as SkippedSharedRecords;
 }
 
-struct ShareGroupsSkipNothing;
+#[derive(Default)]
+struct ShareGroupsSkipNothing {
+    /// The greatest log start of a broker while it had the share partition. It may have written a start behind records that
+    /// its successor still has.
+    deleted: BTreeMap<(GroupId, TopicPartition), Offset>,
+}
 
 impl Check for ShareGroupsSkipNothing {
     fn hears(&self) -> Hears {
-        Hears { before: &[EventKind::ShareAcquired, EventKind::SharePartitionLoaded], ..Hears::default() }
+        use EventKind::{LogStartMoved, ShareAcquired, SharePartitionLoaded};
+        let after = &[LogStartMoved, SharePartitionLoaded];
+        Hears { before: &[ShareAcquired, SharePartitionLoaded], after, ..Hears::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Some(id) = event.partition() else { return };
+        for (group, logs) in scene.cluster.shares.groups() {
+            let has_it = logs.get(&id).is_some_and(|it| it.leaders.contains_key(&scene.node));
+            let replica = scene.cluster.partition(id).and_then(|it| it.replica(scene.node));
+            if let Some(replica) = replica.filter(|_| has_it) {
+                let deleted = self.deleted.entry((group.clone(), id)).or_default();
+                *deleted = replica.start.max(*deleted);
+            }
+        }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
@@ -30,8 +51,8 @@ impl Check for ShareGroupsSkipNothing {
             return;
         };
         let Some(replica) = known.replica(scene.node).filter(|_| !log.was_reset_since_use()) else { return };
-        // A former leader may have deleted records that this one still has, and has then written a start behind them.
-        let gone = known.committed_log.start.max(known.committed_log.cleaned);
+        let deleted = self.deleted.get(&(group.clone(), partition)).copied().unwrap_or_default();
+        let gone = deleted.max(known.committed_log.cleaned);
         let there = log.began.max(replica.start.max(replica.cleaned).max(gone).0);
         let (goes_on, unfinished) = match *event {
             Event::SharePartitionLoaded { start, is_reset: false, .. } => {
@@ -53,5 +74,25 @@ impl Check for ShareGroupsSkipNothing {
                 .in_partition(partition)
                 .of_group(group)
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::event::LogStartReason;
+
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn a_record_is_gone_if_a_leader_of_the_group_has_deleted_it_but_not_if_a_follower_has() {
+        for (deleted_by, fired) in [(1, 0), (3, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.wait(1).loads_share(1, P, 0, false);
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).wait(1);
+            let (from, to, why) = (Offset(0), Offset(1), LogStartReason::Retention);
+            bench.say(b(deleted_by), Event::LogStartMoved { partition: P, from, to, why });
+            assert_eq!(bench.loads_share(2, P, 1, false).fired(), fired, "{deleted_by}");
+        }
     }
 }

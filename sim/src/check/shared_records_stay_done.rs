@@ -36,6 +36,7 @@ impl Check for SharedRecordsStayDone {
             scene.excuse(|scene| {
                 scene.has_lost_share_state(INFO.name, Some(log))
                     || scene.is_initialized_again(INFO.name, log)
+                    || scene.is_initialized_late(INFO.name, log)
                     || scene.is_behind_late_write(INFO.name, record, leader)
             }),
             INFO.name,

@@ -391,6 +391,11 @@ fn shards_are_merged_and_those_of_different_campaigns_are_refused() {
     let seeds =
         fs::read_to_string(bucket.with_file_name("seeds.txt")).expect("the file exists and can be read");
     assert_eq!(seeds.lines().count() as u64, times(&merged), "{seeds}");
+    for index in seeds.lines().filter_map(|line| line.split(' ').next()) {
+        let run = bucket.with_file_name(format!("run-{index}.json"));
+        let output = trial(&dir, &["replay", &run.to_string_lossy()]);
+        assert!(code(&output) == 1 && stdout(&output).contains("identical"), "{index}: {}", both(&output));
+    }
     for name in ["it.xml", "it.md", "all/summary.md", "all/junit.xml"] {
         assert!(dir.join(name).is_file(), "{name}");
     }

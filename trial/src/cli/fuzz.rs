@@ -30,7 +30,7 @@ use trial_sim::{check::CATALOGUE, simulate::looked_at};
 
 use super::{
     Common, Exit, Format, Output, campaign_reports,
-    findings::{CampaignDir, text, write_file},
+    findings::{CampaignDir, KEPT_RUNS, run_file, text, write_file},
     input, interrupt, planted, reports,
     require::RequireArgs,
     seed::SeedArg,
@@ -46,7 +46,7 @@ use crate::{
         Change,
         values::{BugName, CheckName, Seed, Size, Span},
     },
-    search::fuzz::{FinishedRun, FoundFailure, InterestingRuns, Proposal, Shard, StrategyKind},
+    search::fuzz::{BestRun, FinishedRun, FoundFailure, InterestingRuns, Proposal, Shard, StrategyKind},
     shown::ShowPath,
 };
 use causes::KnownCauses;
@@ -352,12 +352,17 @@ fn save_failure(
     tried: &FinishedRun,
     found: &BTreeMap<String, FoundFailure>,
 ) -> Result<(), (String, String)> {
-    let best = found.get(kind).filter(|found| found.best.index == tried.index);
-    let repro = best.map(|found| text(&findings.repro(&plan.campaign, found, kind)));
-    let kept = findings.note(kind, tried);
-    let kept =
-        kept.and_then(|()| repro.as_ref().map_or(Ok(()), |repro| findings.keep(kind, "repro.json", repro)));
-    kept.map_err(|why| (why, repro.unwrap_or_default()))
+    let found = found.get(kind);
+    let is_best = found.is_some_and(|it| it.best.index == tried.index);
+    let is_early = found.is_some_and(|it| it.times <= KEPT_RUNS);
+    let failure = tried.failure.as_ref().filter(|_| is_best || is_early);
+    let repro = failure.map(|it| text(&findings.repro(&plan.campaign, &BestRun::of(tried), it, kind)));
+    let keep = |is_kept: bool, name: &str| {
+        repro.as_ref().filter(|_| is_kept).map_or(Ok(()), |repro| findings.keep(kind, name, repro))
+    };
+    let kept = findings.note(kind, tried).and_then(|()| keep(is_best, "repro.json"));
+    let kept = kept.and_then(|()| keep(is_early, &run_file(tried.index)));
+    kept.map_err(|why| (why, repro.filter(|_| is_best).unwrap_or_default()))
 }
 
 /// Prints a repro that could not be saved, so that it is not lost.

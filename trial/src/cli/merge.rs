@@ -8,7 +8,9 @@ use std::{
 use clap::Args;
 
 use super::{
-    Common, Exit, Format, Output, campaign_reports, findings::write_file, fuzz, reports, rundir, sweep,
+    Common, Exit, Format, Output, campaign_reports,
+    findings::{is_run_file, write_file},
+    fuzz, reports, rundir, sweep,
 };
 use crate::{
     json,
@@ -159,8 +161,8 @@ pub fn campaign_dir(place: &Path) -> PathBuf {
     if place.join(FILE).exists() { place.into() } else { latest().unwrap_or_else(|| place.into()) }
 }
 
-/// Copies a bucket from `dirs[nth]`, the shard whose run was kept. The copy's `seeds.txt` has the seeds of all shards,
-/// also those that a shard has under another name of the bug.
+/// Copies a bucket from `dirs[nth]`, the shard whose run was kept. The copy has the runs of all shards. Its `seeds.txt` also has
+/// those that a shard has under another name of the bug.
 fn copy_bucket(
     dirs: &[PathBuf],
     nth: usize,
@@ -173,10 +175,14 @@ fn copy_bucket(
     let failed = |error: std::io::Error| format!("{} cannot be copied: {error}", source.shown());
     let target = place.join(below);
     fs::create_dir_all(&target).map_err(failed)?;
-    for entry in fs::read_dir(&source).map_err(failed)? {
-        let entry = entry.map_err(failed)?;
-        if entry.path().is_file() && entry.file_name() != "seeds.txt" {
-            fs::copy(entry.path(), target.join(entry.file_name())).map_err(failed)?;
+    for of_shard in dirs.iter().map(|dir| dir.join(below)).filter(|it| *it == source || it.is_dir()) {
+        for entry in fs::read_dir(&of_shard).map_err(failed)? {
+            let entry = entry.map_err(failed)?;
+            let name = entry.file_name();
+            let is_wanted = of_shard == source && name != "seeds.txt" || is_run_file(&name.to_string_lossy());
+            if entry.path().is_file() && is_wanted {
+                fs::copy(entry.path(), target.join(name)).map_err(failed)?;
+            }
         }
     }
     let joined = bucket.other_names().filter(|name| whole.buckets.iter().all(|other| other.kind != *name));

@@ -19,11 +19,26 @@ use crate::{
         values::{BugName, Seed},
     },
     search::{
-        fuzz::{Campaign, FinishedRun, FoundFailure},
+        fuzz::{BestRun, Campaign, Failure, FinishedRun},
         shrink::written,
     },
     shown::ShowPath,
 };
+
+/// How many of its first runs a bucket keeps whole. One bucket may have several causes, and a learning strategy cannot
+/// draw a run again from its seed.
+pub const KEPT_RUNS: u64 = 20;
+
+/// The name of a kept run in its bucket.
+pub fn run_file(index: u64) -> String {
+    format!("run-{index}.json")
+}
+
+/// Whether `run_file` gives such a name.
+pub fn is_run_file(name: &str) -> bool {
+    let index = name.strip_prefix("run-").and_then(|it| it.strip_suffix(".json"));
+    index.and_then(|it| it.parse().ok()).is_some_and(|index| run_file(index) == name)
+}
 
 /// The result directory of one campaign.
 pub struct CampaignDir {
@@ -81,8 +96,7 @@ impl CampaignDir {
     }
 
     /// A failing run as a scenario that reproduces it: with its seed, planted bugs and origin.
-    pub fn repro(&self, campaign: &Campaign, found: &FoundFailure, kind: &str) -> Scenario {
-        let best = &found.best;
+    pub fn repro(&self, campaign: &Campaign, best: &BestRun, failure: &Failure, kind: &str) -> Scenario {
         let mut scenario = Scenario::clone(&best.scenario);
         scenario.seed = Some(Seed(best.seed));
         scenario.schema = None;
@@ -103,7 +117,7 @@ impl CampaignDir {
             // settle, and its trace may differ.
             trace_hash: Some(best.digest.clone())
                 .filter(|hash| !hash.is_empty() && campaign.without.is_empty()),
-            bucket: Some(found.failure.kind()),
+            bucket: Some(failure.kind()),
             cause: Some(kind.into()),
             ..Origin::default()
         });

@@ -47,6 +47,11 @@ impl Witness {
 
     /// A server sends a request to another one.
     pub fn sends(&mut self, node: NodeId, request: &Request, events: &mut Vec<Event>) {
+        if let Request::InitializeShareGroupState(it) = request {
+            let initializes =
+                |partition| Event::ShareInitializing { group: it.group.clone(), partition, attempt: None };
+            events.extend(it.partitions.iter().map(|(partition, _)| initializes(*partition)));
+        }
         let Request::AlterPartition(it) = request else { return };
         for it in &it.partitions {
             let isr = it.isr.iter().map(|(node, _)| *node).collect();

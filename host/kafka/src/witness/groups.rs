@@ -204,11 +204,19 @@ impl Coordinator {
             .map(|(id, it)| (id.clone(), it.state, it.generation, it.members.clone()))
             .collect();
         self.replay(batch, around);
-        // A classic group in memory is ahead of its record.
-        for (id, state, generation, members) in classic {
+        // A classic group in memory is ahead of its record. But only the records of a downgrade tell who has left before it.
+        let records = records(batch, around.metadata);
+        for (id, state, generation, mut members) in classic {
             if let Some(group) =
                 self.groups.get_mut(&id).filter(|it| it.modern.is_none() && it.state != GroupState::Dead)
             {
+                for (_, record) in records.iter().filter(|(_, it)| *it.group() == id) {
+                    if let GroupRecord::Member { member, value: None, .. } = record
+                        && !group.members.contains_key(member)
+                    {
+                        members.remove(member);
+                    }
+                }
                 (group.state, group.generation, group.members) = (state, generation, members);
             }
         }

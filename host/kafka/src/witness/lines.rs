@@ -379,6 +379,9 @@ fn of_group(text: &str) -> Option<Said<'_>> {
 /// A member that has left its group. The line names the group in a second pair of brackets.
 pub fn leaves(line: &str) -> Option<Said<'_>> {
     let (before, _) = line.split_once(" has left group through explicit")?;
-    let (group, member) = between(before, "] [Group ", "] Member ").zip(after(before, "] Member "))?;
+    let of_classic_group = between(before, "] [Group ", "] Member ").zip(after(before, "] Member "));
+    // A classic member of a group of KIP-848 has a line of its own.
+    let of_modern_group = || between(before, "] [GroupId ", "] ").zip(word_after(before, " member "));
+    let (group, member) = of_classic_group.or_else(of_modern_group)?;
     Some(Said::Group(group, OfGroup::Removes(vec![member], RemovalReason::Left)))
 }

@@ -11,6 +11,7 @@ use core::time::Duration;
 use super::{Due, offsets::Describing};
 use crate::{
     broker::{Broker, peers::Purpose},
+    event::Event,
     flat::FlatMap,
     group::share::StateChange,
     machine::{Caller, Effects},
@@ -104,6 +105,10 @@ impl Broker {
 
     fn queue_call(&mut self, now: Now, mut call: Call, effects: &mut Effects) {
         call.attempts += 1;
+        if call.question == Question::State(ShareStateCall::Initialize) {
+            let (group, partition, attempt) = (call.group.clone(), call.asked.0, Some(call.attempts));
+            effects.note(Event::ShareInitializing { group, partition, attempt });
+        }
         let receiver = match call.question {
             Question::State(_) => {
                 self.find_share_coordinator(now, &super::hosting::key_text(&call.group, call.asked.0))

@@ -246,8 +246,10 @@ impl Coordinator {
         let mut partitions = group.and_then(|it| it.partitions.clone()).unwrap_or_default();
         for (partition, _) in &change.request.partitions {
             if change.call == ShareStateCall::Initialize {
-                // A deletion may have overtaken it.
-                if partitions.initializing.remove(partition) && error.is_none() {
+                // A call that has failed meanwhile has taken it from `initializing`.
+                partitions.initializing.remove(partition);
+                if let Some(topic) = cx.metadata.topic(partition.topic).filter(|_| error.is_none()) {
+                    partitions.names.insert(partition.topic, topic.name.clone());
                     partitions.initialized.insert(*partition);
                 }
             } else if error_of(&|it| it.topic == partition.topic).is_none() {

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: true,
     happens: "a partition of `__share_group_state` loses committed records",
-    then: "its share groups get records again that they have acknowledged. By the source of Kafka, a group whose whole state is lost gets no records; that is not confirmed",
+    then: "its share groups get records again that they have acknowledged. If the whole state of a group is lost, each acknowledgement fails with UNKNOWN_SERVER_ERROR, and the next leader delivers no records",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/power-loss-takes-acknowledgements"),
 };

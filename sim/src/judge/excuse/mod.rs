@@ -18,6 +18,7 @@ mod fetched_records;
 mod forgotten_batches;
 mod forgotten_verifications;
 mod forgotten_deletions;
+mod forgotten_owners;
 mod forgotten_producers;
 mod former_epochs;
 mod former_leaders;
@@ -34,6 +35,7 @@ mod late_eligible_leaders;
 mod late_identities;
 mod late_markers;
 mod late_metadata;
+mod late_initializations;
 mod late_share_writes;
 mod lost_group_epochs;
 mod lost_group_state;
@@ -85,6 +87,7 @@ pub(super) use self::{
 };
 
 pub(crate) use self::{
+    forgotten_owners::ForgottenOwners,
     former_log_starts::FormerLogStarts,
     kafka_bugs::KafkaBug,
     late_metadata::{LateMetadata, OldBrokerLists},
@@ -206,6 +209,7 @@ excuses! {
     wall_clocks
     static_leaders
     half_rebalances
+    forgotten_owners
     repeated_releases
     pending_offsets
     old_changelog_ends
@@ -215,6 +219,7 @@ excuses! {
     added_partitions
     unwritten_starts
     late_share_writes
+    late_initializations
     lost_transaction_state
     repeated_epochs
     lost_markers

@@ -22,8 +22,7 @@ impl Scene<'_> {
         let has_cause = || {
             self.cluster.partitions.iter().any(|it| is_of_groups(it.id.topic) && self.may_lack_records(it))
         };
-        let is_replaced = log.is_initialized_again || log.replaced.is_some();
-        self.grants(&EXCUSE, !self.setup.demands(check) && is_replaced && has_cause())
+        self.grants(&EXCUSE, !self.setup.demands(check) && log.was_replaced() && has_cause())
     }
 }
 

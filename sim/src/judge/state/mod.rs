@@ -341,6 +341,8 @@ impl Cluster {
             | Event::ShareLockExpired { .. }
             | Event::ShareSnapshotKept { .. }
             | Event::ShareStartRewound { .. }
+            | Event::ShareInitializing { .. }
+            | Event::ShareAcknowledged { .. }
             | Event::ShareProcessed { .. } => self.shares.apply(now, node, event),
             Event::Truncated { partition, from, to, why, .. } => {
                 // A starting node may find a snapshot that became durable right before it crashed. No event has

@@ -7,7 +7,10 @@ use std::{
 
 use trial_model::{
     event::Event,
-    protocol::share::{RecordState, StateBatch},
+    protocol::{
+        ErrorCode,
+        share::{RecordState, StateBatch},
+    },
     time::Instant,
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
@@ -35,9 +38,15 @@ pub struct SharedLog {
     /// An operator's reset does.
     pub replaced: Option<Instant>,
     /// Whether a state in use was initialised without an operator.
-    pub is_initialized_again: bool,
+    is_initialized_again: bool,
+    /// How often a broker has tried to initialise its state.
+    pub initializations: u32,
+    /// Whether a group coordinator has begun an initialisation after a leader had loaded the state.
+    pub is_asked_in_use: bool,
     /// Whether its share coordinator knows a start.
     pub has_start: bool,
+    /// Whether the last acknowledgement has failed as one does whose share coordinator has no state.
+    pub is_refused: bool,
     /// The records that were delivered.
     pub records: BTreeMap<u64, SharedRecord>,
     /// The brokers that have loaded it and not forgotten it. A former leader may be among them.
@@ -146,6 +155,10 @@ impl Shares {
                     log.has_start &= at.is_some();
                 }
             }
+            Event::ShareInitializing { attempt, .. } => {
+                log.initializations += 1;
+                log.is_asked_in_use |= attempt == Some(1) && log.used.is_some();
+            }
             Event::ShareStartRewound { from, to, .. } => {
                 log.records.range_mut(to.0..from.0.max(to.0)).for_each(|(_, it)| it.forgotten_at = Some(now));
             }
@@ -204,6 +217,9 @@ impl Shares {
                     log.end_records(node, &records, !is_late);
                 }
             }
+            Event::ShareAcknowledged { error, .. } => {
+                log.is_refused = error == Some(ErrorCode::UnknownServerError)
+            }
             Event::ShareProcessed { offset, has_failed: false, .. } => {
                 let (times, first) = &mut log.records.entry(offset.0).or_default().processed;
                 (*times, *first) = (*times + 1, if *times == 0 { now } else { *first });
@@ -217,6 +233,11 @@ impl SharedLog {
     /// Whether its state was initialised after a leader has last loaded it.
     pub fn was_reset_since_use(&self) -> bool {
         self.used.is_none_or(|(_, last)| last <= self.reset_at)
+    }
+
+    /// Whether a state in use was replaced by an empty one, and not by an operator as far as is known.
+    pub fn was_replaced(&self) -> bool {
+        self.is_initialized_again || self.replaced.is_some()
     }
 
     /// A leader uses the state. That shows whether its last initialisation was without an operator.

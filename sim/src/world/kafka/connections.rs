@@ -271,13 +271,14 @@ impl Connections {
             (Content::Frames(conversation, _), StreamEnd::Client(_)) => {
                 for frame in conversation.requests(bytes) {
                     let mut heard = None;
-                    if frame.api == Some(ApiKey::AlterPartition) {
-                        Overheard::default().request(
-                            &frame,
-                            Listener::Controller,
-                            &shared.witness.book,
-                            |it| heard = Some(it),
-                        );
+                    let listener = match frame.api {
+                        Some(ApiKey::AlterPartition) => Some(Listener::Controller),
+                        Some(ApiKey::InitializeShareGroupState) => Some(Listener::Broker),
+                        _ => None,
+                    };
+                    if let Some(listener) = listener {
+                        Overheard::default()
+                            .request(&frame, listener, &shared.witness.book, |it| heard = Some(it));
                     }
                     heard.iter().for_each(|request| shared.witness.sends(node, request, &mut effects.events));
                     send(frame, MessageSide::Request);

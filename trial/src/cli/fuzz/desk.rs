@@ -276,7 +276,7 @@ impl RunExecutor<'_> {
         plan: &Plan,
     ) -> ExaminedFailure {
         let best = &found.best;
-        let mut repro = findings.repro(self.campaign, found, kind);
+        let mut repro = findings.repro(self.campaign, best, &found.failure, kind);
         let file = self.files.get(&repro.name).filter(|_| is_requirement(found.failure.check()));
         let of = file.and_then(|(file, _)| {
             path_in_repository(Path::new(file)).or_else(|| Path::new(file).is_file().then(|| file.clone()))

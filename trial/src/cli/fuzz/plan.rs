@@ -261,7 +261,7 @@ fn contradiction(it: &Fuzz) -> Result<(), String> {
         return Err("--time must be longer than 0s".into());
     }
     for area in it.areas.0.iter() {
-        if let Some((other, why)) = area.excludes.filter(|(other, _)| it.areas.0.has(other)) {
+        if let Some((other, why)) = area.excludes.iter().find(|(other, _)| it.areas.0.has(other)) {
             return Err(format!("{} and {} cannot be used together: {why}", area.name, other.name));
         }
     }

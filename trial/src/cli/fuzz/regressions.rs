@@ -21,6 +21,7 @@ use crate::{
         Verdict,
         campaign::{GoneFailure, Regression},
     },
+    saved::findings::is_run_file,
     scenario::{Scenario, values::Seed},
     search::fuzz::{Corpus, StrategyKind},
     shown::ShowPath,
@@ -76,7 +77,7 @@ fn is_ignored(file: &Path) -> bool {
     !(input::is_scenario(file)
         || is_text
         || name.starts_with('.')
-        || (BESIDE.contains(&&*name) && has_repro()))
+        || ((BESIDE.contains(&&*name) || is_run_file(&name)) && has_repro()))
 }
 
 /// Reads the past failures in the current directory that belong to shard `nth` of `of`. Refuses an invalid file.

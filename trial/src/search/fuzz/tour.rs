@@ -54,7 +54,7 @@ impl Strategy for Tours {
 /// Adds the areas of a turn. Each round has every area that brings trouble once, and one run without any. The next round has
 /// them with other clients.
 fn with_areas(options: DrawOptions, turn: u64) -> DrawOptions {
-    let excludes = |one: &Area, other: &Area| one.excludes.is_some_and(|(it, _)| it.name == other.name);
+    let excludes = |one: &Area, other: &Area| one.excludes.iter().any(|(it, _)| it.name == other.name);
     let asked = || Area::ALL.iter().filter(|area| options.has(area));
     let fits = |area: &Area| asked().all(|other| !excludes(area, other) && !excludes(other, area));
     let troubles = Area::ALL.iter().copied().filter(|area| area.brings_trouble() && fits(area));

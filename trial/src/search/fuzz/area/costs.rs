@@ -19,7 +19,7 @@ pub static AREA: Area = Area {
     help: "Threads, queues and costs of requests.",
     one_in: 8,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "threads",
     stage: Stage::Cluster,
     applies: |_, drawing| drawing.usually(),

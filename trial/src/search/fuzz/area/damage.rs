@@ -25,7 +25,7 @@ pub static AREA: Area = Area {
     help: "Damaged files of a broker.",
     one_in: 12,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "damage",
     stage: Stage::Last,
     applies: |_, drawing| drawing.usually(),

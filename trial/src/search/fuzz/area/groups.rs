@@ -32,7 +32,7 @@ pub static AREA: Area = Area {
     help: "Consumer groups.",
     one_in: 6,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "groups",
     stage: Stage::Clients,
     applies: |_, _| Applies::ByChance,

@@ -28,7 +28,10 @@ pub static AREA: Area = Area {
     help: "A second cluster with MirrorMaker 2, and sometimes a failover.",
     one_in: 16,
     has_flag: false,
-    excludes: Some((&super::security::AREA, "security needs a single cluster")),
+    excludes: &[
+        (&super::security::AREA, "security needs a single cluster"),
+        (&super::shares::AREA, "a drawn share group needs a single cluster"),
+    ],
     dice: "mirror",
     stage: Stage::Last,
     applies: |_, drawing| drawing.unless_asked_for(&[&super::security::AREA, &super::shares::AREA]),

@@ -55,8 +55,8 @@ pub struct Area {
     pub one_in: u64,
     /// Whether a hidden flag with its name is an alias of `--with`.
     pub(crate) has_flag: bool,
-    /// An area that no cluster can have beside it, and the reason.
-    pub(crate) excludes: Option<(&'static Area, &'static str)>,
+    /// The areas that no cluster can have beside it, each with the reason.
+    pub(crate) excludes: &'static [(&'static Area, &'static str)],
     /// The name of its random numbers. No other part of the draw uses them.
     dice: &'static str,
     stage: Stage,

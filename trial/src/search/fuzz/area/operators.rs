@@ -38,7 +38,7 @@ pub static AREA: Area = Area {
     help: "An operator who moves replicas and logs, changes voters and settings, and upgrades.",
     one_in: 8,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "operators",
     stage: Stage::Cluster,
     applies: |scenario, drawing| {
@@ -72,8 +72,10 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
         Work::change_voters,
         Work::upgrade,
     ];
-    let main = work.dice.one(&[0, 0, 1, 2, 2, 3, 4]);
-    for (nth, job) in jobs.into_iter().enumerate() {
+    // The versions before an upgrade have no share groups.
+    let left_out = usize::from(drawing.options.has(&super::shares::AREA));
+    let main = work.dice.one(&[0, 0, 1, 2, 2, 3, 4][..7 - left_out]);
+    for (nth, job) in jobs.into_iter().enumerate().take(jobs.len() - left_out) {
         if nth == main || work.dice.one_in(6) {
             job(&mut work);
         }

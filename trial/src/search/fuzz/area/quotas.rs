@@ -21,7 +21,7 @@ pub static AREA: Area = Area {
     help: "Quotas of clients.",
     one_in: 8,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "quotas",
     stage: Stage::Cluster,
     applies: |_, drawing| drawing.usually(),

@@ -19,7 +19,7 @@ pub static AREA: Area = Area {
     help: "Brokers in racks.",
     one_in: 8,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "racks",
     stage: Stage::Cluster,
     applies: |scenario, drawing| {

@@ -31,7 +31,7 @@ pub static AREA: Area = Area {
     help: "TLS, SASL and ACLs, with credentials that end or are rotated.",
     one_in: 10,
     has_flag: false,
-    excludes: Some((&zookeeper::AREA, "security works only under KRaft")),
+    excludes: &[(&zookeeper::AREA, "security works only under KRaft")],
     dice: "security",
     stage: Stage::Last,
     applies: |it, drawing| {

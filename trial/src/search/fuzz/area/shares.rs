@@ -17,7 +17,7 @@ pub static AREA: Area = Area {
     help: "A share group, with locks that end and records that fail.",
     one_in: 10,
     has_flag: false,
-    excludes: Some((&zookeeper::AREA, "share groups work only under KRaft")),
+    excludes: &[(&zookeeper::AREA, "share groups work only under KRaft")],
     dice: "shares",
     stage: Stage::Last,
     applies: |it, drawing| {
@@ -86,4 +86,28 @@ fn add(scenario: &mut Scenario, _: &Drawing<'_>, dice: &mut Dice) {
         fails: dice.one_in(2).then_some(fails),
         config,
     }));
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_sim::nth_seed;
+
+    use super::*;
+    use crate::search::fuzz::{
+        StrategyKind,
+        area::{Areas, operators},
+        draw::DrawOptions,
+    };
+
+    #[test]
+    fn every_cluster_gets_a_share_group_on_request_also_beside_an_operator() {
+        let areas = Areas::default().with(&AREA).with(&operators::AREA);
+        for (base, strategy) in (0..).zip(StrategyKind::ALL) {
+            for index in 0..20 {
+                let scenario =
+                    strategy.draws(DrawOptions { areas, ..DrawOptions::default() }, nth_seed(base, index));
+                assert!(AREA.fits(&scenario), "{strategy}, run {index}");
+            }
+        }
+    }
 }

@@ -33,7 +33,7 @@ pub static AREA: Area = Area {
     help: "Transactional producers, read_committed consumers and processors.",
     one_in: 6,
     has_flag: true,
-    excludes: None,
+    excludes: &[],
     dice: "has transactions",
     stage: Stage::Clients,
     // The strategy rolls for them, and then asks for them: see `are_drawn`.

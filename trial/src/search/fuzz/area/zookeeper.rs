@@ -30,7 +30,7 @@ pub static AREA: Area = Area {
     help: "ZooKeeper in place of controllers.",
     one_in: 8,
     has_flag: true,
-    excludes: Some((&operators::AREA, "operators work only under KRaft")),
+    excludes: &[(&operators::AREA, "operators work only under KRaft")],
     dice: "zookeeper",
     stage: Stage::Cluster,
     applies: |_, drawing| drawing.unless_asked_for(&[&operators::AREA, &super::security::AREA]),

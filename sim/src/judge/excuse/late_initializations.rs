@@ -1,0 +1,52 @@
+//! A share coordinator takes each initialisation, also one that a later call has passed.
+
+use super::{Excuse, OnKafka};
+use crate::judge::{scene::Scene, state::shares::SharedLog};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    name: "late_initializations",
+    is_bug: true,
+    lasts: true,
+    happens: "a group coordinator asks twice for the first state of a share partition, and one call arrives when the state is in use",
+    then: "the share coordinator forgets what is done. The next leader may deliver those records again, or begin where `share.auto.offset.reset` says",
+    ticket: "",
+    on_kafka: OnKafka::Seen("excuses/late-initialisation-wipes-the-state"),
+};
+
+impl Scene<'_> {
+    /// Whether a state was replaced by a call that was begun before its first use.
+    pub(crate) fn is_initialized_late(&self, check: &str, log: &SharedLog) -> bool {
+        let is_late = log.was_replaced() && log.initializations > 1 && !log.is_asked_in_use;
+        self.grants(&EXCUSE, is_late && !self.setup.demands(check))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{event::Event, units::Offset};
+
+    use crate::judge::testing::*;
+
+    #[test]
+    fn only_a_call_that_was_begun_before_the_first_use_may_replace_a_state() {
+        let asks =
+            |attempt| Event::ShareInitializing { group: GROUP.into(), partition: P, attempt: Some(attempt) };
+        for (attempt, result) in
+            [(Some(2), (0, vec!["late_initializations"])), (Some(1), (1, vec![])), (None, (1, vec![]))]
+        {
+            let mut bench = Bench::of("share_groups_keep_their_start").begun();
+            bench.say(b(1), asks(1)).wait(1).loads_share(1, P, 0, false);
+            bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).wait(1);
+            if let Some(attempt) = attempt {
+                bench.say(b(1), asks(attempt));
+            }
+            let at = Some(Offset(5));
+            bench.say(
+                b(1),
+                Event::ShareSnapshotKept { group: GROUP.into(), partition: P, log: T, at, is_reset: true },
+            );
+            bench.wait(1).loads_share(2, P, 1, true);
+            assert_eq!((bench.fired(), bench.excuses()), result, "{attempt:?}");
+        }
+    }
+}
