@@ -110,7 +110,9 @@ fn of_log(
     add(log.is_cleaning(), "finish the cleaning", log.cleaned().0, Duration::ZERO);
     add(log.is_truncating(), "finish the truncation", log.end().0, Duration::ZERO);
     add(log.written() < log.end(), "write the records", log.written().0, Duration::ZERO);
-    add(log.cleanable(now, committed).is_some(), "compact the records", log.cleaned().0, backoff);
+    // After a truncation below the checkpoint the whole log is dirty, but only until it is that long again.
+    let dirty = log.cleanable(now, committed).map(|it| it.from.0);
+    add(dirty.is_some(), "compact the records", dirty.unwrap_or_default(), backoff);
 
     let is_old = first.newest_time().zip(own.retention_ms).is_some_and(|(time, age)| is_older(time, age));
     let is_excess = own.retention_bytes.is_some_and(|most| log.size() - u64::from(first.size) >= most);
