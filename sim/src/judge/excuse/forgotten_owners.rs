@@ -72,7 +72,11 @@ mod tests {
             let mut bench = Bench::of("one_owner_per_partition").begun();
             bench.coordinates(1, 4).group(1, 4, Stable, 1, &members[..1]).owns(members[0], 1, &[P]).wait(1);
             states.iter().for_each(|state| _ = bench.group(1, 4, *state, 2, &members[..1]));
-            bench.group(1, 4, Reconciling, 3, &members).wait(1).owns(members[1], 3, &[P]);
+            bench.joins(members[0], 2).group(1, 4, Reconciling, 3, &members).wait(1).owns(
+                members[1],
+                3,
+                &[P],
+            );
             assert_eq!(bench.joins(members[0], 3).fired(), fired, "{states:?}");
         }
     }
