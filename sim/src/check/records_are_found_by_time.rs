@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use trial_model::{
     broker::Broker,
-    disk::Dir,
+    disk::{Dir, FileKind},
     node::Node,
     partition::Partition,
     protocol::{ApiKey, PartitionRef, Request, Response, TopicRef, list_offsets::OffsetSpec},
@@ -28,8 +28,8 @@ declare! {
 /// The records come from the batches that a log still has in memory.
 #[derive(Default)]
 struct RecordsAreFoundByTime {
-    /// The replicas that have had a damaged segment.
-    damaged: BTreeSet<(NodeId, TopicPartition)>,
+    /// The segments that were damaged, each by its base offset.
+    damaged: BTreeSet<(NodeId, TopicPartition, Offset)>,
 }
 
 impl Inspect for RecordsAreFoundByTime {
@@ -39,15 +39,13 @@ impl Inspect for RecordsAreFoundByTime {
 
     fn world(&mut self, event: &WorldEvent) {
         match event {
-            WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) }
-                if done.records.is_some() =>
-            {
-                if let Dir::Log(id) = file.dir {
-                    self.damaged.insert((*node, id));
+            WorldEvent::DiskDamaged { node, hit: Some((file, _)), .. } => {
+                if let (Dir::Log(id), FileKind::Segment(base)) = (file.dir, file.kind) {
+                    self.damaged.insert((*node, id, base));
                 }
             }
             WorldEvent::NodeStopped { node, lost_disk: true, .. } => {
-                self.damaged.retain(|(it, _)| it != node)
+                self.damaged.retain(|(it, ..)| it != node)
             }
             _ => {}
         }
@@ -63,7 +61,10 @@ impl Inspect for RecordsAreFoundByTime {
             let (OffsetSpec::Time(time), Ok(told)) = (&asked.spec, &told.result) else { continue };
             let Some(replica) = replica(broker, &asked.partition) else { continue };
             // Kafka searches one segment, and finds nothing if damage has taken its late records.
-            if told.is_none() && self.damaged.contains(&(inside.node, replica.id())) {
+            let searched = replica.log.whole_segments().iter().find(|it| it.newest_time() >= Some(*time));
+            if told.is_none()
+                && searched.is_some_and(|it| self.damaged.contains(&(inside.node, replica.id(), it.base)))
+            {
                 continue;
             }
             let Some(but) = wrong(replica, *time, told.as_ref().map(|it| it.offset)) else { continue };

@@ -204,7 +204,7 @@ impl Coordinator {
             .map(|(id, it)| (id.clone(), it.state, it.generation, it.members.clone()))
             .collect();
         self.replay(batch, around);
-        // A classic group in memory is ahead of its record. But only the records of a downgrade tell who has left before it.
+        // A classic group in memory is ahead of its record. The exception is a downgrade: only its records name the members that have left.
         let records = records(batch, around.metadata);
         for (id, state, generation, mut members) in classic {
             if let Some(group) =
