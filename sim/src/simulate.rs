@@ -698,8 +698,25 @@ fn report(
     let checks = looked_at(scenario, &options.without);
     let end_state =
         judge.as_ref().filter(|_| options.end_state).map(|it| end_state(it.scene(), &names.get()));
+    let follower_pause = |node| {
+        let config = broker_config(&scenario.topology, node);
+        // With a minimum, each fetch may wait. Otherwise only the one that was sent before the partition had this leader.
+        let once = config.replica_fetch_wait_max_ms + config.replica_fetch_backoff_ms;
+        if config.replica_fetch_min_bytes > 1 { std::time::Duration::MAX } else { once }
+    };
+    if let Some(history) = judge.as_ref().map(|it| &it.history().programs) {
+        programs.is_unchecked =
+            scenario.starts_commands() && scenario.verify.is_none() && !history.has_assertions;
+        let calls = history.refusals.iter().filter(|it| crate::judge::programs::is_of_system_call(&it.1));
+        programs.notes.extend(calls.take(3).map(|(node, what)| format!("{} {what}", name(*node))));
+    }
     let timeline = judge.as_ref().map(|it| {
-        it.timeline(Surroundings { names: &names.get(), faults: &faults, full_links: &full_links })
+        it.timeline(Surroundings {
+            names: &names.get(),
+            faults: &faults,
+            full_links: &full_links,
+            follower_pause: &follower_pause,
+        })
     });
     Run {
         timeline: timeline.unwrap_or_default(),

@@ -84,7 +84,8 @@ pub struct Partition {
     passed: Vec<Range<Offset>>,
     /// The same for consumers with `isolation.level=read_committed`, which do not read all records.
     passed_as_committed: Vec<Range<Offset>>,
-    /// Records without an outcome, oldest first.
+    /// Records of built-in clients without an outcome, oldest first. A program may hang, so its records say nothing about
+    /// the cluster.
     pending: VecDeque<u32>,
     /// When a record was last acknowledged.
     pub last_ack: Instant,
@@ -131,7 +132,7 @@ pub struct Position {
 pub struct EventDetails {
     /// The record that the event is about.
     pub record: Option<u32>,
-    /// In its place, the record of a program that is read. Its value may repeat, so no check may rely on it.
+    /// In its place, the index of the sighting if a program has sent the value. It may repeat, so no check may rely on it.
     pub of_program: Option<u32>,
     /// The index of its partition.
     pub place: u32,
@@ -223,6 +224,9 @@ pub struct History {
     /// What the user's programs have done besides sending records.
     pub programs: super::programs::ProgramHistory,
     of_programs: of_programs::ProgramRecords,
+    pub(crate) wire: super::wire::Wire,
+    /// When replicas have truncated which offsets.
+    pub(super) truncations: Vec<(Instant, TopicPartition, Range<Offset>)>,
 }
 
 impl History {
@@ -346,6 +350,7 @@ impl History {
                     }
                 }
                 self.positions.remove(node);
+                self.wire.ends(at, *node, None);
                 self.transactions.stopped(at, *node);
                 if node.role() == NodeRole::Client {
                     self.ends.push((*node, at));
@@ -541,11 +546,12 @@ impl History {
             self.by_tag.resize_with(client + 1, RecordIndex::default);
         }
         self.by_tag[client].set(tag, at);
-        match self.programs.has(node) {
-            true => self.of_programs.sent(place, value, at),
-            false => self.name_value(id.topic, value, at),
+        if self.programs.has(node) {
+            self.of_programs.sent(place, value);
+        } else {
+            self.name_value(id.topic, value, at);
+            self.partitions[place as usize].pending.push_back(at);
         }
-        self.partitions[place as usize].pending.push_back(at);
         self.latest.record = Some(at);
         let began = transaction.map_or(now, |at| self.transactions.all[at as usize].began);
         if self.settling.is_some_and(|settling| began >= settling) {
@@ -584,7 +590,7 @@ impl History {
         let auditor = self.is_auditor(node);
         let place = self.place(id);
         if let Some(offset) = offset.filter(|_| self.programs.has(node)) {
-            self.of_programs.acknowledged(place, offset, at);
+            self.of_programs.acknowledged(place, offset, self.records[at as usize].value, at);
         }
         let partition = &mut self.partitions[place as usize];
         partition.last_ack = now;
@@ -604,17 +610,17 @@ impl History {
     ) {
         let place = self.place(id);
         let value = self.value(payload);
-        let acknowledged = self.acknowledged_to_program(place, offset, value);
+        let acknowledged = self.of_programs.acknowledged_at(place, offset, value);
         let record = match acknowledged {
             Some(_) => None,
             None => self.valued(id.topic, value).or_else(|| self.find_in_namesakes(id, value, offset)),
         };
-        let of_program =
-            if record.is_some() { None } else { acknowledged.or_else(|| self.sent_by_program(place, value)) };
         let auditor = self.is_auditor(node);
         if let Some(at) = acknowledged.filter(|_| auditor) {
             self.records[at as usize].audited = true;
         }
+        let sighting = of_programs::Sighting { place, offset, value, is_audited: auditor };
+        let of_program = if record.is_some() { None } else { self.of_programs.sighted(sighting) };
         let isolated = self.isolated.contains(&node);
         if self.settling.is_some() {
             self.since(node).done += 1;

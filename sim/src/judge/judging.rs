@@ -15,7 +15,8 @@ use super::{
     found::{EarlyViolation, Found, Label, Violation},
     group_lag::{GroupLag, group_lags},
     history::History,
-    losses::{LostRecords, UnconfirmedLoss, lost_in, lost_records, unconfirmed_losses},
+    ledger::Ledger,
+    losses::{LostRecords, UnconfirmedLoss, lost_records, unconfirmed_losses},
     require::{Outcome, USUAL, no_excuse},
     scene::{Check, CheckInfo, Kind, Scene, Unsettled, Watch},
     setup::JudgeSetup,
@@ -24,9 +25,10 @@ use super::{
         Accounts, Books, ClientTotals,
         timeline::{Surroundings, Timeline},
     },
+    wire::WireFact,
 };
 use crate::trace::{
-    names::RunNames,
+    names::{RunNames, VERIFY},
     world_event::{Phase, WorldEvent},
 };
 
@@ -54,8 +56,8 @@ pub struct Judge {
     cluster: Cluster,
     history: History,
     accounts: Accounts,
-    /// What the clients got, and the lost records by their indexes in the history. `None` before the end of the run.
-    clients: Option<(ClientTotals, Vec<u32>)>,
+    /// What the clients got, and the result of [`Ledger::lost`]. `None` before the end of the run.
+    clients: Option<(ClientTotals, [Vec<u32>; 2])>,
     /// What the user's system may need and did not get, although the scenario does not require it.
     against: Vec<Violation>,
     /// When [`Judge::recovery`] last saw each liveness check hold.
@@ -139,6 +141,11 @@ impl Judge {
         self.accounts.take_blocked(blocked);
     }
 
+    /// Takes what the wire shows of programs. Call this before the steps in which they did it.
+    pub(crate) fn take_wire(&mut self, facts: Vec<(Instant, NodeId, WireFact)>) {
+        facts.into_iter().for_each(|(at, node, fact)| self.history.wire.fact(at, node, fact));
+    }
+
     /// Takes the events of a node's step. Call this at the end of an instant, in the order of `(node, nth)`.
     pub fn step(&mut self, at: Instant, node: NodeId, events: &[Event]) {
         self.now = at;
@@ -172,10 +179,23 @@ impl Judge {
         }
         if self.history.programs.has(node) {
             self.history.programs.event(at, node, event);
+            self.history.wire.event(at, node, event);
+            if node == VERIFY && self.history.wire.withholds(event) {
+                return;
+            }
         }
         self.accounts.event(at, node, event, &self.history);
-        if let Event::ProduceAnswered { partition, acks: Acks::None, error: Some(error), .. } = event {
-            *self.history.refusals.entry((*partition, *error)).or_default() += 1;
+        match event {
+            Event::ProduceAnswered { partition, acks: Acks::None, error: Some(error), .. } => {
+                *self.history.refusals.entry((*partition, *error)).or_default() += 1;
+            }
+            Event::Truncated { partition, from, to, .. } => {
+                self.history.truncations.push((at, *partition, *to..*from))
+            }
+            Event::DuplicateAnswered { partition, producer, .. } => {
+                self.history.wire.duplicates.push((*partition, producer.base_sequence))
+            }
+            _ => {}
         }
         for check in &self.after[kind] {
             let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
@@ -334,10 +354,11 @@ impl Judge {
     fn compare_with_requirements(&mut self) {
         let (at, node) = (self.now, NodeId(0));
         let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
-        let lost = lost_in(scene);
-        let (clients, examples) = self.accounts.totals(scene, &lost);
+        let ledger = &self.accounts.ledger(scene);
+        let lost = ledger.lost();
+        let (clients, examples) = self.accounts.totals(ledger);
         let (accounts, excused) = (&self.accounts, &self.found.excused().to_vec());
-        let run = Outcome { scene, clients: &clients, examples: &examples, accounts, lost: &lost, excused };
+        let run = Outcome { scene, clients: &clients, examples: &examples, accounts, ledger, excused };
         let is_on = |name: &str| !self.setup.except.contains(name);
         for required in self.setup.required.iter().filter(|it| is_on(it.info().name)) {
             let broken = self.found.looked(|names| required.broken(run, names));
@@ -387,7 +408,7 @@ impl Judge {
     pub fn clients(&self) -> ClientTotals {
         match &self.clients {
             Some((clients, _)) => clients.clone(),
-            None => self.accounts.totals(self.scene(), &lost_in(self.scene())).0,
+            None => self.accounts.totals(&self.ledger()).0,
         }
     }
 
@@ -404,15 +425,21 @@ impl Judge {
 
     /// The acknowledged records that the audit did not find, whether or not Kafka permits their loss.
     pub fn lost_records(&self, names: &RunNames) -> Vec<LostRecords> {
-        match &self.clients {
-            Some((_, lost)) => lost_records(self.scene(), lost, names),
-            None => lost_records(self.scene(), &lost_in(self.scene()), names),
-        }
+        lost_records(self.scene(), &self.lost()[0], names)
     }
 
     /// The records that were sent with `acks=0` and that the audit did not find.
     pub fn unconfirmed_losses(&self, names: &RunNames) -> Vec<UnconfirmedLoss> {
-        unconfirmed_losses(self.scene(), names)
+        unconfirmed_losses(self.scene(), &self.lost()[1], names)
+    }
+
+    fn lost(&self) -> [Vec<u32>; 2] {
+        self.clients.as_ref().map_or_else(|| self.ledger().lost(), |(_, lost)| lost.clone())
+    }
+
+    /// The states of all records so far.
+    pub(crate) fn ledger(&self) -> Ledger<'_> {
+        self.accounts.ledger(self.scene())
     }
 
     /// What the stores of processors have counted.

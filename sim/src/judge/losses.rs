@@ -8,18 +8,18 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use trial_model::{
     event::EventNames,
-    protocol::{ErrorCode, produce::Acks, transactions::TransactionResult},
+    protocol::{ErrorCode, produce::Acks},
     time::Instant,
-    units::{Offset, TopicPartition},
+    units::{Offset, Sequence, TopicPartition},
 };
 
 use super::state::Partition;
 use super::{
     found::Name,
     history::{SendOutcome, SentRecord},
+    ledger::was_aborted,
     scene::Scene,
-    state::{CommittedLoss, DiskLoss, TransactionalBatch},
-    transactions::{SentTransaction, TransactionOutcome},
+    state::{CommittedLoss, DiskLoss},
 };
 
 /// The acknowledged records of one partition that the audit did not find, whether or not Kafka permits the loss.
@@ -62,13 +62,14 @@ pub struct UnconfirmedLoss {
 /// How often leaders refused requests with `acks=0`, by partition and error.
 pub type SilentRefusals = BTreeMap<(TopicPartition, ErrorCode), u64>;
 
-/// The missing records that were sent with `acks=0`, in order of the partitions. Needs an audit.
-pub(crate) fn unconfirmed_losses(scene: Scene<'_>, names: &dyn EventNames) -> Vec<UnconfirmedLoss> {
+/// The missing records that were sent with `acks=0`, in order of the partitions. `lost` are their indexes in the history.
+pub(crate) fn unconfirmed_losses(
+    scene: Scene<'_>,
+    lost: &[u32],
+    names: &dyn EventNames,
+) -> Vec<UnconfirmedLoss> {
     let mut found: BTreeMap<TopicPartition, UnconfirmedLoss> = BTreeMap::new();
-    if !scene.setup.clients.iter().any(|client| client.acks == Acks::None) {
-        return Vec::new();
-    }
-    for sent in scene.history.records.iter().filter(|sent| scene.is_missing_unconfirmed(sent)) {
+    for sent in lost.iter().map(|record| &scene.history.records[*record as usize]) {
         let partition = scene.history.partitions[sent.place as usize].id;
         let refusals = scene.history.refusals.iter().filter(|((of, _), _)| *of == partition);
         let lost = found.entry(partition).or_insert_with(|| UnconfirmedLoss {
@@ -81,16 +82,7 @@ pub(crate) fn unconfirmed_losses(scene: Scene<'_>, names: &dyn EventNames) -> Ve
     found.into_values().collect()
 }
 
-/// The acknowledged records that are lost, by their indexes in the history, in order. Needs an audit, because only the
-/// audit reads each partition from its start.
-pub(crate) fn lost_in(scene: Scene<'_>) -> Vec<u32> {
-    let is_lost =
-        |(_, sent): &(usize, &SentRecord)| scene.is_missing(sent) || scene.was_aborted_after_commit(sent);
-    let records = scene.history.records.iter().enumerate();
-    records.filter(is_lost).map(|(record, _)| record as u32).collect()
-}
-
-/// The losses of every partition, in order of the partitions. `lost` is what [`lost_in`] returns.
+/// The losses of every partition, in order of the partitions. `lost` are the indexes of the records in the history.
 pub(crate) fn lost_records(scene: Scene<'_>, lost: &[u32], names: &dyn EventNames) -> Vec<LostRecords> {
     let mut found: BTreeMap<TopicPartition, LostRecords> = BTreeMap::new();
     for sent in lost.iter().map(|record| &scene.history.records[*record as usize]) {
@@ -124,7 +116,8 @@ pub(crate) fn loss_of<'a>(
 pub(crate) fn kind_of_cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord) -> &'static str {
     let is_damaged = |known: &Partition| known.is_damaged_at(sent.acked_at.unwrap_or_default(), sent.at);
     match loss_of(scene, partition, sent).map(|loss| loss.lacks) {
-        _ if scene.was_aborted_after_commit(sent) => "aborted",
+        _ if is_aborted_after_commit(scene, sent) => "aborted",
+        _ if reused_sequence(scene, sent).is_some() => "by a reused sequence",
         Some(Some(DiskLoss::Unflushed)) => "unflushed",
         Some(Some(DiskLoss::Replaced | DiskLoss::Deceived)) => "with a disk",
         Some(None) => "by an election",
@@ -136,10 +129,19 @@ pub(crate) fn kind_of_cause(scene: Scene<'_>, partition: TopicPartition, sent: &
 fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: &dyn EventNames) -> String {
     let known = scene.cluster.partition(partition);
     let offset = sent.acked_at.unwrap_or_default();
-    if scene.was_aborted_after_commit(sent) {
+    if is_aborted_after_commit(scene, sent) {
         return "an abort of their transaction, although the application was told that it is committed"
             .into();
     }
+    if let Some(sequence) = reused_sequence(scene, sent) {
+        return format!(
+            "{} itself: it used sequence number {} again for other records, and the leader took them for duplicates",
+            Name(names, sent.node),
+            sequence.0
+        );
+    }
+    let of_program = scene.history.wire.record(sent.node, sent.nth);
+    let acks = of_program.map(|it| it.acks).or(scene.setup.client(sent.node).map(|it| it.acks));
     match loss_of(scene, partition, sent) {
         Some(CommittedLoss { by, miscounted_by: Some(former), .. }) => format!(
             "the election of {}, which lacked them: {} had counted its position from an earlier epoch. \
@@ -169,11 +171,33 @@ fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: 
         None if known.is_some_and(|known| known.is_damaged_at(offset, sent.at)) => {
             "a damaged file of their leader".into()
         }
-        None if scene.setup.client(sent.node).is_some_and(|client| client.acks != Acks::All) => {
+        None if acks == Some(Acks::Leader) && known.is_some_and(|it| was_replaced(scene, it, sent)) => {
             "a change of leader before a follower had them (acks=1)".into()
         }
+        None if of_program.is_some() || acks != Some(Acks::All) => "an unknown cause".into(),
         None => "no failure that Kafka permits".into(),
     }
+}
+
+/// Whether a later leader lacked the record's offset, or a replica has truncated it.
+fn was_replaced(scene: Scene<'_>, known: &Partition, sent: &SentRecord) -> bool {
+    let (offset, mut truncations) = (sent.acked_at.unwrap_or_default(), scene.history.truncations.iter());
+    known.leaderships.iter().any(|it| it.at >= sent.at && it.log_end <= offset)
+        || truncations.any(|(at, id, offsets)| *id == known.id && *at >= sent.at && offsets.contains(&offset))
+}
+
+/// The sequence number of a program's batch that a leader has acknowledged with the offset of another batch.
+fn reused_sequence(scene: Scene<'_>, sent: &SentRecord) -> Option<Sequence> {
+    let sequence = scene.history.wire.record(sent.node, sent.nth)?.reused_sequence?;
+    let id = scene.history.partitions[sent.place as usize].id;
+    scene.history.wire.duplicates.contains(&(id, sequence)).then_some(sequence)
+}
+
+/// Whether a lost record is still in the log, in a transaction that was aborted against the response to its commit.
+fn is_aborted_after_commit(scene: Scene<'_>, sent: &SentRecord) -> bool {
+    scene.history.is_for_all(sent)
+        && (sent.transaction.is_some() || sent.audited)
+        && was_aborted(scene, sent, sent.acked_at)
 }
 
 impl Scene<'_> {
@@ -195,31 +219,6 @@ impl Scene<'_> {
         // A record that was acknowledged during the audit may lie after the last one that the audit has read.
         let late = offset >= partition.audited_to && sent.told >= self.cluster.phase.1;
         sent.outcome == SendOutcome::Acked && partition.was_audited(offset) && !sent.audited && !late
-    }
-}
-
-impl Scene<'_> {
-    /// Whether the log says that the record's transaction was aborted, although its application was told that it is
-    /// committed.
-    fn was_aborted_after_commit(&self, sent: &SentRecord) -> bool {
-        let was_told = |it: &SentTransaction| it.outcome == TransactionOutcome::Committed;
-        if !self.history.transaction_of(sent).is_some_and(was_told) {
-            return false;
-        }
-        let known = self.cluster.partition(self.history.partitions[sent.place as usize].id);
-        let batch = sent.acked_at.and_then(|offset| known?.transactions.at(offset));
-        matches!(batch, Some(TransactionalBatch::Ended { result: TransactionResult::Abort, .. }))
-    }
-
-    /// Whether the audit has read the whole partition and not found a record that was sent with `acks=0`.
-    fn is_missing_unconfirmed(&self, sent: &SentRecord) -> bool {
-        let partition = &self.history.partitions[sent.place as usize];
-        let client = self.setup.client(sent.node);
-        client.is_some_and(|client| client.acks == Acks::None && !client.auditor)
-            && sent.outcome == SendOutcome::Acked
-            && partition.audit_complete
-            && !sent.audited
-            && !self.is_deleted(partition.id, Offset::ZERO)
     }
 }
 

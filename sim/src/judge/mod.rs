@@ -9,6 +9,8 @@
 //! - `evidence`, `mistake`: the wrong decision that a violation points to.
 //! - `consequences`: which checks fail because of another one.
 //! - `replayed`: compares a transaction coordinator with its log.
+//! - `wire`: what the requests of programs show. `untested`: whether a program has done its work.
+//! - `ledger`: the state of every record, for its producer and for each reader.
 //! - `totals`: what the clients got. `require`: what a scenario requires of it.
 //! - `losses`, `counts`, `group_lag`, `unshown`: results that are no violation but that users want to know.
 //! - `unread`: the records that wait for a consumer or a group.
@@ -38,6 +40,9 @@ pub(crate) mod replayed;
 pub(crate) mod setup;
 pub(crate) mod unread;
 pub mod unshown;
+pub(crate) mod wire;
+pub(crate) mod untested;
+pub mod ledger;
 pub mod totals;
 pub mod require;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What is known of the user's programs: what they have printed, were refused, have fetched and have committed.
+//! What is known of the user's programs: what they have printed, were refused and have committed.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,10 +8,7 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 
-use super::{
-    found::{Label, Violation},
-    scene::Scene,
-};
+use super::found::{Label, Violation};
 
 /// A report shows so many of a program's last lines, and of its refusals.
 const SHOWN: usize = 3;
@@ -25,20 +22,14 @@ pub struct ProgramHistory {
     last_lines: BTreeMap<NodeId, VecDeque<String>>,
     /// What programs were refused, each as the end of a sentence.
     pub refusals: Vec<(NodeId, String)>,
-    /// When each program has got which offsets of a partition.
-    pub(crate) fetches: BTreeMap<TopicPartition, Vec<Fetch>>,
+    /// Whether a program has reached an assertion that can fail a run.
+    pub(crate) has_assertions: bool,
     /// The groups that programs have joined or have committed to.
     pub(crate) groups: BTreeMap<GroupId, ProgramGroup>,
     /// The commits that have moved a committed offset back.
     pub(crate) rewinds: Vec<Rewind>,
     /// The goals of assertions, and how often each was reached.
     pub goals: BTreeMap<String, u64>,
-}
-
-pub(crate) struct Fetch {
-    pub(crate) at: Instant,
-    pub(crate) node: NodeId,
-    pub(crate) offsets: std::ops::Range<Offset>,
 }
 
 #[derive(Default)]
@@ -79,9 +70,7 @@ impl ProgramHistory {
             Event::ProgramAsserted { message, is_goal: true, holds, .. } => {
                 *self.goals.entry(message.clone()).or_default() += u64::from(*holds);
             }
-            Event::ProgramFetched { partition, from, to, .. } => {
-                self.fetches.entry(*partition).or_default().push(Fetch { at, node, offsets: *from..*to });
-            }
+            Event::ProgramAsserted { .. } => self.has_assertions = true,
             Event::ProgramRebalances { group } => drop(self.group_of(group, node)),
             Event::ProgramCommitted { group, partition, offset } => {
                 let former = self.group_of(group, node).committed.insert(*partition, *offset);
@@ -124,18 +113,6 @@ impl ProgramHistory {
     }
 }
 
-impl Scene<'_> {
-    /// Whether a topic that programs read has committed records that none of them has fetched.
-    pub fn has_records_for_programs(&self) -> bool {
-        let fetches = &self.history.programs.fetches;
-        let is_read = |topic| fetches.keys().any(|it| it.topic == topic);
-        self.cluster.partitions.iter().filter(|it| !it.deleted && is_read(it.id.topic)).any(|partition| {
-            let ends = fetches.get(&partition.id).into_iter().flatten().map(|fetch| fetch.offsets.end);
-            ends.fold(partition.committed_log.start, Offset::max) < partition.committed_log.end
-        })
-    }
-}
-
 /// What follows the word `FAIL` at the beginning of a line.
 pub(crate) fn failure_in(line: &str) -> Option<&str> {
     let rest = line.strip_prefix("FAIL").filter(|rest| rest.is_empty() || rest.starts_with([' ', ':']))?;
@@ -157,19 +134,7 @@ pub fn how_it_ends(status: i32) -> String {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::judge::testing::*;
-
-    #[test]
-    fn records_wait_for_programs_until_one_has_fetched_them() {
-        let mut bench = Bench::with("verify_passes", |setup| setup.programs = vec![C1]).begun();
-        let fetched =
-            |to| Event::ProgramFetched { partition: P, from: Offset::ZERO, to: Offset(to), records: 1 };
-        bench.replicated(0, 1, 7, &[2, 3]).replicated(1, 1, 8, &[2, 3]).hw(1, 1, 2, &[1, 2, 3]);
-        assert!(!bench.judge.scene().has_records_for_programs(), "no program reads the topic");
-        assert!(bench.say(C1, fetched(1)).judge.scene().has_records_for_programs());
-        assert!(!bench.say(C1, fetched(2)).judge.scene().has_records_for_programs());
-    }
+/// Whether a refusal is that of a system call.
+pub(crate) fn is_of_system_call(refusal: &str) -> bool {
+    refusal.starts_with("makes system call")
 }

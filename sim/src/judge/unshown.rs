@@ -1,5 +1,5 @@
-//! What a run could not show: topics of the scenario that were never created, and consumers that read nothing. Checks
-//! pass in such a run because they had nothing to examine.
+//! What a run could not show: topics of the scenario that were never created, consumers that read nothing, and
+//! programs that did no work. Checks pass in such a run because they had nothing to examine.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -9,7 +9,11 @@ use trial_model::{
     units::{NodeId, NodeSet},
 };
 
-use super::{Judge, history::SendOutcome};
+use super::{
+    Judge,
+    history::SendOutcome,
+    untested::{undecided, untested},
+};
 use crate::{
     scenario::{
         Scenario,
@@ -44,11 +48,14 @@ pub enum Unshown {
         /// How many records were acknowledged in its topics.
         records: usize,
     },
+    /// A program was not tested, for this reason.
+    Program(String),
 }
 
 impl fmt::Display for Unshown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Unshown::Program(why) => f.write_str(why),
             Unshown::Topic { topic, error: Some(error) } => {
                 write!(f, "topic {topic} was never created: {}", error.name())
             }
@@ -82,6 +89,12 @@ pub fn unshown(
         Unshown::Topic { topic, error }
     });
     let mut unshown: Vec<Unshown> = missing.collect();
+    if scenario.programs().next().is_some() {
+        let ledger = judge.ledger();
+        unshown.extend(
+            untested(scenario, &ledger).or_else(|| undecided(scenario, &ledger)).map(Unshown::Program),
+        );
+    }
     // A scenario that is not about reading does not list this check.
     if checks.contains(&"consumers_reach_the_end") {
         unshown.extend(idle_consumers(scenario, judge, &attempts.readers, names));

@@ -33,6 +33,8 @@ pub struct Batch {
     pub named: Vec<Event>,
     /// The records whose `send` blocks, and since when.
     pub blocked: Vec<(Instant, NodeId, RecordTag)>,
+    /// What the wire shows of programs.
+    pub(crate) wire: Vec<(Instant, NodeId, crate::judge::wire::WireFact)>,
 }
 
 /// A step with events. An instant in which no node reported an event has a single entry without events.
@@ -122,6 +124,7 @@ impl Batch {
         self.asides.clear();
         self.named.clear();
         self.blocked.clear();
+        self.wire.clear();
     }
 }
 

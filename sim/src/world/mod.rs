@@ -653,6 +653,12 @@ pub struct ProgramOutcome {
     pub never_rested: bool,
     /// Whether no program has opened a connection to a broker.
     pub never_connected: bool,
+    /// Whether neither `verify` nor an assertion has judged their results.
+    pub is_unchecked: bool,
+    /// When `verify` started beside a running program, and for how long the programs had been idle.
+    pub verified: Option<(Instant, std::time::Duration)>,
+    /// What else the reader of the report should know, a sentence each.
+    pub notes: Vec<String>,
     /// The files that they have read. Relative paths count from the scenario's folder.
     pub files_read: std::collections::BTreeSet<std::path::PathBuf>,
     /// Why the files that they have written could not be kept.

@@ -42,6 +42,7 @@ impl Observers {
         let Some(judge) = &mut self.judge else { return };
         judge.take_asides(std::mem::take(&mut batch.asides));
         judge.take_blocked(std::mem::take(&mut batch.blocked));
+        judge.take_wire(std::mem::take(&mut batch.wire));
         for (step, ends) in batch.instants() {
             judge.step(step.at, step.node, step.events);
             if ends {

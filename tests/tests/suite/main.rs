@@ -15,6 +15,7 @@ mod imports;
 mod inputs;
 mod installed;
 mod kafka_bugs;
+mod ledger;
 mod library;
 mod limits;
 mod losses;

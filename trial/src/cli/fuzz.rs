@@ -456,7 +456,8 @@ fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
         let is_unconditional = |name| crate::fuzz::unconditional_checks().any(|it| it == name);
         let all = CATALOGUE.iter().filter(|check| !plan.campaign.unlimited || is_unconditional(check.name));
         let all = all.filter(|check| looks(check.name)).map(|check| check.name.to_string());
-        seen.ran("drawn", None, all.collect())
+        // A random cluster need not have work for each client.
+        ScenarioRuns { inconclusive: None, ..seen.ran("drawn", None, all.collect()) }
     });
     let mut given: Vec<ScenarioRuns> = Vec::new();
     for scenario in &plan.campaign.scenarios {
@@ -489,6 +490,7 @@ pub fn exit_code(summary: &CampaignSummary) -> Exit {
         }
         // Without a single run there is no reason to report success.
         () if summary.runs == 0 || summary.regressed().next().is_some() => Exit::Inconclusive,
+        () if summary.is_inconclusive() => Exit::Inconclusive,
         () => Exit::Ok,
     }
 }

@@ -80,6 +80,10 @@ fn merge(it: &Merge, common: &Common, output: &mut Output) -> Result<Exit, Exit>
         // A failure that was new in its shard may be another name of a known one.
         whole.exit = fuzz::exit_code(&whole).code();
     }
+    if whole.exit == Exit::Inconclusive.code() && whole.scenarios.iter().any(|it| it.inconclusive.is_some()) {
+        // The runs of the other shards may have tested enough.
+        whole.exit = fuzz::exit_code(&whole).code();
+    }
     let missing = whole.missing();
     if !missing.is_empty() && whole.exit == 0 {
         // The missing shards may contain failures.

@@ -85,6 +85,13 @@ pub fn tested(case: &Case<'_>) -> TestReport {
         let why = format!("{}; the scenario does not require `{}`", it.headline, it.check);
         TestCase::of(&it.check, Outcome::Skipped, why)
     }));
+    cases.extend(
+        summary
+            .of_programs
+            .iter()
+            .filter(|it| *it == super::summary::UNCHECKED)
+            .map(|it| TestCase::of("results", Outcome::Skipped, it)),
+    );
     // A run that passes may have a remark, which is no test.
     if let Some(because) = summary.because.as_ref().filter(|_| !is_pass) {
         let outcome = if summary.verdict == Verdict::Fail { Outcome::Failed } else { Outcome::Undecided };

@@ -1,48 +1,64 @@
-//! Finds the record of a program that a consumer has read.
+//! Where consumers have read the values of programs.
 //!
-//! The values of Trial's own producers name their records. Those of a program may repeat, so the offset counts, too.
+//! The values of Trial's own producers name their records. Those of a program may repeat, and a consumer may read one before
+//! its acknowledgement. So the history only notes each sighting, and the ledger finds its record at the end.
 
 use trial_model::units::Offset;
 
-use super::{History, SendOutcome, Value};
+use super::{History, Value};
 use crate::judge::state::Lookup;
 
-/// The records of programs, by their indexes in the history.
+/// A value of a program at an offset.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sighting {
+    pub(crate) place: u32,
+    pub(crate) offset: Offset,
+    pub(crate) value: Value,
+    pub(crate) is_audited: bool,
+}
+
 #[derive(Default)]
 pub(super) struct ProgramRecords {
-    /// The last one that was acknowledged at each offset of a partition.
-    acknowledged: Lookup<(u32, Offset), u32>,
-    /// All that were sent to a partition with a value.
-    sent: Lookup<(u32, Value), Vec<u32>>,
+    /// The last record that was acknowledged with a value at an offset of a partition.
+    acknowledged: Lookup<(u32, Offset, Value), u32>,
+    /// The values that were sent to each partition.
+    sent: Lookup<(u32, Value), ()>,
+    sightings: Vec<Sighting>,
+    index: Lookup<(u32, Offset, Value), u32>,
 }
 
 impl ProgramRecords {
-    pub(super) fn sent(&mut self, place: u32, value: Value, record: u32) {
-        self.sent.entry((place, value)).or_default().push(record);
+    pub(super) fn sent(&mut self, place: u32, value: Value) {
+        self.sent.insert((place, value), ());
     }
 
-    pub(super) fn acknowledged(&mut self, place: u32, offset: Offset, record: u32) {
-        self.acknowledged.insert((place, offset), record);
+    pub(super) fn acknowledged(&mut self, place: u32, offset: Offset, value: Value, record: u32) {
+        self.acknowledged.insert((place, offset, value), record);
+    }
+
+    #[inline]
+    pub(super) fn acknowledged_at(&self, place: u32, offset: Offset, value: Value) -> Option<u32> {
+        if self.acknowledged.is_empty() {
+            None
+        } else {
+            self.acknowledged.get(&(place, offset, value)).copied()
+        }
+    }
+
+    /// Notes a sighting, and returns its index. `None` if no program has sent the value.
+    pub(super) fn sighted(&mut self, it: Sighting) -> Option<u32> {
+        self.sent.get(&(it.place, it.value))?;
+        let nth = *self.index.entry((it.place, it.offset, it.value)).or_insert_with(|| {
+            self.sightings.push(it);
+            self.sightings.len() as u32 - 1
+        });
+        self.sightings[nth as usize].is_audited |= it.is_audited;
+        Some(nth)
     }
 }
 
 impl History {
-    /// The record that was acknowledged at this offset with this value.
-    #[inline]
-    pub(super) fn acknowledged_to_program(&self, place: u32, offset: Offset, value: Value) -> Option<u32> {
-        let known = &self.of_programs.acknowledged;
-        let record = if known.is_empty() { None } else { known.get(&(place, offset)).copied() };
-        record.filter(|record| self.records[*record as usize].value == value)
-    }
-
-    /// A record with this value that may lie anywhere: the oldest without an answer, or else the last one. A library may
-    /// have sent it twice.
-    pub(super) fn sent_by_program(&self, place: u32, value: Value) -> Option<u32> {
-        let all = self.of_programs.sent.get(&(place, value))?;
-        let open = all
-            .iter()
-            .rev()
-            .take_while(|record| self.records[**record as usize].outcome == SendOutcome::InFlight);
-        open.last().or(all.last()).copied()
+    pub(crate) fn sightings(&self) -> &[Sighting] {
+        &self.of_programs.sightings
     }
 }

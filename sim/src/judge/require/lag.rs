@@ -4,14 +4,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-use super::{Outcome, Requirement, SLOW, about, declare};
+use super::{Outcome, Requirement, SLOW, about, absent, declare};
 use crate::{
     judge::{
         findings::Finding,
         found::{Label, Violation},
-        totals::GroupTotal,
+        totals::{Examples, GroupTotal},
     },
     scenario::values::Span,
+    trace::names::VERIFY,
     words::{brief, grouped, records},
 };
 
@@ -20,6 +21,7 @@ declare! {
     about "Groups keep up with the producers: at the end of the run few records are left, and no record had to wait for longer than the scenario allows.";
     leads_to [];
     finds GroupLags "a group is behind";
+    finds NoGroupForLag "a required group never reads";
 }
 
 /// How far groups may be behind. At least one limit is needed.
@@ -44,22 +46,38 @@ pub struct LagLimits {
 }
 
 /// Whether records are left, or half of them were processed late.
-pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
+pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let nothing_left = LagLimits { at_most: Some(0), ..LagLimits::default() };
+    // A program may keep its offsets elsewhere. `verify` judges what it has done with the records.
+    let has_verify = run.scene.setup.programs.contains(&VERIFY);
+    let is_meant = |total: &GroupTotal, examples: &Examples| !(has_verify && never_commits(total, examples));
     let late = || {
-        let groups = run.clients.groups.iter().filter_map(|it| Some((it, it.waits?.median)));
+        let groups = run.clients.groups.iter().zip(run.examples).filter(|it| is_meant(it.0, it.1));
+        let groups = groups.filter_map(|(it, _)| Some((it, it.waits?.median)));
         let (it, median) = groups.max_by_key(|(_, median)| *median)?;
         let headline = format!("records reach {} only after {}", it.group, brief(median));
         let is_slow = u128::from(median) >= SLOW.as_nanos();
         is_slow.then(|| Violation::new(Finding::GroupLags, headline))
     };
-    look(&Requirement::Lag(nothing_left), run, names).or_else(late)
+    compare(&nothing_left, run, &is_meant).or_else(late)
+}
+
+fn never_commits(total: &GroupTotal, examples: &Examples) -> bool {
+    total.processed == 0 && total.lag > 0 && total.lag == examples.fetched
 }
 
 pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let Requirement::Lag(limits) = it else { return None };
-    let is_meant = |it: &&GroupTotal| limits.group.as_ref().is_none_or(|group| it.group == *group);
-    run.clients.groups.iter().zip(run.examples).filter(|(it, _)| is_meant(it)).find_map(
+    compare(limits, run, &|it, _| limits.group.as_ref().is_none_or(|group| it.group == *group))
+        .or_else(|| absent(Finding::NoGroupForLag, limits.group.as_deref(), run))
+}
+
+fn compare(
+    limits: &LagLimits,
+    run: Outcome<'_>,
+    is_meant: &dyn Fn(&GroupTotal, &Examples) -> bool,
+) -> Option<Violation> {
+    run.clients.groups.iter().zip(run.examples).filter(|it| is_meant(it.0, it.1)).find_map(
         |(total, examples)| {
             let left = limits.at_most.filter(|most| total.lag > *most);
             let late = total.waits.and_then(|waits| {
@@ -74,6 +92,9 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
             });
             let GroupTotal { group, processed, lag, .. } = total;
             let headline = match (left, late) {
+                (Some(_), _) if never_commits(total, examples) => {
+                    format!("{group} has fetched {} and committed none", records(*lag))
+                }
                 (Some(0), _) => format!("{group} is {} behind", records(*lag)),
                 (Some(most), _) => {
                     format!("{group} is {} behind, at most {} are allowed", records(*lag), grouped(most))

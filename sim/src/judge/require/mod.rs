@@ -30,12 +30,16 @@ pub(crate) use self::{across::across_clusters, no_failed_steps::FailedCall};
 pub use self::{controller_gap::GapLimit, lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
     excuse::Excused,
-    findings::declare,
-    found::Violation,
+    findings::{Finding, declare},
+    found::{Label, Violation},
+    ledger::Ledger,
     scene::{CheckInfo, Declared, Scene},
     totals::{Accounts, ClientTotals, Examples},
 };
-use crate::scenario::{Scenario, values::ExcuseName};
+use crate::{
+    scenario::{Scenario, values::ExcuseName},
+    trace::world_event::Phase,
+};
 
 /// What a requirement can see: the whole run, and what its clients got.
 #[derive(Clone, Copy)]
@@ -48,8 +52,8 @@ pub(crate) struct Outcome<'a> {
     pub(crate) examples: &'a [Examples],
     /// What the totals are made of.
     pub(crate) accounts: &'a Accounts,
-    /// The lost records, by their indexes in the history.
-    pub(crate) lost: &'a [u32],
+    /// The state of every record.
+    pub(crate) ledger: &'a Ledger<'a>,
     /// The violations that excuses have covered.
     pub(crate) excused: &'a [Excused],
 }
@@ -127,11 +131,29 @@ const SLOW: Duration = Duration::from_secs(1);
 
 /// The violation with the record that shows it best, by its index in the history.
 fn about(violation: Violation, run: Outcome<'_>, record: Option<u32>) -> Violation {
-    let Some(sent) = record.map(|record| &run.scene.history.records[record as usize]) else {
-        return violation;
-    };
+    let Some(record) = record else { return violation };
+    let sent = &run.scene.history.records[record as usize];
     let partition = run.scene.history.partitions[sent.place as usize].id;
-    violation.in_partition(partition).of_record(sent.acked_at.or(sent.read_at))
+    violation.in_partition(partition).of_record(run.ledger.produced[record as usize].offset.or(sent.read_at))
+}
+
+/// The violation of a requirement about readers if this group never began to read, or without a name, if none did.
+fn absent(finding: Finding, group: Option<&str>, run: Outcome<'_>) -> Option<Violation> {
+    let all = || run.clients.groups.iter().zip(run.examples);
+    let begun: Vec<String> = all().filter(|it| it.1.has_begun).map(|it| it.0.group.clone()).collect();
+    let headline = match group {
+        // A group need not appear in both of two clusters, nor before a run is cut short.
+        _ if run.scene.setup.mirror.is_some() || run.scene.cluster.phase.0 != Phase::Audit => return None,
+        Some(name) if begun.iter().all(|it| it != name) => format!("group {name} never began to read"),
+        None if begun.is_empty() => "no consumer ever began to read".into(),
+        _ => return None,
+    };
+    let violation = Violation::new(finding, headline);
+    Some(if begun.is_empty() {
+        violation
+    } else {
+        violation.line(Label::Group, format!("the run has {}", listed(&begun)))
+    })
 }
 
 /// `billing`, `billing and mail`, or `billing, mail and 2 more`.

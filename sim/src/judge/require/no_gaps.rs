@@ -2,7 +2,7 @@
 
 use trial_model::event::EventNames;
 
-use super::{Outcome, Requirement, declare, listed};
+use super::{Outcome, Requirement, absent, declare, listed};
 use crate::{
     judge::{
         findings::Finding,
@@ -17,10 +17,11 @@ declare! {
     leads_to [];
     finds RecordsNeverProcessed "records are never processed";
     finds RecordsNeverProcessedAnywhere "records are processed in neither cluster";
+    finds NoGroupForGaps "no group reads";
 }
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
-    usual(run, names)
+    usual(run, names).or_else(|| absent(Finding::NoGroupForGaps, None, run))
 }
 
 pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
@@ -37,7 +38,7 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
     if let Some(record) = first.missed {
         let sent = &run.scene.history.records[record as usize];
         let place = run.scene.history.partitions[sent.place as usize].id;
-        let offset = sent.acked_at.unwrap_or_default();
+        let offset = run.ledger.produced[record as usize].offset.unwrap_or_default();
         let text = format!("{} in {} @{offset}", run.scene.history.show(sent.value), Name(names, place));
         violation = violation.in_partition(place).of_record(offset).line(Label::First, text);
     }
@@ -54,6 +55,14 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
             }
         };
         violation = violation.line(Label::Group, format!("{}  {text}", it.group));
+    }
+    let early: u64 = groups().map(|(_, it)| it.before_first_position).sum();
+    if early > 0 {
+        let text = format!(
+            "{} were sent while it ran, but its first position in their partition was past them: see auto.offset.reset",
+            grouped(early)
+        );
+        violation = violation.line(Label::Cause, text);
     }
     Some(violation)
 }

@@ -1,17 +1,17 @@
 //! Is every acknowledged record still there at the end?
 
-use trial_model::{event::EventNames, units::TopicPartition};
+use trial_model::{event::EventNames, printable::printable, units::TopicPartition};
 
 use super::{Outcome, Requirement, declare, listed};
 use crate::{
     judge::{
         findings::Finding,
         found::{Label, Name, Violation},
-        losses::{LostRecords, kind_of_cause, loss_of, lost_records, unconfirmed_losses},
+        losses::{LostRecords, kind_of_cause, loss_of, lost_records},
         scene::Scene,
         state::DiskLoss,
     },
-    words::{are, grouped},
+    words::{are, grouped, moment},
 };
 
 declare! {
@@ -29,8 +29,8 @@ pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) ->
 
 pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
     let scene = run.scene;
-    let losses = lost_records(scene, run.lost, names);
-    let silent: u64 = unconfirmed_losses(scene, names).iter().map(|lost| lost.records).sum();
+    let [lost, unconfirmed] = run.ledger.lost();
+    let (losses, silent) = (lost_records(scene, &lost, names), unconfirmed.len() as u64);
     let records: u64 = losses.iter().map(|lost| lost.records).sum();
     let headline = match (records, silent) {
         (0, 0) => return given_up(run),
@@ -41,8 +41,17 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
         }
     };
     let violation = Violation::new(Finding::AcknowledgedRecordsLost, headline);
-    let Some(first) = run.lost.first().map(|at| &scene.history.records[*at as usize]) else {
-        return Some(violation);
+    let Some(first) = lost.first().map(|at| &scene.history.records[*at as usize]) else {
+        let first = &scene.history.records[unconfirmed[0] as usize];
+        let (value, partition) =
+            (scene.history.show(first.value), scene.history.partitions[first.place as usize].id);
+        let sent =
+            format!("{} to {}, sent at {}", printable(&value), Name(names, partition), moment(first.at.0));
+        let why = format!(
+            "{} sends with acks=0, so it cannot notice a loss and retry. Set acks=all",
+            Name(names, first.node)
+        );
+        return Some(violation.line(Label::First, sent).line(Label::Client, why));
     };
     let partition = scene.history.partitions[first.place as usize].id;
     let places: Vec<String> = losses

@@ -2,7 +2,7 @@
 
 use trial_model::{event::EventNames, units::GroupId};
 
-use super::{Outcome, Requirement, declare, listed};
+use super::{Outcome, Requirement, absent, declare, listed};
 use crate::judge::setup::ClientInfo;
 use crate::{
     judge::{
@@ -18,10 +18,11 @@ declare! {
     leads_to [];
     finds RecordsProcessedAgain "records are processed again";
     finds RecordsProcessedInBothClusters "records are processed again in a second cluster";
+    finds NoGroupForRepeats "no group reads";
 }
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
-    usual(run, names)
+    usual(run, names).or_else(|| absent(Finding::NoGroupForRepeats, None, run))
 }
 
 pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
@@ -43,7 +44,7 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
         let (sent, origin) =
             (&history.records[record.read as usize], &history.records[record.origin as usize]);
         let place = history.partitions[sent.place as usize].id;
-        let offset = sent.acked_at.or(sent.read_at);
+        let offset = run.ledger.produced[record.read as usize].offset.or(sent.read_at);
         let at = offset.map_or(String::new(), |offset| format!(" @{offset}"));
         let text = format!("{} in {}{at}", history.show(origin.value), Name(names, place));
         violation = violation.in_partition(place).of_record(offset).line(Label::First, text);

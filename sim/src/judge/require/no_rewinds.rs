@@ -33,10 +33,8 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
     );
     let violation =
         Violation::new(Finding::ProgramRewinds, headline).by(*node).in_partition(*partition).of_group(group);
-    Some(
-        violation.line(
-            Label::Cause,
-            "its client library, unless the program seeks back or commits by itself".into(),
-        ),
-    )
+    Some(violation.line(
+        Label::Cause,
+        "unknown: the wire does not show whether the program or its library chose the offset".into(),
+    ))
 }

@@ -9,17 +9,19 @@ use crate::{
     judge::{
         findings::Finding,
         found::{Label, Violation},
+        ledger::ProducedState,
         totals::{ProducerTotal, Waits},
     },
     scenario::values::Span,
-    words::{brief, grouped},
+    words::{brief, grouped, records},
 };
 
 declare! {
     requirement(wait);
-    about "Acknowledgements take no longer than the scenario allows. A record that is refused is never acknowledged, so it breaks every limit.";
+    about "Acknowledgements take no longer than the scenario allows. A record that is refused is never acknowledged, so it breaks every limit. One without a response counts with its time so far.";
     leads_to [];
     finds AcknowledgementsTooLate "acknowledgements come too late";
+    finds NoAcknowledgementAwaited "a required producer awaits no acknowledgement";
 }
 
 /// How long acknowledgements may take, over the whole run. At least one limit is needed.
@@ -40,9 +42,29 @@ pub struct WaitLimits {
     pub longest: Option<Span>,
 }
 
-/// Whether half of the records of a producer waited for long, or more than one in a hundred was refused.
+/// Whether half of the records of a producer waited for long, more than one in a hundred was refused, or some are stalled.
 pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
-    late(run).or_else(|| refused(run))
+    late(run).or_else(|| refused(run)).or_else(|| {
+        let mut open = run.clients.producers.iter().filter(|it| it.count(&[ProducedState::Pending]) > 0);
+        let headline = open.find_map(|it| unanswered(run, it, &[ProducedState::Pending], STALLED))?;
+        Some(Violation::new(Finding::AcknowledgementsTooLate, headline))
+    })
+}
+
+const OPEN: [ProducedState; 2] = [ProducedState::Pending, ProducedState::Abandoned];
+/// Kafka's default of `request.timeout.ms`, in nanoseconds.
+const STALLED: u64 = 30_000_000_000;
+
+/// How many records in these states have waited for longer than `limit`.
+fn unanswered(run: Outcome<'_>, it: &ProducerTotal, states: &[ProducedState], limit: u64) -> Option<String> {
+    let all = run.ledger.latencies(&it.client).filter(|it| states.contains(&it.state) && it.nanos > limit);
+    let waits = Waits::of(all.map(|it| it.nanos).collect())?;
+    Some(format!(
+        "{} of {} got no response, for up to {}",
+        records(waits.records),
+        it.client,
+        brief(waits.longest)
+    ))
 }
 
 fn refused(run: Outcome<'_>) -> Option<Violation> {
@@ -67,11 +89,12 @@ fn late(run: Outcome<'_>) -> Option<Violation> {
     let calm = it.waits.map(|waits| (waits.median, ""));
     let in_faults = it.waits_in_faults.map(|waits| (waits.median, " during faults"));
     let headline = match calm.into_iter().chain(in_faults).max() {
-        Some((took, when)) if median < u64::MAX => {
-            let part = run.accounts.queued(run.scene, &it.client, took);
+        Some((took, when)) if median < u64::MAX && u128::from(took) >= SLOW.as_nanos() => {
+            let part = run.accounts.queued(run.ledger, &it.client, took);
             let part = part.map_or(String::new(), |part| format!(": {part}"));
             format!("acknowledgements for {} took {}{when}{part}", it.client, brief(took))
         }
+        _ if median < u64::MAX => unanswered(run, it, &OPEN, 0)?,
         _ => format!("most records of {} were refused", it.client),
     };
     Some(Violation::new(Finding::AcknowledgementsTooLate, headline))
@@ -79,12 +102,21 @@ fn late(run: Outcome<'_>) -> Option<Violation> {
 
 /// How long all records of a producer waited.
 fn waits_of(run: Outcome<'_>, it: &ProducerTotal) -> Option<Waits> {
-    Waits::of(run.accounts.waits(run.scene, &it.client))
+    Waits::of(run.ledger.latencies(&it.client).map(|it| it.nanos).collect())
 }
 
 pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let Requirement::Wait(limits) = it else { return None };
     let is_meant = |it: &&ProducerTotal| limits.client.as_ref().is_none_or(|client| it.client == *client);
+    let awaits = |it: &ProducerTotal| run.ledger.latencies(&it.client).next().is_some();
+    // Only a run shows whether a program sends, and with which `acks`.
+    if run.scene.history.wire.verified_at.is_some()
+        && !run.clients.producers.iter().filter(is_meant).any(awaits)
+    {
+        let who = limits.client.as_deref().unwrap_or("the workload");
+        let headline = format!("{who} has no produce latency: it sent no record, or only with acks=0");
+        return Some(Violation::new(Finding::NoAcknowledgementAwaited, headline));
+    }
     run.clients.producers.iter().filter(is_meant).find_map(|it| {
         let waits = waits_of(run, it)?;
         let broken = compare(limits, run, it, waits)?;
@@ -93,7 +125,8 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
             let clients = run.scene.setup.clients.iter().filter(|client| client.application == it.client);
             return Some(broken.naming(clients.map(|client| client.node)));
         }
-        Some(about(broken, run, run.accounts.slowest(run.scene, &it.client)))
+        let mut slowest = run.ledger.latencies(&it.client).filter(|it| it.nanos == waits.longest);
+        Some(about(broken, run, slowest.find(|it| it.state.is_acknowledged()).and_then(|it| it.record)))
     })
 }
 
@@ -108,6 +141,7 @@ fn compare(limits: &WaitLimits, run: Outcome<'_>, it: &ProducerTotal, waits: Wai
         |(_, took, limit): &&(&str, u64, Option<Span>)| limit.is_some_and(|it| *took > it.nanos());
     let (what, took, limit) = compared.iter().find(is_broken)?;
     let time = |nanos: u64| if nanos == u64::MAX { "for ever".into() } else { brief(nanos) };
+    let open = unanswered(run, it, &OPEN, limit.map_or(0, |it| it.nanos()));
     let limit = limit.map_or(String::new(), |limit| limit.to_string());
     let headline = match *took {
         u64::MAX => refusals(it),
@@ -119,7 +153,10 @@ fn compare(limits: &WaitLimits, run: Outcome<'_>, it: &ProducerTotal, waits: Wai
     let figures = compared.map(|(what, took, _)| format!("{what} {}", time(took))).join(", ");
     let mut violation =
         Violation::new(Finding::AcknowledgementsTooLate, headline).line(Label::Waited, figures);
-    if let Some(part) = run.accounts.queued(run.scene, &it.client, *took) {
+    if let Some(open) = open {
+        violation = violation.line(Label::Missing, open);
+    }
+    if let Some(part) = run.accounts.queued(run.ledger, &it.client, *took) {
         violation = violation.line(Label::Queued, format!("{}: {part}", brief(*took)));
     }
     if waits.longest == u64::MAX {

@@ -11,12 +11,8 @@ use trial_model::{
     units::{GroupId, NodeId, Offset},
 };
 
-use super::{
-    Books, ClientTotals,
-    groups::{Processing, was_aborted},
-    producers::is_zero,
-    waits::Waits,
-};
+use super::{Books, ClientTotals, groups::Processing, producers::is_zero, waits::Waits};
+use crate::judge::ledger::was_aborted;
 use crate::{
     judge::{
         found::Violation,
@@ -193,7 +189,7 @@ pub(crate) fn mirrored(
     for (sent, fate) in scene.history.records.iter().zip(&fates) {
         let id = scene.history.partitions[sent.place as usize].id;
         let topic = scene.cluster.topic_name(id.topic).unwrap_or_default();
-        if fate.kept > 0 && was_aborted(scene, sent) {
+        if fate.kept > 0 && was_aborted(scene, sent, sent.acked_at) {
             total.aborted += fate.kept;
         } else if fate.kept > 0 {
             (total.copied, total.again) = (total.copied + 1, total.again + fate.kept - 1);
@@ -262,7 +258,7 @@ fn moved(source: Books<'_>, fates: &[Fate], before: Option<&Processing>, after: 
     for (at, (sent, fate)) in source.scene.history.records.iter().zip(fates).enumerate() {
         let here = before.map_or(0, |it| it.times[at]);
         let there: u64 = fate.copies.iter().map(|copy| after.times[*copy as usize]).sum();
-        if was_aborted(source.scene, sent) {
+        if was_aborted(source.scene, sent, sent.acked_at) {
             group.aborted += there;
         } else if here + there > 0 {
             group.processed += 1;

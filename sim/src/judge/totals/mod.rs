@@ -1,8 +1,7 @@
-//! What the clients of a run got, whatever Kafka promises them.
+//! What the clients of a run got, whatever Kafka promises them. The totals of records count the states of the ledger.
 //!
 //! - `producers`: records that were acknowledged, refused and lost, and how long acknowledgements took.
 //! - `groups`: records that were processed, processed again, and never processed.
-//! - `shares`: the same for share groups.
 //! - `copies`: what a mirror has brought to a second cluster.
 //! - `disturbances`: when faults disturbed the cluster.
 //! - `controllers`: when the cluster had no controller.
@@ -17,11 +16,9 @@ mod copies;
 mod disturbances;
 mod groups;
 mod producers;
-mod programs;
 pub mod queued;
 mod queues;
 pub mod refusals;
-mod shares;
 mod throttles;
 pub mod timeline;
 mod waits;
@@ -40,8 +37,7 @@ use self::{
     controllers::ControllerGaps,
     copies::Copies,
     disturbances::Disturbances,
-    groups::{Origins, Processing, Reading},
-    producers::Sending,
+    groups::Processing,
     queued::{QueuedPart, RecordWait, RequestHistory},
     queues::Queues,
     refusals::Refusals,
@@ -55,7 +51,12 @@ pub use self::{
     groups::GroupTotal, producers::ProducerTotal, queues::QueueTotal, refusals::RefusalTotal,
     throttles::ThrottleTotal, waits::Waits,
 };
-use super::{history::History, require::FailedCall, setup::JudgeSetup};
+use super::{
+    history::History,
+    ledger::{Ledger, Reading, Sending},
+    require::FailedCall,
+    setup::JudgeSetup,
+};
 use crate::{judge::scene::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
 
 /// What the clients of a run got.
@@ -154,7 +155,7 @@ impl Accounts {
         if node == MIRROR || matches!(event, Event::OffsetAccepted { .. }) {
             self.copies.event(event);
         } else if node.role() == NodeRole::Client && !history.is_auditor(node) {
-            self.sending.event(node, event, history);
+            self.sending.event(at, node, event, history);
             self.reading.event(at, node, event, history);
         }
     }
@@ -171,6 +172,7 @@ impl Accounts {
             && node.role() == NodeRole::Client
         {
             self.reading.stopped(*node);
+            self.sending.stopped(at, *node);
         }
     }
 
@@ -190,18 +192,26 @@ impl Accounts {
         &self.failed_calls
     }
 
-    /// The totals so far, with examples for each group. `lost` are the indexes of the lost records in the history, in
-    /// order.
-    pub(super) fn totals(&self, scene: Scene<'_>, lost: &[u32]) -> (ClientTotals, Vec<Examples>) {
-        let origins = Origins::new(scene.history, &self.reading);
-        let producers =
-            producers::producers(scene, &self.sending, &self.disturbances, &self.requests, lost, &origins);
-        let mut groups = groups::groups(scene, &self.reading, &origins);
-        for (total, examples) in groups.iter_mut().filter(|_| !self.requests.is_empty()) {
-            total.queued = self.queued_of_slowest(scene, total, examples);
-        }
-        let (groups, examples) =
-            groups.into_iter().chain(programs::groups(scene)).chain(shares::groups(scene)).unzip();
+    /// The states of all records so far.
+    pub(super) fn ledger<'a>(&'a self, scene: Scene<'a>) -> Ledger<'a> {
+        Ledger::of(scene, &self.sending, &self.reading, self.disturbances.up())
+    }
+
+    /// The totals so far, with examples for each group.
+    pub(super) fn totals(&self, ledger: &Ledger<'_>) -> (ClientTotals, Vec<Examples>) {
+        let scene = ledger.scene;
+        let producers = producers::producers(ledger, &self.disturbances, &self.requests);
+        let groups = ledger.readers().map(|reader| {
+            let (total, examples) = groups::total_of(ledger, &reader);
+            (
+                GroupTotal {
+                    queued: self.queued_of_slowest(scene, &reader.nodes, &total, &examples),
+                    ..total
+                },
+                examples,
+            )
+        });
+        let (groups, examples) = groups.unzip();
         let (queues, throttles) = (self.queues.totals(scene), self.throttles.totals(scene));
         (
             ClientTotals {
@@ -220,45 +230,30 @@ impl Accounts {
     fn queued_of_slowest(
         &self,
         scene: Scene<'_>,
+        readers: &[NodeId],
         total: &GroupTotal,
         examples: &Examples,
     ) -> Option<QueuedPart> {
-        let sent = &scene.history.records[examples.slowest? as usize];
+        let sent = &scene.history.records[examples.slowest.filter(|_| !self.requests.is_empty())? as usize];
         let (until, took) = (examples.slowest_at, total.waits?.longest);
         let from = Instant(until.0.saturating_sub(took));
-        let readers = scene.setup.clients.iter().filter(|client| match &client.member {
-            Some(member) => member.group.as_str() == total.group,
-            None => client.application == total.group,
-        });
         self.requests.part_of(&RecordWait {
             partition: scene.history.partitions[sent.place as usize].id,
             producer: sent.node,
             sending: from..sent.told.max(from),
-            reading: Some((readers.map(|client| client.node).collect(), until)),
+            reading: Some((readers.iter().copied().collect(), until)),
         })
     }
 
     /// The part that a record of an application spent in a request queue: the first one that waited for `took` nanoseconds.
-    pub(crate) fn queued(&self, scene: Scene<'_>, application: &str, took: u64) -> Option<QueuedPart> {
-        let mut waiting = producers::waiting(scene, &self.sending, self.disturbances.up(), application);
-        let (record, _) = waiting.find(|(_, wait)| *wait == took && took < u64::MAX)?;
-        producers::queued(scene, &self.requests, record, took)
+    pub(crate) fn queued(&self, ledger: &Ledger<'_>, application: &str, took: u64) -> Option<QueuedPart> {
+        let it = ledger.latencies(application).find(|it| it.nanos == took && it.state.is_acknowledged())?;
+        producers::queued(ledger, &self.requests, it.record?, took)
     }
 
-    /// How often each reader has processed each record.
+    /// How often each built-in consumer has processed each record.
     fn processing(&self, scene: Scene<'_>) -> Vec<Processing> {
-        groups::processing(scene, &self.reading, &Origins::new(scene.history, &self.reading))
-    }
-
-    /// How long the acknowledgements of an application's records took. A record that was refused waits for ever:
-    /// `u64::MAX`.
-    pub(crate) fn waits(&self, scene: Scene<'_>, application: &str) -> Vec<u64> {
-        producers::all_waits(scene, &self.sending, self.disturbances.up(), application)
-    }
-
-    /// The acknowledged record of an application that waited longest, by its index in the history.
-    pub(crate) fn slowest(&self, scene: Scene<'_>, application: &str) -> Option<u32> {
-        producers::slowest(scene, &self.sending, self.disturbances.up(), application)
+        self.ledger(scene).built_in_readers().map(Processing::from).collect()
     }
 
     #[cfg(test)]

@@ -1,22 +1,18 @@
 //! What producers got: records that were acknowledged, refused and lost, and how long acknowledgements took.
 
-use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use trial_model::{
-    event::{Event, RecordTag},
-    time::Instant,
-    units::NodeId,
-};
+use trial_model::{time::Instant, units::NodeId};
 
 use super::{
     disturbances::{Disturbances, touches},
-    groups::Origins,
     queued::{QueuedPart, RecordWait, RequestHistory},
     timeline::{ClientRecords, WaitedRecord},
     waits::Waits,
 };
 use crate::judge::{
-    history::{History, SendOutcome, SentRecord},
+    ledger::{Ledger, ProducedState},
     scene::Scene,
     setup::{ClientInfo, ClientKind},
 };
@@ -36,7 +32,7 @@ pub struct ProducerTotal {
     /// Records without an answer, because the process ended first, or the run.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unanswered: u64,
-    /// Acknowledged records that are gone at the end.
+    /// Of `acknowledged`, the records that are gone at the end.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub lost: u64,
     /// How long acknowledgements took while no fault disturbed the cluster. The time in which `send` blocks counts, but not
@@ -55,9 +51,22 @@ pub struct ProducerTotal {
     /// The same for `waits_in_faults`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queued_in_faults: Option<QueuedPart>,
+    /// How many records have ended in each state.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub ledger: BTreeMap<ProducedState, u64>,
 }
 
 impl ProducerTotal {
+    /// How many records have ended in one of these states.
+    pub fn count(&self, states: &[ProducedState]) -> u64 {
+        states.iter().filter_map(|state| self.ledger.get(state)).sum()
+    }
+
+    /// Of `acknowledged`, the records that were sent with `acks=0`.
+    pub fn unconfirmed(&self) -> u64 {
+        self.count(&[ProducedState::Unconfirmed, ProducedState::UnconfirmedLost])
+    }
+
     /// How long all acknowledgements took.
     pub fn overall(&self) -> Option<Waits> {
         self.all_waits.or(self.waits).or(self.waits_in_faults)
@@ -68,57 +77,11 @@ pub(super) fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-/// What producers report and the history does not keep.
-#[derive(Debug, Default)]
-pub(super) struct Sending {
-    /// Records whose `send` blocks, and since when.
-    blocked: FxHashMap<(NodeId, RecordTag), Instant>,
-    /// Records whose `send` has blocked, by their index in the history, and since when. In the order of the history.
-    asked: Vec<(u32, Instant)>,
-    /// Records that were refused before they had a partition, by client.
-    refused: Vec<(NodeId, u64)>,
-}
-
-impl Sending {
-    /// The call of `send` for a record blocks since `at`.
-    pub(super) fn blocks(&mut self, at: Instant, node: NodeId, tag: RecordTag) {
-        self.blocked.insert((node, tag), at);
-    }
-
-    /// Takes an event of a client, after the history.
-    pub(super) fn event(&mut self, node: NodeId, event: &Event, history: &History) {
-        match event {
-            Event::RecordSent { tag, .. } if !self.blocked.is_empty() => {
-                if let (Some(at), Some(record)) = (self.blocked.remove(&(node, *tag)), history.latest.record)
-                {
-                    self.asked.push((record, at));
-                }
-            }
-            Event::RecordFailed { tag, partition: None, .. } => {
-                self.blocked.remove(&(node, *tag));
-                match self.refused.iter_mut().find(|(known, _)| *known == node) {
-                    Some((_, records)) => *records += 1,
-                    None => self.refused.push((node, 1)),
-                }
-            }
-            _ => {}
-        }
-    }
-
-    /// When the application asked to send a record.
-    fn asked_at(&self, record: u32, sent: &SentRecord) -> Instant {
-        if self.asked.is_empty() {
-            return sent.at;
-        }
-        let found = self.asked.binary_search_by_key(&record, |(record, _)| *record);
-        found.map_or(sent.at, |nth| self.asked[nth].1)
-    }
-}
-
-/// Whether the application of a record got an error for it. The process may also have ended first.
-fn is_refused(history: &History, sent: &SentRecord) -> bool {
-    sent.outcome == SendOutcome::Failed
-        || (sent.outcome == SendOutcome::Unknown && !history.has_ended_at(sent.node, sent.told))
+/// How often each state occurs.
+pub(super) fn counted<State: Copy + Ord>(states: &[State]) -> BTreeMap<State, u64> {
+    let mut counts = BTreeMap::new();
+    states.chunk_by(State::eq).for_each(|same| *counts.entry(same[0]).or_default() += same.len() as u64);
+    counts
 }
 
 /// The producers, and the processors that have sent anything.
@@ -142,135 +105,122 @@ impl Waited {
         }
     }
 
-    fn queued(&self, scene: Scene<'_>, requests: &RequestHistory) -> Option<QueuedPart> {
+    fn queued(&self, ledger: &Ledger<'_>, requests: &RequestHistory) -> Option<QueuedPart> {
         let (took, record) = self.slowest;
-        (took > 0).then(|| queued(scene, requests, record, took)).flatten()
+        (took > 0).then(|| queued(ledger, requests, record, took)).flatten()
     }
 }
 
 /// The part of the `took` nanoseconds before a record's acknowledgement that it spent in a request queue.
 pub(super) fn queued(
-    scene: Scene<'_>,
+    ledger: &Ledger<'_>,
     requests: &RequestHistory,
     record: u32,
     took: u64,
 ) -> Option<QueuedPart> {
+    let (scene, until) = (ledger.scene, ledger.produced[record as usize].until);
     let sent = &scene.history.records[record as usize];
     let partition = scene.history.partitions[sent.place as usize].id;
-    let sending = Instant(sent.told.0.saturating_sub(took))..sent.told;
+    let sending = Instant(until.0.saturating_sub(took))..until;
     requests.part_of(&RecordWait { partition, producer: sent.node, sending, reading: None })
 }
 
-/// The totals of all producers, in the order of the workload. `lost` are the indexes of the lost records, in order.
+/// The totals of all producers, in the order of the workload.
 pub(super) fn producers(
-    scene: Scene<'_>,
-    sending: &Sending,
+    ledger: &Ledger<'_>,
     disturbances: &Disturbances,
     requests: &RequestHistory,
-    lost: &[u32],
-    origins: &Origins<'_>,
 ) -> Vec<ProducerTotal> {
-    let (up, disturbances) = (disturbances.up(), disturbances.until(scene.at));
-    let mut totals: Vec<(ProducerTotal, [Waited; 2])> = Vec::new();
+    let (scene, disturbances) = (ledger.scene, disturbances.until(ledger.scene.at));
+    let mut totals: Vec<(&str, Vec<ProducedState>, [Waited; 2])> = Vec::new();
     // The index of each client's total, by the client's number.
     let mut places: Vec<Option<usize>> = Vec::new();
     for client in senders(scene) {
-        let known = totals.iter().position(|(total, _)| total.client == client.application);
-        let at = known.unwrap_or_else(|| {
-            let total = ProducerTotal { client: client.application.clone(), ..ProducerTotal::default() };
-            totals.push((total, Default::default()));
+        let at = totals.iter().position(|it| it.0 == client.application).unwrap_or_else(|| {
+            totals.push((&client.application, Vec::new(), Default::default()));
             totals.len() - 1
         });
-        let refused = sending.refused.iter().find(|(node, _)| *node == client.node);
-        totals[at].0.refused += refused.map_or(0, |(_, records)| *records);
         let nth = client.node.nth() as usize;
         places.resize(places.len().max(nth + 1), None);
         places[nth] = Some(at);
     }
-    let mut lost = lost.iter().copied().peekable();
-    for (record, sent) in scene.history.records.iter().enumerate() {
-        let record = record as u32;
-        let is_lost = lost.next_if_eq(&record).is_some();
-        if origins.is_of_audit(record) {
-            continue;
-        }
-        let Some(at) = places.get(sent.node.nth() as usize).copied().flatten() else { continue };
-        let (total, waits) = &mut totals[at];
-        if sent.outcome == SendOutcome::Acked {
-            total.acknowledged += 1;
-            total.lost += u64::from(is_lost);
-            // With `acks=0` there is no answer to wait for.
-            if sent.acked_at.is_some() {
-                let asked = sending.asked_at(record, sent).max(up);
-                let is_disturbed = touches(&disturbances, asked, sent.told);
-                waits[usize::from(is_disturbed)].add(record, sent.told.0.saturating_sub(asked.0));
-            }
-        } else if is_refused(scene.history, sent) {
-            total.refused += 1;
-        } else {
-            total.unanswered += 1;
+    let place_of = |node: NodeId| places.get(node.nth() as usize).copied().flatten();
+    for ((sent, it), record) in scene.history.records.iter().zip(&ledger.produced).zip(0..) {
+        let Some(at) = place_of(sent.node).filter(|_| !it.is_of_audit) else { continue };
+        let (_, states, waits) = &mut totals[at];
+        states.push(it.state);
+        if it.state.is_acknowledged() {
+            let is_disturbed = touches(&disturbances, it.from, it.until);
+            waits[usize::from(is_disturbed)].add(record, it.until.0.saturating_sub(it.from.0));
         }
     }
-    let with_waits = |(total, [calm, disturbed]): (ProducerTotal, [Waited; 2])| ProducerTotal {
-        queued: calm.queued(scene, requests),
-        queued_in_faults: disturbed.queued(scene, requests),
-        all_waits: (!calm.all.is_empty() && !disturbed.all.is_empty())
-            .then(|| Waits::of([&calm.all[..], &disturbed.all].concat()))
-            .flatten(),
-        waits: Waits::of(calm.all),
-        waits_in_faults: Waits::of(disturbed.all),
-        ..total
+    for it in &ledger.unplaced {
+        place_of(it.node).into_iter().for_each(|at| totals[at].1.push(it.state));
+    }
+    let total = |(client, states, [calm, disturbed]): (&str, Vec<ProducedState>, [Waited; 2])| {
+        use ProducedState::{Abandoned, Aborted, Acknowledged, Lost, Pending, Rejected, UnconfirmedLost};
+        let it =
+            ProducerTotal { client: client.into(), ledger: counted(&states), ..ProducerTotal::default() };
+        ProducerTotal {
+            acknowledged: it.count(&[Acknowledged, Lost, Aborted]) + it.unconfirmed(),
+            refused: it.count(&[Rejected]),
+            unanswered: it.count(&[Abandoned, Pending]),
+            lost: it.count(&[Lost, UnconfirmedLost]),
+            queued: calm.queued(ledger, requests),
+            queued_in_faults: disturbed.queued(ledger, requests),
+            all_waits: (!calm.all.is_empty() && !disturbed.all.is_empty())
+                .then(|| Waits::of([&calm.all[..], &disturbed.all].concat()))
+                .flatten(),
+            waits: Waits::of(calm.all),
+            waits_in_faults: Waits::of(disturbed.all),
+            ..it
+        }
     };
-    totals.into_iter().map(with_waits).collect()
+    totals.into_iter().map(total).collect()
 }
 
-/// How long the acknowledgements of an application's records took. A record that was refused waits for ever: `u64::MAX`.
-pub(super) fn all_waits(scene: Scene<'_>, sending: &Sending, up: Instant, application: &str) -> Vec<u64> {
-    let mut waits: Vec<u64> = waiting(scene, sending, up, application).map(|(_, wait)| wait).collect();
-    let is_its = |node: &NodeId| senders(scene).any(|it| it.node == *node && it.application == application);
-    for (_, records) in sending.refused.iter().filter(|(node, _)| is_its(node)) {
-        waits.extend(std::iter::repeat_n(u64::MAX, *records as usize));
+/// The produce latency of a record.
+#[derive(Clone, Copy)]
+pub(crate) struct Latency {
+    /// Its index in the history, if it got a partition.
+    pub(crate) record: Option<u32>,
+    pub(crate) state: ProducedState,
+    /// See [`ProducedState::latency`].
+    pub(crate) nanos: u64,
+}
+
+impl Ledger<'_> {
+    /// The produce latencies of an application's records.
+    pub(crate) fn latencies(&self, application: &str) -> impl Iterator<Item = Latency> {
+        let nodes: Vec<NodeId> =
+            senders(self.scene).filter(|it| it.application == application).map(|it| it.node).collect();
+        let placed =
+            self.scene.history.records.iter().zip(&self.produced).zip(0..).filter(|it| !it.0.1.is_of_audit);
+        let placed =
+            placed.map(|((sent, it), record)| (sent.node, Some(record), it.state, it.from, it.until));
+        let all = placed.chain(self.unplaced.iter().map(|it| (it.node, None, it.state, it.from, it.until)));
+        all.filter(move |it| nodes.contains(&it.0)).filter_map(|(_, record, state, from, until)| {
+            Some(Latency { record, state, nanos: state.latency(from, until)? })
+        })
     }
-    waits
 }
 
-/// The acknowledged record of an application that waited longest. Of several, the first.
-pub(super) fn slowest(scene: Scene<'_>, sending: &Sending, up: Instant, application: &str) -> Option<u32> {
-    let acknowledged = waiting(scene, sending, up, application).filter(|(_, wait)| *wait < u64::MAX);
-    acknowledged.max_by_key(|(record, wait)| (*wait, std::cmp::Reverse(*record))).map(|(record, _)| record)
-}
-
-/// The records of an application that got an answer, and how long each of them waited for it.
-pub(super) fn waiting<'a>(
-    scene: Scene<'a>,
-    sending: &'a Sending,
-    up: Instant,
-    application: &str,
-) -> impl Iterator<Item = (u32, u64)> + 'a {
-    let is_its = |client: &&ClientInfo| client.application == application;
-    let nodes: Vec<NodeId> = senders(scene).filter(is_its).map(|client| client.node).collect();
-    let records = scene.history.records.iter().zip(0..).filter(move |(sent, _)| nodes.contains(&sent.node));
-    records.filter_map(move |(sent, record)| match sent.outcome {
-        SendOutcome::Acked => {
-            let asked = sending.asked_at(record, sent).max(up);
-            sent.acked_at.map(|_| (record, sent.told.0.saturating_sub(asked.0)))
-        }
-        _ => is_refused(scene.history, sent).then_some((record, u64::MAX)),
-    })
-}
-
-/// The records of each application that got an answer, in the order of the workload.
-pub(super) fn records(scene: Scene<'_>, sending: &Sending, up: Instant) -> Vec<ClientRecords> {
-    let mut applications: Vec<&str> = senders(scene).map(|it| it.application.as_str()).collect();
+/// The records of each application that waited for a response, in the order of the workload.
+pub(super) fn records(ledger: &Ledger<'_>) -> Vec<ClientRecords> {
+    let mut applications: Vec<&str> = senders(ledger.scene).map(|it| it.application.as_str()).collect();
     applications.dedup();
-    let waited = |(record, wait): (u32, u64)| {
-        let sent = &scene.history.records[record as usize];
-        let from = sending.asked_at(record, sent).max(up).min(sent.told);
-        WaitedRecord { record, from, until: sent.told, has_arrived: wait < u64::MAX }
+    let waited = |record: u32| {
+        let it = &ledger.produced[record as usize];
+        WaitedRecord {
+            record,
+            from: it.from.min(it.until),
+            until: it.until,
+            has_arrived: it.state.is_acknowledged(),
+        }
     };
     let of = |name: &str| {
-        let records = waiting(scene, sending, up, name).map(waited).collect();
-        ClientRecords { name: name.into(), readers: None, records }
+        let records = ledger.latencies(name).filter_map(|it| it.record).map(waited).collect();
+        ClientRecords { name: name.into(), readers: None, is_shared: false, records }
     };
     applications.into_iter().map(of).collect()
 }

@@ -22,7 +22,10 @@ use super::{
     keys::Keys,
     observer::Observer,
 };
-use crate::world::network::{Arrival, Segment, StreamEnd, client_of};
+use crate::{
+    judge::wire::WireFact,
+    world::network::{Arrival, Segment, StreamEnd, client_of},
+};
 
 pub struct Connections {
     node: NodeId,
@@ -31,7 +34,7 @@ pub struct Connections {
     closing: Vec<(NodeId, StreamEnd)>,
     opened: u32,
     pub has_reached_a_broker: bool,
-    observer: Observer,
+    pub observer: Observer,
     /// What responses of real brokers have told since the last step.
     pub heard: Effects,
     /// Addresses of its own machine at which nothing listened. A server there may just not have started yet.
@@ -217,6 +220,11 @@ impl Connections {
             }
             peer => peer.filter(|peer| peer.role() == NodeRole::Client || to.port() == BROKER_PORT),
         };
+        // Compose files have listeners such as `kafka:29092`.
+        let is_kafkas_port = (BROKER_PORT..BROKER_PORT + 3).contains(&(to.port() % 10_000));
+        if around.addresses.node_at(*to.ip()).map_or(is_kafkas_port, |it| it.role() != NodeRole::Client) {
+            self.observer.facts.push(WireFact::DialsKafka);
+        }
         let Some(peer) = peer else {
             match is_own {
                 true => self.unheard.extend([to]),
@@ -254,11 +262,15 @@ impl Connections {
                     return around.network.send(around.now, self.node, Outgoing::Close { connection });
                 };
                 self.all.insert((peer, end), Connection { socket, is_open: true, link: Link::Program });
+                self.observer.facts.push(WireFact::HasPeer);
                 around.network.send_segment(around.now, self.node, peer, end, Segment::Opened);
             }
             (Segment::Opened, Some(connection), _) => {
                 connection.is_open = true;
                 self.has_reached_a_broker |= !matches!(connection.link, Link::Program);
+                self.observer
+                    .facts
+                    .extend(matches!(connection.link, Link::Program).then_some(WireFact::HasPeer));
                 sockets.opened(connection.socket);
             }
             (Segment::Bytes(bytes), Some(connection), _) => sockets.receive(connection.socket, &bytes),
@@ -301,9 +313,10 @@ impl Connections {
             }
             _ => return,
         };
-        self.all
-            .remove(&key)
-            .into_iter()
-            .for_each(|connection| sockets.end(connection.socket, ending_of(why)));
+        let Some(connection) = self.all.remove(&key) else { return };
+        if !connection.is_open && !matches!(connection.link, Link::Program) {
+            self.observer.facts.push(WireFact::CannotConnect(key.0));
+        }
+        sockets.end(connection.socket, ending_of(why));
     }
 }

@@ -21,6 +21,7 @@ use super::{
     keys::{self, Keys},
 };
 use crate::{
+    judge::wire::WireFact,
     scenario::{
         Scenario,
         file::{Action, Program, Verify},
@@ -63,7 +64,7 @@ pub struct Guest {
     halts: bool,
     /// Whether the command never starts again.
     is_over: bool,
-    /// When it last did something new, in the world's time.
+    /// Until when it waits for a start, a broker or the end of a session, in the world's time.
     active: Instant,
     refusals: BTreeSet<String>,
 }
@@ -126,7 +127,7 @@ impl Guest {
         [turn, self.starts_at, until, self.killed_at].into_iter().flatten().min()
     }
 
-    /// Until when the program has work, as far as can be seen from outside.
+    /// Until when the program has to wait, as far as can be seen from outside.
     pub fn busy_until(&mut self, now: Instant) -> Instant {
         if self.starts_at.is_some() || self.connections.waits(now) {
             self.active = self.active.max(now);
@@ -136,6 +137,15 @@ impl Guest {
 
     pub fn has_reached_a_broker(&self) -> bool {
         self.connections.has_reached_a_broker
+    }
+
+    pub fn take_facts(&mut self) -> Vec<WireFact> {
+        std::mem::take(&mut self.connections.observer.facts)
+    }
+
+    /// Starts `verify` once more. `local` is the time on its clock.
+    pub fn start_again(&mut self, local: Instant) {
+        (self.is_over, self.starts_at, self.until) = (false, Some(local), Some(local + Verify::PATIENCE));
     }
 
     pub fn is_done(&self) -> bool {
@@ -207,13 +217,6 @@ impl Guest {
         }
         self.connections.end_step();
         self.report_refusals(effects);
-        if effects
-            .events
-            .iter()
-            .any(|event| !matches!(event, Event::ProgramPrinted { .. } | Event::ProgramAsserted { .. }))
-        {
-            self.active = self.active.max(around.now);
-        }
         if self.halts && !self.machine.is_running() {
             (self.halts, self.starts_at, effects.halt) = (false, None, Some(HaltReason::Shutdown));
         }

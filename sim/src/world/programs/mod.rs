@@ -1,8 +1,5 @@
 //! The user's own programs as nodes of the world. The world gives them their steps itself, so both engines run them alike.
 //!
-//! After the faults the programs come to rest, `verify` runs, and the programs are ended. Only then does the audit begin,
-//! because it writes records of its own.
-//!
 //! - `addresses`: the addresses and host names of the nodes.
 //! - `guest`: one program under its supervisor.
 //! - `connections`: its sockets on the simulated network.
@@ -11,6 +8,7 @@
 //! - `kafka_link`: the same frames on their way to a real server.
 //! - `observer`: what the requests and responses tell about the program.
 //! - `assertions`: the lines that Antithesis' SDKs write.
+//! - `activity`, `ending`: whether the programs are idle, and what follows then.
 
 mod addresses;
 mod guest;
@@ -21,11 +19,10 @@ mod keys;
 mod kafka_link;
 mod observer;
 mod assertions;
+mod activity;
+mod ending;
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
 
 use trial_model::{
     machine::Effects,
@@ -35,12 +32,12 @@ use trial_model::{
 use trial_programs::Stage;
 use trial_wire::ClusterBook;
 
-use self::{addresses::Addresses, guest::Guest};
+use self::{addresses::Addresses, ending::Ending, guest::Guest};
 pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
 };
-use super::{Life, NodeIndex, NodeSecurity, World, director::Control, network::Network};
+use super::{NodeIndex, NodeSecurity, World, network::Network};
 use crate::{
     scenario::{
         Scenario,
@@ -53,13 +50,6 @@ use crate::{
     },
 };
 
-/// The programs are at rest when they have done nothing new for this long, unless `verify` says otherwise.
-const QUIET: Duration = Duration::from_secs(10);
-/// The same while records wait for them. A library may need a session's timeout to go on.
-const QUIET_WITH_RECORDS: Duration = Duration::from_secs(60);
-/// They have this much longer than the settle phase to come to rest. A group may wait for two sessions.
-const OVERTIME: Duration = Duration::from_secs(120);
-
 pub(super) struct Programs {
     /// In the order of their nodes. They must be gone before the stage is.
     guests: Vec<Guest>,
@@ -69,21 +59,8 @@ pub(super) struct Programs {
     /// Whether the brokers are Apache Kafka's.
     on_kafka: bool,
     ending: Ending,
-    quiet: Duration,
-    chaos_ends: Instant,
-    /// When `verify` runs at the latest.
-    rests_by: Instant,
     /// Where the files that the programs have written are kept.
     keep: Option<PathBuf>,
-}
-
-/// How far the end of the run has come.
-#[derive(Clone, Copy, PartialEq)]
-enum Ending {
-    Resting,
-    Verifying,
-    Retiring,
-    Over,
 }
 
 /// What a guest needs of the world during a step.
@@ -134,17 +111,13 @@ impl World {
         });
         let guests: Vec<Guest> = guests.collect();
         self.network.programs = guests.iter().map(|guest| guest.node).collect();
-        let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         self.programs = Some(Box::new(Programs {
             guests,
             stage,
             book: addresses.book(scenario),
             on_kafka: false,
             addresses,
-            ending: Ending::Resting,
-            quiet: scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0),
-            chaos_ends,
-            rests_by: chaos_ends + scenario.phases.settle.0 + OVERTIME,
+            ending: Ending::of(scenario),
             keep: keep.map(Path::to_owned),
         }));
     }
@@ -224,6 +197,11 @@ impl World {
             self.note_input(index, &input);
             let (guest, mut around) = self.surroundings(programs, place);
             let trouble = guest.step(now, input, &mut effects, &mut around).err();
+            let facts = guest.take_facts();
+            if node != VERIFY {
+                programs.ending.activity.step(self.now, node, &facts, &effects.events, &self.names);
+            }
+            self.batch.wire.extend(facts.into_iter().map(|fact| (self.now, node, fact)));
             self.record_step(index, kind, &mut effects, None);
             self.perform(index, &mut effects);
             trouble.into_iter().for_each(|why| self.give_up_programs(Some(node), why));
@@ -242,46 +220,6 @@ impl World {
                 self.now,
                 (how == Stop::PowerLoss).then_some(local),
             );
-        }
-    }
-
-    /// Goes on with the end of the run. Called whenever the checks were asked whether the cluster has settled.
-    pub(super) fn look_at_programs(&mut self) {
-        let now = self.now;
-        let Some(programs) = &mut self.programs else { return };
-        let verify = programs.place_of(VERIFY);
-        match programs.ending {
-            Ending::Resting => {
-                let busy =
-                    programs.guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
-                let idle = now.since(busy.fold(programs.chaos_ends, Instant::max).min(now));
-                let is_quiet = idle >= programs.quiet;
-                let may_read =
-                    idle < QUIET_WITH_RECORDS && programs.guests.iter().any(|it| it.machine.is_running());
-                let mut has_records = || {
-                    self.observing
-                        .ask(|it| it.judge.as_ref().is_some_and(|it| it.scene().has_records_for_programs()))
-                };
-                let rests = is_quiet && self.director.was_at_rest() && !(may_read && has_records());
-                if rests || now >= programs.rests_by {
-                    programs.ending = Ending::Verifying;
-                    self.of_programs.never_rested = !is_quiet;
-                    verify.into_iter().for_each(|_| self.apply(Control::Start(VERIFY)));
-                }
-            }
-            Ending::Verifying if verify.is_none_or(|place| programs.guests[place].is_done()) => {
-                programs.ending = Ending::Retiring;
-                programs.guests.iter_mut().for_each(Guest::retire);
-                let running = (0..self.slots.len())
-                    .filter(|it| self.runs_program(*it) && self.slots[*it].life == Life::Up);
-                let running: Vec<NodeIndex> = running.collect();
-                self.instant.ready.extend(running);
-            }
-            Ending::Retiring if programs.guests.iter().all(|guest| !guest.machine.is_running()) => {
-                programs.ending = Ending::Over;
-                self.director.let_audit_begin();
-            }
-            _ => {}
         }
     }
 

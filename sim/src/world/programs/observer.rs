@@ -4,22 +4,32 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    hash::BuildHasher,
     time::Duration,
 };
 
+use rustc_hash::FxBuildHasher;
 use trial_model::{
     client::NamedPartition,
+    consumer::protocol::Subscription,
     event::{Event, Payload, RecordTag},
     machine::Effects,
     protocol::{
         PartitionRef, Request, Response, TopicRef,
+        fetch::FetchResponse,
         produce::{Acks, PartitionProduce, ProduceRequest},
-        transactions::TransactionResult,
+        transactions::{IsolationLevel, TransactionResult},
     },
     units::{GroupId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition, TransactionalId},
 };
 
-use crate::{judge::history::NAMED, trace::names::RunNames};
+use crate::{
+    judge::{
+        history::NAMED,
+        wire::{RecordHash, WireFact},
+    },
+    trace::names::RunNames,
+};
 
 /// `group.consumer.session.timeout.ms`, which a member of KIP-848 is not told.
 const MODERN_SESSION: Duration = Duration::from_secs(45);
@@ -40,6 +50,15 @@ pub struct Observer {
     sessions: BTreeMap<GroupId, Duration>,
     /// The groups in whose rebalance it waits.
     joining: BTreeSet<GroupId>,
+    /// The content of the first batch with each sequence number.
+    numbered: BTreeMap<(TopicPartition, Numbering), Vec<RecordHash>>,
+    /// The last fetch offset of each partition. An incremental fetch does not repeat it.
+    positions: BTreeMap<TopicPartition, Offset>,
+    /// The end of the offsets that were last reported as fetched.
+    fetched: BTreeMap<TopicPartition, Offset>,
+    has_response: bool,
+    /// What the judge has not got yet.
+    pub facts: Vec<WireFact>,
 }
 
 /// A batch by its partition, the time of its first record, and the hash of its records.
@@ -63,6 +82,7 @@ pub enum Asked {
     Commit(Option<TransactionalId>, GroupId, Vec<(NamedPartition, Offset)>),
     End(TransactionalId, TransactionResult),
     Heartbeat(GroupId),
+    Fetch(IsolationLevel, Vec<(TopicPartition, Offset)>),
 }
 
 fn known(partition: &PartitionRef, names: &RunNames) -> Option<TopicPartition> {
@@ -80,7 +100,7 @@ impl Observer {
         let waits =
             self.sessions.iter().map(|(group, it)| if self.joining.contains(group) { *it * 2 } else { *it });
         let session = waits.max().unwrap_or_default();
-        *self = Observer { sent: self.sent, ..Observer::default() };
+        *self = Observer { sent: self.sent, facts: std::mem::take(&mut self.facts), ..Observer::default() };
         session
     }
 
@@ -106,7 +126,22 @@ impl Observer {
                 );
             }
             Request::OffsetCommit(it) => return commit(None, &it.group, &it.offsets),
+            Request::Fetch(it) => {
+                let offsets = it
+                    .partitions
+                    .iter()
+                    .filter_map(|it| Some((known(&it.partition, names)?, it.fetch_offset)));
+                let offsets: Vec<_> = offsets.collect();
+                self.positions.extend(offsets.iter().copied());
+                return Asked::Fetch(it.isolation, offsets);
+            }
+            Request::ShareGroupHeartbeat(it) => {
+                self.facts.extend(
+                    it.topics.clone().map(|topics| WireFact::Shares { group: it.group.clone(), topics }),
+                );
+            }
             Request::TxnOffsetCommit(it) => {
+                self.facts.push(WireFact::CommitsInTransaction(it.group.clone()));
                 return commit(Some(it.transactional_id.clone()), &it.group, &it.offsets);
             }
             Request::EndTxn(it) => return Asked::End(it.transactional_id.clone(), it.result),
@@ -116,6 +151,10 @@ impl Observer {
             }
             Request::JoinGroup(it) => {
                 self.sessions.insert(it.group.clone(), it.session_timeout);
+                let protocol = it.protocols.first().filter(|_| &*it.protocol_type == "consumer");
+                let topics = protocol.and_then(|it| Subscription::decode(&it.metadata)).map(|it| it.topics);
+                self.facts
+                    .extend(topics.map(|topics| WireFact::Subscribes { group: it.group.clone(), topics }));
                 self.joining.insert(it.group.clone());
                 effects.note(Event::ProgramRebalances { group: it.group.clone() });
             }
@@ -124,6 +163,9 @@ impl Observer {
             Request::ConsumerGroupHeartbeat(it) if it.epoch == -1 => drop(self.sessions.remove(&it.group)),
             Request::ConsumerGroupHeartbeat(it) => {
                 self.sessions.insert(it.group.clone(), MODERN_SESSION);
+                self.facts.extend(
+                    it.topics.clone().map(|topics| WireFact::Subscribes { group: it.group.clone(), topics }),
+                );
                 return Asked::Heartbeat(it.group.clone());
             }
             _ => {}
@@ -152,6 +194,22 @@ impl Observer {
             batch.first_tag = *first;
             return Some(batch);
         }
+        let hash = |bytes: &[u8]| FxBuildHasher.hash_one(bytes);
+        let hashes = records.iter().map(|it| RecordHash {
+            key: it.key.as_deref().map(hash),
+            value: it.value.as_deref().map_or(0, hash),
+        });
+        let hashes: Vec<RecordHash> = hashes.collect();
+        let reused = numbering
+            .filter(|it| *self.numbered.entry((partition, *it)).or_insert_with(|| hashes.clone()) != hashes);
+        let (first, tags) = (RecordTag(self.sent), self.sent..self.sent + batch.records);
+        self.facts.push(WireFact::Sends {
+            topic: partition.topic,
+            first,
+            acks: request.acks,
+            records: hashes,
+        });
+        self.facts.extend(reused.map(|(.., sequence)| WireFact::ReusesSequence { tags, sequence }));
         for record in records {
             let (tag, header) =
                 (RecordTag(self.sent), record.headers.into_iter().next().and_then(|it| it.value));
@@ -170,12 +228,21 @@ impl Observer {
     }
 
     pub fn hears(&mut self, asked: Asked, response: &Response, names: &RunNames, effects: &mut Effects) {
+        // A listener with SASL answers ApiVersions before the login.
+        if !self.has_response && !matches!(response, Response::ApiVersions(_)) {
+            self.has_response = true;
+            self.facts.push(WireFact::HasResponse);
+        }
         let (transaction, events): (_, Vec<Event>) = match (asked, response) {
             (Asked::Produce(transaction, batches), Response::Produce(it)) => {
                 let mut events = Vec::new();
                 for SentBatch { name: name @ (partition, ..), numbering, first_tag, records } in batches {
                     let result =
                         it.partitions.iter().find(|it| known(&it.partition, names) == Some(partition));
+                    self.facts.extend(result.map(|it| WireFact::Produced {
+                        tags: first_tag..first_tag + records,
+                        result: it.result.as_ref().map(|it| it.base_offset).map_err(|error| *error),
+                    }));
                     let Some(Ok(produced)) = result.map(|it| &it.result) else { continue };
                     self.acknowledged.extend(numbering.map(|numbering| (name, numbering)));
                     let count = if self.unacknowledged.remove(&name).is_some() { records } else { 0 };
@@ -216,7 +283,8 @@ impl Observer {
             (Asked::Heartbeat(group), Response::ConsumerGroupHeartbeat(it)) if it.assignment.is_some() => {
                 (None, vec![Event::ProgramRebalances { group }])
             }
-            (_, Response::Fetch(it)) => {
+            (Asked::Fetch(isolation, offsets), Response::Fetch(it)) => {
+                self.fetches(isolation, &offsets, it, names);
                 let event = |it: &trial_model::protocol::fetch::PartitionFetched| {
                     let (from, to) = (it.batches.first()?.base_offset(), it.batches.last()?.end_offset());
                     let with_data = it.batches.iter().filter(|batch| !batch.is_control());
@@ -230,6 +298,27 @@ impl Observer {
         match transaction {
             Some(id) => self.in_transaction.entry(id).or_default().extend(events),
             None => effects.events.extend(events.into_iter().filter(|event| self.is_new(event))),
+        }
+    }
+
+    /// Notes which offsets a fetch has returned. A batch may begin before the fetch offset.
+    fn fetches(
+        &mut self,
+        isolation: IsolationLevel,
+        asked: &[(TopicPartition, Offset)],
+        response: &FetchResponse,
+        names: &RunNames,
+    ) {
+        for it in response.partitions.iter().filter(|it| it.error.is_none()) {
+            let Some(partition) = known(&it.partition, names) else { continue };
+            let from =
+                asked.iter().find(|it| it.0 == partition).map(|it| &it.1).or(self.positions.get(&partition));
+            let Some(&from) = from else { continue };
+            let end = it.batches.last().map_or(from, |batch| batch.end_offset());
+            if self.fetched.insert(partition, end) != Some(end) || from < end {
+                let read_committed = isolation == IsolationLevel::ReadCommitted;
+                self.facts.push(WireFact::Fetched { partition, offsets: from..end, read_committed });
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! The lines about what the clients of a run got: a few for each producer, group and request queue.
 
+use trial_sim::judge::ledger::ProducedState;
 use trial_sim::judge::totals::{
     ClientTotals, GroupTotal, ProducerTotal, QueueTotal, ThrottleTotal, Waits, queued::QueuedPart,
     refusals::RefusalTotal,
@@ -59,9 +60,18 @@ pub(super) fn counts(counts: &[(u64, &str)]) -> String {
 }
 
 fn producer(it: &ProducerTotal) -> Vec<String> {
-    let more = counts(&[(it.lost, "lost"), (it.refused, "refused"), (it.unanswered, "unanswered")]);
+    let more = counts(&[
+        (it.unconfirmed(), "sent with acks=0"),
+        (it.lost, "lost"),
+        (it.count(&[ProducedState::Aborted]), "aborted"),
+        (it.refused, "refused"),
+        (it.unanswered, "unanswered"),
+    ]);
     let calm = it.waits.map_or(String::new(), |waits| format!("; median wait {}", times(waits)));
-    let mut lines = vec![format!("{} acknowledged{more}{calm}", grouped(it.acknowledged))];
+    let mut lines = vec![format!(
+        "{} acknowledged{more}{calm}",
+        grouped(it.acknowledged.saturating_sub(it.unconfirmed()))
+    )];
     lines.extend(queued(it.waits, it.queued.as_ref()));
     // Most faults hinder only some producers.
     let is_worse = |waits: &Waits| it.waits.is_none_or(|calm| waits.longest > calm.longest);

@@ -296,6 +296,7 @@ fn objections(summary: &Summary, objection: &str, next: &NextSteps) -> String {
 pub fn demand<'a>(name: &'a str, clients: &ClientTotals) -> &'a str {
     match name {
         "wait" if clients.producers.iter().any(is_refused) => r#"'{"wait": {"p99": "1s"}}'"#,
+        "wait" if clients.producers.iter().any(|it| it.unanswered > 0) => r#"'{"wait": {"longest": "1s"}}'"#,
         "wait" => r#"'{"wait": {"median": "1s"}}'"#,
         "lag" if clients.groups.iter().any(|it| it.lag > 0) => r#"'{"lag": {"at_most": 0}}'"#,
         "lag" => r#"'{"lag": {"median": "1s"}}'"#,
@@ -329,14 +330,14 @@ fn line(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> String {
         Some(objection) => format!("{}       {totals}", objections(summary, &objection, next)),
         None => format!("{}   {totals}", summary.verdict.name()),
     };
+    if let Some(because) = &summary.because {
+        out.push_str(&format!("       {because}\n"));
+    }
     out.push_str(&expected(summary, scenario));
     out.push_str(&of_clients(summary));
     out.push_str(&long_waits(summary, None));
     out.push_str(&remarks(summary));
     out.push_str(&never_began(summary, scenario));
-    if let Some(because) = &summary.because {
-        out.push_str(&format!("       {because}\n"));
-    }
     if summary.verdict == Verdict::Inconclusive {
         let advice = goals::advice(summary, scenario);
         let lines = advice.iter().flat_map(|sentence| wrapped(sentence, 93, 2));

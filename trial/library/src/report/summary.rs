@@ -256,6 +256,9 @@ pub struct Circumstances {
 /// The reason for an inconclusive run whose producers got no acknowledgement, although their topics exist.
 pub const NOTHING_ACKNOWLEDGED: &str = "no record was acknowledged, so the checks had nothing to examine";
 
+/// The remark on a pass that only Trial's own checks have judged.
+pub const UNCHECKED: &str = "the programs' results were not checked: there is no `verify`, and no assertion";
+
 /// The reason in [`Circumstances::cut_short`] of a run that was interrupted.
 pub const INTERRUPTED: &str = "interrupted";
 
@@ -320,7 +323,7 @@ impl Summary {
             without: around.without.clone(),
             assertions: run.assertions.clone(),
             not_judged: of_model.into_iter().filter(|it| !checks.contains(it)).map(String::from).collect(),
-            of_programs: if run.complete { remarks_on(&run.programs) } else { Vec::new() },
+            of_programs: if run.complete { remarks_on(run, verdict) } else { Vec::new() },
             files_read: run.programs.files_read.iter().cloned().collect(),
             trace: None,
         }
@@ -364,11 +367,12 @@ impl Summary {
 
     /// How many records of the scenario's producers were acknowledged, and how many its consumers have read.
     pub fn records(&self) -> (u64, u64) {
-        if self.clients.is_empty() {
+        if self.clients.is_empty() && !self.events.contains_key("program.start") {
             // An earlier version of the program, which counted the records of the audit, too.
             return (self.acked.iter().sum(), self.delivered);
         }
-        let acked = self.clients.producers.iter().map(|it| it.acknowledged).sum();
+        let acked =
+            self.clients.producers.iter().map(|it| it.acknowledged.saturating_sub(it.unconfirmed())).sum();
         (acked, self.clients.groups.iter().map(|it| it.processed + it.again).sum())
     }
 
@@ -398,13 +402,29 @@ impl Summary {
     }
 }
 
-fn remarks_on(programs: &trial_sim::world::ProgramOutcome) -> Vec<String> {
+fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
+    let programs = &run.programs;
     let restless =
         "the programs never came to rest, so they were judged at work; `until` ends one that has no end";
     let unkept = programs.unkept.iter().map(|why| format!("the files of the programs are not kept: {why}"));
-    let alone = "no program has reached a broker: give it `{bootstrap}`, `kafka:9092` or `localhost:9092`";
-    let said = [(programs.never_rested, restless), (programs.never_connected, alone)];
-    said.into_iter().filter(|it| it.0).map(|it| it.1.into()).chain(unkept).collect()
+    let verified = programs.verified.filter(|_| run.violations.iter().any(|it| it.check == "verify_passes"));
+    let verified = verified.map(|(at, idle)| {
+let (at, idle) = (trial_sim::words::moment(at.0), idle.as_secs());
+format!("verify started at {at}, after {idle} s without new work. If a program pauses for longer, raise `verify.quiet`")
+});
+    // For an inconclusive run, this is the reason for the verdict.
+    let untested =
+        run.unshown.iter().filter(|it| verdict == Verdict::Fail && matches!(it, Unshown::Program(_)));
+    let said = [
+        (programs.never_rested && run.unshown.is_empty(), restless),
+        (programs.is_unchecked && verdict == Verdict::Pass, UNCHECKED),
+    ];
+    let said = said.into_iter().filter(|it| it.0).map(|it| it.1.into());
+    said.chain(untested.map(Unshown::to_string))
+        .chain(verified)
+        .chain(programs.notes.clone())
+        .chain(unkept)
+        .collect()
 }
 
 fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Option<String>) {
@@ -445,15 +465,16 @@ fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Op
         let why = format!("{} occurred {} of {} times", goal.event, goal.seen, goal.at_least);
         return (Verdict::Inconclusive, Some(why));
     }
+    untested(scenario, run).map_or((Verdict::Pass, None), |why| (Verdict::Inconclusive, Some(why)))
+}
+
+/// Why the checks had nothing to judge in a complete run.
+pub fn untested(scenario: &Scenario, run: &Run) -> Option<String> {
     let sends = |actor: &Actor| matches!(actor, Actor::Producer(producer) if producer.acks != Acks::None);
     if scenario.workload.iter().any(sends) && run.acknowledged() == 0 {
         // A topic that does not exist explains why.
         let missing = run.unshown.iter().find(|it| matches!(it, Unshown::Topic { .. }));
-        let why = missing.map_or(NOTHING_ACKNOWLEDGED.into(), ToString::to_string);
-        return (Verdict::Inconclusive, Some(why));
+        return Some(missing.map_or(NOTHING_ACKNOWLEDGED.into(), ToString::to_string));
     }
-    if let Some(unshown) = run.unshown.first() {
-        return (Verdict::Inconclusive, Some(unshown.to_string()));
-    }
-    (Verdict::Pass, None)
+    run.unshown.first().map(Unshown::to_string)
 }

@@ -12,7 +12,7 @@ use super::regressions::PastResults;
 use crate::{
     cli::{Common, Format, Output, progress},
     report::{
-        campaign::{Bucket, Objection, ScenarioRuns},
+        campaign::{Bucket, INCONCLUSIVE, NOT_CHECKED, Objection, ScenarioRuns},
         words::{clock, counted, grouped, long},
     },
     scenario::values::Seed,
@@ -119,8 +119,19 @@ impl CampaignTotals {
         let (runs, took) = self.scenarios.get(name).copied().unwrap_or_default();
         let took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
         let against = self.against.get(name).into_iter().flat_map(BTreeMap::values);
-        let against = against.map(|(_, objection)| objection.clone()).collect();
-        ScenarioRuns { name: name.into(), file, runs, took_ms, checks, against }
+        let mut against: Vec<Objection> = against.map(|(_, objection)| objection.clone()).collect();
+        let [inconclusive, unchecked] = [INCONCLUSIVE, NOT_CHECKED]
+            .map(|name| against.extract_if(.., |it| it.requirement == name).next());
+        ScenarioRuns {
+            name: name.into(),
+            file,
+            runs,
+            took_ms,
+            checks,
+            against,
+            inconclusive,
+            unchecked: unchecked.map_or(0, |it| it.runs),
+        }
     }
 }
 

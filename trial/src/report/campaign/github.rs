@@ -37,6 +37,9 @@ pub fn annotations(summary: &CampaignSummary, place: &str) -> String {
         let at = place_in(&joined(&summary.folder, &it.file).to_string_lossy(), 1);
         let _ = writeln!(out, "::{level} {at}title=regression::{}", message(&text));
     }
+    for why in summary.scenarios.iter().filter_map(super::ScenarioRuns::why_inconclusive) {
+        let _ = writeln!(out, "::warning title=inconclusive::{}", message(&why));
+    }
     let missing = summary.missing();
     // The summary of a single shard has not been merged with the others yet, so they are not missing.
     if summary.shards.len() > 1 && !missing.is_empty() {

@@ -130,6 +130,11 @@ fn add(all: &mut Vec<ScenarioRuns>, ran: &ScenarioRuns) {
                     None => known.against.push(it.clone()),
                 }
             }
+            if let Some(it) = &ran.inconclusive {
+                known.inconclusive.get_or_insert_with(|| super::Objection { runs: 0, ..it.clone() }).runs +=
+                    it.runs;
+            }
+            known.unchecked += ran.unchecked;
             known.runs += ran.runs;
             known.took_ms += ran.took_ms;
         }

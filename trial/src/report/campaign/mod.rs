@@ -145,7 +145,40 @@ pub struct ScenarioRuns {
     /// What stands against the runs that passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub against: Vec<Objection>,
+    /// The runs that have tested nothing, with the reason of one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inconclusive: Option<Objection>,
+    /// How many runs have passed although neither `verify` nor an assertion has judged their programs.
+    #[serde(default, skip_serializing_if = "is_none")]
+    pub unchecked: u64,
 }
+
+fn is_none(runs: &u64) -> bool {
+    *runs == 0
+}
+
+impl ScenarioRuns {
+    /// Whether most runs have tested nothing. In a few, faults may have kept a client from its work.
+    pub fn is_inconclusive(&self) -> bool {
+        self.inconclusive.as_ref().is_some_and(|it| it.runs > self.runs / 2)
+    }
+
+    /// How many runs have tested nothing, and why.
+    fn why_inconclusive(&self) -> Option<String> {
+        let Objection { runs, seed, headline, .. } = self.inconclusive.as_ref()?;
+        let (runs, all) = (grouped(*runs), grouped(self.runs));
+        Some(format!("{runs} of {all} runs of {} are inconclusive: with seed {seed}, {headline}", self.name))
+    }
+
+    fn why_unchecked(&self) -> Option<String> {
+        (self.unchecked > self.runs / 2).then(|| format!("{}: {}", self.name, super::summary::UNCHECKED))
+    }
+}
+
+/// The name of the [`Objection`] to a run that has tested nothing.
+pub(crate) const INCONCLUSIVE: &str = "inconclusive";
+/// The same for a run whose programs' results were not checked.
+pub(crate) const NOT_CHECKED: &str = "unchecked";
 
 /// The name of an [`Objection`] begins with this if it is that of an excuse.
 pub(crate) const OF_EXCUSE: &str = "no_excuse ";
@@ -319,7 +352,8 @@ impl CampaignSummary {
         }
         let known: Vec<&Bucket> = self.buckets.iter().filter(|bucket| bucket.new == Some(false)).collect();
         if parts.is_empty() {
-            parts.push(if known.is_empty() { "no failures" } else { "no new failures" }.into());
+            let verdict = if self.is_inconclusive() { "INCONCLUSIVE: " } else { "" };
+            parts.push(format!("{verdict}no {}failures", if known.is_empty() { "" } else { "new " }));
         }
         let text = parts.join("; ");
         if known.is_empty() {
@@ -329,10 +363,18 @@ impl CampaignSummary {
         format!("{text} ({} known, in {})", known.len(), counted(many(runs), "run"))
     }
 
+    /// Whether most runs of a scenario have tested nothing.
+    pub fn is_inconclusive(&self) -> bool {
+        self.scenarios.iter().any(ScenarioRuns::is_inconclusive)
+    }
+
     /// What stands against the runs that passed, each with the name of the scenario: `10 of 10 runs of outage pass although
     /// …`. Random clusters are left out: they are no system that anyone needs.
     pub fn objections(&self) -> Vec<String> {
-        let given = self.scenarios.iter().filter(|ran| !self.what.scenarios.is_empty() && ran.runs > 0);
+        let given = self
+            .scenarios
+            .iter()
+            .filter(|ran| !self.what.scenarios.is_empty() && ran.runs > 0 && !ran.is_inconclusive());
         let told = given.flat_map(|ran| ran.against.iter().map(move |it| (ran, it)));
         told.map(|(ran, it)| {
             let Objection { requirement, runs, seed, headline } = it;
@@ -346,6 +388,7 @@ impl CampaignSummary {
                 ran.name
             )
         })
+        .chain(self.scenarios.iter().flat_map(|ran| [ran.why_inconclusive(), ran.why_unchecked()]).flatten())
         .collect()
     }
 
@@ -532,6 +575,8 @@ pub(crate) mod tests {
             took_ms: 20_000,
             checks: vec!["acked_records_are_readable".into(), "no_panics".into()],
             against: Vec::new(),
+            inconclusive: None,
+            unchecked: 0,
         };
         let bucket = Bucket {
             kind: "acked_records_are_readable/3f7a".into(),

@@ -35,7 +35,13 @@ use crate::{
     scenario::Scenario,
     search::{bucket::Signature, shrink::mend::count_faults},
 };
-use crate::{explain::is_requirement, report::campaign::OF_EXCUSE};
+use crate::{
+    explain::is_requirement,
+    report::{
+        campaign::{INCONCLUSIVE, NOT_CHECKED, OF_EXCUSE},
+        summary::{UNCHECKED, untested},
+    },
+};
 
 /// How often the simulated time of a run has advanced by a tenth of a second in this process.
 pub(crate) static ADVANCES: AtomicU64 = AtomicU64::new(0);
@@ -110,6 +116,7 @@ pub struct FinishedRun {
     /// Its coverage, if the strategy asked for it.
     pub coverage: Option<Coverage>,
     /// What stands against a pass: the names of requirements that it breaks and does not have, each with a headline.
+    /// The names `inconclusive` and `unchecked` say that it has tested nothing, or not the results of its programs.
     pub against: Vec<(String, String)>,
     /// The goals of the programs' assertions, and how often each was reached.
     pub assertions: BTreeMap<String, u64>,
@@ -284,7 +291,11 @@ impl Campaign {
         let mut findings: Vec<_> = run.violations.iter().map(|it| (it.finding, cause(it))).collect();
         let mut seen = BTreeSet::new();
         findings.retain(|finding| seen.insert(finding.clone()));
-        let against = objections(&run.against, &run.excused);
+        let mut against = objections(&run.against, &run.excused);
+        match untested(scenario, &run) {
+            Some(why) => against.push((INCONCLUSIVE.into(), why)),
+            None => against.extend(run.programs.is_unchecked.then(|| (NOT_CHECKED.into(), UNCHECKED.into()))),
+        }
         let finished = FinishedRun {
             index: proposal.index,
             seed,

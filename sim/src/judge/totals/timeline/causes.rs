@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     trace::{fault_record::FaultRecord, world_event::Stop},
-    words::{brief, moment},
+    words::{brief, grouped, moment},
     world::network::MessageSide,
 };
 
@@ -40,9 +40,8 @@ impl Past<'_> {
             found.extend(self.queue(it.node, &during));
         }
         found.extend(self.skew(waiting, during.start));
-        if found.is_empty() && waiting.kind == Hindrance::Follower {
-            found
-                .push((Some(Hindrance::Fetch), "no fault: the follower's next fetch was not due yet".into()));
+        if found.is_empty() {
+            found.extend(self.without_fault(waiting, &during));
         }
         let mut kinds: Vec<Hindrance> = found.iter().filter_map(|it| it.0).chain([waiting.kind]).collect();
         kinds.sort_unstable();
@@ -52,6 +51,36 @@ impl Past<'_> {
             causes.extend((!causes.contains(&cause)).then_some(cause));
         }
         (kinds, causes)
+    }
+
+    /// What can be said of a wait for a node that nothing has hit.
+    fn without_fault(&self, waiting: &Waiting, during: &Range<Instant>) -> Option<Cause> {
+        let (first, length) = (waiting.awaited.first()?, during.end.since(during.start));
+        if waiting.kind == Hindrance::Follower && length <= (self.around.follower_pause)(first.node) {
+            return Some((
+                Some(Hindrance::Fetch),
+                "no fault: the follower's next fetch was not due yet".into(),
+            ));
+        }
+        let failed = first.by.and_then(|by| {
+            let all = &self.scene.history.wire.nodes.get(&by)?.failed_connections;
+            let meanwhile = || all.iter().filter(|it| during.contains(&it.0)).map(|it| it.1);
+            let broker = meanwhile().next_back()?;
+            let times = grouped(meanwhile().filter(|it| *it == broker).count() as u64);
+            Some(format!(
+                ". Failed connections of {} to {} meanwhile: {times}",
+                self.name(by),
+                self.name(broker)
+            ))
+        });
+        let text = format!(
+            "unknown: the trace shows nothing that held {} up{}",
+            self.name(first.node),
+            failed.unwrap_or_default()
+        );
+        [Hindrance::Follower, Hindrance::Fetch, Hindrance::Sending]
+            .contains(&waiting.kind)
+            .then_some((None, text))
     }
 
     /// The first time in a wait that a node was refused.

@@ -20,9 +20,9 @@ use trial_model::{
 
 pub(super) use self::chronicle::Chronicle;
 pub use self::series::{ClientSeries, Mark, MarkKind};
-use super::{Accounts, groups, producers, programs, queued::RequestHistory};
+use super::{Accounts, groups, producers, queued::RequestHistory};
 use crate::{
-    judge::scene::Scene,
+    judge::{ledger::Ledger, scene::Scene},
     trace::{fault_record::FaultRecord, names::RunNames},
     world::network::FullLink,
 };
@@ -140,12 +140,15 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) names: &'a RunNames,
     pub(crate) faults: &'a [FaultRecord],
     pub(crate) full_links: &'a [FullLink],
+    /// For how long the settings of a healthy follower can keep it behind.
+    pub(crate) follower_pause: &'a dyn Fn(NodeId) -> std::time::Duration,
 }
 
 /// All that is known of a run at its end.
 #[derive(Clone, Copy)]
 struct Past<'a> {
     scene: Scene<'a>,
+    ledger: &'a Ledger<'a>,
     chronicle: &'a Chronicle,
     requests: &'a RequestHistory,
     around: Surroundings<'a>,
@@ -156,6 +159,8 @@ pub(super) struct ClientRecords {
     pub(super) name: String,
     /// The processes that read, and their group. `None` for a producer.
     pub(super) readers: Option<(Vec<NodeId>, Option<GroupId>)>,
+    /// Whether it is a share group. The chronicle does not know what such a group waits for.
+    pub(super) is_shared: bool,
     pub(super) records: Vec<WaitedRecord>,
 }
 
@@ -186,23 +191,25 @@ impl Accounts {
     /// From now on, keeps what a timeline needs.
     pub(crate) fn keep_timeline(&mut self) {
         self.chronicle = Some(Box::default());
-        self.reading.keep_times();
     }
 
     /// The timeline so far. Empty unless it was kept.
     pub(crate) fn timeline(&self, scene: Scene<'_>, around: Surroundings<'_>) -> Timeline {
         let Some(chronicle) = &self.chronicle else { return Timeline::default() };
-        let past = Past { scene, chronicle, requests: &self.requests, around };
-        let readers = groups::records(scene, &self.reading).into_iter().chain(programs::records(scene));
-        let mut all = [producers::records(scene, &self.sending, self.disturbances.up()), readers.collect()];
+        let ledger = &self.ledger(scene);
+        let past = Past { scene, ledger, chronicle, requests: &self.requests, around };
+        let mut all =
+            [producers::records(ledger), ledger.readers().map(|it| groups::records(ledger, it)).collect()];
         let left_out = all.iter().map(|it| it.len().saturating_sub(CLIENTS)).sum();
         for many in all.iter_mut().filter(|it| it.len() > CLIENTS) {
             many.sort_by_cached_key(|it| std::cmp::Reverse(it.slowest().map(WaitedRecord::took)));
             many.truncate(CLIENTS);
         }
         let clients = all.iter().flatten();
-        let slowest =
-            clients.clone().filter_map(|it| Some((it, it.slowest().filter(|it| it.took() >= NOTABLE)?)));
+        let slowest = clients
+            .clone()
+            .filter(|it| !it.is_shared)
+            .filter_map(|it| Some((it, it.slowest().filter(|it| it.took() >= NOTABLE)?)));
         let waits = slowest.map(|(client, record)| past.long_wait(client, record)).collect();
         Timeline { left_out, waits, ..past.series(clients) }
     }

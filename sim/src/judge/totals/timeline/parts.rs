@@ -37,7 +37,8 @@ impl Past<'_> {
     pub(super) fn long_wait(&self, client: &ClientRecords, waited: &WaitedRecord) -> LongWait {
         let sent = &self.scene.history.records[waited.record as usize];
         let partition = self.scene.history.partitions[sent.place as usize].id;
-        let record = Record { partition, offset: sent.acked_at.or(sent.read_at), producer: sent.node };
+        let offset = self.ledger.produced[waited.record as usize].offset.or(sent.read_at);
+        let record = Record { partition, offset, producer: sent.node };
         let ends = self.ends_of_parts(client, waited, record, sent.at);
         let begins = [waited.from].into_iter().chain(ends.iter().map(|it| it.1));
         let parts =
@@ -52,6 +53,7 @@ impl Past<'_> {
                     self.replicating(partition, at).unwrap_or_else(|| self.sending(record, at))
                 }
                 Part::Reading => self.reading(client, record, at),
+                Part::Processing if self.is_program(client) => Waiting::uncommitted(&client.name),
                 Part::Processing => Waiting::processing(&client.name, partition),
             };
             match seen.iter_mut().find(|it| it.0.what == waiting.what) {
@@ -90,6 +92,10 @@ impl Past<'_> {
         }
     }
 
+    fn is_program(&self, client: &ClientRecords) -> bool {
+        client.readers.iter().flat_map(|it| &it.0).any(|node| self.scene.history.programs.has(*node))
+    }
+
     /// When each part of the way ended. A part that the record did not get through ends with the wait.
     fn ends_of_parts(
         &self,
@@ -117,7 +123,8 @@ impl Past<'_> {
                 let read = reads.filter_map(|it| {
                     it.until(waited.until).iter().rev().take_while(|it| it.0 >= sent).find(has)
                 });
-                let read = read.map(|it| it.0).max().filter(|_| waited.has_arrived);
+                let read =
+                    read.map(|it| it.0).max().filter(|_| waited.has_arrived || self.is_program(client));
                 ends.extend([
                     (Part::Reading, read.unwrap_or(waited.until)),
                     (Part::Processing, waited.until),

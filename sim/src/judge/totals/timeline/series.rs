@@ -64,7 +64,7 @@ impl Past<'_> {
             let (mut done, mut waits, mut growth) =
                 (vec![0; steps], vec![Vec::new(); steps], vec![0_i64; steps]);
             for it in &client.records {
-                let told = self.scene.history.records[it.record as usize].told;
+                let told = self.ledger.produced[it.record as usize].until;
                 growth[nth(told.min(it.until))] += 1;
                 if it.has_arrived {
                     growth[nth(it.until)] -= 1;

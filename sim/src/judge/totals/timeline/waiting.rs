@@ -58,6 +58,13 @@ impl Waiting {
         self
     }
 
+    pub(super) fn uncommitted(reader: &str) -> Waiting {
+        Waiting::new(
+            Hindrance::Application,
+            format!("{reader} had fetched the record, and did not commit it"),
+        )
+    }
+
     pub(super) fn processing(reader: &str, partition: TopicPartition) -> Waiting {
         let what = format!("{reader} had the record, and processed those before it");
         Waiting { partition: Some(partition), ..Waiting::new(Hindrance::Application, what) }
@@ -80,7 +87,10 @@ impl Past<'_> {
     /// `was down` or `stood still`. `None` if the node runs.
     fn absence(&self, node: NodeId, at: Instant) -> Option<&'static str> {
         match self.chronicle.life(node, at) {
-            Some(Life::Runs) => None,
+            Some(Life::Runs) => {
+                let ended = self.scene.history.wire.nodes.get(&node)?.end_of_process(at)?;
+                (ended <= at).then_some("had exited")
+            }
             Some(Life::Paused) => Some("stood still"),
             Some(Life::Down(_)) | None => Some("was down"),
         }
@@ -154,7 +164,13 @@ impl Past<'_> {
         let earlier =
             [partition].into_iter().chain(led.map(|it| *it.0)).find_map(|it| self.replicating(it, at));
         earlier.unwrap_or_else(|| {
-            let what = format!("{} waited for {}", self.name(producer), self.name(leader));
+            // A program may have stopped asking.
+            let how = if self.scene.history.programs.has(producer) {
+                "had no acknowledgement from"
+            } else {
+                "waited for"
+            };
+            let what = format!("{} {how} {}", self.name(producer), self.name(leader));
             Waiting::new(Hindrance::Sending, what).of([leader], Some(producer), at)
         })
     }
@@ -238,7 +254,10 @@ impl Past<'_> {
                 .iter()
                 .filter(|it| self.scene.setup.programs.contains(it))
                 .min_by_key(|it| next_read(it).unwrap_or(Instant::FOREVER));
-            next.filter(|_| group.as_ref().is_some_and(|it| self.is_settled(it, at)))
+            // A program that assigns its partitions itself has a group only for its commits.
+            let has_members =
+                |id: &&GroupId| self.chronicle.groups.get(*id).is_some_and(|it| !it.processes.is_empty());
+            next.filter(|_| group.as_ref().filter(has_members).is_none_or(|it| self.is_settled(it, at)))
         };
         let reader = match (group, nodes.iter().find(owns).or_else(of_program)) {
             (Some(_), Some(owner)) => *owner,
@@ -261,7 +280,12 @@ impl Past<'_> {
         }
         match self.way_to_leader(reader, id, at) {
             Ok(leader) => {
-                let what = format!("{me} waited for a fetch from {}", self.name(leader));
+                let how = if self.scene.history.programs.has(reader) {
+                    "had not fetched it"
+                } else {
+                    "waited for a fetch"
+                };
+                let what = format!("{me} {how} from {}", self.name(leader));
                 Waiting::new(Hindrance::Fetch, what).of([leader], Some(reader), at).of(
                     [reader],
                     Some(leader),
@@ -335,6 +359,12 @@ impl Past<'_> {
                     it.of([*node], None, *joined)
                 });
             return with_former(waiting, left);
+        }
+        if group.state.at(at) == Some(&GroupState::Empty)
+            && nodes.iter().any(|it| self.scene.history.programs.has(*it))
+        {
+            let waiting = Waiting::new(Hindrance::Application, format!("nobody read: {id} had no member"));
+            return waiting.of(nodes.iter().copied(), Some(*coordinator), at);
         }
         let stable = group.state.until(at).iter().rposition(|it| it.1 == GroupState::Stable);
         let began = stable.and_then(|nth| group.state.until(at).get(nth + 1)).map_or(at, |it| it.0);

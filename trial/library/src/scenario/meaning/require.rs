@@ -39,7 +39,9 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
     match requirement {
         Requirement::Wait(limits) => wait(it, limits, at.key("wait")),
         Requirement::Lag(limits) => lag(it, limits, at.key("lag")),
-        Requirement::NoRepeats | Requirement::NoGaps if readers(it).next().is_none() => {
+        Requirement::NoRepeats | Requirement::NoGaps
+            if readers(it).next().is_none() && it.scenario.programs().next().is_none() =>
+        {
             let title = format!("`{}` always holds: nothing reads in this scenario", requirement.info().name);
             it.report_at(at, title, "needs a consumer");
         }

@@ -1,0 +1,205 @@
+//! What the requests and responses of programs show beyond their events.
+//!
+//! These facts are no events, so they are in no trace and change no digest. Only the ledger and the verdict read them.
+
+use std::{collections::BTreeMap, ops::Range};
+
+use trial_model::{
+    event::{Event, RecordTag},
+    protocol::{ErrorCode, TopicName, produce::Acks},
+    time::Instant,
+    units::{GroupId, NodeId, Offset, Sequence, TopicId, TopicPartition},
+};
+
+/// One thing that a program has done on the network.
+#[derive(Clone, Debug)]
+#[allow(dead_code, reason = "only programs make facts, and not every system has them")]
+pub(crate) enum WireFact {
+    /// It has tried to connect to a broker, or to a port that looks like one of Kafka.
+    DialsKafka,
+    /// An attempt to connect to this broker has failed.
+    CannotConnect(NodeId),
+    /// A broker has responded to a request.
+    HasResponse,
+    /// It has a connection with another program.
+    HasPeer,
+    /// It sends a new batch. `records` has the hashes of each record's key and value.
+    Sends { topic: TopicId, first: RecordTag, acks: Acks, records: Vec<RecordHash> },
+    /// It sends a batch with the sequence number of an earlier batch that had other records.
+    ReusesSequence { tags: Range<u64>, sequence: Sequence },
+    /// The response to a batch: its base offset, or the error.
+    Produced { tags: Range<u64>, result: Result<Offset, ErrorCode> },
+    /// It subscribes to topics in a consumer group.
+    Subscribes { group: GroupId, topics: Vec<TopicName> },
+    /// The same in a share group.
+    Shares { group: GroupId, topics: Vec<TopicName> },
+    /// It commits the offsets of a group in a transaction.
+    CommitsInTransaction(GroupId),
+    /// A fetch has returned these offsets. An empty range is a new position.
+    Fetched { partition: TopicPartition, offsets: Range<Offset>, read_committed: bool },
+    /// `verify` starts. Readers need not have the records that were sent after `due_until`. The failure of a
+    /// `provisional` run does not count: it runs again.
+    Verifies { due_until: Instant, provisional: bool },
+}
+
+/// The hashes of a record's key and value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct RecordHash {
+    pub(crate) key: Option<u64>,
+    pub(crate) value: u64,
+}
+
+/// A record that a program has sent.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct WireRecord {
+    pub(crate) hash: RecordHash,
+    pub(crate) acks: Acks,
+    /// The first acknowledgement, or else the last error.
+    pub(crate) response: Option<(Instant, Result<Offset, ErrorCode>)>,
+    pub(crate) reused_sequence: Option<Sequence>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct WireFetch {
+    pub(crate) at: Instant,
+    pub(crate) offsets: Range<Offset>,
+    pub(crate) read_committed: bool,
+}
+
+/// One process of a program, from its start to its end.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ProcessLife {
+    pub(crate) started: Instant,
+    pub(crate) ended: Option<Instant>,
+    /// Its exit status, if it has ended by itself.
+    pub(crate) status: Option<i32>,
+}
+
+/// All that one instance of a program has done.
+#[derive(Debug, Default)]
+pub(crate) struct Traffic {
+    pub(crate) dials_kafka: bool,
+    pub(crate) has_response: bool,
+    pub(crate) has_peer: bool,
+    pub(crate) failed_connections: Vec<(Instant, NodeId)>,
+    /// By their tags.
+    pub(crate) records: Vec<WireRecord>,
+    pub(crate) written_topics: Vec<TopicId>,
+    pub(crate) subscriptions: Vec<(GroupId, TopicName)>,
+    pub(crate) share_subscriptions: Vec<(GroupId, TopicName)>,
+    pub(crate) transactional_groups: Vec<GroupId>,
+    pub(crate) fetches: BTreeMap<TopicPartition, Vec<WireFetch>>,
+    pub(crate) lives: Vec<ProcessLife>,
+}
+
+/// The traffic of all programs.
+#[derive(Debug, Default)]
+pub(crate) struct Wire {
+    pub(crate) nodes: BTreeMap<NodeId, Traffic>,
+    /// The sequence numbers that leaders have answered as duplicates.
+    pub(crate) duplicates: Vec<(TopicPartition, Sequence)>,
+    /// When `verify` last started, or would have.
+    pub(crate) verified_at: Option<Instant>,
+    pub(crate) due_until: Option<Instant>,
+    /// While `verify` is provisional: whether it has failed.
+    pub(crate) provisional_failure: Option<bool>,
+}
+
+fn add<T: PartialEq>(set: &mut Vec<T>, new: T) {
+    if !set.contains(&new) {
+        set.push(new);
+    }
+}
+
+impl Traffic {
+    fn tagged(&mut self, tags: Range<u64>) -> &mut [WireRecord] {
+        self.records.get_mut(tags.start as usize..tags.end as usize).unwrap_or_default()
+    }
+
+    /// When the process ended that ran at `at`.
+    pub(crate) fn end_of_process(&self, at: Instant) -> Option<Instant> {
+        self.lives.iter().rfind(|life| life.started <= at)?.ended
+    }
+
+    pub(crate) fn has_fetched(&self) -> bool {
+        self.fetches.values().flatten().any(|fetch| !fetch.offsets.is_empty())
+    }
+}
+
+impl Wire {
+    pub(super) fn fact(&mut self, at: Instant, node: NodeId, fact: WireFact) {
+        let traffic = self.nodes.entry(node).or_default();
+        match fact {
+            WireFact::DialsKafka => traffic.dials_kafka = true,
+            WireFact::CannotConnect(broker) => traffic.failed_connections.push((at, broker)),
+            WireFact::HasResponse => traffic.has_response = true,
+            WireFact::HasPeer => traffic.has_peer = true,
+            WireFact::Sends { topic, first, acks, records } => {
+                assert_eq!(first.0, traffic.records.len() as u64, "tags count the records of a node");
+                let record = |hash| WireRecord { hash, acks, response: None, reused_sequence: None };
+                traffic.records.extend(records.into_iter().map(record));
+                add(&mut traffic.written_topics, topic);
+            }
+            WireFact::ReusesSequence { tags, sequence } => {
+                traffic.tagged(tags).iter_mut().for_each(|it| it.reused_sequence = Some(sequence));
+            }
+            WireFact::Produced { tags, result } => {
+                for (record, nth) in traffic.tagged(tags).iter_mut().zip(0..) {
+                    if !matches!(record.response, Some((_, Ok(_)))) {
+                        record.response = Some((at, result.map(|base| Offset(base.0.wrapping_add(nth)))));
+                    }
+                }
+            }
+            WireFact::Subscribes { group, topics } => {
+                topics.into_iter().for_each(|it| add(&mut traffic.subscriptions, (group.clone(), it)));
+            }
+            WireFact::Shares { group, topics } => {
+                topics.into_iter().for_each(|it| add(&mut traffic.share_subscriptions, (group.clone(), it)));
+            }
+            WireFact::CommitsInTransaction(group) => add(&mut traffic.transactional_groups, group),
+            WireFact::Fetched { partition, offsets, read_committed } => {
+                traffic.fetches.entry(partition).or_default().push(WireFetch { at, offsets, read_committed });
+            }
+            WireFact::Verifies { due_until, provisional } => {
+                (self.verified_at, self.due_until) = (Some(at), Some(due_until));
+                self.provisional_failure = provisional.then_some(false);
+            }
+        }
+    }
+
+    /// Takes an event of a program.
+    pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+        match event {
+            Event::ProgramStarted {} => {
+                let life = ProcessLife { started: at, ended: None, status: None };
+                self.nodes.entry(node).or_default().lives.push(life);
+            }
+            Event::ProgramEnded { status, asked } => self.ends(at, node, (!asked).then_some(*status)),
+            _ => {}
+        }
+    }
+
+    pub(super) fn ends(&mut self, at: Instant, node: NodeId, status: Option<i32>) {
+        let life = self.nodes.get_mut(&node).and_then(|it| it.lives.last_mut());
+        if let Some(life) = life.filter(|life| life.ended.is_none()) {
+            (life.ended, life.status) = (Some(at), status);
+        }
+    }
+
+    /// Whether the checks must not hear this event of `verify`, because it runs again if it fails.
+    pub(super) fn withholds(&mut self, event: &Event) -> bool {
+        let Some(has_failed) = &mut self.provisional_failure else { return false };
+        *has_failed |= match event {
+            Event::ProgramPrinted { line } => super::programs::failure_in(line).is_some(),
+            Event::ProgramAsserted { is_goal, holds, .. } => !is_goal && !holds,
+            Event::ProgramEnded { status, asked } => *status != 0 || *asked,
+            _ => return false,
+        };
+        true
+    }
+
+    /// The `nth` record of a program.
+    pub(crate) fn record(&self, node: NodeId, nth: u32) -> Option<&WireRecord> {
+        self.nodes.get(&node)?.records.get(nth as usize)
+    }
+}

@@ -1,0 +1,147 @@
+//! The end of a run with programs: they become idle, `verify` runs, and they are ended. Only then does the audit begin,
+//! because it writes records of its own.
+//!
+//! Slow work can look like a heartbeat. So if `verify` starts between heartbeats and fails, it runs once more: when those
+//! have ended, or the time is over.
+
+use std::{sync::Arc, time::Duration};
+
+use trial_model::time::Instant;
+
+use super::{Programs, activity::Activity, guest::Guest};
+use crate::{
+    judge::{Judge, untested::untested, wire::WireFact},
+    scenario::Scenario,
+    trace::names::VERIFY,
+    words::moment,
+    world::{Life, World, director::Control},
+};
+
+/// The programs are idle when they have done nothing new for this long, unless `verify` says otherwise.
+const QUIET: Duration = Duration::from_secs(10);
+/// They have this much longer than the settle phase to become idle. A group may wait for two sessions.
+const OVERTIME: Duration = Duration::from_secs(120);
+/// How often the ledger is asked whether quiet programs have work left.
+const ASK_EVERY: Duration = Duration::from_secs(5);
+
+/// How far the end of the run has come.
+#[derive(Clone, Copy, PartialEq)]
+enum Step {
+    Waiting,
+    Verifying,
+    Retiring,
+    Over,
+}
+
+pub struct Ending {
+    pub activity: Activity,
+    scenario: Arc<Scenario>,
+    step: Step,
+    quiet: Duration,
+    chaos_ends: Instant,
+    /// When `verify` runs at the latest.
+    deadline: Instant,
+    asks_at: Instant,
+    /// Whether `verify` has failed between heartbeats.
+    has_failed_early: bool,
+}
+
+impl Ending {
+    pub fn of(scenario: &Scenario) -> Ending {
+        let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
+        let quiet = scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0);
+        Ending {
+            activity: Activity::default(),
+            scenario: Arc::new(scenario.clone()),
+            step: Step::Waiting,
+            quiet,
+            chaos_ends,
+            deadline: chaos_ends + scenario.phases.settle.0 + OVERTIME + quiet.saturating_sub(QUIET),
+            asks_at: Instant::ZERO,
+            has_failed_early: false,
+        }
+    }
+}
+
+impl World {
+    /// Goes on with the end of the run. Called whenever the checks were asked whether the cluster has settled.
+    pub(in crate::world) fn look_at_programs(&mut self) {
+        let Some(mut programs) = self.programs.take() else { return };
+        let verify = programs.place_of(VERIFY);
+        let mut starts_verify = false;
+        let step = programs.ending.step;
+        match step {
+            Step::Waiting if self.begins_to_verify(&mut programs) => {
+                programs.ending.step = Step::Verifying;
+                match verify {
+                    Some(place) if programs.ending.has_failed_early => {
+                        let index = self.index_of(VERIFY);
+                        programs.guests[place].start_again(self.slots[index].clock.now(self.now).monotonic);
+                        self.instant.ready.push(index);
+                    }
+                    _ => starts_verify = verify.is_some(),
+                }
+            }
+            Step::Verifying if verify.is_none_or(|place| programs.guests[place].is_done()) => {
+                if self.ask_judge(|it| it.history().wire.provisional_failure == Some(true)) {
+                    (programs.ending.step, programs.ending.has_failed_early) = (Step::Waiting, true);
+                    let at = moment(self.now.0);
+                    self.of_programs.notes.push(format!(
+                        "verify ran twice: it failed at {at}, while the programs still did periodic work"
+                    ));
+                } else {
+                    programs.ending.step = Step::Retiring;
+                    programs.guests.iter_mut().for_each(Guest::retire);
+                    let all = programs.guests.iter().map(|guest| self.index_of(guest.node));
+                    let running: Vec<_> = all.filter(|it| self.slots[*it].life == Life::Up).collect();
+                    self.instant.ready.extend(running);
+                }
+            }
+            Step::Retiring if programs.guests.iter().all(|guest| !guest.machine.is_running()) => {
+                programs.ending.step = Step::Over;
+                self.director.let_audit_begin();
+            }
+            _ => {}
+        }
+        self.programs = Some(programs);
+        if starts_verify {
+            self.apply(Control::Start(VERIFY));
+        }
+    }
+
+    /// Whether the programs are idle, or their time is over. If so, tells the judge.
+    fn begins_to_verify(&mut self, programs: &mut Programs) -> bool {
+        let (now, Programs { guests, ending, .. }) = (self.now, programs);
+        let Activity { worked, stirred, .. } = ending.activity;
+        let active = ending.chaos_ends.max(if ending.has_failed_early { stirred } else { worked });
+        let waiting = guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
+        let busy = waiting.fold(active, Instant::max).min(now);
+        let (is_quiet, is_late) = (now.since(busy) >= ending.quiet, now >= ending.deadline);
+        let is_running = guests.iter().any(|it| it.machine.is_running());
+        if !is_late {
+            if !is_quiet || !self.director.was_at_rest() || now < ending.asks_at {
+                return false;
+            }
+            let scenario = ending.scenario.clone();
+            // A program that has done nothing may be slow to start.
+            let has_work = move |judge: &Judge| {
+                let ledger = judge.ledger();
+                ledger.has_work_for_programs(busy) || untested(&scenario, &ledger).is_some()
+            };
+            if is_running && self.ask_judge(has_work) {
+                ending.asks_at = now + ASK_EVERY;
+                return false;
+            }
+        }
+        let provisional = !is_late && now.since(stirred) < ending.quiet;
+        let due_until = Instant(now.0.saturating_sub(ending.quiet.as_nanos() as u64));
+        self.batch.wire.push((now, VERIFY, WireFact::Verifies { due_until, provisional }));
+        self.of_programs.never_rested = !is_quiet && !ending.has_failed_early;
+        self.of_programs.verified = (is_running && !is_late).then(|| (now, now.since(busy)));
+        true
+    }
+
+    fn ask_judge(&mut self, question: impl FnOnce(&Judge) -> bool + Send + 'static) -> bool {
+        self.observing.ask(|it| it.judge.as_ref().is_some_and(question))
+    }
+}

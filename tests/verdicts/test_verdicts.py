@@ -1,0 +1,137 @@
+"""The verdicts about programs: each requirement fails and holds, and a run that has tested nothing is inconclusive."""
+
+import json
+import re
+
+import pytest
+from kafka_trial import Simulation, SimulationFailed
+
+BOOKS, BOOKED = "services.py books", "parts.py all_booked"
+UNCHECKED = "the programs' results were not checked"
+LAG = {"lag": {"group": "ledger", "at_most": 0, "longest": "10s"}}
+WAIT = {"wait": {"client": "app", "longest": "2s"}}
+
+
+def fault(lasts, at="5s", **action):
+    return [{"id": "it", "when": {"at": at}, "do": action, "for": lasts}]
+
+
+LEADER_ISOLATED = fault("12s", cut={"sides": [["leader:orders-0"], ["followers:orders-0", "all:controllers"]]})
+
+
+def seconds(result):
+    return float(re.search(r"([\d.]+) s simulated", result.text)[1])
+
+
+def test_all_requirements_hold_for_a_healthy_producer_and_consumer(trial):
+    required = ["no_loss", "no_gaps", "no_repeats", "no_rewinds", "no_refusals", LAG, WAIT]
+    result = trial("services.py writes all", BOOKS, feed=False, verify=BOOKED, require=required)
+    result.expect("PASS", "app 150 acknowledged", "ledger 150 processed", without=[UNCHECKED])
+
+
+@pytest.mark.parametrize("words", ["0", "0 same", "1", "1 same"])
+def test_no_loss_counts_the_records_that_the_log_lacks(trial, words):
+    store = {"consumer": {"name": "store", "topic": "orders", "group": "store"}}
+    result = trial(f"services.py writes {words}", BOOKS, feed=False, clients=[store], verify="parts.py count", faults=LEADER_ISOLATED, require=["no_loss"])
+    result.expect("FAIL", "FAIL no_loss", "0 acknowledged, 150 sent with acks=0" if "0" in words else "(acks=1)")
+    stored, clients = int((result.folder / "out/latest/files/count").read_text()), result.clients()
+    assert clients["producers"][0]["lost"] == 150 - stored
+    assert [it["ledger"] for it in clients["groups"]] == [{"processed": stored, "unreadable": 150 - stored}] * 2
+
+
+def test_no_loss_holds_with_acks_all_and_wait_does_not(trial):
+    result = trial("services.py writes all", feed=False, faults=LEADER_ISOLATED, require=["no_loss", WAIT])
+    result.expect("FAIL", "FAIL wait", "app 150 acknowledged;", without=["no_loss"])
+
+
+def test_a_producer_that_stops_asking_is_no_bug_of_the_cluster(trial):
+    faults = fault("10s", drop={"from": "app", "to": "all:brokers", "api": "PRODUCE"})
+    trial("services.py freezes", feed=False, faults=faults).expect("PASS but", "of app got no response")
+
+
+def test_lag_fails_for_a_hung_consumer(trial):
+    result = trial("services.py hangs", require=[{"lag": {"longest": "10s"}}])
+    result.expect("FAIL", "FAIL lag", "had fetched the record, and did not commit it")
+
+
+@pytest.mark.parametrize(("required", "offset"), [("no_gaps", 40), ("no_repeats", 0), ("no_rewinds", 0)])
+def test_a_seek_breaks_a_requirement(trial, required, offset):
+    trial(f"services.py seeks {offset}", require=[required]).expect("FAIL", f"FAIL {required}")
+
+
+def test_the_wire_cannot_decide_no_repeats_after_a_redelivery(trial):
+    result = trial(BOOKS, faults=fault("1s", "9s", crash={"node": "app"}), require=["no_repeats"])
+    result.expect("INCONCLUSIVE", "no_repeats is undecided")
+
+
+@pytest.mark.parametrize(
+    ("required", "why"),
+    [(LAG, "group ledger never began"), ("no_gaps", "no consumer"), ("no_repeats", "no consumer"), (WAIT, "sent no record")],
+)
+def test_a_requirement_about_a_client_that_never_appears_fails(trial, required, why):
+    trial("true", require=[required]).expect("FAIL", why)
+
+
+@pytest.mark.parametrize(
+    ("program", "why"),
+    [
+        ("sleep 100000", "app never reached a broker"),
+        (f"{BOOKS} orders kafka:29092", ":29092, which is outside the simulation"),
+        (f"{BOOKS} invoices", "records in orders: it reads invoices"),
+        ("exit 7", "app only crashed"),
+    ],
+)
+def test_a_program_that_did_no_work_is_inconclusive(trial, program, why):
+    trial(program, may_fail=True).expect("INCONCLUSIVE", why)
+
+
+def test_a_campaign_that_tested_nothing_is_inconclusive_in_all_its_reports(trial, folder):
+    why = "app never reached a broker"
+    trial("sleep 100000", words="fuzz --seeds=2 --report=junit:../junit.xml").expect("INCONCLUSIVE", "INCONCLUSIVE", why)
+    assert re.search(f"<error[^>]*{why}", (folder.parent / "junit.xml").read_text())
+    summary = json.loads((folder.parent / "out/fuzz/latest/summary.json").read_text())
+    assert (summary["exit"], summary["scenarios"][0]["inconclusive"]["runs"]) == (3, 2)
+    with pytest.raises(SimulationFailed, match="INCONCLUSIVE"):
+        Simulation(folder, folder.parent / "out")("it", seeds=1)
+
+
+@pytest.mark.parametrize("words", ["run", "fuzz --seeds=1"])
+def test_a_pass_without_verify_says_so_and_a_second_program_need_not_speak_to_kafka(trial, words):
+    trial(BOOKS, "sleep 100000", words=words).expect("PASS", UNCHECKED)
+
+
+def test_verify_waits_for_a_consumer_that_batches(trial):
+    trial("services.py batches", verify=BOOKED).expect("PASS")
+
+
+def test_a_failed_verify_names_quiet(trial):
+    trial("sleep 60; touch done", feed=False, verify="test -f done").expect("FAIL", "raise `verify.quiet`")
+
+
+@pytest.mark.parametrize("program", ["beats", "syncs 1000"])
+def test_heartbeats_do_not_keep_a_run_alive(trial, program):
+    assert seconds(trial(f"services.py {program}", feed=False, verify="true").expect("PASS")) < 35
+
+
+def test_slow_work_that_looks_like_a_heartbeat_gets_a_second_verify(trial):
+    trial("services.py syncs 20", feed=False, verify="test -f done").expect("PASS", "verify ran twice")
+    trial("services.py syncs 1000", feed=False, verify="echo FAIL never").expect("FAIL", "FAIL verify_passes")
+
+
+def test_a_pause_before_the_commit_of_a_transaction_is_no_produce_latency(trial):
+    trial("services.py commits_slowly", feed=False, require=[WAIT]).expect("PASS", without=["waited"])
+
+
+def test_a_program_need_not_follow_its_own_topic(trial):
+    trial("services.py keeps_state_in_a_topic", require=[{"lag": {"at_most": 0}}]).expect("PASS")
+
+
+def test_a_system_call_that_a_program_can_do_without_is_a_note(trial):
+    program = "python -c 'import ctypes; ctypes.CDLL(None).syscall(206, 1, 0)'"
+    trial(program, feed=False, verify="true").expect("PASS", "app makes system call")
+    trial(program, feed=False, verify="true", require=["no_refusals"]).expect("FAIL", "FAIL no_refusals")
+
+
+def test_a_loss_by_a_reused_sequence_number_is_not_blamed_on_a_leader(trial):
+    result = trial("libraries.py reuses_a_sequence", feed=False, require=["no_loss"])
+    result.expect("FAIL", "1 acknowledged record is lost", "used sequence number 0 again", without=["acks=1"])
