@@ -43,6 +43,4 @@ def test_broken(trial, name, scenario, verdict, why):
     ],
 )
 def test_correct(trial, name, scenario):
-    result = trial(f"unusual.py {name}", **scenario)
-    # A crash or a pause does delay records, and the report may say so.
-    result.expect("PASS but" if "PASS but records reach" in result.text else "PASS")
+    trial(f"unusual.py {name}", **scenario).expect("PASS")

@@ -4,6 +4,7 @@ package main
 import (
 	"log"
 	"os"
+	"time"
 
 	"github.com/Shopify/sarama"
 )
@@ -12,10 +13,16 @@ func main() {
 	config := sarama.NewConfig()
 	config.Version = sarama.V2_8_0_0
 	config.Producer.Return.Successes = true
+	config.Producer.Flush.Frequency = time.Second
 	producer, err := sarama.NewSyncProducer([]string{os.Getenv("BOOTSTRAP")}, config)
-	for sent := 0; err == nil && sent < 20; sent++ {
-		_, _, err = producer.SendMessage(&sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder("order")})
+	if err != nil {
+		log.Fatal(err)
 	}
+	var orders []*sarama.ProducerMessage
+	for range 20 {
+		orders = append(orders, &sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder("order")})
+	}
+	err = producer.SendMessages(orders)
 	if err != nil {
 		log.Fatal(err)
 	}
