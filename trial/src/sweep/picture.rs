@@ -81,7 +81,7 @@ fn by_value(sweep: &Sweep, values: &[String], drawing: &mut Drawing) {
 /// A point for each run: over the time that decides, else over the first drawn time, else in the order of the seeds.
 fn by_run(sweep: &Sweep, drawing: &mut Drawing) {
     let (point, runs) = (&sweep.plan.points[0], sweep.runs_of(0));
-    let window = Window::find(point, &runs);
+    let window = Window::find(point, &runs, sweep.plan.points.len());
     let measure =
         window.as_ref().map(|it| it.measure).or((!point.ranges.is_empty()).then_some(Measure::Drawn(0)));
     let x = |run: &SweptRun| measure.map_or(Some(run.index as f64), |it| it.of(run).map(|it| it as f64));

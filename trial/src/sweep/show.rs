@@ -131,7 +131,7 @@ fn likelihood(sweep: &Sweep, nth: usize) -> Option<String> {
         .iter()
         .map(|(kind, times)| format!("{kind} in {times} of {}", counted(runs.len(), "run")))
         .collect();
-    let when = match Window::find(point, &runs) {
+    let when = match Window::find(point, &runs, sweep.plan.points.len()) {
         Some(window) if often.len() > 1 => format!(". Runs go wrong {}", window.sentence(point)),
         Some(window) => format!(", {}", window.sentence(point)),
         None if point.ranges.is_empty() || runs.iter().all(|it| it.is_bad()) => String::new(),

@@ -1,10 +1,18 @@
 //! Finds the drawn times at which runs fail: a stretch of one time, or of the time between two faults.
 
+use std::collections::BTreeSet;
+
 use super::{Point, SweptRun};
 use crate::report::words::brief;
 
-/// Kuiper's statistic of failing and passing runs exceeds this by chance in one sweep of a hundred.
-const CHANCE: f64 = 2.0;
+/// The share of sweeps in which pure noise may yield a window.
+const SIGNIFICANCE: f64 = 0.01;
+
+/// The p-value of Kuiper's statistic, scaled for the sample size. The first term of its series is enough in the tail.
+fn p_value(statistic: f64) -> f64 {
+    let square = statistic * statistic;
+    if statistic > 1.0 { 2.0 * (4.0 * square - 1.0) * (-2.0 * square).exp() } else { 1.0 }
+}
 
 /// A time that differs from run to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +31,17 @@ impl Measure {
             Measure::Gap(one, other) => Some(began(one)? - began(other)?),
             Measure::Drawn(nth) => i64::try_from(*run.drawn.get(nth)?).ok(),
         }
+    }
+
+    /// The rank of each run, up to the direction. Measures with equal ranks are one test. `None` for a constant.
+    fn ranks(self, runs: &[&SweptRun]) -> Option<Vec<Option<usize>>> {
+        let ranks = |sign: i64| -> Vec<Option<usize>> {
+            let values = || runs.iter().map(|it| Some(sign * self.of(it)?));
+            let mut sorted: Vec<i64> = values().flatten().collect();
+            sorted.sort_unstable();
+            values().map(|it| it.map(|value| sorted.partition_point(|other| *other < value))).collect()
+        };
+        Some(ranks(1).min(ranks(-1))).filter(|all| all.iter().any(|it| *it != all[0]))
     }
 
     /// Its name on an axis.
@@ -50,11 +69,15 @@ pub(super) struct Window {
 
 impl Window {
     /// The window that parts failing from passing runs best. Of equal ones, that between the nearest faults.
-    pub(super) fn find(point: &Point, runs: &[&SweptRun]) -> Option<Window> {
+    ///
+    /// Each measure of each of the sweep's `points` is a test, so they share the significance level (Bonferroni).
+    pub(super) fn find(point: &Point, runs: &[&SweptRun], points: usize) -> Option<Window> {
         let faults = runs.first()?.began.len().min(point.faults.len());
         let gaps = (0..faults).flat_map(|one| (0..one).map(move |other| Measure::Gap(one, other)));
-        let all =
-            gaps.chain((0..point.ranges.len()).map(Measure::Drawn)).filter_map(|it| Window::of(it, runs));
+        let measures = gaps.chain((0..point.ranges.len()).map(Measure::Drawn));
+        let tests: BTreeSet<_> = measures.clone().filter_map(|it| it.ranks(runs)).collect();
+        let level = SIGNIFICANCE / (tests.len() * points).max(1) as f64;
+        let all = measures.filter_map(|it| Window::of(it, runs, level));
         let distance =
             |it: &Window| (matches!(it.measure, Measure::Drawn(_)), it.from.abs().max(it.to.abs()));
         let best = all.max_by(|one, other| {
@@ -69,7 +92,7 @@ impl Window {
         })
     }
 
-    fn of(measure: Measure, runs: &[&SweptRun]) -> Option<Window> {
+    fn of(measure: Measure, runs: &[&SweptRun], level: f64) -> Option<Window> {
         let bad = runs.iter().filter(|it| it.is_bad()).count() as i64;
         let good = runs.len() as i64 - bad;
         let mut values: Vec<(i64, bool)> =
@@ -88,7 +111,7 @@ impl Window {
         let inside = || values.iter().filter(|it| (from..=to).contains(&it.0));
         let inside = (inside().filter(|it| it.1).count() as u64, inside().count() as u64);
         let counts = [inside, (bad as u64 - inside.0, runs.len() as u64 - inside.1)];
-        (sum > 0 && score * (size + 0.155 + 0.24 / size) > CHANCE).then_some(Window {
+        (sum > 0 && p_value(score * (size + 0.155 + 0.24 / size)) < level).then_some(Window {
             measure,
             from,
             to,
@@ -124,23 +147,56 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// Fifty runs. `early` is fixed at 5 s, `deploy` at 60 s, and `upgrade` begins at 40 s, 41 s …
-    fn sentence(mut fails: impl FnMut(u64) -> bool) -> Option<String> {
-        let mut run = |at: u64| SweptRun {
-            index: at,
+    fn run(fails: bool, drawn: &[u64], fixed: &[u64]) -> SweptRun {
+        SweptRun {
+            index: 0,
             point: 0,
-            seed: Seed(at),
-            verdict: if fails(at) { Verdict::Fail } else { Verdict::Pass },
+            seed: Seed(0),
+            verdict: if fails { Verdict::Fail } else { Verdict::Pass },
             broken: None,
             waits: None,
             delays: None,
             lost: 0,
             refused: 0,
             left: 0,
-            drawn: vec![at * SECOND],
-            began: [at, 5, 60].map(|it| Some(it * SECOND)).into(),
+            drawn: drawn.iter().map(|it| it * SECOND).collect(),
+            began: drawn.iter().chain(fixed).map(|it| Some(it * SECOND)).collect(),
+        }
+    }
+
+    /// Of 1,000 sweeps with 40 runs a point and random times of faults, how many report a window.
+    fn windows(faults: usize, points: usize, fails: fn(&mut Rng, &[u64]) -> bool) -> usize {
+        let (mut rng, names) = (Rng::named(1, "noise"), vec![String::new(); faults]);
+        let point =
+            Point { values: Vec::new(), options: String::new(), faults: names.clone(), ranges: names };
+        let mut has_window = || {
+            let random_run = |_| {
+                let times: Vec<u64> = (0..faults).map(|_| rng.below(10_000)).collect();
+                run(fails(&mut rng, &times), &times, &[])
+            };
+            let runs: Vec<SweptRun> = (0..40).map(random_run).collect();
+            Window::find(&point, &runs.iter().collect::<Vec<_>>(), points).is_some()
         };
-        let runs: Vec<SweptRun> = (40..90).map(&mut run).collect();
+        (0..1_000).filter(|_| (0..points).any(|_| has_window())).count()
+    }
+
+    #[test]
+    fn noise_has_a_window_in_at_most_one_sweep_of_a_hundred() {
+        for (faults, points) in [(2, 1), (4, 1), (6, 1), (1, 8)] {
+            let found = windows(faults, points, |rng, _| rng.below(10) < 3);
+            assert!(found <= 10, "{found} of 1,000 with {faults} faults and {points} points");
+        }
+    }
+
+    #[test]
+    fn a_true_window_is_found_among_several_faults() {
+        let found = windows(4, 1, |_, times| times[1].abs_diff(times[3]) < 2_000);
+        assert!(found >= 950, "{found} of 1,000");
+    }
+
+    /// Fifty runs. `early` is fixed at 5 s, `deploy` at 60 s, and `upgrade` begins at 40 s, 41 s …
+    fn sentence(mut fails: impl FnMut(u64) -> bool) -> Option<String> {
+        let runs: Vec<SweptRun> = (40..90).map(|at| run(fails(at), &[at], &[5, 60])).collect();
         let faults = ["upgrade", "early", "deploy"].map(String::from).into();
         let point = Point {
             values: Vec::new(),
@@ -148,7 +204,7 @@ mod tests {
             faults,
             ranges: vec!["faults.0.when.at".into()],
         };
-        Window::find(&point, &runs.iter().collect::<Vec<_>>()).map(|it| it.sentence(&point))
+        Window::find(&point, &runs.iter().collect::<Vec<_>>(), 1).map(|it| it.sentence(&point))
     }
 
     #[test]
