@@ -1,6 +1,7 @@
 //! Helpers of the tests: find, load and run the repository's scenarios.
 
 pub mod junit;
+pub mod project;
 
 use std::path::{Path, PathBuf};
 

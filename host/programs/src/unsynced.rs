@@ -63,6 +63,19 @@ enum Undo {
     Rename { from: PathBuf, to: PathBuf },
 }
 
+impl Undo {
+    /// Whether its paths are still free of symlinks. Another machine may have replaced a directory by a symlink to the
+    /// user's real files.
+    fn is_in_place(&self) -> bool {
+        let is_direct =
+            |path: &Path| path.parent().is_some_and(|it| it.canonicalize().is_ok_and(|real| real == it));
+        match self {
+            Undo::Remove(path) | Undo::Restore(path, _) | Undo::MakeDirectory(path) => is_direct(path),
+            Undo::Rename { from, to } => is_direct(from) && is_direct(to),
+        }
+    }
+}
+
 impl Unsynced {
     pub fn new(kept: PathBuf) -> Unsynced {
         Unsynced {
@@ -84,6 +97,7 @@ impl Unsynced {
         Ok(Link(link))
     }
 
+    /// The directories of the paths must be free of symlinks.
     pub fn before_change(&mut self, writer: Writer, change: &Change, path: &Path) -> io::Result<()> {
         let present = path.symlink_metadata().ok();
         let removal = match (change, &present) {
@@ -164,7 +178,9 @@ impl Unsynced {
             let _ = content.restore(&mut kept);
         }
         let names: Vec<_> = self.names.extract_if(.., |(writer, _)| writer.0 == machine).collect();
-        for (_, undo) in names.into_iter().rev().filter(|(writer, _)| is_lost(writer)) {
+        for (_, undo) in
+            names.into_iter().rev().filter(|(writer, undo)| is_lost(writer) && undo.is_in_place())
+        {
             let _ = match undo {
                 Undo::Remove(path) => fs::remove_file(&path).or_else(|_| fs::remove_dir(&path)),
                 Undo::Restore(path, link) => fs::rename(&link.0, path),

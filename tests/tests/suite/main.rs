@@ -33,6 +33,7 @@ mod queues;
 mod quotas;
 mod racks;
 mod readme;
+mod real_files;
 mod recording;
 mod regions;
 mod remedy;
