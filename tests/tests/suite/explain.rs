@@ -173,6 +173,7 @@ fn exactly_the_needed_faults_are_named() {
     // An earlier fault that the failure does not need.
     let mut spare = scenario.faults[0].clone();
     spare.id = "spare".into();
+    spare.act = serde_json::from_value(json!({ "pause": { "node": "broker-2" } })).expect("it is a fault");
     spare.when.at = Some("1500ms".parse().expect("`1500ms` is a valid time"));
     spare.lasts = Some("100ms".parse().expect("`100ms` is a valid duration"));
     scenario.faults.insert(0, spare);

@@ -3,6 +3,7 @@
 mod artefacts;
 mod blame;
 mod campaign;
+mod causes;
 mod clean;
 mod cli;
 mod determinism;

@@ -1,8 +1,8 @@
 //! What a failure needs, and what does not matter.
 //!
 //! To find out, variants run under the same seed: without a fault, or with the fault earlier, later, shorter or longer.
-//! The search for a time window goes outwards from the fault's own time. It assumes that the run fails at every time
-//! within the window.
+//! Each statement is about a variant that was run: the whole scenario with the one change that it names. Nothing is
+//! claimed about the times between two tried ones.
 
 use std::{
     sync::{
@@ -12,10 +12,10 @@ use std::{
     time::{Duration, Instant as RealTime},
 };
 
-use trial_sim::{Options, Scenario, nth_seed, run::FaultRecord, simulate, world::director::nemesis};
+use trial_sim::{Options, Run, Scenario, nth_seed, run::FaultRecord, simulate, world::director::nemesis};
 
 use crate::{
-    report::words::{counted, seconds},
+    report::words::counted,
     scenario::{self, file::Fault, values::Span},
 };
 
@@ -63,7 +63,7 @@ impl Effort {
 /// One condition of the failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Need {
-    /// The condition: `pause broker-3 for 503ms or more`.
+    /// The condition: `pause broker-3 for 503ms`.
     pub what: String,
     /// How much it may vary, or what happens beyond that.
     pub room: String,
@@ -74,9 +74,11 @@ pub struct Need {
 pub struct Needed {
     /// The conditions.
     pub needs: Vec<Need>,
+    /// If the failure has several sufficient causes: the faults of each. The run fails with only those faults.
+    pub enough: Vec<Vec<String>>,
     /// How many faults can be left out together.
     pub spare: usize,
-    /// With only the needed faults: how many other seeds fail, and how many were tried.
+    /// With the same faults: how many other seeds fail, and how many were tried.
     pub seeds: (usize, usize),
     /// How many runs the search took.
     pub runs: u64,
@@ -92,6 +94,29 @@ const SEEDS: u64 = 50;
 const FAR: Duration = Duration::from_secs(4);
 /// How exactly the ends of a time window are searched.
 const EXACT: Duration = Duration::from_millis(1);
+
+/// How a variant ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    /// It fails the same check.
+    Fails,
+    /// This other check fails first.
+    FailsOther(&'static str),
+    NoViolation,
+    /// It is no valid scenario, or a limit was reached.
+    NotRun,
+}
+
+impl Outcome {
+    fn text(self) -> String {
+        match self {
+            Outcome::Fails => "still fails".into(),
+            Outcome::FailsOther(check) => format!("{check} fails"),
+            Outcome::NoViolation => "no violation".into(),
+            Outcome::NotRun => "invalid scenario".into(),
+        }
+    }
+}
 
 /// Runs variants of a failing scenario.
 struct Lab<'a> {
@@ -111,19 +136,28 @@ impl Lab<'_> {
         self.stopped
     }
 
-    /// Whether a variant fails the same check. `false` if it cannot be loaded or a limit is reached.
-    fn fails(&mut self, variant: &Scenario, seed: u64) -> bool {
-        let loads = serde_json::to_string(variant).is_ok_and(|text| scenario::load(&text, &[]).is_ok());
-        if !loads || self.spent() {
-            return false;
+    fn outcome(&mut self, variant: &Scenario, seed: u64) -> Outcome {
+        if !loads(variant) || self.spent() {
+            return Outcome::NotRun;
         }
         self.runs += 1;
-        breaks(variant, seed, self.check, self.effort)
+        let violations = until_violation(variant, seed, Options::default(), self.effort).violations;
+        self.stopped |= self.effort.is_stopped();
+        match violations.first() {
+            _ if self.stopped => Outcome::NotRun,
+            _ if violations.iter().any(|it| it.check == self.check) => Outcome::Fails,
+            Some(other) => Outcome::FailsOther(other.check),
+            None => Outcome::NoViolation,
+        }
     }
 
     fn still(&mut self, variant: &Scenario) -> bool {
-        self.fails(variant, self.seed)
+        self.outcome(variant, self.seed) == Outcome::Fails
     }
+}
+
+fn loads(variant: &Scenario) -> bool {
+    serde_json::to_string(variant).is_ok_and(|text| scenario::load(&text, &[]).is_ok())
 }
 
 /// Whether a run fails a check. `false` if the search was ended meanwhile.
@@ -139,6 +173,11 @@ pub(super) fn violates(
     options: Options,
     effort: &Effort,
 ) -> bool {
+    let run = until_violation(scenario, seed, options, effort);
+    !effort.is_stopped() && run.violations.iter().any(|violation| violation.check == check)
+}
+
+fn until_violation(scenario: &Scenario, seed: u64, options: Options, effort: &Effort) -> Run {
     effort.count();
     // The callback borrows nothing, because the run may use a thread of its own.
     let stopped = effort.flag();
@@ -149,8 +188,7 @@ pub(super) fn violates(
         progress: Some(progress),
         ..options
     };
-    let run = simulate(scenario, seed, options);
-    !effort.is_stopped() && run.violations.iter().any(|violation| violation.check == check)
+    simulate(scenario, seed, options)
 }
 
 /// What the failure of `check` needs.
@@ -174,31 +212,96 @@ pub fn needed_with(
     effort: &Effort,
 ) -> Needed {
     let mut lab = Lab { check, seed, limits, began: RealTime::now(), runs: 0, stopped: false, effort };
-    let mut bare = nemesis::written_out(scenario, seed);
-    let all = bare.faults.len();
-    leave_out(&mut lab, &mut bare);
-    let mut needs = Vec::new();
-    let mut tried = 0;
-    while !lab.stopped && tried < bare.faults.len() {
-        let found = room(&mut lab, &bare, tried, done);
-        // If a limit ended the search, the result for this fault is incomplete.
-        if !lab.stopped {
-            needs.extend(found);
-            tried += 1;
+    let whole = nemesis::written_out(scenario, seed);
+    let name = |id: &str| {
+        let what = done.iter().find(|record| record.id == id).map_or(id, |record| record.what.as_str());
+        // The duration is searched.
+        what.split(" for ").next().unwrap_or(what).to_string()
+    };
+    let mut found = Needed::default();
+    let Causes { necessary, sufficient } = causes(&mut lab, &whole);
+    if sufficient.len() > 1 {
+        let named = |ids: &Vec<String>| ids.iter().map(|id| format!("{} (`{id}`)", name(id))).collect();
+        found.enough = sufficient.iter().map(named).collect();
+    }
+    let involved = without(&whole, |id| !sufficient.iter().flatten().any(|it| it == id));
+    // After a limit, any of the other faults may be one more cause.
+    if lab.stopped {
+        found.untried = whole.faults.len() - if found.enough.is_empty() { 0 } else { involved.faults.len() };
+    } else {
+        found.untried = necessary.len();
+        if sufficient.len() == 1 || lab.still(&involved) {
+            found.spare = whole.faults.len() - involved.faults.len();
         }
     }
-    let untried = bare.faults.len() - tried;
-    let others: Vec<u64> = (1..=SEEDS).map(|nth| nth_seed(seed, nth)).collect();
-    let mut seeds = (0, 0);
-    for other in others {
-        let failed = lab.fails(&bare, other);
+    for (id, removed) in necessary {
+        let times = room(&mut lab, &whole, &id, &name(&id));
         if lab.stopped {
             break;
         }
-        seeds = (seeds.0 + usize::from(failed), seeds.1 + 1);
+        found.needs.push(Need { what: name(&id), room: removed });
+        found.needs.extend(times);
+        found.untried -= 1;
     }
-    let spare = all - bare.faults.len();
-    Needed { needs, spare, seeds, runs: lab.runs, stopped: lab.stopped, untried }
+    for nth in 1..=SEEDS {
+        let failed = lab.outcome(&whole, nth_seed(seed, nth)) == Outcome::Fails;
+        if lab.stopped {
+            break;
+        }
+        found.seeds = (found.seeds.0 + usize::from(failed), found.seeds.1 + 1);
+    }
+    Needed { runs: lab.runs, stopped: lab.stopped, ..found }
+}
+
+/// The faults that cause a failure, by their ids.
+#[derive(Default)]
+struct Causes {
+    /// The faults whose removal ends the failure, each with the result of that run.
+    necessary: Vec<(String, String)>,
+    /// Minimal sets of faults with which the run fails.
+    sufficient: Vec<Vec<String>>,
+}
+
+/// A minimal set shows only that its faults are enough. If the run also fails without one of them, it has another cause.
+fn causes(lab: &mut Lab, whole: &Scenario) -> Causes {
+    let minimal = |lab: &mut Lab, mut failing: Scenario| {
+        leave_out(lab, &mut failing);
+        (!lab.stopped).then(|| failing.faults.into_iter().map(|it| it.id).collect::<Vec<_>>())
+    };
+    let Some(first) = minimal(lab, whole.clone()) else { return Causes::default() };
+    let (mut necessary, mut sufficient) = (Vec::new(), vec![first.clone()]);
+    for id in first {
+        let rest = without(whole, |it| it == id);
+        let outcome = lab.outcome(&rest, lab.seed);
+        if outcome != Outcome::Fails {
+            let more = if rest.faults.len() + 1 < whole.faults.len() { " and what it triggers" } else { "" };
+            necessary.push((id, format!("without it{more}: {}", outcome.text())));
+        } else if sufficient.iter().all(|set| set.contains(&id)) {
+            sufficient.extend(minimal(lab, rest));
+        }
+    }
+    while sufficient.len() > 1 {
+        let is_known = |id: &str| sufficient.iter().flatten().any(|it| it == id);
+        let rest = without(whole, |id| is_known(id) && necessary.iter().all(|it| it.0 != id));
+        let next = if lab.still(&rest) { minimal(lab, rest) } else { None };
+        let Some(next) = next.filter(|set| !set.iter().all(|id| is_known(id))) else { break };
+        sufficient.push(next);
+    }
+    sufficient.sort_by_key(|set| whole.faults.iter().map(|it| !set.contains(&it.id)).collect::<Vec<_>>());
+    Causes { necessary, sufficient }
+}
+
+/// The scenario without some faults, and without those that they trigger.
+fn without(whole: &Scenario, is_removed: impl Fn(&str) -> bool) -> Scenario {
+    let mut rest = whole.clone();
+    let mut removed: Vec<Fault> = rest.faults.extract_if(.., |it| is_removed(&it.id)).collect();
+    while let Some(Fault { id, .. }) = removed.pop() {
+        removed.extend(rest.faults.extract_if(.., |it| {
+            let after = it.when.event.as_ref().and_then(|event| event.after.as_ref());
+            [it.when.step.as_ref(), after].contains(&Some(&id))
+        }));
+    }
+    rest
 }
 
 /// Removes every fault that the failure does not need: first all at once, then ever smaller groups.
@@ -225,120 +328,74 @@ fn leave_out(lab: &mut Lab, bare: &mut Scenario) {
 }
 
 /// How short, how early and how late a needed fault may be.
-fn room(lab: &mut Lab, bare: &Scenario, at: usize, done: &[FaultRecord]) -> Vec<Need> {
-    let fault = bare.faults[at].clone();
-    let record = done.iter().find(|record| record.id == fault.id);
-    let name = record.map_or(fault.id.as_str(), |record| record.what.as_str());
-    // The name without the duration, which is searched below.
-    let name = name.split(" for ").next().unwrap_or(name).to_string();
-    let mut needs = Vec::new();
-    let try_with = |lab: &mut Lab, change: &dyn Fn(&mut Fault)| {
-        let mut variant = bare.clone();
+fn room(lab: &mut Lab, whole: &Scenario, id: &str, name: &str) -> Vec<Need> {
+    let Some(at) = whole.faults.iter().position(|it| it.id == id) else { return Vec::new() };
+    let Fault { lasts, when, .. } = &whole.faults[at];
+    let mut changed = |change: &dyn Fn(&mut Fault)| {
+        let mut variant = whole.clone();
         change(&mut variant.faults[at]);
-        lab.still(&variant)
+        lab.outcome(&variant, lab.seed)
     };
-    if let Some(lasts) = fault.lasts.map(|lasts| lasts.0) {
-        let least = bisect(Duration::ZERO, lasts, |span| {
-            try_with(lab, &|fault: &mut Fault| fault.lasts = Some(Span(span)))
-        });
-        let longer = try_with(lab, &|fault: &mut Fault| fault.lasts = Some(Span(lasts * 2)));
-        let or_more = if longer { " or more" } else { "" };
-        let room = if least <= EXACT {
-            "however short".to_string()
-        } else {
-            format!("it was {}; if shorter, the run passes", millis(lasts))
-        };
-        let what =
-            if least <= EXACT { name.clone() } else { format!("{name} for {}{or_more}", millis(least)) };
-        needs.push(Need { what, room });
+    let mut needs = Vec::new();
+    if let Some(Span(lasts)) = *lasts {
+        let shorter = (lasts > EXACT).then_some(EXACT);
+        let shortest = Boundary::find(lasts, shorter, |to| changed(&|it| it.lasts = Some(Span(to))));
+        needs.push(Boundary::need(name, "for", &[shortest]));
     }
-    // How much earlier or later it may come: its time, or its delay after its trigger.
-    let start = fault.when.at.map(|at| at.0);
-    let delay = fault.when.delay.map_or(Duration::ZERO, |delay| delay.0);
-    let base = start.unwrap_or(delay);
-    let moved = |lab: &mut Lab, to: Duration| {
-        try_with(lab, &|fault: &mut Fault| {
-            if start.is_some() {
-                fault.when.at = Some(Span(to));
-            } else {
-                fault.when.delay = (!to.is_zero()).then_some(Span(to));
-            }
+    let base = when.at.or(when.delay).map_or(Duration::ZERO, |it| it.0);
+    let mut moved = |to: Duration| {
+        changed(&|it| match when.at {
+            Some(_) => it.when.at = Some(Span(to)),
+            None => it.when.delay = (!to.is_zero()).then_some(Span(to)),
         })
     };
-    let earliest = outwards(base, false, |to| moved(lab, to));
-    let latest = outwards(base, true, |to| moved(lab, to));
-    if needs.is_empty() || earliest.is_some() || latest.is_some() {
-        let shown = |span: Duration| {
-            if start.is_some() { format!("{}s", seconds(nanos(span), 3)) } else { millis(span) }
-        };
-        let after = if start.is_some() { "" } else { " after its trigger" };
-        let (what, room) = match (earliest, latest) {
-            (Some(from), Some(to)) if to - from <= EXACT => (
-                format!("{name} exactly at {}{after}", shown(base)),
-                "1ms earlier or later, the run passes".into(),
-            ),
-            (Some(from), Some(to)) => (
-                format!("{name} between {} and {}{after}", shown(from), shown(to)),
-                format!("outside of these {}, the run passes", millis(to - from)),
-            ),
-            (Some(from), None) => {
-                (format!("{name} at {} or later{after}", shown(from)), "if earlier, the run passes".into())
-            }
-            (None, Some(to)) => {
-                (format!("{name} at {} or earlier{after}", shown(to)), "if later, the run passes".into())
-            }
-            (None, None) => (name, "at any time".into()),
-        };
-        needs.push(Need { what, room });
-    }
+    let strides = || std::iter::successors(Some(EXACT), |it| Some(*it * 4)).take_while(|it| *it <= FAR);
+    let earliest = Boundary::find(base, strides().map_while(|by| round(base).checked_sub(by)), &mut moved);
+    let latest = Boundary::find(base, strides().map(|by| round(base) + by), &mut moved);
+    needs.push(Boundary::need(name, if when.at.is_some() { "at" } else { "delay" }, &[earliest, latest]));
     needs
 }
 
-/// The lowest value between `passes` and `fails` that still fails. Zero if even the shortest duration fails.
-fn bisect(mut passes: Duration, mut fails: Duration, mut still: impl FnMut(Duration) -> bool) -> Duration {
-    if still(passes.max(Duration::from_micros(1))) {
-        return Duration::ZERO;
-    }
-    while fails.saturating_sub(passes) > EXACT {
-        let middle = round(passes + (fails - passes) / 2);
-        if middle <= passes || middle >= fails {
-            break;
-        }
-        if still(middle) {
-            fails = middle;
-        } else {
-            passes = middle;
-        }
-    }
-    fails
+/// How far one time of a fault was changed in one direction.
+struct Boundary {
+    /// The last value with which the run fails.
+    fails: Duration,
+    /// The next value, with its result. `None` if all tried values fail.
+    beyond: Option<(Duration, Outcome)>,
 }
 
-/// The value furthest from `base` that still fails, searched in growing strides. `None` if no tried value passes.
-fn outwards(base: Duration, later: bool, mut still: impl FnMut(Duration) -> bool) -> Option<Duration> {
-    let away = |by: Duration| if later { Some(base + by) } else { base.checked_sub(by) };
-    let (mut fails, mut stride) = (Duration::ZERO, EXACT);
-    let mut passes = loop {
-        let to = away(stride)?;
-        if stride > FAR {
-            return None;
-        }
-        if !still(to) {
-            break stride;
-        }
-        (fails, stride) = (stride, stride * 4);
-    };
-    while passes - fails > EXACT {
-        let middle = round(fails + (passes - fails) / 2);
-        if middle <= fails || middle >= passes {
-            break;
-        }
-        if away(middle).is_some_and(&mut still) {
-            fails = middle;
-        } else {
-            passes = middle;
+impl Boundary {
+    /// Tries `values` until one does not fail, and then bisects. The run fails with `fails`.
+    fn find(
+        fails: Duration,
+        values: impl IntoIterator<Item = Duration>,
+        mut run: impl FnMut(Duration) -> Outcome,
+    ) -> Boundary {
+        let (mut found, mut values) = (Boundary { fails, beyond: None }, values.into_iter());
+        loop {
+            let next = match found.beyond {
+                Some((beyond, _)) => {
+                    Some(round((found.fails + beyond) / 2)).filter(|it| *it > found.fails.min(beyond))
+                }
+                None => values.next(),
+            };
+            let Some(value) = next else { return found };
+            match run(value) {
+                Outcome::Fails => found.fails = value,
+                other => found.beyond = Some((value, other)),
+            }
         }
     }
-    away(fails)
+
+    /// `pause broker-3 for 503ms`, and `still fails; for 502ms: no violation`. `key` is that of the scenario file.
+    fn need(name: &str, key: &str, ends: &[Boundary]) -> Need {
+        let mut failing: Vec<String> = ends.iter().map(|it| Span(it.fails).to_string()).collect();
+        failing.dedup();
+        let beyond = ends.iter().filter_map(|it| it.beyond).filter(|it| it.1 != Outcome::NotRun);
+        let beyond = beyond.map(|(value, outcome)| format!("{key} {}: {}", Span(value), outcome.text()));
+        let room: Vec<String> = [Outcome::Fails.text()].into_iter().chain(beyond).collect();
+        Need { what: format!("{name} {key} {}", failing.join(" or ")), room: room.join("; ") }
+    }
 }
 
 fn round(span: Duration) -> Duration {
@@ -346,12 +403,14 @@ fn round(span: Duration) -> Duration {
     Duration::from_micros(micros / 1_000 * 1_000)
 }
 
-fn nanos(span: Duration) -> u64 {
-    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
-}
-
-fn millis(span: Duration) -> String {
-    format!("{}ms", span.as_millis())
+/// The lines that name the causes of a failure that has several.
+pub fn enough(needed: &Needed) -> Vec<(String, String)> {
+    let line = |faults: &Vec<String>| {
+        let alone =
+            if faults.len() == 1 { "this fault alone is enough" } else { "these together are enough" };
+        (faults.join(" and "), alone.to_string())
+    };
+    needed.enough.iter().map(line).collect()
 }
 
 /// The lines that say what the failure needs: a condition, and a remark about it.
@@ -362,7 +421,7 @@ pub fn show(needed: &Needed) -> Vec<(String, String)> {
         let what = format!("perhaps {}", counted(needed.untried, "more fault"));
         lines.push((what, "a limit came before all were tried".into()));
     }
-    if lines.is_empty() {
+    if lines.is_empty() && needed.enough.is_empty() {
         lines.push(("no fault".into(), String::new()));
     }
     lines
@@ -377,7 +436,7 @@ pub fn not_needed(needed: &Needed) -> Vec<(String, String)> {
     }
     let (failed, tried) = needed.seeds;
     if failed > 0 {
-        lines.push(("this seed".into(), format!("{failed} of {tried} other seeds fail, too")));
+        lines.push(("this seed".into(), format!("{failed} of {tried} seeds fail with these faults")));
     }
     lines
 }

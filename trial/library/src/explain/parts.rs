@@ -57,7 +57,8 @@ pub fn parts_with(scenario: &Scenario, seed: u64, check: &str, effort: &Effort) 
         if breaks(&variant, seed, check, effort) || effort.is_stopped() {
             continue;
         }
-        let Some(parting) = parting(&side(&variant, seed), &failing) else { continue };
+        let other = side(&variant, seed);
+        let Some(parting) = parting(&other, &failing).filter(|_| other.violation.is_none()) else { continue };
         if best.as_ref().is_none_or(|best| best.parting.same < parting.same) {
             best = Some(Parts { how, parting });
         }

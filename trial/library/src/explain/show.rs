@@ -71,7 +71,11 @@ pub fn show_rest(told: &Told<'_>) -> String {
         blocks.push(labelled("", &format!("fails   {}", side(1)), ""));
     }
     if let Some(it) = &told.needed {
-        let groups = [("NEEDED", needed::show(it)), ("NOT NEEDED", needed::not_needed(it))];
+        let groups = [
+            ("ENOUGH", needed::enough(it)),
+            ("NEEDED", needed::show(it)),
+            ("NOT NEEDED", needed::not_needed(it)),
+        ];
         for (label, lines) in groups {
             for (nth, (what, room)) in lines.iter().enumerate() {
                 blocks.push(labelled(if nth == 0 { label } else { "" }, what, room));
@@ -255,6 +259,7 @@ pub fn document(told: &Told<'_>) -> Value {
         })),
         "needed": told.needed.as_ref().map(|it| json!({
             "needs": it.needs.iter().map(|need| json!({ "what": need.what, "room": need.room })).collect::<Vec<_>>(),
+            "enough": it.enough,
             "spare_faults": it.spare,
             "other_seeds": { "failed": it.seeds.0, "of": it.seeds.1 },
             "runs": it.runs,
