@@ -10,6 +10,7 @@ mod determinism;
 mod excuses;
 mod explain;
 mod failures;
+mod first_use;
 mod formats;
 mod fuzz;
 mod imports;

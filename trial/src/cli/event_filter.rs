@@ -43,6 +43,11 @@ impl EventFilterArgs {
     /// The filter for a run with these names. Refuses a name that the run does not have, and suggests the nearest right
     /// one. Refuses `--from` after `--to`.
     pub fn filter(&self, names: &KnownNames) -> Result<EventFilter, String> {
+        self.filter_by(|name| names.find(name))
+    }
+
+    /// The same, where `find` says what a name means.
+    pub fn filter_by(&self, find: impl Fn(&str) -> Result<Choice, String>) -> Result<EventFilter, String> {
         let backwards = match (self.from, self.to) {
             (Some(Moment::Time(from)), Some(Moment::Time(to))) => from > to,
             (Some(Moment::Event(from)), Some(Moment::Event(to))) => from > to,
@@ -53,7 +58,7 @@ impl EventFilterArgs {
         }
         let mut filter = EventFilter { from: self.from, to: self.to, ..EventFilter::default() };
         for name in &self.only {
-            match names.find(name).map_err(|why| format!("--only: {why}"))? {
+            match find(name).map_err(|why| format!("--only: {why}"))? {
                 Choice::Nodes(nodes) => filter.nodes = filter.nodes.union(&nodes),
                 Choice::Partitions(partitions) => filter.partitions.push(partitions),
                 Choice::Replicas(nodes, partitions) => filter.replicas.push((nodes, partitions)),

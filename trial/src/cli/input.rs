@@ -133,7 +133,7 @@ fn keys(path: &str) -> Vec<String> {
 pub fn scenarios(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     let mut found = Vec::new();
     for path in paths {
-        if path.is_dir() {
+        if path.is_dir() && named::file_meant_by(path).is_none() {
             let files = files_below(path)?;
             if files.is_empty() {
                 let shown = path.shown();

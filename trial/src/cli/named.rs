@@ -73,16 +73,28 @@ pub fn below(asked: &Path) -> Vec<PathBuf> {
     all().iter().filter(|it| below(it)).map(NamedScenario::path).collect()
 }
 
+/// `app.scenario.json` for `app`, unless `app` itself is JSON or a directory with scenarios. Often it is the program
+/// under test, or the directory of its sources.
+pub fn file_meant_by(asked: &Path) -> Option<PathBuf> {
+    let file = ENDINGS.iter().map(|ending| with_ending(asked, ending)).find(|file| file.is_file())?;
+    let is_meant_itself = match asked.is_dir() {
+        true => input::files_below(asked).is_ok_and(|files| !files.is_empty()),
+        // A scenario may begin with a comment.
+        false => Source::read(asked).is_ok_and(|it| it.text.trim_start().starts_with(['{', '/'])),
+    };
+    (!is_meant_itself).then_some(file)
+}
+
 /// Reads the scenario at a path, or the scenario of that name. Refuses a directory.
 pub fn read(asked: &Path) -> Result<Source, String> {
+    if let Some(file) = file_meant_by(asked) {
+        return Source::read(&file);
+    }
     if asked.is_dir() {
         return Err(is_directory(asked));
     }
     if asked.exists() {
         return Source::read(asked);
-    }
-    if let Some(file) = ENDINGS.iter().map(|ending| with_ending(asked, ending)).find(|file| file.is_file()) {
-        return Source::read(&file);
     }
     let (name, all) = (name_of(asked), all());
     let found = match &with_name(&name, &all)[..] {

@@ -5,12 +5,21 @@ use std::{collections::BTreeMap, path::Path};
 use crate::{
     json,
     scenario::{
-        Scenario, check_nemesis,
+        Change, Scenario, check_nemesis,
         file::{Keep, KeepRule, Nemesis, NemesisKind},
         values::{Chance, Ratio, Span, Spread},
     },
     shown::ShowPath,
 };
+
+/// The changes with which to load a scenario. A nemesis that `--nemesis` replaces is removed first: it need not fit
+/// what `--set` changes, such as a shorter chaos phase.
+pub fn changes(replacement: Option<&str>, set: &[Change]) -> Vec<Change> {
+    let removal = Change { path: vec!["nemesis".into()], value: serde_json::Value::Null };
+    let removes =
+        replacement.is_some() && !set.is_empty() && !set.iter().any(|it| it.path.starts_with(&removal.path));
+    removes.then_some(removal).into_iter().chain(set.iter().cloned()).collect()
+}
 
 /// Sets the nemesis of a scenario: a preset, the contents of a file, or none with `none`.
 pub fn put(scenario: &mut Scenario, name: &str) -> Result<(), String> {

@@ -107,7 +107,8 @@ pub fn main(it: &Run, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let mut loaded = input::load_quietly(&it.file, &it.set, output)?;
+    let mut loaded =
+        input::load_quietly(&it.file, &nemesis::changes(it.nemesis.as_deref(), &it.set), output)?;
     if let Some(file) = &it.properties {
         kafka_settings::put(&mut loaded.scenario, file, output)?;
     }
@@ -234,7 +235,12 @@ fn carry_out(
 
 /// The printer of the run's events. `None` without `-v` and without options that choose events.
 fn verbose(it: &Run, common: &Common, scenario: &Scenario) -> Result<Option<Verbose>, String> {
-    let filter = it.events.filter(&KnownNames::of(scenario))?;
+    let hint = scenario.programs().next().map_or(
+        "",
+        |_| "\nfor a topic or group that a program creates, use `trial trace show --only NAME` after the run",
+    );
+    let names = KnownNames::of(scenario);
+    let filter = it.events.filter_by(|name| names.find(name).map_err(|why| why + hint))?;
     let chosen = it.events.given();
     if chosen && (common.quiet || common.format != Format::Human) {
         let instead = "`trial trace show` prints the events of a recorded run, also with --format jsonl";

@@ -233,7 +233,7 @@ fn recording(
 }
 
 fn run_one(it: &OneNode, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let scenario = given(it.file.as_deref(), &it.place, output)?;
+    let scenario = given(it.file.as_deref(), None, &it.place, output)?;
     let mut layout = layout(&scenario, &it.place, 9092, output)?;
     let id = layout.nodes().find(|id| id.to_string() == it.node);
     let id: NodeId = id.ok_or_else(|| {
@@ -313,7 +313,7 @@ fn failed(error: &command::CommandError, output: &mut Output) -> Exit {
 
 /// Reads the scenario, and replaces its nemesis by the faults that the seed selects.
 fn scenario_of(it: &Serve, output: &mut Output) -> Result<Scenario, Exit> {
-    let mut scenario = given(it.file.as_deref(), &it.place, output)?;
+    let mut scenario = given(it.file.as_deref(), it.nemesis.as_deref(), &it.place, output)?;
     if it.for_tests {
         defaults::of_tests(&mut scenario.topology);
     }
@@ -330,13 +330,19 @@ fn scenario_of(it: &Serve, output: &mut Output) -> Result<Scenario, Exit> {
 
 /// The scenario of the file, or three brokers and three controllers, with the changes of `--set`, the settings of
 /// `--properties`, and the defaults of served clusters.
-fn given(file: Option<&Path>, place: &ServerArgs, output: &mut Output) -> Result<Scenario, Exit> {
+fn given(
+    file: Option<&Path>,
+    new_nemesis: Option<&str>,
+    place: &ServerArgs,
+    output: &mut Output,
+) -> Result<Scenario, Exit> {
     let changes: Vec<Change> = place
         .set
         .iter()
         .filter(|it| security::setting(place, &it.1).is_none())
         .map(|it| it.0.clone())
         .collect();
+    let changes = nemesis::changes(new_nemesis, &changes);
     let loaded = file.map(|file| input::load_quietly(file, &changes, output)).transpose()?;
     let mut scenario = match &loaded {
         Some(loaded) => loaded.scenario.clone(),

@@ -116,7 +116,7 @@ pub fn of_path(path: &Path, output: &mut Output) -> Result<Subject, Exit> {
         let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
         return of_directory(dir, output);
     }
-    if path.is_dir() {
+    if path.is_dir() && super::named::file_meant_by(path).is_none() {
         return of_directory(path, output);
     }
     Ok(Subject { path: path.into(), file: path.into(), saved: None })

@@ -149,7 +149,7 @@ fn plan(
     for values in combinations {
         let changes: Vec<Change> = it.set.iter().chain(values.iter().map(|it| &it.1)).cloned().collect();
         let load = if scenarios.is_empty() { input::load } else { input::load_quietly };
-        let mut scenario = load(file, &changes, output)?.scenario;
+        let mut scenario = load(file, &nemesis::changes(it.nemesis.as_deref(), &changes), output)?.scenario;
         if let Some(name) = &it.nemesis {
             nemesis::put(&mut scenario, name).map_err(|why| output.fail(Exit::Usage, &why))?;
         }

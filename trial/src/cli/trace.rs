@@ -71,16 +71,19 @@ fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         return Err(output.fail(Exit::Usage, &why));
     }
     let scenario = scenario_of(&dir).map_err(|why| output.fail(Exit::Usage, &why))?;
-    let mut names = KnownNames::of(&scenario);
-    if is_recording && it.filter.has_names() {
-        // Real clients use topics and groups that the scenario does not declare.
+    let declared = KnownNames::of(&scenario);
+    let mut names = declared.clone();
+    if it.filter.has_names() && it.filter.filter(&declared).is_err() {
+        // Programs and real clients use topics and groups that the scenario does not declare.
         for line in RecordedTrace::open(&dir, &scenario).map_err(|why| failed(why, output))? {
             if let TraceEntry::Event(_, event) = line.map_err(|why| failed(why, output))?.entry {
                 names.learn(&event);
             }
         }
     }
-    let filter = it.filter.filter(&names).map_err(|why| output.fail(Exit::Usage, &why))?;
+    // Declared names come first: a program's group often has the name of the program.
+    let filter = it.filter.filter_by(|name| declared.find(name).or_else(|_| names.find(name)));
+    let filter = filter.map_err(|why| output.fail(Exit::Usage, &why))?;
     let mut trace = RecordedTrace::open(&dir, &scenario).map_err(|why| failed(why, output))?;
     let shown = match common.format {
         Format::Human => {

@@ -50,7 +50,7 @@ pub fn text(programs: &[String], verify: Option<&str>, inputs: &[String], folder
     for (nth, topic) in inputs.iter().enumerate() {
         let name = if nth == 0 { "feed".into() } else { format!("feed{}", nth + 1) };
         workload.push(format!(
-            r#"{{ "producer": {{ "name": "{name}", "topic": {}, "rate": "20/s" }} }}"#,
+            r#"{{ "producer": {{ "name": "{name}", "topic": {}, "rate": "20/s", "keys": {{ "uniform": {{ "count": 100 }} }} }} }}"#,
             quoted(topic)
         ));
     }

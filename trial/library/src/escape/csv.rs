@@ -1,22 +1,23 @@
 //! Cells of a table that a spreadsheet opens.
 
-use std::borrow::Cow;
+use super::visible::visible;
 
 /// The beginning of a file that a spreadsheet opens as UTF-8. Without it, Excel reads the system's old character set.
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// A cell with text, in the format of RFC 4180. An apostrophe marks text that a spreadsheet would take for a formula, a
-/// number, a date or a truth value.
+/// number, a date or a truth value. Control characters become [`visible`], so a row is one line.
 pub fn cell(text: &str) -> String {
-    let marked: Cow<'_, str> = if looks_like_a_value(text) { format!("'{text}").into() } else { text.into() };
-    match marked.contains([',', '"', '\n', '\r']) {
+    let text = visible(text);
+    let marked = if looks_like_a_value(text.trim()) { format!("'{text}").into() } else { text };
+    match marked.contains([',', '"']) {
         true => format!("\"{}\"", marked.replace('"', "\"\"")),
         false => marked.into(),
     }
 }
 
 fn looks_like_a_value(text: &str) -> bool {
-    text.starts_with(['=', '+', '-', '@', '\t', '\r']) || is_number_or_date(text) || is_month_or_truth(text)
+    text.starts_with(['=', '+', '-', '@']) || is_number_or_date(text) || is_month_or_truth(text)
 }
 
 /// `1-2`, `1e5`, `3.0`, `7:30`, `10 %`.
@@ -59,7 +60,10 @@ mod tests {
             assert!(!cell(text).contains('\''), "{text}");
         }
         assert_eq!(cell("a,\"b\""), "\"a,\"\"b\"\"\"");
-        for text in ["=1+1", "1-2", "1e5", "3-0", "7", ".5", "7:30", "mar-1", "1-March", "sept2", "TRUE"] {
+        assert_eq!(cell("\ta\r\n\u{1b}[31m\u{202e}"), "␉a␍␊␛[31m⟨U+202E⟩");
+        for text in
+            ["=1+1", " =1+1", "1-2", "1e5", "3-0", "7", ".5", "7:30", "mar-1", "1-March", "sept2", "TRUE"]
+        {
             assert_eq!(cell(text), format!("'{text}"));
         }
     }

@@ -302,7 +302,7 @@ fn scenarios(it: &Fuzz, output: &mut Output) -> Result<(Vec<Scenario>, ScenarioF
     let files = input::scenarios(&it.files).map_err(|why| output.fail(Exit::Usage, &why))?;
     let (mut scenarios, mut texts) = (Vec::new(), ScenarioFiles::new());
     for file in files {
-        let loaded = input::load(&file, &it.set, output)?;
+        let loaded = input::load(&file, &nemesis::changes(it.nemesis.as_deref(), &it.set), output)?;
         let mut scenario = loaded.scenario;
         give_variables(&mut scenario, &it.env);
         it.require.add_to(&mut scenario, output)?;
