@@ -51,3 +51,13 @@ fn the_readme_has_at_most_700_words() {
     let words = readme.split_whitespace().count();
     assert!(words <= 700, "{words}");
 }
+
+/// `tests/kafka/run short` runs the same command on Kafka.
+#[test]
+fn the_confirmed_run_of_the_readme_stores_records_twice() {
+    let readme = std::fs::read_to_string(root().join("README.md")).expect("there is a README");
+    let name = readme.split("$ trial confirm ").nth(1).and_then(|it| it.split(' ').next());
+    let printed =
+        trial_tests::project!("readme").trial(&format!("run {}", name.expect("it has the command"))).1;
+    assert!(printed.contains("records of p twice"), "{printed}");
+}
