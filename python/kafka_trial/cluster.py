@@ -8,6 +8,7 @@ import os
 import queue
 import subprocess
 import threading
+import warnings
 from collections.abc import Mapping, Sequence
 from types import TracebackType
 from typing import Any, Literal
@@ -16,12 +17,17 @@ from . import program
 
 # The program ends every command within a minute.
 PATIENCE_S = 120
+UNUSED_FAULT = "injected fault never hit a request: "
 # Pytest then shows the line of the test, and not those of this file.
 __tracebackhide__ = True
 
 
 class ClusterError(RuntimeError):
     """The cluster has refused a command, or has ended."""
+
+
+class UnusedFaultWarning(UserWarning):
+    """A fault of `Cluster.next` never hit a request, so the test did not exercise it."""
 
 
 class Cluster:
@@ -63,6 +69,7 @@ class Cluster:
             errors="replace",
         )
         self.notes = []
+        self._unused: list[str] = []
         self._results: queue.SimpleQueue[dict[str, Any] | None] = queue.SimpleQueue()
         self._turn = threading.Lock()
         self._reader = threading.Thread(target=self._read, daemon=True)
@@ -153,7 +160,8 @@ class Cluster:
         """Gives the next requests of clients an error, a closed connection or a late response.
 
         `api` and `error` are Kafka's names: `Produce`, `NOT_LEADER_OR_FOLLOWER`. With `after` the broker carries the
-        request out first. The last five arguments choose requests.
+        request out first. The last five arguments choose requests. A fault that ends without a hit gives an
+        `UnusedFaultWarning`.
         """
         effects = [error, "close" if close else None, delay and _time(delay), "after" if after else None]
         only = {"topic": topic, "partition": partition, "group": group, "client": client, "broker": broker}
@@ -191,7 +199,9 @@ class Cluster:
             with contextlib.suppress(OSError, ValueError):
                 self._process.stdin.write(line + "\n")
                 self._process.stdin.flush()
-            return str(self._result(line)["text"])
+            text = str(self._result(line)["text"])
+            self._warn_of_unused_faults()
+            return text
 
     def close(self) -> None:
         """Ends the cluster, and removes its data."""
@@ -205,6 +215,7 @@ class Cluster:
             self._process.terminate()
             self._process.wait()
         self._reader.join()
+        self._warn_of_unused_faults()
 
     def __enter__(self) -> Cluster:
         return self
@@ -213,6 +224,11 @@ class Cluster:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.close()
+
+    def _warn_of_unused_faults(self) -> None:
+        unused = [self._unused.pop(0) for _ in range(len(self._unused))]
+        if unused:
+            warnings.warn("\n".join(unused), UnusedFaultWarning, stacklevel=3)
 
     def _say(self, *words: str) -> str:
         return self.do(_line(*words))
@@ -230,6 +246,8 @@ class Cluster:
                 message = json.loads(line) if line.startswith('{"') else {"event": "note", "text": line.rstrip()}
                 if message["event"] == "note":
                     self.notes.append(message["text"])
+                    if message["text"].startswith(UNUSED_FAULT):
+                        self._unused.append(message["text"])
                 else:
                     self._results.put(message)
         self._results.put(None)

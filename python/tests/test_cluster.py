@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from confluent_kafka import KafkaError, Producer
-from kafka_trial import Cluster, ClusterError
+from kafka_trial import Cluster, ClusterError, UnusedFaultWarning
 
 
 @pytest.mark.kafka(topics={"orders": 2})
@@ -33,7 +33,8 @@ def test_settle_undoes_every_fault(kafka):
     kafka.pause("controller:standby")
     faults = ["cut broker-1 > clients", "broker-2 > clients 20ms", "5ms", "my shop", "down", "paused"]
     assert [it for it in faults if it not in kafka.status()] == []
-    kafka.settle()
+    with pytest.warns(UnusedFaultWarning, match="Heartbeat"):
+        kafka.settle()
     status = kafka.status()
     assert [it for it in faults if it in status] == []
     assert "without a leader: 0; with a short ISR: 0" in status
@@ -49,6 +50,20 @@ def test_a_client_gets_the_error_of_next(kafka):
         producer.produce("orders", b"x", on_delivery=lambda error, _: errors.append(error and error.code()))
         producer.flush(30)
     assert errors == [KafkaError.INVALID_RECORD, None]
+
+
+@pytest.mark.kafka(brokers=1, topics=["orders"])
+@pytest.mark.parametrize("end", ["clear", "close"])
+def test_only_a_fault_without_a_hit_is_reported(kafka, end):
+    kafka.next("Produce", "CORRUPT_MESSAGE", topic="order")
+    kafka.next("Produce", "INVALID_RECORD", topic="orders", times=5)
+    producer = Producer({"bootstrap.servers": kafka.bootstrap})
+    producer.produce("orders", b"x")
+    producer.flush(30)
+    with pytest.warns(UnusedFaultWarning, match="topic=order CORRUPT_MESSAGE") as caught:
+        getattr(kafka, end)()
+        kafka.close()
+    assert ["INVALID_RECORD" in str(it.message) for it in caught] == [False]
 
 
 @pytest.mark.kafka(brokers=1, topics=["orders"])

@@ -196,6 +196,8 @@ pub fn cluster(
                 }
             },
         };
+        cluster.clear_request_faults();
+        report_unused_faults(&cluster, say);
         ending();
         let failed = cluster.failed_disks().clone();
         let unclean = cluster.shut_down_each(true).await;
@@ -233,6 +235,8 @@ pub fn node(
                 carry_out_orders(&mut cluster, orders, say, &mut signals, std::future::pending()).await
             }
         };
+        cluster.clear_request_faults();
+        report_unused_faults(&cluster, say);
         ending();
         let failed = cluster.failed_disks().clone();
         tokio::select! {
@@ -395,7 +399,11 @@ async fn carry_out_order(cluster: &mut Cluster, order: Order, say: Say<'_>) -> N
             carry_out(cluster, vec![act], say).await;
         }
         Order::Reject(why) => say(Said::NotDone(&why)),
-        Order::Settle => say(Said::of(&settle(cluster).await)),
+        Order::Settle => {
+            let result = settle(cluster).await;
+            report_unused_faults(cluster, say);
+            say(Said::of(&result));
+        }
         Order::CreateTopic(topic) => say(Said::of(&topics::create(cluster, *topic).await)),
         Order::Topics => say(Said::Answer(&lines(&topics::names(cluster).await))),
         Order::Name(nodes) => say(Said::Answer(&lines(&nodes))),
@@ -418,6 +426,13 @@ async fn carry_out_order(cluster: &mut Cluster, order: Order, say: Say<'_>) -> N
     Next::GoOn
 }
 
+/// Reports the request faults that have ended without a hit. The pytest and JUnit packages know this note by its prefix.
+fn report_unused_faults(cluster: &Cluster, say: Say<'_>) {
+    for fault in cluster.shared.request_faults.take_unused() {
+        say(Said::Note(&format!("injected fault never hit a request: {fault}")));
+    }
+}
+
 fn lines(names: &[impl fmt::Display]) -> String {
     names.iter().map(|name| format!("{name}\n")).collect()
 }
@@ -438,6 +453,7 @@ async fn carry_out(cluster: &mut Cluster, acts: Vec<Act>, say: Say<'_>) {
             Err(why) => failed.push(why),
         }
     }
+    report_unused_faults(cluster, say);
     done.retain(|what| !what.is_empty());
     match failed.is_empty() {
         true => say(Said::Done(&done.join("\n"))),

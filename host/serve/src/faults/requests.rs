@@ -229,6 +229,8 @@ pub(crate) struct RequestFaults {
     /// How many are pending. Requests take the lock only if there are any.
     pending: AtomicUsize,
     all: Mutex<(u64, Vec<RequestFaultStatus>)>,
+    /// The faults that were removed without a hit, and are not reported yet.
+    unused: Mutex<Vec<RequestFault>>,
 }
 
 impl RequestFaults {
@@ -264,7 +266,14 @@ impl RequestFaults {
             std::mem::take(all).into_iter().partition(|it| number.is_none_or(|number| number == it.number));
         *all = kept;
         self.count(all);
+        let unused = removed.iter().filter(|it| it.hits == 0).map(|it| it.fault.clone());
+        self.unused.lock().unwrap_or_else(PoisonError::into_inner).extend(unused);
         removed.iter().filter(|it| it.is_pending()).count()
+    }
+
+    /// The faults that were removed without a hit since the last call.
+    pub(crate) fn take_unused(&self) -> Vec<RequestFault> {
+        std::mem::take(&mut self.unused.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn list(&self) -> Vec<RequestFaultStatus> {

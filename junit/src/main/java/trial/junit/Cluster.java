@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -26,8 +27,10 @@ public final class Cluster implements AutoCloseable {
     /** The program ends every command within a minute. */
     private static final int PATIENCE_S = 120;
     private static final JsonObject END = new JsonObject();
+    private static final String UNUSED_FAULT = "injected fault never hit a request: ";
 
     private final Process process;
+    private final CompletableFuture<Void> outputRead = new CompletableFuture<>();
     private final BlockingQueue<JsonObject> results = new LinkedBlockingQueue<>();
     private final List<String> notes = new CopyOnWriteArrayList<>();
     private final String bootstrap;
@@ -137,7 +140,10 @@ public final class Cluster implements AutoCloseable {
         say(List.of("slow_disk", node, time(by)));
     }
 
-    /** Changes the responses to the next requests of clients: {@code next(Requests.of("Produce").close())}. */
+    /**
+     * Changes the responses to the next requests of clients: {@code next(Requests.of("Produce").close())}. A fault that
+     * ends without a hit gives a warning on {@code System.err}, and a {@linkplain #notes note}.
+     */
     public void next(Requests requests) {
         run("next " + requests);
     }
@@ -190,6 +196,7 @@ public final class Cluster implements AutoCloseable {
             // It has ended already.
         }
         process.onExit().join();
+        outputRead.join();
     }
 
     static String time(Duration duration) {
@@ -224,7 +231,11 @@ public final class Cluster implements AutoCloseable {
                 // Lines of standard error are no JSON.
                 JsonObject message = line.startsWith("{\"") ? JsonParser.parseString(line).getAsJsonObject() : null;
                 if (message == null || message.get("event").getAsString().equals("note")) {
-                    notes.add(message == null ? line : message.get("text").getAsString());
+                    String note = message == null ? line : message.get("text").getAsString();
+                    notes.add(note);
+                    if (note.startsWith(UNUSED_FAULT)) {
+                        System.err.println("WARNING kafka: " + note);
+                    }
                 } else {
                     results.add(message);
                 }
@@ -233,6 +244,7 @@ public final class Cluster implements AutoCloseable {
             notes.add(error.toString());
         } finally {
             results.add(END);
+            outputRead.complete(null);
         }
     }
 

@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Nested;
@@ -47,6 +49,24 @@ class ClusterTest {
         assertThrows(IllegalArgumentException.class, () -> kafka.restart("broker-1\nquit"));
         var refused = assertThrows(IllegalStateException.class, () -> new Cluster("--set=topology.brokres=1"));
         assertHas(refused.getMessage(), "exit code 2", "brokres");
+    }
+
+    @Test
+    @TrialKafka(brokers = 1)
+    void aFaultWithoutAHitIsReported(Cluster kafka) {
+        PrintStream original = System.err;
+        var printed = new ByteArrayOutputStream();
+        System.setErr(new PrintStream(printed, true));
+        try {
+            kafka.next(Requests.of("Produce").topic("order").close());
+            kafka.settle();
+            assertHas(printed.toString(), "WARNING", "never hit", "topic=order");
+            kafka.next(Requests.of("Fetch").close());
+            kafka.close();
+            assertHas(printed.toString(), "Fetch");
+        } finally {
+            System.setErr(original);
+        }
     }
 
     @Nested
