@@ -1,7 +1,7 @@
 //! What the servers print, whichever library prints it: `INFO QuorumState - text`. Trial adds the time.
 
 /// The loggers that tell more than usual. The witness reads their lines.
-const LEVELS: [(&str, &str); 6] = [
+const LEVELS: [(&str, &str); 7] = [
     ("org.apache.kafka.storage.internals.log.UnifiedLog", "trace"),
     // Its names before Kafka 4.1, and before 3.1.
     ("kafka.log.UnifiedLog", "trace"),
@@ -9,6 +9,8 @@ const LEVELS: [(&str, &str); 6] = [
     ("kafka.server.metadata.BrokerMetadataPublisher", "debug"),
     ("kafka.server.ReplicationQuotaManager", "trace"),
     ("kafka.server.share.SharePartition", "debug"),
+    // Before Kafka 4.0, only this level names each member that joins.
+    ("kafka.coordinator.group.GroupCoordinator", "debug"),
 ];
 const PATTERN: &str = "%p %c{1} - %m%n";
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_model::{
-    event::{Event, ForgetReason, GroupState, RemovalReason},
+    event::{Event, ForgetReason, GroupState, RebalanceReason, RemovalReason},
     group::{
         modern::record::{CurrentAssignment, MemberState},
         record::{GroupMetadata, GroupRecord},
@@ -169,9 +169,12 @@ impl Coordinator {
             OfGroup::Removes(members, why) => {
                 return members.into_iter().for_each(|it| self.remove(id, &it.into(), why, around));
             }
-            OfGroup::Rebalances(generation, why, late) => {
-                late.into_iter()
-                    .for_each(|it| self.remove(id, &it.into(), RemovalReason::SyncExpired, around));
+            OfGroup::Rebalances(generation, why, removed) => {
+                let reason = match why {
+                    RebalanceReason::MemberLeft => RemovalReason::Left,
+                    _ => RemovalReason::SyncExpired,
+                };
+                removed.into_iter().for_each(|it| self.remove(id, &it.into(), reason, around));
                 around.events.push(Event::RebalanceStarted { group: id.clone(), generation, why });
                 (GroupState::PreparingRebalance, generation)
             }

@@ -138,6 +138,8 @@ pub fn read(line: &str) -> Option<Said<'_>> {
     if let Some((partition, directory)) =
         after(context, "Log partition=").and_then(|it| it.split_once(", dir="))
     {
+        // Since Kafka 4.0, `LocalLog` names the partition's own directory.
+        let directory = split(directory).filter(|it| it.1 == partition).map_or(directory, |it| it.0);
         return Some(Said::Log(partition, Some(directory), of_files(text)?));
     }
     of_replica(context, text).or_else(|| of_server(text)).or_else(|| of_group(text))
@@ -338,13 +340,17 @@ fn of_group(text: &str) -> Option<Said<'_>> {
             joins()?,
             OfGroup::Adds(word_after(text, "new member id ")?, word_after(text, "groupInstanceId=")),
         ),
-        _ if text.ends_with("has failed, removing it from the group.") => {
+        _ if text.contains("has failed, removing it from the group") => {
             let member = between(text, "Member ", " in group ")?;
             (
                 between(text, " in group ", " has failed")?,
                 OfGroup::Removes(vec![member], RemovalReason::SessionExpired),
             )
         }
+        _ if starts("Member MemberMetadata(") => (
+            between(text, " has left group ", " through explicit")?,
+            OfGroup::Removes(vec![between(text, "memberId=", ", groupInstanceId=")?], RemovalReason::Left),
+        ),
         _ if starts("Group ") && text.contains("removed dynamic members") => {
             let members = names(after(text, "joined: ")?);
             (between(text, "Group ", " removed")?, OfGroup::Removes(members, RemovalReason::RebalanceExpired))
@@ -359,10 +365,13 @@ fn of_group(text: &str) -> Option<Said<'_>> {
                 it if it.contains("storing") => RebalanceReason::NotWritten,
                 _ => RebalanceReason::MemberRejoined,
             };
-            let late = between(reason, "Removing ", " on pending sync").map_or(Vec::new(), names);
+            // Kafka 3 prints that a member has left only after the rebalance.
+            let left = between(reason, "Removing member ", " on LeaveGroup");
+            let removed =
+                between(reason, "Removing ", " on pending sync").map_or(Vec::from_iter(left), names);
             (
                 between(text, "group ", " in state")?,
-                OfGroup::Rebalances(number(text, "old generation ")?, why, late),
+                OfGroup::Rebalances(number(text, "old generation ")?, why, removed),
             )
         }
         _ if starts("Stabilized group") => {
