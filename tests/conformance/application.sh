@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Sourced by streams/run and connect/run: the jars of a Java application, and a cluster for it.
 # `here` is the directory with its pom.xml. TRIAL_NODE names a binary that is built already.
 

@@ -75,8 +75,11 @@ def main():
                 outcome = "**no**"
             cells.append(outcome)
         print(f"| {feature} | " + " | ".join(cells) + " |")
-    if all(found is None for found in results.values()):
-        failed.append("none of the clients could be installed: nothing was tried")
+    for client, found in results.items():
+        if found is None:
+            failed.append(f"{client}: it could not be installed")
+        elif "ok" not in found.values():
+            failed.append(f"{client}: no feature passed")
     for line in failed:
         print(line, file=sys.stderr)
     for client in dict.fromkeys(line.split(":", 1)[0] for line in failed):

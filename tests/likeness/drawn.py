@@ -49,7 +49,7 @@ def run(seed: str, sequences: list[int], with_acls: bool, goes_on: bool, is_know
         print(f"    {times} times {kind}")
     for line in unsteady:
         print(f"    once, and not again in the same sequence: {line}")
-    return 1 if kinds else 0
+    return 1 if kinds or not calls else 0
 
 
 def report(seed: str, number: int, found: sidebyside.Difference) -> str:

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Sourced by the scripts that try Kafka's programs. `run` says how Java is started, where the cluster is and where its files are.
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

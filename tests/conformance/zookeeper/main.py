@@ -26,17 +26,19 @@ def kazoo(ensemble: Ensemble) -> Iterator[tuple[str, str]]:
 
 def show(client: str, outcomes: Iterator[tuple[str, str]]) -> bool:
     """Prints the lines of a client. Returns whether all are good."""
-    is_good = True
+    seen: set[str] = set()
     signal.alarm(PATIENCE)
     try:
         for feature, outcome in outcomes:
             print(f"| {client} | {feature} | {outcome} |", flush=True)
-            is_good &= outcome == "ok"
+            seen.add(outcome)
     except Exception as error:
         traceback.print_exc()
         print(f"| {client} | the next feature | {error!r} |", flush=True)
         return False
-    return is_good
+    if not seen:
+        print(f"| {client} | | nothing was tried |", flush=True)
+    return seen == {"ok"}
 
 
 def give_up(number: int, frame: object) -> None:

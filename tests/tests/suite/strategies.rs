@@ -169,11 +169,8 @@ fn the_guided_strategy_reaches_features_that_uniform_does_not() {
 }
 
 #[test]
+#[ignore = "takes minutes; .ci/nightly runs it"]
 fn a_failure_found_by_any_strategy_can_be_shrunk() {
-    // The search needs minutes to find the bug and to shrink it.
-    if searched(0, 1) == 0 {
-        return;
-    }
     for strategy in [StrategyKind::Pct, StrategyKind::Portfolio] {
         let campaign = Campaign {
             museum: Museum::CLOSED.with(Bug::TruncateToLocalHw),
