@@ -6,7 +6,7 @@ pub use crate::machine::{NodeSetup, NodeSetup as Setup};
 use crate::{
     admin::Admin,
     broker::Broker,
-    config::{BrokerConfig, ConsumerConfig, ControllerConfig, ProducerConfig, ZooKeeperConfig},
+    config::{BrokerConfig, ConsumerConfig, ControllerConfig, ProducerConfig, Release, ZooKeeperConfig},
     consumer::Consumer,
     controller::{ActiveController, Controller, image::Image},
     machine::{Effects, Input, Machine},
@@ -163,6 +163,15 @@ impl Node {
         match self {
             Node::Controller(controller) => Some((controller.access()?, controller.image().0)),
             Node::Broker(broker) => Some((broker.access()?, broker.image())),
+            _ => None,
+        }
+    }
+
+    /// Its `kafka.version`, if it is a broker or a controller.
+    pub fn release(&self) -> Option<Release> {
+        match self.unguarded() {
+            Node::Controller(controller) => Some(controller.release()),
+            Node::Broker(broker) => Some(broker.release()),
             _ => None,
         }
     }

@@ -39,7 +39,6 @@ import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.protocol.Message;
-import org.apache.kafka.common.protocol.MessageUtil;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
 import org.apache.kafka.common.record.internal.CompressionType;
 import org.apache.kafka.common.record.internal.MemoryRecords;
@@ -47,6 +46,7 @@ import org.apache.kafka.common.record.internal.MemoryRecordsBuilder;
 import org.apache.kafka.common.record.internal.Record;
 import org.apache.kafka.common.record.internal.RecordBatch;
 import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.common.utils.Crc32C;
 import org.apache.kafka.common.utils.Utils;
 
 /**
@@ -140,12 +140,19 @@ public class Ask {
         short written = (short) Math.min(version, api.messageType.highestSupportedVersion(true));
         RequestHeaderData header = new RequestHeaderData().setRequestApiKey(api.id).setRequestApiVersion(version)
             .setCorrelationId(++connection.correlation).setClientId("likeness");
-        ByteBuffer head = MessageUtil.toByteBufferAccessor(header, api.requestHeaderVersion(written)).buffer();
-        ByteBuffer body = MessageUtil.toByteBufferAccessor(request, written).buffer();
+        ByteBuffer head = encode(header, api.requestHeaderVersion(written));
+        ByteBuffer body = encode(request, written);
         ByteBuffer frame = ByteBuffer.allocate(4 + head.remaining() + body.remaining());
         frame.putInt(head.remaining() + body.remaining()).put(head).put(body);
         connection.unanswered.add(new Sent(api, version, connection.correlation));
         connection.socket.getOutputStream().write(frame.array());
+    }
+
+    private static ByteBuffer encode(Message message, short version) {
+        ObjectSerializationCache cache = new ObjectSerializationCache();
+        ByteBuffer bytes = ByteBuffer.allocate(message.size(cache, version));
+        message.write(new ByteBufferAccessor(bytes), cache, version);
+        return bytes.flip();
     }
 
     private static JsonNode receive(Connection connection, double seconds) throws Exception {
@@ -332,7 +339,8 @@ public class Ask {
      * A list of batches. Fields of a batch: {@code records} (with {@code key}, {@code value}, {@code timestamp},
      * {@code headers}, and {@code size} for a long value), {@code codec}, {@code magic}, {@code producerId},
      * {@code producerEpoch}, {@code baseSequence}, {@code baseOffset}, {@code transactional}, {@code control},
-     * {@code logAppendTime}, {@code corrupt} (a wrong checksum).
+     * {@code logAppendTime}, {@code corrupt} (a wrong checksum), {@code header} (see {@link #overwrite}), {@code truncate} (so
+     * many bytes are missing at the end). A record may have its own {@code offset}.
      */
     private static MemoryRecords records(JsonNode batches) {
         List<ByteBuffer> parts = new ArrayList<>();
@@ -348,16 +356,37 @@ public class Ask {
                 List<Header> headers = new ArrayList<>();
                 record.path("headers").properties().forEach(header -> headers.add(
                     new org.apache.kafka.common.header.internals.RecordHeader(header.getKey(), header.getValue().asText().getBytes(StandardCharsets.UTF_8))));
-                builder.appendWithOffset(number(batch, "baseOffset", 0) + builder.numRecords(), number(record, "timestamp", 1_000_000),
+                builder.appendWithOffset(number(record, "offset", number(batch, "baseOffset", 0) + builder.numRecords()), number(record, "timestamp", 1_000_000),
                     utf8(record.path("key").asText(null)), utf8(value), headers.toArray(new Header[0]));
             }
             ByteBuffer bytes = builder.build().buffer().duplicate();
+            if (batch.has("header")) overwrite(bytes, batch.get("header"));
+            bytes.limit(bytes.limit() - (int) number(batch, "truncate", 0));
             if (batch.has("corrupt")) bytes.put(bytes.limit() - 1, (byte) (bytes.get(bytes.limit() - 1) ^ 1));
             parts.add(bytes);
         }
         ByteBuffer all = ByteBuffer.allocate(parts.stream().mapToInt(ByteBuffer::remaining).sum());
         parts.forEach(all::put);
         return MemoryRecords.readableRecords(all.flip());
+    }
+
+    /** Sets fields of a batch header to values that Kafka's builder would not write, and computes the checksum again. */
+    private static void overwrite(ByteBuffer batch, JsonNode fields) {
+        fields.fieldNames().forEachRemaining(name -> {
+            long value = number(fields, name, 0);
+            switch (name) {
+                case "baseOffset" -> batch.putLong(0, value);
+                case "leaderEpoch" -> batch.putInt(12, (int) value);
+                case "attributes" -> batch.putShort(21, (short) value);
+                case "lastOffsetDelta" -> batch.putInt(23, (int) value);
+                case "maxTimestamp" -> batch.putLong(35, value);
+                case "producerId" -> batch.putLong(43, value);
+                case "baseSequence" -> batch.putInt(53, (int) value);
+                case "count" -> batch.putInt(57, (int) value);
+                default -> throw new IllegalArgumentException("a batch header has no field " + name);
+            }
+        });
+        batch.putInt(17, (int) Crc32C.compute(batch, 21, batch.limit() - 21));
     }
 
     private static long number(JsonNode of, String field, long otherwise) {

@@ -178,7 +178,7 @@ class Conversation:
         self.learn_topics()
 
     def learn_topics(self) -> None:
-        self.learn(self.change("Metadata", "13", {"topics": None}))
+        self.learn(self.change("Metadata", "12", {"topics": None}))
 
     def change(self, api: str, version: str, request: Any) -> dict[str, Any]:
         call = {"api": api, "version": version, "request": request, "wait": True, "seconds": SECONDS}
@@ -220,6 +220,13 @@ def find(answer: Any, field: str) -> Any:
 
 def ask_all(system: type[clusters.Cluster], asker: clusters.Asker, name: str, steps: script.Steps) -> sheet.Steps:
     """Starts a cluster and makes all calls of a script: `[(title, [(call, objects)])]`."""
+    release = clusters.release_of(clusters.settings(f"calls/{name}"))
+    if release != asker.release:
+        older = clusters.Asker(release)
+        try:
+            return ask_all(system, older, name, steps)
+        finally:
+            older.stop()
     secure = any("@" in call.connection for _, calls in steps for call in calls)
     with system(asker, more_settings=clusters.settings(f"calls/{name}"), secure=secure) as cluster:
         conversation = Conversation(cluster)

@@ -54,9 +54,11 @@ SECURITY = (
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
 
 
-def jars() -> str:
+def jars(release: str = "") -> str:
     """The class path of Kafka's clients and servers. Maven fetches them once, for the tests of clients, too."""
     folder, packages = ROOT / "target" / "conformance" / "jars", ROOT / "tests" / "conformance" / "java" / "pom.xml"
+    if release:
+        folder, packages = folder.with_name(f"jars-{release}"), HERE / f"kafka-{release}.pom.xml"
     # Copied anew if the list of packages has changed.
     if not folder.exists() or folder.stat().st_mtime < packages.stat().st_mtime:
         part = folder.with_suffix(".part")
@@ -86,6 +88,11 @@ def settings(name: str) -> list[str]:
     return [line for line in lines if line and not line.startswith("#")]
 
 
+def release_of(lines: Sequence[str]) -> str:
+    """The `kafka.version` in these settings. Empty for the newest release."""
+    return dict(line.split("=", 1) for line in lines).get("kafka.version", "")
+
+
 def login(connection: str) -> dict[str, Any]:
     """How Ask.java opens a connection of this name to a secure cluster. README.md lists the forms of names."""
     name, at, user = connection.partition("@")
@@ -100,12 +107,18 @@ def login(connection: str) -> dict[str, Any]:
 
 
 class Asker:
-    """The program that speaks Kafka's frames. It serves all clusters."""
+    """The program that speaks Kafka's frames. It serves all clusters of one release."""
 
-    def __init__(self) -> None:
-        self.clusters = 0
+    def __init__(self, release: str = "") -> None:
+        self.clusters, self.release = 0, release
+        classes, source = jars(release), HERE / "Ask.java"
+        if release:
+            # Older releases have the record classes in another package.
+            text = source.read_text().replace(".record.internal.", ".record.")
+            source = ROOT / "target" / "conformance" / source.name
+            source.write_text(text)
         self.process = subprocess.Popen(
-            [*JAVA, "-cp", jars(), str(HERE / "Ask.java"), HOST],
+            [*JAVA, "-cp", classes, str(source), HOST],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
@@ -215,7 +228,7 @@ class Kafka(Cluster):
 
     def command(self) -> list[str]:
         file = server_properties(self.data, self.port, [*self.settings, *ONLY_KAFKA])
-        java = [*JAVA, "-Xmx1G", "-cp", jars()]
+        java = [*JAVA, "-Xmx1G", "-cp", jars(self.asker.release)]
         random = subprocess.run(
             [*java, "kafka.tools.StorageTool", "random-uuid"], check=True, capture_output=True, text=True
         )

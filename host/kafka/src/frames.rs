@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use bytes::{Bytes, BytesMut};
 use trial_model::protocol::{ApiKey, Request, Response};
 use trial_wire::{
-    Call, ClusterBook, FetchSession, Listener, ReceivedRequest, SIZE_BYTES, read_request, read_response,
+    Call, ClusterBook, FetchSession, Listener, ReceivedRequest, RequestReceiver, SIZE_BYTES, read_request_at,
+    read_response,
 };
 
 /// `socket.request.max.bytes`.
@@ -108,7 +109,8 @@ impl<T> Overheard<T> {
         book: &ClusterBook,
         hear: impl FnOnce(Request) -> T,
     ) {
-        let read = read_request(frame.bytes.slice(SIZE_BYTES..), listener, &mut self.sessions[0], book);
+        let receiver = RequestReceiver { listener, release: None, rights: None };
+        let read = read_request_at(frame.bytes.slice(SIZE_BYTES..), receiver, &mut self.sessions[0], book);
         if let Ok(ReceivedRequest::Node { call, request, .. }) = read {
             self.unanswered.push_back((call, hear(request)));
         }

@@ -181,6 +181,7 @@ impl Wiring {
         let server = Arc::new(Server {
             node: id,
             listener: if id.role() == NodeRole::Controller { Listener::Controller } else { Listener::Broker },
+            release: node.release().unwrap_or_default(),
             book,
             limits,
             life,

@@ -9,6 +9,7 @@ use trial_model::{
 
 use crate::{
     book::ClusterBook,
+    legacy,
     quotas::EntityParts,
     throttle::{self, ForwardedFor},
     topic_ids::{LearnedTopicIds, ListedTopicIds, TopicIds},
@@ -19,7 +20,10 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Call {
     pub(crate) key: i16,
+    /// The version of the generated messages.
     pub(crate) version: i16,
+    /// The version in the frame. It is lower than `version` if Kafka 4 has removed it: see [`legacy`].
+    pub(crate) frame_version: i16,
     pub(crate) correlation: i32,
     pub(crate) foreign_ids: ForeignTopicIds,
     learned: LearnedTopicIds,
@@ -31,10 +35,11 @@ pub struct Call {
     /// The same for the whole cluster.
     pub(crate) wants_cluster_operations: bool,
     /// A request that changes or describes topics or settings. Error messages name the value that was wrong.
+    /// Also a Fetch whose records are down-converted.
     pub(crate) administrative: Option<Box<Request>>,
     /// The client for which a broker forwards the request.
     pub(crate) forwarded_for: Option<Box<ForwardedFor>>,
-    /// The client with the ACLs that decide about it, for responses that list its operations.
+    /// The client with the ACLs that decide about it, for what is answered without the node.
     pub(crate) rights: Option<Box<(Authorizer, Peer)>>,
 }
 
@@ -120,7 +125,8 @@ impl Call {
     pub(crate) fn new(key: i16, version: i16, correlation: i32) -> Call {
         Call {
             key,
-            version,
+            version: legacy::baseline(key, version).unwrap_or(version),
+            frame_version: version,
             correlation,
             foreign_ids: ForeignTopicIds::default(),
             learned: LearnedTopicIds::default(),
@@ -195,6 +201,11 @@ impl Call {
         {
             self.rights = rights().map(Box::new);
         }
+    }
+
+    /// Whether Kafka 4 has removed the version of the frame.
+    pub(crate) fn is_legacy(&self) -> bool {
+        self.frame_version < self.version
     }
 
     /// The API key.

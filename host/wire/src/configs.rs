@@ -13,6 +13,7 @@ use trial_model::{
         ErrorCode, TopicName,
         configs::{ConfigOrigin, ConfigOwner},
     },
+    security::{Operation, ResourceType},
     units::GroupId,
 };
 
@@ -20,7 +21,7 @@ use crate::{
     call::{Call, Echo, RefusedResource},
     convert::*,
     frame::FrameError,
-    messages,
+    messages, permissions,
 };
 
 /// Kafka's `ConfigResource.Type`.
@@ -33,13 +34,16 @@ pub(crate) const GROUP: i8 = 32;
 /// Why a resource is refused.
 pub(crate) type Reason = &'static str;
 
+pub(crate) const NULL_VALUE: Reason = "a setting without a value";
+const INVALID_BROKER: Reason = "a broker's name is its number";
+
 pub(crate) fn resource(kind: i8, name: &KafkaString) -> Result<ConfigOwner, Reason> {
     match kind {
         TOPIC => Ok(ConfigOwner::Topic(TopicName(text(name)))),
         BROKER if name.as_str().is_empty() => Ok(ConfigOwner::AllBrokers),
         BROKER => {
             let number = name.as_str().parse().ok().and_then(node);
-            number.map(ConfigOwner::Broker).ok_or("a broker's name is its number")
+            number.map(ConfigOwner::Broker).ok_or(INVALID_BROKER)
         }
         GROUP if name.as_str().is_empty() => Err("a group's name cannot be empty"),
         GROUP => Ok(ConfigOwner::Group(GroupId(text(name)))),
@@ -79,6 +83,32 @@ pub(crate) fn refused(call: &Call) -> &[RefusedResource] {
     match &call.echo {
         Echo::Configs { refused, .. } => refused,
         _ => &[],
+    }
+}
+
+/// The error code and the message if the client lacks a permission on a resource that the node is not asked about.
+pub(crate) fn denial(
+    kind: i8,
+    name: &KafkaString,
+    operation: Operation,
+    call: &Call,
+) -> Option<(i16, Option<KafkaString>)> {
+    let error = match kind {
+        TOPIC => permissions::denial(call, operation, ResourceType::Topic, name),
+        GROUP => permissions::denial(call, operation, ResourceType::Group, name),
+        BROKER | constant::LOGGERS | constant::CLIENT_METRICS => permissions::cluster_denial(call, operation),
+        _ => None,
+    }?;
+    Some((error.code(), Some(string(&messages::general(error)))))
+}
+
+impl RefusedResource {
+    /// The error code and the message for an invalid change. Kafka's broker finds some mistakes before it forwards the
+    /// request to the controller, which authorizes it.
+    pub(crate) fn error_of_change(&self, call: &Call) -> (i16, Option<KafkaString>) {
+        let is_forwarded = ![NULL_VALUE, INVALID_BROKER].contains(&self.why.as_str());
+        let denied = denial(self.kind, &self.name, Operation::AlterConfigs, call).filter(|_| is_forwarded);
+        denied.unwrap_or_else(|| (ErrorCode::InvalidRequest.code(), Some(string(&self.why))))
     }
 }
 

@@ -9,7 +9,13 @@ use kacrab_protocol::{
     version::{request_header_version, response_header_version},
 };
 
-use crate::{call::Call, convert::string, throttle};
+use crate::{
+    call::Call,
+    convert::string,
+    legacy::{self, MessageKind},
+    throttle,
+    vocabulary::Api,
+};
 
 /// The length of the size field in front of every frame.
 pub const SIZE_BYTES: usize = 4;
@@ -41,15 +47,21 @@ impl fmt::Display for FrameError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FrameError::Malformed => f.write_str("the frame is malformed"),
-            FrameError::UnknownApi { key } => write!(f, "API key {key} is not supported by this listener"),
+            FrameError::UnknownApi { key } => {
+                write!(f, "{} is not supported by this listener", api_name(*key))
+            }
             FrameError::UnknownVersion { key, version } => {
-                write!(f, "version {version} of API key {key} is not supported by this listener")
+                write!(f, "version {version} of {} is not supported by this listener", api_name(*key))
             }
             FrameError::Unspeakable => {
                 f.write_str("this version of the API has no field for a part of the message")
             }
         }
     }
+}
+
+pub(crate) fn api_name(key: i16) -> String {
+    Api::of_key(key).map_or_else(|| format!("API key {key}"), |api| api.to_string())
 }
 
 impl std::error::Error for FrameError {}
@@ -144,17 +156,20 @@ pub(crate) fn write_response_frame_as(
     version: i16,
     message: &impl Message,
 ) -> Result<Bytes, FrameError> {
-    let write = || -> Result<BytesMut, ProtocolError> {
+    let write = || -> Result<(BytesMut, usize), ProtocolError> {
         let header = ResponseHeaderData { correlation_id: call.correlation, ..Default::default() };
         let header_version = response_header_version(call.key, version);
         let size = header.encoded_len(header_version)? + message.size(version)?;
         let mut out = BytesMut::with_capacity(SIZE_BYTES + size);
         out.put_i32(0);
         header.write(&mut out, header_version)?;
+        let body = out.len();
         message.write(&mut out, version)?;
-        Ok(out)
+        Ok((out, body))
     };
-    finish(write().map_err(|_| FrameError::Unspeakable)?)
+    let (mut out, body) = write().map_err(|_| FrameError::Unspeakable)?;
+    legacy::downgrade(call, MessageKind::Response, &mut out, body)?;
+    finish(out)
 }
 
 /// Writes the frame of a request, with the size in front.
@@ -163,10 +178,10 @@ pub(crate) fn write_request_frame(
     client: &str,
     message: &impl Message,
 ) -> Result<Bytes, FrameError> {
-    let write = || -> Result<BytesMut, ProtocolError> {
+    let write = || -> Result<(BytesMut, usize), ProtocolError> {
         let header = RequestHeaderData {
             request_api_key: call.key,
-            request_api_version: call.version,
+            request_api_version: call.frame_version,
             correlation_id: call.correlation,
             client_id: Some(string(client)),
             _unknown_tagged_fields: call
@@ -180,16 +195,23 @@ pub(crate) fn write_request_frame(
         let mut out = BytesMut::with_capacity(SIZE_BYTES + size);
         out.put_i32(0);
         header.write(&mut out, header_version)?;
+        let body = out.len();
         message.write(&mut out, call.version)?;
-        Ok(out)
+        Ok((out, body))
     };
-    finish(write().map_err(|_| FrameError::Unspeakable)?)
+    let (mut out, body) = write().map_err(|_| FrameError::Unspeakable)?;
+    legacy::downgrade(call, MessageKind::Request, &mut out, body)?;
+    finish(out)
 }
 
-/// Removes the header from a response's frame. Fails if the response belongs to another request.
+/// Removes the header from a response's frame, and leaves the body in the version of the generated message.
+/// Fails if the response belongs to another request.
 pub(crate) fn read_response_header(call: &Call, frame: &mut Bytes) -> Result<(), FrameError> {
     let header = ResponseHeaderData::read(frame, response_header_version(call.key, call.version))?;
-    if header.correlation_id == call.correlation { Ok(()) } else { Err(FrameError::Unspeakable) }
+    if header.correlation_id != call.correlation {
+        return Err(FrameError::Unspeakable);
+    }
+    legacy::upgrade(call, MessageKind::Response, frame)
 }
 
 /// The client id in the header of a request. `frame` does not include the size in front. Returns `None` if the header

@@ -10,7 +10,8 @@
 //!
 //! [`refuse`] puts an error into a response in place of the node's answer, for tests of clients.
 //!
-//! These functions never panic, whatever the frame contains, and never allocate more than the frame can hold.
+//! These functions never panic, whatever the frame contains, and allocate only in proportion to its size. The exception
+//! is a compressed message set of Kafka 3.9, which is decompressed.
 
 // The APIs: one file each, and the list of them all.
 mod api;
@@ -37,6 +38,7 @@ mod frame;
 mod convert;
 mod directories;
 mod releases;
+mod legacy;
 mod call;
 mod book;
 mod names;
@@ -67,7 +69,8 @@ pub use frame::{FrameError, SIZE_BYTES, client_id};
 pub use member_host::note_member_host;
 pub use names::TopicNames;
 pub use refusal::{NamedParts, Refusal, RequestParts, named_parts, refuse, refuse_answer};
-pub use server::{ReceivedRequest, read_request, write_response};
+pub use releases::explain_unsupported_version;
+pub use server::{ReceivedRequest, RequestReceiver, read_request, read_request_at, write_response};
 pub use session::FetchSession;
 pub use throttle::new_requester;
 pub use topic_ids::{LearnedTopicIds, ListedTopicIds, cluster_id_of, random_cluster_id};

@@ -1,6 +1,12 @@
-//! The operations that a client may carry out (KIP-430). Without an authorizer these are all that exist.
+//! The ACL decisions that are made without the node: the operations that a client may carry out (KIP-430), and the
+//! permissions for invalid requests. Kafka authorizes most requests before it validates them. Without an authorizer
+//! everything is allowed.
 
-use trial_model::security::{Operation, Resource, ResourceType};
+use kacrab_protocol::KafkaString;
+use trial_model::{
+    protocol::ErrorCode,
+    security::{Operation, Resource, ResourceType},
+};
 
 use crate::call::Call;
 
@@ -26,7 +32,30 @@ pub(crate) fn field(call: &Call, resource: impl FnOnce() -> Resource, is_request
     all.iter().filter(|it| is_allowed(**it)).fold(0, |bits, it| bits | 1 << *it as i8)
 }
 
-/// Whether the client of a call has a right. See [`Call::set_rights`].
+/// Whether the client of a call has a right.
 pub(crate) fn allows(call: &Call, operation: Operation, resource: &Resource) -> bool {
     call.rights.as_deref().is_none_or(|(by, peer)| by.allows(peer, operation, resource))
+}
+
+/// The authorization error, if the client lacks this permission.
+pub(crate) fn denial(
+    call: &Call,
+    operation: Operation,
+    kind: ResourceType,
+    name: &KafkaString,
+) -> Option<ErrorCode> {
+    let resource = Resource::new(kind, name.as_str());
+    (!allows(call, operation, &resource)).then(|| resource.refusal())
+}
+
+/// The same for a permission on the cluster.
+pub(crate) fn cluster_denial(call: &Call, operation: Operation) -> Option<ErrorCode> {
+    (!allows(call, operation, &Resource::cluster())).then_some(ErrorCode::ClusterAuthorizationFailed)
+}
+
+/// The same for an idempotent producer. It needs `IdempotentWrite`, or `Write` on some topic (KIP-679).
+pub(crate) fn idempotence_denial(call: &Call) -> Option<ErrorCode> {
+    let (authorizer, peer) = call.rights.as_deref()?;
+    cluster_denial(call, Operation::IdempotentWrite)
+        .filter(|_| !authorizer.allows_some(peer, Operation::Write, ResourceType::Topic))
 }

@@ -5,6 +5,13 @@ use trial_model::{
     protocol::features::{FEATURES, METADATA_VERSION},
 };
 
+use crate::{
+    entry,
+    frame::api_name,
+    legacy,
+    versions::{Listener, SupportedApi},
+};
+
 /// The versions of APIs that are newer than Kafka 3.9: the key, the version, and the release that brought it. From the
 /// message files in `kafka-clients`.
 const NEWER: [(i16, i16, Release); 40] = [
@@ -51,9 +58,37 @@ const NEWER: [(i16, i16, Release); 40] = [
 ];
 
 /// The last version of an API in a release, if `newest` is that of the newest release.
-pub(crate) fn last_version(key: i16, newest: i16, release: Release) -> i16 {
+fn last_version(key: i16, newest: i16, release: Release) -> i16 {
     let unknown = NEWER.iter().filter(|(of, _, since)| *of == key && *since > release);
     unknown.map(|(_, version, _)| version - 1).fold(newest, i16::min)
+}
+
+impl SupportedApi {
+    /// The versions of this API in a release. `max` is below `min` if the release lacks the API.
+    pub(crate) fn in_release(self, release: Release) -> SupportedApi {
+        let has_legacy = release < Release::V4_0 && legacy::baseline(self.key, 0) == Some(self.min);
+        let min = if has_legacy { 0 } else { self.min };
+        let max = last_version(self.key, self.max, release);
+        SupportedApi { key: self.key, shown: self.shown.min(min), last_shown: max, min, max }
+    }
+}
+
+/// Why a server of this release disconnects a client for the version of a request, and what to do about it.
+pub fn explain_unsupported_version(key: i16, version: i16, listener: Listener, release: Release) -> String {
+    let name = api_name(key);
+    let supported =
+        entry::find(key).and_then(|api| api.supported(listener)).map(|api| api.in_release(release));
+    let Some(SupportedApi { min, max, .. }) = supported.filter(|api| api.min <= api.max) else {
+        return format!("it sent {name}, which Kafka {release} does not have");
+    };
+    let advice = match legacy::baseline(key, version) {
+        Some(_) => {
+            "Kafka 4 has dropped the older versions (KIP-896). Use a newer client, tell the client that the brokers \
+             are Kafka 2.1 or newer, or set kafka.version to 3.9"
+        }
+        None => "The client must ask for ApiVersions and use a version that both sides know",
+    };
+    format!("it sent version {version} of {name}, and brokers take {min} to {max}. {advice}")
 }
 
 /// The features that a release knows, each with its lowest and its highest level.

@@ -17,7 +17,10 @@ pub(crate) const RENEWS: i16 = 2;
 macro_rules! read_session {
     ($data:ident, $call:ident, $book:ident) => {{
         let (Some(group), Some(member)) = (&$data.group_id, &$data.member_id) else {
-            let refused = ShareResponse::refused(ErrorCode::InvalidRequest);
+            use trial_model::security::{Operation::Read, ResourceType::Group};
+            let denied =
+                $data.group_id.as_ref().and_then(|id| $crate::permissions::denial($call, Read, Group, id));
+            let refused = ShareResponse::refused(denied.unwrap_or(ErrorCode::InvalidRequest));
             return Err(Instead::Answer(Self::write_response(&refused, $call, $book)));
         };
         let mut partitions = Vec::new();

@@ -14,6 +14,7 @@ use crate::{
 
 mod configs;
 mod groups;
+mod legacy;
 mod refusal;
 pub(crate) mod samples;
 mod transactions;

@@ -12,8 +12,15 @@ use crate::{
     messages,
 };
 
-pub(crate) fn refuse(name: &KafkaString, error: ErrorCode, why: &str) -> RefusedTopic {
-    RefusedTopic { name: Some(name.clone()), id: KafkaUuid::ZERO, error: error.code(), why: why.into() }
+/// The result for an invalid topic. An authorization error, `denied`, takes precedence.
+pub(crate) fn refuse(
+    name: &KafkaString,
+    denied: Option<ErrorCode>,
+    error: ErrorCode,
+    why: &str,
+) -> RefusedTopic {
+    let (error, why) = denied.map_or_else(|| (error, why.into()), |it| (it, messages::general(it)));
+    RefusedTopic { name: Some(name.clone()), id: KafkaUuid::ZERO, error: error.code(), why }
 }
 
 pub(crate) fn refused(call: &Call) -> &[RefusedTopic] {

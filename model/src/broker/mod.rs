@@ -39,6 +39,7 @@ mod purgatory;
 mod replicas;
 mod sessions;
 mod produce;
+mod validation;
 mod fetch;
 mod disk_reads;
 mod list_offsets;
@@ -390,6 +391,11 @@ impl Broker {
         } else if !self.refuses_early(caller, &request, effects) {
             self.connections.wait(caller, request);
         }
+    }
+
+    /// Its `kafka.version`.
+    pub(crate) fn release(&self) -> crate::config::Release {
+        self.config.kafka_version
     }
 
     /// Carries out one request: answers it now, or parks it until it can be answered.

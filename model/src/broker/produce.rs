@@ -4,7 +4,6 @@
 //! the high watermark has passed the batch.
 
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use smallvec::SmallVec;
 
@@ -13,28 +12,23 @@ use super::{
     purgatory::{Parked, ParkedId, ParkedProduce, ProduceAnswer},
     replicas::{Replicas, Slot, Waiter, insert},
     transactions::{Permissions, needs_permission},
+    validation::validate,
 };
 use crate::{
     config::TimestampType,
     controller::image::Image,
     event::Event,
-    log::{AppendResult, config::LogConfig, transactions::VerificationGuard},
+    log::{AppendResult, transactions::VerificationGuard},
     machine::{Caller, Effects, Outgoing},
     museum::Bug,
     protocol::{
         ErrorCode, LeaderHint, PartitionRef, Response, TopicRef,
-        produce::{
-            Acks, PartitionProduce, ProduceRequest, ProduceResponse, Produced, RejectedRecord,
-            RejectionReason,
-        },
+        produce::{Acks, PartitionProduce, ProduceRequest, ProduceResponse, Produced, RejectedRecord},
     },
     record::batch::Batch,
-    time::{Now, Timestamp},
-    units::{LeaderEpoch, NodeSet, Offset, Sequence, TopicPartition},
+    time::Now,
+    units::{LeaderEpoch, NodeSet, Offset, TopicPartition},
 };
-
-/// The timestamp of a record without one.
-const NO_TIMESTAMP: Timestamp = Timestamp(-1);
 
 impl Broker {
     pub(super) fn produce(
@@ -165,31 +159,22 @@ impl Broker {
         let partition = &mut replica.partition;
         let config = partition.log.config();
         let append_time = config.timestamp_type == TimestampType::LogAppendTime;
-        // A producer does not know the offsets: its batches begin at zero.
-        if batch.base_offset() != Offset::ZERO {
-            return Err(ErrorCode::InvalidRecord);
-        }
-        if batch.size() > config.max_message_bytes as usize {
-            return Err(ErrorCode::MessageTooLarge);
-        }
-        check_batch(&batch)?;
-        *rejected = wrong_timestamps(&batch, config, now);
-        if !rejected.is_empty() {
-            return Err(ErrorCode::InvalidTimestamp);
-        }
-        let needs_keys = config.cleanup_policy.compacts().then(|| batch.clone());
+        let batch = match validate(batch, config, now.wall) {
+            Ok(batch) => batch,
+            Err(invalid) => {
+                // Kafka looks at a batch only if the replica could append it.
+                partition.check_writable(acks.all(), museum)?;
+                *rejected = invalid.records;
+                return Err(invalid.error);
+            }
+        };
         let stamp = batch.header().producer;
         if partition.leader().is_some() {
             let producers = partition.log.producers();
             let verifies = needs_permission(&self.config, museum, producers, &batch, guard);
             producers.check_transaction(&batch, guard, verifies)?;
         }
-        let appended = partition.append(now, batch, acks.all(), museum, effects).inspect_err(|error| {
-            if let (ErrorCode::InvalidRecord, Some(batch)) = (error, &needs_keys) {
-                *rejected = without_keys(batch);
-            }
-        });
-        let (range, duplicate) = match appended? {
+        let (range, duplicate) = match partition.append(now, batch, acks.all(), museum, effects)? {
             AppendResult::New(range) => (range, false),
             AppendResult::Duplicate(range) => (range, true),
         };
@@ -367,51 +352,4 @@ fn note_produced(answer: &ProduceAnswer, acks: Acks, effects: &mut Effects) {
         error,
         isr: answer.decided.1.clone(),
     });
-}
-
-/// Fails with `InvalidRecord` unless the batch has records, without gaps between their offsets. Only brokers write
-/// control batches.
-fn check_batch(batch: &Batch) -> Result<(), ErrorCode> {
-    let header = batch.header();
-    let count = u64::from(header.record_count);
-    // Only coordinators write batches without a sequence.
-    let unnumbered = header.producer.is_some_and(|stamp| stamp.base_sequence == Sequence::NONE);
-    if batch.is_control() || unnumbered || count == 0 || u64::from(header.last_offset_delta) + 1 != count {
-        return Err(ErrorCode::InvalidRecord);
-    }
-    Ok(())
-}
-
-/// The records with a timestamp that the topic does not allow.
-///
-/// If a compressed batch cannot be read, its first and its greatest timestamp decide.
-fn wrong_timestamps(batch: &Batch, config: &LogConfig, now: Now) -> Vec<RejectedRecord> {
-    let header = batch.header();
-    let millis = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
-    let earliest = Timestamp(now.wall.0.saturating_sub(millis(config.timestamp_before_max_ms)));
-    let latest = Timestamp(now.wall.0.saturating_add(millis(config.timestamp_after_max_ms)));
-    // The lower limit is usually off. Then the records need not be read.
-    if config.timestamp_type == TimestampType::LogAppendTime
-        || earliest.0 <= 0 && header.max_timestamp <= latest
-    {
-        return Vec::new();
-    }
-    let is_wrong = |time: Timestamp| time != NO_TIMESTAMP && !(earliest..=latest).contains(&time);
-    let rejected = |(index, timestamp)| {
-        let why = RejectionReason::Timestamp { timestamp, allowed: (earliest, latest) };
-        is_wrong(timestamp).then_some(RejectedRecord { index, why })
-    };
-    let records = (0..).zip(batch.decode_records().map_while(Result::ok).map(|record| record.timestamp));
-    let each: Vec<RejectedRecord> = records.filter_map(rejected).collect();
-    if !each.is_empty() {
-        return each;
-    }
-    let of_batch = [header.base_timestamp, header.max_timestamp];
-    of_batch.into_iter().find_map(|timestamp| rejected((0, timestamp))).into_iter().collect()
-}
-
-fn without_keys(batch: &Batch) -> Vec<RejectedRecord> {
-    let records = (0..).zip(batch.decode_records().map_while(Result::ok));
-    let without = records.filter(|(_, record)| record.key.is_none());
-    without.map(|(index, _)| RejectedRecord { index, why: RejectionReason::NoKey }).collect()
 }

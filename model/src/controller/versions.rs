@@ -29,6 +29,11 @@ impl Release {
 }
 
 impl Controller {
+    /// Its `kafka.version`.
+    pub(crate) fn release(&self) -> Release {
+        self.config.kafka_version
+    }
+
     /// Tells the active controller this one's version, until the metadata has it. The response adds nothing to that.
     pub(super) fn register_version(&mut self, now: Now, effects: &mut Effects) {
         let (image, controller, release) = (self.shard.committed(), self.setup.id, self.config.kafka_version);

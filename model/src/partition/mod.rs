@@ -286,6 +286,21 @@ impl Partition {
         museum: Museum,
         effects: &mut Effects,
     ) -> Result<AppendResult, ErrorCode> {
+        let epoch = self.check_writable(acks_all, museum)?;
+        let appended = self.log.append_leader(now, batch, epoch, &mut effects.disk, &mut effects.events)?;
+        // BUG(hw-metadata-stale-after-roll, KAFKA-9196): remembers the high watermark if a new segment begins
+        // there. `broker/fetch.rs` then reads without a limit.
+        if let AppendResult::New(range) = &appended
+            && museum.has(Bug::HwMetadataStaleAfterRoll)
+            && self.log.active().is_some_and(|active| active.base == range.start)
+        {
+            self.rolled_at_high_watermark = Some(range.start).filter(|start| *start == self.high_watermark);
+        }
+        Ok(appended)
+    }
+
+    /// The leader epoch, if a batch can be appended now. Fails with `NotLeaderOrFollower` or `NotEnoughReplicas`.
+    pub(crate) fn check_writable(&self, acks_all: bool, museum: Museum) -> Result<LeaderEpoch, ErrorCode> {
         let leader = self.leader().ok_or(ErrorCode::NotLeaderOrFollower)?;
         // BUG(acks-all-without-min-isr, KAFKA-1555): accepts acks=all however small the ISR is.
         if acks_all && leader.is_under_min_isr(self.min_isr) && !museum.has(Bug::AcksAllWithoutMinIsr) {
@@ -297,17 +312,7 @@ impl Partition {
         if acks_all && museum.has(Bug::MinIsrOffByOne) && just_enough() {
             return Err(ErrorCode::NotEnoughReplicas);
         }
-        let epoch = leader.epoch;
-        let appended = self.log.append_leader(now, batch, epoch, &mut effects.disk, &mut effects.events)?;
-        // BUG(hw-metadata-stale-after-roll, KAFKA-9196): remembers the high watermark if a new segment begins
-        // there. `broker/fetch.rs` then reads without a limit.
-        if let AppendResult::New(range) = &appended
-            && museum.has(Bug::HwMetadataStaleAfterRoll)
-            && self.log.active().is_some_and(|active| active.base == range.start)
-        {
-            self.rolled_at_high_watermark = Some(range.start).filter(|start| *start == self.high_watermark);
-        }
-        Ok(appended)
+        Ok(leader.epoch)
     }
 
     /// Moves the leader's high watermark as far as [`Leader::next_high_watermark`] allows. Returns whether it

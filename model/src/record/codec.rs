@@ -25,6 +25,8 @@ const LENGTH_AT: usize = 8;
 const BEFORE_LENGTH: usize = 12;
 /// The CRC covers everything from here on.
 const CRC_COVERS_FROM: usize = 21;
+/// The producer id, the producer epoch and the base sequence.
+const PRODUCER_FIELDS: core::ops::Range<usize> = 43..57;
 const MAGIC: u8 = 2;
 
 /// The reason why bytes are not a valid batch.
@@ -180,7 +182,7 @@ impl BatchBuilder {
 }
 
 /// Computes the CRC and completes the batch.
-fn sealed(mut header: BatchHeader, records: Bytes) -> Batch {
+pub(crate) fn sealed(mut header: BatchHeader, records: Bytes) -> Batch {
     header.crc = crc_of(&header, &records);
     Batch::checked(header, records)
 }
@@ -317,6 +319,17 @@ pub(super) fn read_header(bytes: &[u8]) -> Result<(BatchHeader, usize), BatchErr
     Ok((header, size))
 }
 
+/// Takes a batch of `size` bytes off the front of `bytes` if it is complete and has the right CRC. Returns its records.
+fn take_records(bytes: &mut Bytes, header: &BatchHeader, size: usize) -> Result<Bytes, BatchError> {
+    if bytes.len() < size {
+        return Err(BatchError::Incomplete { needs: size });
+    }
+    if crc32c(&bytes[CRC_COVERS_FROM..size]) != header.crc {
+        return Err(BatchError::Crc);
+    }
+    Ok(bytes.split_to(size).slice(HEADER_SIZE..))
+}
+
 impl Batch {
     /// The leader epoch of a batch before a leader has appended it: -1 on the wire.
     pub const NO_LEADER_EPOCH: LeaderEpoch = LeaderEpoch(u32::MAX);
@@ -345,14 +358,24 @@ impl Batch {
     /// allocates and never panics, for any input.
     pub fn decode(bytes: &mut Bytes) -> Result<Batch, BatchError> {
         let (header, size) = read_header(bytes)?;
-        if bytes.len() < size {
-            return Err(BatchError::Incomplete { needs: size });
+        Ok(Batch::checked(header, take_records(bytes, &header, size)?))
+    }
+
+    /// Like [`decode`](Batch::decode), for a batch that a real client or Apache Kafka has written.
+    ///
+    /// Without a producer id, Kafka ignores the producer epoch and the base sequence, and stores what the client has
+    /// sent. sarama, kafkajs and aiokafka send zeros. Such a batch gets -1 in these fields, and a new CRC.
+    pub fn decode_external(bytes: &mut Bytes) -> Result<Batch, BatchError> {
+        let Some(mut cleared) = bytes.first_chunk::<HEADER_SIZE>().copied() else {
+            return Batch::decode(bytes);
+        };
+        let has_producer_id = i64::from_be_bytes(field(&cleared, PRODUCER_FIELDS.start)) >= 0;
+        cleared[PRODUCER_FIELDS].fill(0xff);
+        if has_producer_id || bytes.starts_with(&cleared) {
+            return Batch::decode(bytes);
         }
-        if crc32c(&bytes[CRC_COVERS_FROM..size]) != header.crc {
-            return Err(BatchError::Crc);
-        }
-        let records = bytes.split_to(size).slice(HEADER_SIZE..);
-        Ok(Batch::checked(header, records))
+        let (header, size) = read_header(&cleared)?;
+        Ok(sealed(header, take_records(bytes, &header, size)?))
     }
 
     /// Decodes the records one by one. They share the batch's memory, or that of the decompressed records. Ends after
@@ -369,10 +392,11 @@ impl Batch {
         Records { header, bytes, at: 0, left: header.record_count }
     }
 
-    /// The same records, compressed. `codec` is the value of the attribute bits.
-    #[cfg(all(test, feature = "compression"))]
-    pub(crate) fn compressed(&self, codec: u16) -> Batch {
-        let records = compression::compress(codec, self.records()).expect("the codec is known");
+    /// The same records, compressed. `codec` is the value of the attribute bits. With an unknown codec the batch stays
+    /// uncompressed.
+    #[must_use]
+    pub fn compressed(&self, codec: u16) -> Batch {
+        let Some(records) = compression::compress(codec, self.records()) else { return self.clone() };
         let attributes = self.header().attributes | codec;
         sealed(BatchHeader { attributes, ..*self.header() }, records)
     }

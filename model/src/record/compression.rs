@@ -1,7 +1,7 @@
 //! Compressed records: gzip, snappy, LZ4 and Zstandard, in the forms that Kafka's clients write and read.
 //!
-//! Brokers store and serve compressed batches as they are. They look into them only to search by time, and in compacted
-//! topics. The simulated clients never compress.
+//! Brokers store and serve compressed batches as they are. They decompress them to validate a Produce request, to search
+//! by time, and in compacted topics. The simulated clients never compress.
 //!
 //! The codecs need the standard library, so they are behind the feature `compression`. Without it, compressed records
 //! count as unreadable.
@@ -16,26 +16,34 @@ const MOST: usize = 256 << 20;
 /// Decompresses the records of a batch. `codec` has the compression bits of its attributes. `None` if the records are
 /// damaged or too large, or if the codec is unknown.
 #[cfg(feature = "compression")]
-pub(super) fn decompress(codec: u16, records: &Bytes) -> Option<Bytes> {
+pub fn decompress(codec: u16, records: &Bytes) -> Option<Bytes> {
     use std::io::Read;
 
-    fn read(from: impl Read) -> Option<Bytes> {
-        let mut all = std::vec::Vec::new();
-        from.take(MOST as u64 + 1).read_to_end(&mut all).ok()?;
-        (all.len() <= MOST).then(|| all.into())
+    if codec == SNAPPY {
+        return snappy::decompress(records);
     }
-    match codec {
-        GZIP => read(flate2::read::MultiGzDecoder::new(&records[..])),
-        SNAPPY => snappy::decompress(records),
-        LZ4 => read(lz4_flex::frame::FrameDecoder::new(&records[..])),
-        ZSTD => read(ruzstd::decoding::StreamingDecoder::new(&records[..]).ok()?),
-        _ => None,
+    let (mut rest, mut all) = (&records[..], std::vec::Vec::new());
+    loop {
+        let room = (MOST + 1 - all.len()) as u64;
+        let read = match codec {
+            GZIP => flate2::read::MultiGzDecoder::new(&mut rest).take(room).read_to_end(&mut all),
+            LZ4 => lz4_flex::frame::FrameDecoder::new(&mut rest).take(room).read_to_end(&mut all),
+            ZSTD => ruzstd::decoding::StreamingDecoder::new(&mut rest).ok()?.take(room).read_to_end(&mut all),
+            _ => return None,
+        };
+        if read.is_err() || all.len() > MOST {
+            return None;
+        }
+        // A Zstandard stream may have several frames, and the decoder reads one.
+        if codec != ZSTD || rest.is_empty() {
+            return Some(all.into());
+        }
     }
 }
 
 /// Compresses the records of a batch. `None` if the codec is unknown.
 #[cfg(feature = "compression")]
-pub(super) fn compress(codec: u16, records: &[u8]) -> Option<Bytes> {
+pub fn compress(codec: u16, records: &[u8]) -> Option<Bytes> {
     use std::{io::Write, vec::Vec};
 
     match codec {
@@ -59,13 +67,15 @@ pub(super) fn compress(codec: u16, records: &[u8]) -> Option<Bytes> {
     }
 }
 
+/// Always `None`: this build has no codecs.
 #[cfg(not(feature = "compression"))]
-pub(super) fn decompress(_codec: u16, _records: &Bytes) -> Option<Bytes> {
+pub fn decompress(_codec: u16, _records: &Bytes) -> Option<Bytes> {
     None
 }
 
+/// Always `None`: this build has no codecs.
 #[cfg(not(feature = "compression"))]
-pub(super) fn compress(_codec: u16, _records: &[u8]) -> Option<Bytes> {
+pub fn compress(_codec: u16, _records: &[u8]) -> Option<Bytes> {
     None
 }
 

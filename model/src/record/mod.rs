@@ -2,6 +2,7 @@
 
 pub mod batch;
 pub mod codec;
-mod compression;
+pub mod compression;
+pub(crate) mod scan;
 pub(crate) mod varint;
 pub mod crc32c;

@@ -417,6 +417,10 @@ impl World {
             self.batch.blocked.extend(sends.map(|tag| (self.now, slot.id, tag)));
             return;
         }
+        if slot.security.is_some() {
+            slot.authorizer =
+                node.and_then(|it| it.unguarded().access()).map(|(it, _)| it.authorizer().clone());
+        }
         self.batch.add(self.now, slot.id, slot.nth, input, &mut effects.events);
     }
 

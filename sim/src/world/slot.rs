@@ -10,6 +10,7 @@ use trial_model::{
     node::{Node, Role},
     quota::QuotaSetup,
     rng::Rng,
+    security::Authorizer,
     threads::RequestCosts,
     time::{Instant, Now},
     units::{DirectoryId, NodeId},
@@ -62,6 +63,10 @@ pub struct Slot {
     request_costs: Option<RequestCosts>,
     quotas: Option<Arc<QuotaSetup>>,
     pub security: Option<Box<NodeSecurity>>,
+    /// The `kafka.version` of its current process.
+    pub release: Release,
+    /// The ACLs of its current process, for decoding the requests of programs.
+    pub authorizer: Option<Authorizer>,
     role: Role,
     seed: u64,
     /// Inputs that wait, in the order in which the process takes them. A new input nearly always belongs at the end.
@@ -133,6 +138,8 @@ impl Slot {
             request_costs,
             quotas,
             security,
+            release: Release::NEWEST,
+            authorizer: None,
             role,
             inbox: VecDeque::new(),
             busy_until: Instant::ZERO,
@@ -145,6 +152,7 @@ impl Slot {
         let mut life = Rng::named(self.seed, &format!("{}/life/{}", self.id, self.incarnation));
         let setup = NodeSetup { seed: life.next_u64(), ..self.setup.clone() };
         let node = Node::new(setup.clone(), self.role.clone());
+        self.release = node.release().unwrap_or_default();
         let node = match &self.request_costs {
             Some(costs) => node.with_request_threads(costs.clone()),
             None => node,

@@ -34,6 +34,7 @@ mod properties;
 mod queues;
 mod quotas;
 mod racks;
+mod raw_requests;
 mod readme;
 mod real_files;
 mod recording;

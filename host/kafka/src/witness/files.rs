@@ -122,7 +122,7 @@ impl LogFiles {
             without_sequences(&mut bytes);
         }
         let (end, mut rest) = (position + bytes.len() as u64, Bytes::from(bytes));
-        while let Ok(batch) = Batch::decode(&mut rest)
+        while let Ok(batch) = Batch::decode_external(&mut rest)
             && batch.base_offset() < to
         {
             self.cursor = Some((segment, end - rest.len() as u64));

@@ -17,11 +17,15 @@ use tokio::{
 };
 use trial_model::{
     command::NodeCommand,
+    config::Release,
     machine::ConnectionId,
     protocol::{Request, Response, produce::Acks},
     units::{CorrelationId, NodeId, NodeRole},
 };
-use trial_wire::{Call, FetchSession, Listener, ReceivedRequest, client_id, read_request, write_response};
+use trial_wire::{
+    Call, FetchSession, Listener, ReceivedRequest, RequestReceiver, client_id, read_request_at,
+    write_response,
+};
 
 use crate::{
     faults::{
@@ -51,6 +55,8 @@ use crate::{
 pub(crate) struct Server {
     pub(crate) node: NodeId,
     pub(crate) listener: Listener,
+    /// The release whose API versions it accepts.
+    pub(crate) release: Release,
     pub(crate) book: Arc<AddressBook>,
     pub(crate) limits: Limits,
     pub(crate) life: Arc<Life>,
@@ -396,7 +402,9 @@ impl Requests<'_> {
         if self.client.is_none() || !server.request_faults.is_empty() {
             self.client = client_id(&frame);
         }
-        let mut read = read_request(frame.clone(), server.listener, &mut self.session, &server.book);
+        let rights = self.authentication.as_ref().and_then(|it| server.view.authorizer().zip(it.peer()));
+        let receiver = RequestReceiver { listener: server.listener, release: Some(server.release), rights };
+        let mut read = read_request_at(frame.clone(), receiver, &mut self.session, &server.book);
         let request = match &mut read {
             Ok(ReceivedRequest::Node { request, .. }) => {
                 frames::detach_batches_of_request(request, frame.len());
@@ -430,6 +438,7 @@ impl Requests<'_> {
                 if from.is_none() {
                     trial_wire::note_member_host(&mut request, self.address.ip());
                     let known = self.authentication.as_deref();
+                    // A broker that has just started may have loaded its ACLs during the wait.
                     call.set_rights(|| server.view.authorizer().zip(known?.peer()));
                     // ApiVersions comes before SASL has told the user.
                     if known.is_none_or(|_| self.is_introduced)
@@ -442,7 +451,7 @@ impl Requests<'_> {
                 self.pass_to_node(call, from, request, names, stopwatch, thread).await
             }
             Err(refused) => {
-                let reason = reason_of_request(refused, server.listener, &frame);
+                let reason = reason_of_request(refused, server.listener, server.release, &frame);
                 server.report(self.client.take(), self.address, reason);
                 Err(refused.to_string())
             }

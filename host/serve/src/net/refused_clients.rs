@@ -7,7 +7,8 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use trial_wire::{Api, FrameError, Listener, supported};
+use trial_model::config::Release;
+use trial_wire::{Api, FrameError, Listener, explain_unsupported_version};
 
 /// How many clients are remembered. Beyond that, no more are reported.
 const REMEMBERED: usize = 1_000;
@@ -54,21 +55,17 @@ impl RefusedClients {
 }
 
 /// The reason for refusing a request, and what to do about it. `frame` is the request without its size.
-pub(crate) fn reason_of_request(error: FrameError, listener: Listener, frame: &[u8]) -> String {
+pub(crate) fn reason_of_request(
+    error: FrameError,
+    listener: Listener,
+    release: Release,
+    frame: &[u8],
+) -> String {
     let name =
         |key| Api::of_key(key).map_or_else(|| format!("the API with key {key}"), |api| api.to_string());
     match error {
         FrameError::UnknownVersion { key, version } => {
-            let known = supported(listener).iter().find(|api| api.key == key);
-            let (min, max) = known.map_or((0, 0), |api| (api.min, api.max));
-            let advice = match version < min {
-                true => {
-                    "Kafka 4 has dropped the older versions (KIP-896). Use a newer client, or tell the client that the \
-                     brokers are Kafka 2.1 or newer"
-                }
-                false => "The client must ask for ApiVersions and use a version that both sides know",
-            };
-            format!("it sent version {version} of {}, and brokers take {min} to {max}. {advice}", name(key))
+            explain_unsupported_version(key, version, listener, release)
         }
         FrameError::UnknownApi { key } if Api::of_key(key).is_some() => {
             format!("it sent {}, which these brokers do not support", name(key))
@@ -134,11 +131,11 @@ mod tests {
 
     #[test]
     fn reasons_say_what_to_do() {
-        let request = |error| reason_of_request(error, Listener::Broker, &[0, 3]);
+        let request = |error| reason_of_request(error, Listener::Broker, Release::NEWEST, &[0, 3]);
         assert_eq!(
             request(FrameError::UnknownVersion { key: 0, version: 2 }),
             "it sent version 2 of Produce, and brokers take 3 to 13. Kafka 4 has dropped the older versions (KIP-896). \
-             Use a newer client, or tell the client that the brokers are Kafka 2.1 or newer"
+             Use a newer client, tell the client that the brokers are Kafka 2.1 or newer, or set kafka.version to 3.9"
         );
         assert_eq!(
             request(FrameError::UnknownVersion { key: 3, version: 99 }),

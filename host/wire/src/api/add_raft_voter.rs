@@ -6,9 +6,12 @@ use kacrab_protocol::generated::{
     add_raft_voter_request::{AddRaftVoterRequestData, Listener},
     add_raft_voter_response::AddRaftVoterResponseData,
 };
-use trial_model::protocol::{
-    ErrorCode,
-    api::{AddRaftVoter, add_raft_voter::*},
+use trial_model::{
+    protocol::{
+        ErrorCode,
+        api::{AddRaftVoter, add_raft_voter::*},
+    },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -19,6 +22,7 @@ use crate::{
     directories,
     frame::{FrameError, impl_messages},
     messages,
+    permissions::cluster_denial,
     refusal::{InjectedError, inject},
 };
 
@@ -39,7 +43,9 @@ impl Codec for AddRaftVoter {
         Caller { book, .. }: Caller<'_>,
     ) -> Result<AddRaftVoterRequest, Instead<AddRaftVoterResponseData>> {
         if data.cluster_id.as_ref().is_some_and(|id| id.as_str() != book.cluster) {
-            let response = AddRaftVoterResponse { error: Some(ErrorCode::InconsistentClusterId) };
+            let response = AddRaftVoterResponse {
+                error: cluster_denial(call, Operation::Alter).or(Some(ErrorCode::InconsistentClusterId)),
+            };
             return Err(Instead::Answer(Self::write_response(&response, call, book)));
         }
         // The listeners are not needed: all nodes know the addresses of all controllers.

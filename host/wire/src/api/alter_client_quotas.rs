@@ -9,10 +9,13 @@ use kacrab_protocol::generated::{
     alter_client_quotas_request::{self as asked, AlterClientQuotasRequestData},
     alter_client_quotas_response::{self as told, AlterClientQuotasResponseData},
 };
-use trial_model::protocol::{
-    ErrorCode,
-    api::AlterClientQuotas,
-    quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse, QuotaChanges, QuotaEntity, QuotaKind},
+use trial_model::{
+    protocol::{
+        ErrorCode,
+        api::AlterClientQuotas,
+        quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse, QuotaChanges, QuotaEntity, QuotaKind},
+    },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -22,6 +25,7 @@ use crate::{
     convert::{error_of, result, string},
     frame::{FrameError, impl_messages},
     messages::{general, quoted},
+    permissions::cluster_denial,
     quotas::{EntityParts, read_entity, read_limit, write_entity, write_limit},
     refusal::{InjectedError, inject},
 };
@@ -90,9 +94,11 @@ impl Codec for AlterClientQuotas {
         let decided = decided.map(|(entity, result)| {
             entry(write_entity(entity), error_of(result), result.err().map(general).as_deref())
         });
-        let refused = refused
-            .iter()
-            .map(|(parts, why)| entry(parts.clone(), ErrorCode::InvalidRequest.code(), Some(why)));
+        let refused =
+            refused.iter().map(|(parts, why)| match cluster_denial(call, Operation::AlterConfigs) {
+                Some(error) => entry(parts.clone(), error.code(), Some(&general(error))),
+                None => entry(parts.clone(), ErrorCode::InvalidRequest.code(), Some(why)),
+            });
         AlterClientQuotasResponseData { entries: decided.chain(refused).collect(), ..Default::default() }
     }
 

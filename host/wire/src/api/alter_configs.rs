@@ -7,7 +7,6 @@ use kacrab_protocol::generated::{
     alter_configs_response::{self as alter_response, AlterConfigsResponseData},
 };
 use trial_model::protocol::{
-    ErrorCode,
     api::AlterConfigs,
     configs::{AlterConfigsRequest, AlterConfigsResponse},
 };
@@ -41,7 +40,7 @@ impl Codec for AlterConfigs {
         _: Caller<'_>,
     ) -> Result<AlterConfigsRequest, Instead<AlterConfigsResponseData>> {
         let setting = |config: &alter_request::AlterableConfig| {
-            let value = config.value.as_ref().ok_or("a setting without a value")?;
+            let value = config.value.as_ref().ok_or(crate::configs::NULL_VALUE)?;
             Ok((config.name.as_str().to_owned(), value.as_str().to_owned()))
         };
         let checked = check(data.resources.into_iter().map(|it| {
@@ -67,12 +66,15 @@ impl Codec for AlterConfigs {
                 ..Default::default()
             }
         });
-        let refused = refused(call).iter().map(|it| alter_response::AlterConfigsResourceResponse {
-            error_code: ErrorCode::InvalidRequest.code(),
-            error_message: Some(string(&it.why)),
-            resource_type: it.kind,
-            resource_name: it.name.clone(),
-            ..Default::default()
+        let refused = refused(call).iter().map(|it| {
+            let (error_code, error_message) = it.error_of_change(call);
+            alter_response::AlterConfigsResourceResponse {
+                error_code,
+                error_message,
+                resource_type: it.kind,
+                resource_name: it.name.clone(),
+                ..Default::default()
+            }
         });
         AlterConfigsResponseData { responses: reported.chain(refused).collect(), ..Default::default() }
     }

@@ -85,10 +85,6 @@ impl Codec for ApiVersions {
         });
         // Features of level 0 are left out.
         let enabled = levels.filter(|(_, level)| *level > 0);
-        let of_release = |api: ApiVersion| ApiVersion {
-            max_version: releases::last_version(api.api_key, api.max_version, release),
-            ..api
-        };
         let finalized = |(name, level): (&str, i16)| FinalizedFeatureKey {
             name: string(name),
             min_version_level: level,
@@ -98,8 +94,7 @@ impl Codec for ApiVersions {
         ApiVersionsResponseData {
             api_keys: supported(listener)
                 .iter()
-                .map(api_version)
-                .map(of_release)
+                .map(|api| api_version(&api.in_release(release)))
                 .filter(|it| it.min_version <= it.max_version)
                 .collect(),
             supported_features: listed.map(supported_feature).collect(),

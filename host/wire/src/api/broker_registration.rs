@@ -15,6 +15,7 @@ use trial_model::{
         api::BrokerRegistration,
         broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse},
     },
+    security::Operation,
     units::{BrokerEpoch, Incarnation},
 };
 
@@ -25,6 +26,7 @@ use crate::{
     convert::*,
     directories,
     frame::{FrameError, impl_messages},
+    permissions::cluster_denial,
     releases,
 };
 
@@ -43,11 +45,13 @@ impl Codec for BrokerRegistration {
 
     fn read_request(
         data: BrokerRegistrationRequestData,
-        _: &mut Call,
+        call: &mut Call,
         Caller { book, .. }: Caller<'_>,
     ) -> Result<BrokerRegistrationRequest, Instead<BrokerRegistrationResponseData>> {
         if data.cluster_id.as_str() != book.cluster {
-            let data = BrokerRegistrationResponseData { error_code: OTHER_CLUSTER, ..Default::default() };
+            let error_code =
+                cluster_denial(call, Operation::ClusterAction).map_or(OTHER_CLUSTER, |it| it.code());
+            let data = BrokerRegistrationResponseData { error_code, ..Default::default() };
             return Err(Instead::Answer(data));
         }
         Ok(BrokerRegistrationRequest {

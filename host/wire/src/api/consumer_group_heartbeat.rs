@@ -16,6 +16,7 @@ use trial_model::{
         api::ConsumerGroupHeartbeat,
         consumer_group::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse},
     },
+    security::{Operation, ResourceType},
     units::{GroupId, InstanceId, MemberId, TopicId},
 };
 
@@ -27,6 +28,7 @@ use crate::{
     frame::{FrameError, impl_messages},
     groups::{indexes, numbers},
     messages::{self, quoted},
+    permissions::denial,
     refusal::{InjectedError, NamedParts, RequestParts, inject},
 };
 
@@ -55,9 +57,16 @@ impl Codec for ConsumerGroupHeartbeat {
         Caller { client, book, .. }: Caller<'_>,
     ) -> Result<ConsumerGroupHeartbeatRequest, Instead<ConsumerGroupHeartbeatResponseData>> {
         if call.version >= OWN_IDS && data.member_id.as_str().is_empty() {
-            let refused = ConsumerGroupHeartbeatResponse::refused(ErrorCode::InvalidRequest);
+            let mut topics = data.subscribed_topic_names.iter().flatten();
+            let denied = denial(call, Operation::Read, ResourceType::Group, &data.group_id).or_else(|| {
+                topics.find_map(|name| denial(call, Operation::Describe, ResourceType::Topic, name))
+            });
+            let refused =
+                ConsumerGroupHeartbeatResponse::refused(denied.unwrap_or(ErrorCode::InvalidRequest));
             let mut message = Self::write_response(&refused, call, book);
-            message.error_message = Some(string("MemberId can't be empty."));
+            if denied.is_none() {
+                message.error_message = Some(string("MemberId can't be empty."));
+            }
             return Err(Instead::Answer(message));
         }
         let owned = data.topic_partitions.as_ref().map(|topics| {

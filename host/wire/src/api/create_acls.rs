@@ -12,6 +12,7 @@ use trial_model::{
         api::CreateAcls,
         security::{CreateAclsRequest, CreateAclsResponse},
     },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -21,6 +22,7 @@ use crate::{
     convert::{error_of, result, string},
     frame::{FrameError, impl_messages},
     messages::general,
+    permissions::cluster_denial,
     refusal::{InjectedError, inject},
     security::{check_codes, read_acl, write_acl},
 };
@@ -39,7 +41,7 @@ impl Codec for CreateAcls {
 
     fn read_request(
         data: CreateAclsRequestData,
-        _: &mut Call,
+        call: &mut Call,
         _: Caller<'_>,
     ) -> Result<CreateAclsRequest, Instead<CreateAclsResponseData>> {
         let mut acls = Vec::new();
@@ -54,7 +56,10 @@ impl Codec for CreateAcls {
                 || it.resource_pattern_type == 2
         });
         let error = if has_any { ErrorCode::UnknownServerError } else { ErrorCode::InvalidRequest };
-        let refused = |_| write_result(Err(error), Some("An ACL must name single values."));
+        let refused = |_| match cluster_denial(call, Operation::Alter) {
+            Some(denied) => write_result(Err(denied), None),
+            None => write_result(Err(error), Some("An ACL must name single values.")),
+        };
         let refusal = || CreateAclsResponseData {
             results: data.creations.iter().map(refused).collect(),
             ..Default::default()

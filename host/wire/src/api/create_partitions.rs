@@ -15,6 +15,7 @@ use trial_model::{
         api::CreatePartitions,
         topics::{CreatePartitionsRequest, CreatePartitionsResponse},
     },
+    security::{Operation, ResourceType},
     units::NodeId,
 };
 
@@ -24,6 +25,7 @@ use crate::{
     call::{Call, Echo},
     convert::*,
     frame::{FrameError, impl_messages},
+    permissions::denial,
     refusal::{InjectedError, NamedParts, RequestParts, divide, inject, replace},
     topics::{message, refuse, refused, replicas},
 };
@@ -51,9 +53,10 @@ impl Codec for CreatePartitions {
         let mut refused = Vec::new();
         for topic in data.topics {
             let name = TopicName::from(topic.name.as_str());
+            let denied = denial(call, Operation::Alter, ResourceType::Topic, &topic.name);
             let Ok(count) = u32::try_from(topic.count) else {
                 let why = format!("A topic cannot have {} partitions.", topic.count);
-                refused.push(refuse(&topic.name, ErrorCode::InvalidPartitions, &why));
+                refused.push(refuse(&topic.name, denied, ErrorCode::InvalidPartitions, &why));
                 continue;
             };
             let assigned = topic.assignments.as_ref().map(|partitions| {
@@ -69,7 +72,7 @@ impl Codec for CreatePartitions {
                     }
                     topics.push((name, count));
                 }
-                Err((error, why)) => refused.push(refuse(&topic.name, error, &why)),
+                Err((error, why)) => refused.push(refuse(&topic.name, denied, error, &why)),
             }
         }
         call.echo = Echo::Topics(refused);

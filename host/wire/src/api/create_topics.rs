@@ -13,11 +13,14 @@ use kacrab_protocol::{
         create_topics_response::{CreatableTopicConfigs, CreatableTopicResult, CreateTopicsResponseData},
     },
 };
-use trial_model::protocol::{
-    ErrorCode, Rare, TopicName, Unhashed,
-    api::CreateTopics,
-    configs::ConfigSynonym,
-    topics::{CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, NewTopic, TopicDetails},
+use trial_model::{
+    protocol::{
+        ErrorCode, Rare, TopicName, Unhashed,
+        api::CreateTopics,
+        configs::ConfigSynonym,
+        topics::{CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, NewTopic, TopicDetails},
+    },
+    security::{Operation, ResourceType},
 };
 
 use super::{Caller, Codec, Divided, Instead, since};
@@ -28,6 +31,7 @@ use crate::{
     convert::*,
     frame::{FrameError, impl_messages},
     messages::quoted,
+    permissions::{cluster_denial, denial},
     refusal::{InjectedError, NamedParts, RequestParts, divide, inject, replace},
     topics::{message, refuse, refused, replicas},
 };
@@ -58,7 +62,11 @@ impl Codec for CreateTopics {
         for topic in data.topics {
             match new_topic(&topic) {
                 Ok(new) => topics.push(new),
-                Err((error, why)) => refused.push(refuse(&topic.name, error, &why)),
+                Err((error, why)) => {
+                    let denied = cluster_denial(call, Operation::Create)
+                        .and_then(|_| denial(call, Operation::Create, ResourceType::Topic, &topic.name));
+                    refused.push(refuse(&topic.name, denied, error, &why));
+                }
             }
         }
         call.echo = Echo::Topics(refused);

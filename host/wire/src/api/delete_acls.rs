@@ -13,6 +13,7 @@ use trial_model::{
         security::{DeleteAclsRequest, DeleteAclsResponse},
     },
     security::Acl,
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -22,6 +23,7 @@ use crate::{
     convert::{error_of, result, string},
     frame::{FrameError, impl_messages},
     messages::general,
+    permissions::cluster_denial,
     refusal::{InjectedError, inject},
     security::{check_codes, read_acl, read_filter, write_acl, write_filter},
 };
@@ -60,9 +62,9 @@ impl Codec for DeleteAcls {
     fn write_response(response: &DeleteAclsResponse, call: &Call, _: &ClusterBook) -> DeleteAclsResponseData {
         let mut filter_results: Vec<_> = response.results.iter().map(write_result).collect();
         if let Echo::InvalidFilters(places) = &call.echo {
+            let error = cluster_denial(call, Operation::Alter).unwrap_or(ErrorCode::InvalidRequest);
             for at in places {
-                filter_results
-                    .insert(filter_results.len().min(*at), write_result(&Err(ErrorCode::InvalidRequest)));
+                filter_results.insert(filter_results.len().min(*at), write_result(&Err(error)));
             }
         }
         DeleteAclsResponseData { filter_results, ..Default::default() }

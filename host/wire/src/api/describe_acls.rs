@@ -6,9 +6,12 @@ use kacrab_protocol::generated::{
     describe_acls_request::DescribeAclsRequestData,
     describe_acls_response::{AclDescription, DescribeAclsResource, DescribeAclsResponseData},
 };
-use trial_model::protocol::{
-    api::DescribeAcls,
-    security::{DescribeAclsRequest, DescribeAclsResponse},
+use trial_model::{
+    protocol::{
+        api::DescribeAcls,
+        security::{DescribeAclsRequest, DescribeAclsResponse},
+    },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -18,6 +21,7 @@ use crate::{
     convert::{by_topic, error_of, result, string},
     frame::{FrameError, impl_messages},
     messages::general,
+    permissions::cluster_denial,
     refusal::{InjectedError, inject},
     security::{check_codes, read_acl, read_filter, write_acl, write_filter},
 };
@@ -35,13 +39,16 @@ impl Codec for DescribeAcls {
 
     fn read_request(
         data: DescribeAclsRequestData,
-        _: &mut Call,
-        _: Caller<'_>,
+        call: &mut Call,
+        Caller { book, .. }: Caller<'_>,
     ) -> Result<DescribeAclsRequest, Instead<DescribeAclsResponseData>> {
         let codes =
             [data.resource_type_filter, data.pattern_type_filter, data.operation, data.permission_type];
         let texts = [&data.resource_name_filter, &data.principal_filter, &data.host_filter];
-        let filter = read_filter(check_codes(codes)?, texts).ok_or(Instead::Answer(Default::default()))?;
+        let Some(filter) = read_filter(check_codes(codes)?, texts) else {
+            let acls = cluster_denial(call, Operation::Describe).map_or(Ok(Vec::new()), Err);
+            return Err(Instead::Answer(Self::write_response(&DescribeAclsResponse { acls }, call, book)));
+        };
         Ok(DescribeAclsRequest { filter })
     }
 

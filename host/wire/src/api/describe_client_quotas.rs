@@ -6,13 +6,16 @@ use kacrab_protocol::generated::{
     describe_client_quotas_request::{ComponentData, DescribeClientQuotasRequestData},
     describe_client_quotas_response::{DescribeClientQuotasResponseData, EntityData, EntryData, ValueData},
 };
-use trial_model::protocol::{
-    ErrorCode,
-    api::DescribeClientQuotas,
-    quotas::{
-        DescribeClientQuotasRequest, DescribeClientQuotasResponse, NameFilter, QuotaEntity, QuotaKind,
-        QuotaLimits,
+use trial_model::{
+    protocol::{
+        ErrorCode,
+        api::DescribeClientQuotas,
+        quotas::{
+            DescribeClientQuotasRequest, DescribeClientQuotasResponse, NameFilter, QuotaEntity, QuotaKind,
+            QuotaLimits,
+        },
     },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -22,6 +25,7 @@ use crate::{
     convert::{error, string},
     frame::{FrameError, impl_messages},
     messages::{general, quoted},
+    permissions::cluster_denial,
     quotas::{
         CLIENT_ID, IP, USER, entity_name, read_entity, read_limit, write_entity, write_limit, write_name,
     },
@@ -47,10 +51,14 @@ impl Codec for DescribeClientQuotas {
 
     fn read_request(
         data: DescribeClientQuotasRequestData,
-        _: &mut Call,
+        call: &mut Call,
         _: Caller<'_>,
     ) -> Result<DescribeClientQuotasRequest, Instead<DescribeClientQuotasResponseData>> {
-        check(&data.components).map_err(|(error, why)| Instead::Answer(refusal(error, &why)))?;
+        let answer = |allowed| {
+            let denied = cluster_denial(call, Operation::DescribeConfigs);
+            Instead::Answer(denied.map_or(allowed, |error| refusal(error, &general(error))))
+        };
+        check(&data.components).map_err(|(error, why)| answer(refusal(error, &why)))?;
         let filter = |kind: &str| {
             let component = data.components.iter().find(|it| it.entity_type.as_str() == kind)?;
             Some(match component.match_type {
@@ -60,7 +68,7 @@ impl Codec for DescribeClientQuotas {
         };
         if filter(IP).is_some() {
             let entries = Some(Vec::new());
-            return Err(Instead::Answer(DescribeClientQuotasResponseData { entries, ..Default::default() }));
+            return Err(answer(DescribeClientQuotasResponseData { entries, ..Default::default() }));
         }
         Ok(DescribeClientQuotasRequest {
             user: filter(USER),

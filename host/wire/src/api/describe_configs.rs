@@ -22,6 +22,7 @@ use trial_model::{
             DescribeConfigsResponse,
         },
     },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Divided, Instead};
@@ -139,9 +140,9 @@ impl Codec for DescribeConfigs {
             _ => &[],
         };
         let mut results: Vec<_> = reported.chain(constant.iter().cloned()).chain(refused).collect();
-        for it in &mut results {
+        for it in &mut results[response.resources.len()..] {
             if let Some(denial) =
-                constant::denial(it.resource_type, trial_model::security::Operation::DescribeConfigs, call)
+                crate::configs::denial(it.resource_type, &it.resource_name, Operation::DescribeConfigs, call)
             {
                 ((it.error_code, it.error_message), it.configs) = (denial, Vec::new());
             }

@@ -6,10 +6,13 @@ use kacrab_protocol::generated::{
     elect_leaders_request::{ElectLeadersRequestData, TopicPartitions},
     elect_leaders_response::{ElectLeadersResponseData, PartitionResult, ReplicaElectionResult},
 };
-use trial_model::protocol::{
-    ErrorCode, Exchange, TopicName,
-    api::ElectLeaders,
-    topics::{ElectLeadersRequest, ElectLeadersResponse, ElectionKind},
+use trial_model::{
+    protocol::{
+        ErrorCode, Exchange, TopicName,
+        api::ElectLeaders,
+        topics::{ElectLeadersRequest, ElectLeadersResponse, ElectionKind},
+    },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead, since};
@@ -19,6 +22,7 @@ use crate::{
     convert::*,
     frame::{FrameError, impl_messages},
     messages,
+    permissions::cluster_denial,
     refusal::{InjectedError, NamedParts, PLACEHOLDER, Refused, Refusing, RequestParts, inject, replace},
 };
 
@@ -57,7 +61,7 @@ impl Codec for ElectLeaders {
             PREFERRED => ElectionKind::Preferred,
             UNCLEAN => ElectionKind::Unclean,
             _ => {
-                let error = Some(ErrorCode::InvalidRequest);
+                let error = cluster_denial(call, Operation::Alter).or(Some(ErrorCode::InvalidRequest));
                 return Err(Instead::Answer(Self::write_response(
                     &ElectLeadersResponse { error, partitions: Vec::new() },
                     call,

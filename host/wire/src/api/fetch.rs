@@ -12,7 +12,7 @@ use kacrab_protocol::generated::{
 };
 use trial_model::{
     protocol::{
-        ErrorCode, PartitionRef, Rare, TopicRef,
+        ErrorCode, PartitionRef, Rare, Request, TopicRef,
         api::Fetch,
         fetch::{EpochEnd, FetchRequest, FetchResponse, PartitionFetch, PartitionFetched, ReplicaState},
         transactions::{AbortedTransaction, FetchedTransactions, IsolationLevel},
@@ -24,13 +24,14 @@ use trial_model::{
     units::{NodeId, Offset, ProducerId, TopicPartition},
 };
 
-use super::{Caller, Codec, Instead, since};
+use super::{Caller, Codec, Instead, produce::UNSUPPORTED_COMPRESSION_TYPE, since};
 use crate::{
     book::ClusterBook,
     call::{Call, Echo},
     convert::*,
     directories,
     frame::{FrameError, impl_messages},
+    legacy::message_set,
     refusal::{InjectedError, NamedParts, PLACEHOLDER, Refused, Refusing, RequestParts, inject, replace},
     session::{FetchSession, SessionCheck},
 };
@@ -112,6 +113,9 @@ impl Codec for Fetch {
             rack: text_or_null(Some(&data.rack_id)).filter(|rack| !rack.is_empty()),
         };
         session.remember(&request);
+        if call.is_legacy() {
+            call.administrative = Some(Box::new(Request::Fetch(request.clone())));
+        }
         Ok(request)
     }
 
@@ -127,7 +131,12 @@ impl Codec for Fetch {
                 leaders.push(leader);
             }
             let nearest = reported.preferred_read_replica.filter(|_| call.version >= 11);
-            let data = write_partition(reported, read_committed);
+            let data = match call.administrative.as_deref() {
+                Some(Request::Fetch(request)) => {
+                    write_legacy_partition(reported, request, call.frame_version)
+                }
+                _ => write_partition(reported, read_committed),
+            };
             let data = PartitionData { preferred_read_replica: number(nearest), ..data };
             (reported.partition.topic.clone(), data)
         });
@@ -223,7 +232,11 @@ impl Codec for Fetch {
         for topic in data.responses {
             let topic_ref = call.foreign_ids.topic(call.version >= BY_ID, &topic.topic, topic.topic_id);
             for reported in topic.partitions {
-                let (batches, is_damaged) = split(reported.records.unwrap_or_default())?;
+                let records = reported.records.unwrap_or_default();
+                let (batches, is_damaged) = match call.is_legacy() {
+                    true => (message_set::read_fetched(&records).or(Err(FrameError::Malformed))?, false),
+                    false => split(records)?,
+                };
                 partitions.push(PartitionFetched {
                     partition: partition(topic_ref.clone(), reported.partition_index),
                     error: error(reported.error_code).or(is_damaged.then_some(ErrorCode::CorruptMessage)),
@@ -426,6 +439,25 @@ fn write_partition(reported: &PartitionFetched, read_committed: bool) -> Partiti
     }
 }
 
+/// Versions 0 and 1 have the record format v0, versions 2 and 3 the format v1. Their clients do not know
+/// `KafkaStorageError`.
+fn write_legacy_partition(
+    reported: &PartitionFetched,
+    request: &FetchRequest,
+    version: i16,
+) -> PartitionData {
+    let asked = request.partitions.iter().find(|it| it.partition == reported.partition);
+    let from = asked.map_or(Offset::ZERO, |it| it.fetch_offset);
+    let mut data = write_partition(reported, false);
+    let records = message_set::down_convert(&reported.batches, u8::from(version >= 2), from);
+    if records.is_none() {
+        (data.error_code, data.high_watermark) = (UNSUPPORTED_COMPRESSION_TYPE, -1);
+    } else if reported.error == Some(ErrorCode::KafkaStorageError) {
+        data.error_code = ErrorCode::NotLeaderOrFollower.code();
+    }
+    PartitionData { records, ..data }
+}
+
 /// The bytes of all batches in a row. Without batches they are empty, not null, since librdkafka treats null as an
 /// error.
 pub(super) fn join(batches: &Batches) -> Bytes {
@@ -459,7 +491,7 @@ fn read_transactions(
 pub(super) fn split(mut records: Bytes) -> Result<(Batches, bool), FrameError> {
     let mut batches = Batches::new();
     while !records.is_empty() {
-        match Batch::decode(&mut records) {
+        match Batch::decode_external(&mut records) {
             Ok(batch) => batches.push(batch),
             Err(BatchError::Incomplete { .. }) => break,
             Err(BatchError::Crc) if batches.is_empty() => return Ok((batches, true)),

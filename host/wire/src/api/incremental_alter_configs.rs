@@ -7,7 +7,6 @@ use kacrab_protocol::generated::{
     incremental_alter_configs_response::{self as incremental_response, IncrementalAlterConfigsResponseData},
 };
 use trial_model::protocol::{
-    ErrorCode,
     api::IncrementalAlterConfigs,
     configs::{AlterConfigsResponse, ConfigChange, IncrementalAlterConfigsRequest},
 };
@@ -50,7 +49,7 @@ impl Codec for IncrementalAlterConfigs {
             let value = config.value.as_ref().map(|value| value.as_str().to_owned());
             let operation = match (config.config_operation, value) {
                 (DELETE, _) => ConfigChange::Delete,
-                (SET | APPEND | SUBTRACT, None) => return Err("a setting without a value"),
+                (SET | APPEND | SUBTRACT, None) => return Err(crate::configs::NULL_VALUE),
                 (SET, Some(value)) => ConfigChange::Set(value),
                 (APPEND, Some(value)) => ConfigChange::Append(value),
                 (SUBTRACT, Some(value)) => ConfigChange::Subtract(value),
@@ -82,13 +81,7 @@ impl Codec for IncrementalAlterConfigs {
             }
         });
         let refused = refused(call).iter().map(|it| {
-            let denial = crate::configs::constant::denial(
-                it.kind,
-                trial_model::security::Operation::AlterConfigs,
-                call,
-            );
-            let (error_code, error_message) =
-                denial.unwrap_or((ErrorCode::InvalidRequest.code(), Some(string(&it.why))));
+            let (error_code, error_message) = it.error_of_change(call);
             incremental_response::AlterConfigsResourceResponse {
                 error_code,
                 error_message,

@@ -12,6 +12,7 @@ use trial_model::{
         api::InitProducerId,
         producer_ids::{InitProducerIdRequest, InitProducerIdResponse},
     },
+    security::{Operation, ResourceType},
     units::{ProducerEpoch, ProducerId, TransactionalId},
 };
 
@@ -21,6 +22,7 @@ use crate::{
     call::Call,
     convert::*,
     frame::{FrameError, impl_messages},
+    permissions::{denial, idempotence_denial},
     refusal::{InjectedError, inject},
     transactions::fenced_since,
 };
@@ -41,11 +43,15 @@ impl Codec for InitProducerId {
     /// Refuses a producer id without an epoch, and an epoch without an id, with `InvalidRequest`.
     fn read_request(
         data: InitProducerIdRequestData,
-        _: &mut Call,
+        call: &mut Call,
         _: Caller<'_>,
     ) -> Result<InitProducerIdRequest, Instead<InitProducerIdResponseData>> {
         if (data.producer_id == -1) != (data.producer_epoch == -1) {
-            let error_code = ErrorCode::InvalidRequest.code();
+            let denied = match &data.transactional_id {
+                Some(id) => denial(call, Operation::Write, ResourceType::TransactionalId, id),
+                None => idempotence_denial(call),
+            };
+            let error_code = denied.unwrap_or(ErrorCode::InvalidRequest).code();
             return Err(Instead::Answer(InitProducerIdResponseData {
                 error_code,
                 producer_epoch: -1,

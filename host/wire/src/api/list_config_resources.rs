@@ -6,9 +6,12 @@ use kacrab_protocol::generated::{
     list_config_resources_request::ListConfigResourcesRequestData,
     list_config_resources_response::{ConfigResource, ListConfigResourcesResponseData},
 };
-use trial_model::protocol::{
-    ErrorCode,
-    api::{ListConfigResources, list_config_resources::*},
+use trial_model::{
+    protocol::{
+        ErrorCode,
+        api::{ListConfigResources, list_config_resources::*},
+    },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -18,6 +21,7 @@ use crate::{
     configs::{self, BROKER, GROUP, TOPIC},
     convert::*,
     frame::{FrameError, impl_messages},
+    permissions::cluster_denial,
     refusal::{InjectedError, inject},
 };
 
@@ -48,7 +52,9 @@ impl Codec for ListConfigResources {
             _ => &[CLIENT_METRICS],
         };
         if data.resource_types.iter().any(|kind| !known.contains(kind)) {
-            let error_code = ErrorCode::UnsupportedVersion.code();
+            let error_code = cluster_denial(call, Operation::DescribeConfigs)
+                .unwrap_or(ErrorCode::UnsupportedVersion)
+                .code();
             return Err(Instead::Answer(ListConfigResourcesResponseData {
                 error_code,
                 ..Default::default()

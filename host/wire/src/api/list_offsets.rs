@@ -17,6 +17,7 @@ use trial_model::{
             PartitionOffsets,
         },
     },
+    security::{Operation, ResourceType},
     time::Timestamp,
 };
 
@@ -26,6 +27,7 @@ use crate::{
     call::{Call, Echo},
     convert::*,
     frame::{FrameError, impl_messages},
+    permissions::denial,
     refusal::{InjectedError, NamedParts, RequestParts, divide, inject, replace},
 };
 
@@ -68,9 +70,10 @@ impl Codec for ListOffsets {
                     _ => Some(ErrorCode::InvalidRequest),
                 };
                 if let Some(error) = wrong {
-                    // A partition that is asked for twice gets one result.
-                    if !asked[..nth].contains(&index) {
-                        refused.push((partition(topic_ref.clone(), index), error.code()));
+                    let denied = denial(call, Operation::Describe, ResourceType::Topic, &topic.name);
+                    // A partition that is asked for twice gets one result, unless it is denied.
+                    if denied.is_some() || !asked[..nth].contains(&index) {
+                        refused.push((partition(topic_ref.clone(), index), denied.unwrap_or(error).code()));
                     }
                     continue;
                 }

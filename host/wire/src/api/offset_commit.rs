@@ -17,6 +17,7 @@ use trial_model::{
         groups::NO_GENERATION,
         offsets::{CommittedOffset, OffsetCommitRequest, OffsetCommitResponse},
     },
+    security::{Operation, ResourceType},
     units::{GroupId, InstanceId, MemberId},
 };
 
@@ -27,6 +28,7 @@ use crate::{
     convert::*,
     frame::{FrameError, impl_messages},
     offsets::{BY_ID, MEMBERS, spelled},
+    permissions::denial,
     refusal::{InjectedError, NamedParts, RequestParts, divide, inject, replace},
 };
 
@@ -80,6 +82,17 @@ impl Codec for OffsetCommit {
             let nothing =
                 CommittedOffset { offset: committed_offset(0), epoch: None, metadata: Default::default() };
             offsets.push((named(&TopicName::from(""), 0), nothing));
+        }
+        // Version 0 stores offsets in ZooKeeper, which a KRaft cluster lacks.
+        if call.frame_version == 0 {
+            let denied = denial(call, Operation::Read, ResourceType::Group, &data.group_id);
+            let error = denied.or(Some(ErrorCode::UnsupportedVersion));
+            let partitions = offsets.into_iter().map(|(partition, _)| (partition, error)).collect();
+            return Err(Instead::Answer(Self::write_response(
+                &OffsetCommitResponse { partitions },
+                call,
+                book,
+            )));
         }
         call.echo = Echo::RefusedPartitions(refused);
         Ok(OffsetCommitRequest {

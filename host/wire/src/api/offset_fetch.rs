@@ -17,11 +17,12 @@ use kacrab_protocol::{
 };
 use trial_model::{
     protocol::{
-        ErrorCode, NamedPartition, TopicName,
+        ErrorCode, Exchange, NamedPartition, TopicName,
         api::OffsetFetch,
         groups::NO_GENERATION,
         offsets::{CommittedOffset, GroupOffsetFetch, GroupOffsets, OffsetFetchRequest, OffsetFetchResponse},
     },
+    security::{Operation, ResourceType},
     units::{GroupId, MemberId},
 };
 
@@ -32,6 +33,7 @@ use crate::{
     convert::*,
     frame::{FrameError, impl_messages},
     offsets::{BY_ID, MEMBERS, committed, indexes, partitions, spelled},
+    permissions::denial,
     refusal::{InjectedError, NamedParts, PLACEHOLDER, Refused, Refusing, RequestParts, inject, replace},
 };
 
@@ -78,7 +80,14 @@ impl Codec for OffsetFetch {
                 }]
             }
         };
-        Ok(OffsetFetchRequest { groups, require_stable: data.require_stable })
+        let request = OffsetFetchRequest { groups, require_stable: data.require_stable };
+        // Version 0 reads offsets from ZooKeeper, which a KRaft cluster lacks.
+        if call.frame_version == 0 {
+            let denied = denial(call, Operation::Describe, ResourceType::Group, &data.group_id);
+            let response = Self::refused(&request, denied.unwrap_or(ErrorCode::UnsupportedVersion));
+            return Err(Instead::Answer(Self::write_response(&response, call, book)));
+        }
+        Ok(request)
     }
 
     fn write_response(

@@ -1,11 +1,12 @@
 //! Produce (API key 0). Checks that the records of each partition are one valid batch.
 //!
-//! Since version 3 of Produce, a partition's records must be exactly one batch of format v2. Partitions with anything
-//! else are refused here, and the others go on to the node. So the node sees only batches with a correct CRC.
+//! Since version 3 of Produce, a partition's records must be exactly one batch of format v2. Older versions may have a
+//! message set, which becomes a batch. Partitions with anything else are refused here, and the others go on to the
+//! node. So the node sees only batches with a correct CRC.
 
-use std::ops::RangeInclusive;
+use std::{collections::BTreeSet, ops::RangeInclusive};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use kacrab_protocol::generated::{
     produce_request::{PartitionProduceData, ProduceRequestData, TopicProduceData},
     produce_response::{
@@ -23,7 +24,8 @@ use trial_model::{
         },
         transactions::ProduceTransaction,
     },
-    record::{batch::Batch, codec::BatchError, crc32c::crc32c},
+    record::{batch::Batch, crc32c::crc32c},
+    security::{Operation, ResourceType},
     units::TransactionalId,
 };
 
@@ -33,7 +35,9 @@ use crate::{
     call::{Call, Echo},
     convert::*,
     frame::{FrameError, impl_messages},
+    legacy::message_set,
     messages,
+    permissions::denial,
     refusal::{InjectedError, NamedParts, RequestParts, divide, inject, replace},
     transactions::{abortable_since, rules},
 };
@@ -44,10 +48,14 @@ impl_messages!(ProduceRequestData, ProduceResponseData);
 const BY_ID: i16 = 13;
 /// Since version 10 an error is reported with the current leader and its address (KIP-951).
 const HINTS: i16 = 10;
+/// Since version 7 a batch may be compressed with Zstandard (KIP-110).
+const ALLOWS_ZSTD: i16 = 7;
 /// Since version 11 a client knows the error `TRANSACTION_ABORTABLE` (KIP-890).
 const ABORTABLE: i16 = 11;
 /// Since version 12 the client follows `transaction.version` 2 (KIP-890).
 const PRODUCE_BUMPS: i16 = 12;
+/// An error code that no node sends.
+pub(super) const UNSUPPORTED_COMPRESSION_TYPE: i16 = 76;
 
 impl Codec for Produce {
     type Node = Self;
@@ -63,7 +71,7 @@ impl Codec for Produce {
     fn read_request(
         data: ProduceRequestData,
         call: &mut Call,
-        _: Caller<'_>,
+        Caller { book, .. }: Caller<'_>,
     ) -> Result<ProduceRequest, Instead<ProduceResponseData>> {
         let acks = match data.acks {
             0 => Ok(Acks::None),
@@ -71,19 +79,29 @@ impl Codec for Produce {
             -1 => Ok(Acks::All),
             _ => Err(ErrorCode::InvalidRequiredAcks),
         };
-        let mut partitions = Vec::new();
-        let mut refused = Vec::new();
+        let mut all = Vec::new();
         for topic in data.topic_data {
             let topic_ref = call.foreign_ids.topic(call.version >= BY_ID, &topic.name, topic.topic_id);
             for requested in topic.partition_data {
-                let partition = partition(topic_ref.clone(), requested.index);
-                let batch = match acks {
-                    Err(error) => Err(error),
-                    Ok(_) => read_only_batch(requested.records.unwrap_or_default()),
-                };
-                match batch {
-                    Ok(batch) => partitions.push(PartitionProduce { partition, batch }),
-                    Err(error) => refused.push((partition, error.code())),
+                all.push((
+                    partition(topic_ref.clone(), requested.index),
+                    requested.records.unwrap_or_default(),
+                ));
+            }
+        }
+        keep_last_of_each_partition(&mut all);
+        let transactional_id =
+            data.transactional_id.as_ref().filter(|_| all.iter().any(|it| is_transactional(&it.1)));
+        let mut partitions = Vec::new();
+        let mut refused = Vec::new();
+        for (partition, records) in all {
+            match acks.map_err(ErrorCode::code).and_then(|_| read_only_batch(records, call)) {
+                Ok(batch) => partitions.push(PartitionProduce { partition, batch }),
+                Err(invalid) => {
+                    let denied = transactional_id
+                        .and_then(|id| denial(call, Operation::Write, ResourceType::TransactionalId, id))
+                        .or_else(|| topic_denial(&partition.topic, call, book));
+                    refused.push((partition, denied.map_or(invalid, ErrorCode::code)));
                 }
             }
         }
@@ -282,63 +300,68 @@ impl Codec for Produce {
     }
 }
 
-/// Reads the records of a partition, which must be one batch of format v2.
-fn read_only_batch(mut records: Bytes) -> Result<Batch, ErrorCode> {
-    const MAGIC: usize = 16;
-    const V2: u8 = 2;
-    const COMPRESSION: u16 = 0b111;
-    const ZSTD: u16 = 4;
-    // Formats 0 and 1 have this field in the same place.
-    if records.is_empty() || records.get(MAGIC).is_some_and(|magic| *magic < V2) {
-        return Err(ErrorCode::InvalidRecord);
+/// Kafka puts the partitions of a request into a map, so a later entry replaces an earlier one.
+fn keep_last_of_each_partition(all: &mut Vec<(PartitionRef, Bytes)>) {
+    if all.len() > 1 {
+        let mut seen = BTreeSet::new();
+        all.reverse();
+        all.retain(|(partition, _)| seen.insert(partition.clone()));
+        all.reverse();
     }
-    if let Some(plain) = clear_ignored_fields(&records) {
-        records = plain;
-    }
-    let batch = Batch::decode(&mut records).map_err(|corrupt| match corrupt {
-        BatchError::Record => ErrorCode::InvalidRecord,
-        _ => ErrorCode::CorruptMessage,
-    })?;
-    if !records.is_empty() || batch.header().attributes & COMPRESSION > ZSTD {
-        return Err(ErrorCode::InvalidRecord);
-    }
-    Ok(batch)
 }
 
-/// Clears the fields of a batch that Kafka ignores.
-///
-/// - The producer epoch and sequence, if the batch has no producer id. kafkajs and aiokafka send zeros in them. The
-///   model accepts only -1.
-/// - The type of the timestamps, which the topic decides.
-///
-/// `None` if nothing has to be cleared, and for corrupt batches.
-fn clear_ignored_fields(records: &Bytes) -> Option<Bytes> {
-    const CRC: usize = 17;
-    const CRC_COVERS_FROM: usize = 21;
-    const LOW_ATTRIBUTES: usize = 22;
-    const LOG_APPEND_TIME: u8 = 0b1000;
-    const PRODUCER_ID: usize = 43;
-    const EPOCH: usize = 51;
-    const COUNT: usize = 57;
-    let nothing = [0xff; COUNT - EPOCH];
-    let none = records.get(PRODUCER_ID..EPOCH)? == [0xff; EPOCH - PRODUCER_ID];
-    let clears_producer = none && records.get(EPOCH..COUNT)? != nothing;
-    let clears_type = records.get(LOW_ATTRIBUTES)? & LOG_APPEND_TIME != 0;
-    if !clears_producer && !clears_type {
-        return None;
+fn topic_denial(topic: &TopicRef, call: &Call, book: &ClusterBook) -> Option<ErrorCode> {
+    let name = match topic {
+        TopicRef::Name(name) => name.clone(),
+        TopicRef::Id(id) => book.names.of(*id)?,
+    };
+    denial(call, Operation::Write, ResourceType::Topic, &string(name.as_str()))
+}
+
+/// The positions of fields in a batch. The formats v0 and v1 have the first two in the same place.
+const LENGTH_AT: usize = 8;
+const MAGIC_AT: usize = 16;
+const CRC_AT: usize = 17;
+const ATTRIBUTES_AT: usize = 21;
+
+fn is_transactional(records: &[u8]) -> bool {
+    let attributes = records.get(ATTRIBUTES_AT..).and_then(<[u8]>::first_chunk);
+    attributes.is_some_and(|it| u16::from_be_bytes(*it) & Batch::TRANSACTIONAL != 0) && records[MAGIC_AT] == 2
+}
+
+/// The bytes of the first batch, if it is complete.
+fn first_batch(records: &[u8]) -> Option<&[u8]> {
+    let length = i32::from_be_bytes(*records.get(LENGTH_AT..)?.first_chunk()?);
+    records.get(..LENGTH_AT + 4 + length.max(0) as usize)
+}
+
+fn has_valid_crc(batch: &[u8]) -> bool {
+    let parts = batch.get(CRC_AT..).and_then(<[u8]>::split_first_chunk);
+    parts.is_some_and(|(crc, covered)| u32::from_be_bytes(*crc) == crc32c(covered))
+}
+
+/// Reads the records of a partition as one batch. An incomplete batch after it is ignored. Fails with an error code.
+fn read_only_batch(records: Bytes, call: &Call) -> Result<Batch, i16> {
+    const ZSTD: u16 = 4;
+    let (invalid, corrupt) = (ErrorCode::InvalidRecord.code(), ErrorCode::CorruptMessage.code());
+    let first = first_batch(&records).ok_or(invalid)?;
+    match first.get(MAGIC_AT) {
+        Some(0 | 1) if call.is_legacy() => return message_set::up_convert(&records).map_err(ErrorCode::code),
+        Some(0 | 1) => return Err(invalid),
+        Some(2) => {}
+        _ => return Err(corrupt),
     }
-    let crc = u32::from_be_bytes(*records.get(CRC..)?.first_chunk()?);
-    if crc32c(&records[CRC_COVERS_FROM..]) != crc {
-        return None;
+    if first_batch(&records[first.len()..]).is_some() {
+        return Err(invalid);
     }
-    let mut plain = BytesMut::from(&records[..]);
-    if clears_producer {
-        plain[EPOCH..COUNT].copy_from_slice(&nothing);
+    // Clients retry after `CorruptMessage`. That is of no use if the batch arrived as it was sent.
+    let batch = Batch::decode_external(&mut records.clone())
+        .map_err(|_| if has_valid_crc(first) { invalid } else { corrupt })?;
+    match batch.header().attributes & Batch::COMPRESSION {
+        ZSTD if call.version < ALLOWS_ZSTD && !call.is_legacy() => Err(UNSUPPORTED_COMPRESSION_TYPE),
+        0..=ZSTD => Ok(batch),
+        _ => Err(invalid),
     }
-    plain[LOW_ATTRIBUTES] &= !LOG_APPEND_TIME;
-    let crc = crc32c(&plain[CRC_COVERS_FROM..]);
-    plain[CRC..CRC_COVERS_FROM].copy_from_slice(&crc.to_be_bytes());
-    Some(plain.freeze())
 }
 
 fn refuse(of: &PartitionRef, error_code: i16) -> PartitionProduceResponse {
@@ -364,6 +387,9 @@ fn message(error: ErrorCode, rejected: usize) -> String {
 fn rejection(record: &RejectedRecord) -> BatchIndexAndErrorMessage {
     let why = match record.why {
         RejectionReason::NoKey => "The topic is compacted, and the record has no key.".to_owned(),
+        RejectionReason::TimestampType => {
+            "Only the broker may set the timestamp type LogAppendTime.".to_owned()
+        }
         RejectionReason::Timestamp { timestamp, allowed: (earliest, latest) } => format!(
             "The record's timestamp is {timestamp}, and the topic allows {} to {latest} at the moment.",
             earliest.0.max(0)

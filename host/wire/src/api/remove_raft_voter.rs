@@ -6,9 +6,12 @@ use kacrab_protocol::generated::{
     remove_raft_voter_request::RemoveRaftVoterRequestData,
     remove_raft_voter_response::RemoveRaftVoterResponseData,
 };
-use trial_model::protocol::{
-    ErrorCode,
-    api::{RemoveRaftVoter, remove_raft_voter::*},
+use trial_model::{
+    protocol::{
+        ErrorCode,
+        api::{RemoveRaftVoter, remove_raft_voter::*},
+    },
+    security::Operation,
 };
 
 use super::{Caller, Codec, Instead};
@@ -19,6 +22,7 @@ use crate::{
     directories,
     frame::{FrameError, impl_messages},
     messages,
+    permissions::cluster_denial,
     refusal::{InjectedError, inject},
 };
 
@@ -39,7 +43,9 @@ impl Codec for RemoveRaftVoter {
         Caller { book, .. }: Caller<'_>,
     ) -> Result<RemoveRaftVoterRequest, Instead<RemoveRaftVoterResponseData>> {
         if data.cluster_id.as_ref().is_some_and(|id| id.as_str() != book.cluster) {
-            let response = RemoveRaftVoterResponse { error: Some(ErrorCode::InconsistentClusterId) };
+            let response = RemoveRaftVoterResponse {
+                error: cluster_denial(call, Operation::Alter).or(Some(ErrorCode::InconsistentClusterId)),
+            };
             return Err(Instead::Answer(Self::write_response(&response, call, book)));
         }
         Ok(RemoveRaftVoterRequest {

@@ -10,22 +10,14 @@ use kacrab_protocol::{
         describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult},
     },
 };
-use trial_model::{
-    config::ConfigType,
-    protocol::{ErrorCode, configs::ConfigOrigin},
-    security::{Operation, Resource},
-};
+use trial_model::{config::ConfigType, protocol::configs::ConfigOrigin};
 
 use super::{kind_number, source_number};
-use crate::{
-    call::Call,
-    convert::{node, string},
-    messages, permissions,
-};
+use crate::convert::node;
 
 /// Kafka's `ConfigResource.Type`.
-const LOGGERS: i8 = 8;
-const CLIENT_METRICS: i8 = 16;
+pub(crate) const LOGGERS: i8 = 8;
+pub(crate) const CLIENT_METRICS: i8 = 16;
 
 /// Whether the resource is one of these.
 pub(crate) fn is_constant(resource: &DescribeConfigsResource) -> bool {
@@ -62,12 +54,4 @@ pub(crate) fn describe(resource: &DescribeConfigsResource) -> DescribeConfigsRes
         configs: settings.map(setting).collect(),
         ..Default::default()
     }
-}
-
-/// The error code and the message if a resource of this kind needs a right on the cluster, and the client lacks it.
-pub(crate) fn denial(kind: i8, operation: Operation, call: &Call) -> Option<(i16, Option<KafkaString>)> {
-    let error = ErrorCode::ClusterAuthorizationFailed;
-    let is_denied = [LOGGERS, CLIENT_METRICS].contains(&kind)
-        && !permissions::allows(call, operation, &Resource::cluster());
-    is_denied.then(|| (error.code(), Some(string(&messages::general(error)))))
 }

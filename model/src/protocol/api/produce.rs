@@ -122,6 +122,8 @@ pub enum RejectionReason {
         /// The earliest and the latest permitted one.
         allowed: (Timestamp, Timestamp),
     },
+    /// Its batch has the timestamp type `LogAppendTime`, which only the leader may set.
+    TimestampType,
 }
 
 /// The place of an appended batch.

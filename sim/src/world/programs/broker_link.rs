@@ -9,11 +9,14 @@ use trial_model::{
     protocol::{
         Request, Response, features::ApiVersionsRequest, produce::Acks, security::AuthenticateRequest,
     },
-    security::ListenerSecurity,
+    security::{ListenerSecurity, Peer},
     time::Instant,
-    units::{CorrelationId, NodeId},
+    units::{CorrelationId, NodeId, Principal},
 };
-use trial_wire::{Call, FetchSession, Listener, ReceivedRequest, SIZE_BYTES, read_request, write_response};
+use trial_wire::{
+    Call, FetchSession, FrameError, Listener, ReceivedRequest, RequestReceiver, SIZE_BYTES,
+    explain_unsupported_version, read_request_at, write_response,
+};
 
 use super::{
     Surroundings,
@@ -22,6 +25,7 @@ use super::{
     keys::Keys,
     observer::{Asked, Observer},
 };
+use crate::world::index_of;
 
 /// `socket.request.max.bytes`.
 const LARGEST_REQUEST: usize = 100 << 20;
@@ -43,6 +47,8 @@ pub struct BrokerLink {
     last: CorrelationId,
     waiting: VecDeque<Waiting>,
     handshakes: Handshakes,
+    /// The principal that the program has named in TLS or SASL. The connection ends if the broker rejects it.
+    principal: Principal,
 }
 
 /// A request without a response yet.
@@ -79,6 +85,7 @@ impl BrokerLink {
             last: CorrelationId(0),
             waiting: VecDeque::new(),
             handshakes: Handshakes::new(broker, listener),
+            principal: Principal::ANONYMOUS.into(),
         }
     }
 
@@ -112,14 +119,14 @@ impl BrokerLink {
     ) -> Result<(), Refusal> {
         loop {
             if let Some(step) = self.handshakes.step.take() {
+                self.note_principal(&step);
                 self.send(Request::Authenticate(step.clone()), Answer::OfHandshake(step), effects, around);
             }
             let Some(frame) = self.next_frame()? else { return Ok(()) };
             if !self.handshakes.passes(&frame, around.clock)? {
                 continue;
             }
-            let read = read_request(frame, Listener::Broker, &mut self.session, around.book);
-            let (request, answer) = match read.map_err(|error| error.to_string())? {
+            let (request, answer) = match self.decode(frame, around)? {
                 ReceivedRequest::Answer(frame) => {
                     (Request::ApiVersions(ApiVersionsRequest), Answer::Known(frame))
                 }
@@ -131,6 +138,31 @@ impl BrokerLink {
             };
             self.send(request, answer, effects, around);
         }
+    }
+
+    fn note_principal(&mut self, step: &AuthenticateRequest) {
+        self.principal = match step {
+            AuthenticateRequest::Certificate(Some(shown)) => Principal::of(&shown.subject),
+            AuthenticateRequest::ScramUser(user)
+            | AuthenticateRequest::Password(user, _)
+            | AuthenticateRequest::Token(user, _) => Principal::of(user),
+            _ => return,
+        };
+    }
+
+    /// Decodes a request with the broker's current release and ACLs.
+    fn decode(&mut self, frame: Bytes, around: &Surroundings<'_>) -> Result<ReceivedRequest, String> {
+        let broker = &around.slots[index_of(around.slots, self.broker)];
+        let is_exempt = around.security.is_none_or(|it| it.auth.exempt.contains(self.client));
+        let authorizer = broker.authorizer.clone().filter(|_| !is_exempt);
+        let rights = authorizer.map(|it| (it, Peer::of(self.principal.clone())));
+        let receiver = RequestReceiver { listener: Listener::Broker, release: Some(broker.release), rights };
+        read_request_at(frame, receiver, &mut self.session, around.book).map_err(|error| match error {
+            FrameError::UnknownVersion { key, version } => {
+                explain_unsupported_version(key, version, Listener::Broker, broker.release)
+            }
+            error => error.to_string(),
+        })
     }
 
     /// The next frame, if it is complete and may be read now.

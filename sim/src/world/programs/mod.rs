@@ -76,6 +76,7 @@ struct Surroundings<'a> {
     clock: Now,
     /// What its machine has, if the cluster has security.
     security: Option<&'a NodeSecurity>,
+    slots: &'a [super::slot::Slot],
 }
 
 impl Programs {
@@ -183,6 +184,7 @@ impl World {
                 names,
                 clock,
                 security,
+                slots: &self.slots,
             },
         )
     }
