@@ -55,13 +55,13 @@ jobs:
       - name: build your programs
         run: eval "$TRIAL_PREPARE"
       - name: run each scenario and each fixed failure once
-        # Failures that are not fixed yet are in regressions/open.
+        # Failures that are not fixed yet are in regressions/open, and break no build.
         run: |
           find . \( -path ./target -o -path ./corpus -o -path '*/regressions/open' \) -prune -o \
             \( -name '*.scenario.json' -o -name '*.repro.json' -o -name repro.json \) -print | sort | {
             failed=
             while IFS= read -r file; do
-              trial run "$file" || failed="$failed $file"
+              trial run "$file" --allow-known || failed="$failed $file"
             done
             if [ -n "$failed" ]; then echo "failed:$failed"; exit 1; fi
           }

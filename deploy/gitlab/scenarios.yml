@@ -28,13 +28,13 @@ scenarios:
   interruptible: true
   timeout: 30 minutes
   script:
-    # Each scenario and each fixed failure once. Failures that are not fixed yet are in regressions/open.
+    # Each scenario and each fixed failure once. Failures that are not fixed yet are in regressions/open, and break no build.
     - |
       find . \( -path ./target -o -path ./corpus -o -path '*/regressions/open' \) -prune -o \
         \( -name '*.scenario.json' -o -name '*.repro.json' -o -name repro.json \) -print | sort | {
         failed=
         while IFS= read -r file; do
-          trial run "$file" --report "junit:junit/${file#./}.xml" || failed="$failed $file"
+          trial run "$file" --allow-known --report "junit:junit/${file#./}.xml" || failed="$failed $file"
         done
         if [ -n "$failed" ]; then echo "failed:$failed"; exit 1; fi
       }

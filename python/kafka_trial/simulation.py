@@ -44,6 +44,7 @@ class Simulation:
 
         In the scenario, `python` is the one of this environment. `nemesis` adds random faults, `require` names what
         must hold, `env` has variables for the programs, `set` changes the scenario, `options` are for `trial fuzz`.
+        A repro keeps only the names of `env`.
         """
         __tracebackhide__ = True
         beside = (self.folder / f"{os.fspath(scenario)}{ending}" for ending in ("", ".scenario.json"))

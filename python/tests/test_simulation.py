@@ -19,6 +19,14 @@ def test_a_failure_has_the_report_and_a_command_that_repeats_it(simulate):
     assert "identical to the recording" in replay.stdout
 
 
+def test_a_repro_has_only_the_name_of_a_variable(simulate):
+    with pytest.raises(SimulationFailed):
+        simulate("greeter", env={"GREETING": "FAIL", "API_TOKEN": "swordfish"}, options=["--shrink-time=0s"])
+    (repro,) = (simulate.out / "fuzz/latest/buckets").glob("*/repro.json")
+    assert "API_TOKEN" in repro.read_text()
+    assert "swordfish" not in repro.read_text()
+
+
 def test_a_scenario_that_is_missing_fails_the_test(simulate):
     with pytest.raises(SimulationFailed, match="did you mean `leader-crash-mid-produce`"):
         simulate("leader-crash-mid-produc")

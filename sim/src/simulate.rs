@@ -108,6 +108,8 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
         options.without.extend(crate::check::not_judged_on_kafka(&scenario.topology));
         options.reseed = options.reseed.or(variant.map(|seed| (Instant::ZERO, seed)));
     }
+    let report_first = scenario.origin.as_ref().and_then(|it| it.report_first.as_ref());
+    options.stop_at_first &= report_first.is_none();
     let mut world = build(scenario, seed, options, &names);
     if scenario.starts_commands() {
         world.add_programs(scenario, seed, options.keep_files.as_deref());
@@ -145,6 +147,9 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
     if let Some(((other, names), theirs)) = other.zip(theirs) {
         let theirs = report(&other, seed, theirs, None, &names, options);
         two_clusters::add_other(&mut run, theirs, compared, scenario, options);
+    }
+    if let Some(identity) = report_first {
+        run.violations.sort_by_key(|it| it.identity() != *identity);
     }
     run
 }
@@ -692,6 +697,9 @@ fn report(
     {
         violations
             .insert(0, Violation { at: ended, ..Violation::new(Finding::ProgramCannotRun, why).by(node) });
+    }
+    if let Some(judge) = &judge {
+        programs.unclean_shutdowns = judge.history().programs.output.unclean_shutdowns(&names.get());
     }
     let name = |node: NodeId| names.get().node_name(node);
     let attempts = tally.attempts();

@@ -2,23 +2,26 @@
 
 use trial_model::event::{Event, EventKind};
 
-use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
+use super::{Check, Finding, Found, Hears, Label, Name, Scene, declare};
 use crate::{
-    judge::programs::{failure_in, gist, how_it_ends},
+    judge::failure::{FailureReader, ProcessExit, output::failure_in},
     trace::names::VERIFY,
 };
 
 declare! {
     safety(programs_do_not_fail, "P-fail").only_with_programs();
     about "No program ends with an error, prints a line that begins with `FAIL`, or breaks an assertion.";
-    judged_by Check: ProgramsDoNotFail;
+    judged_by Check: ProgramsDoNotFail::default();
     leads_to [];
     finds ProgramEndsWithError "{node} ends with the status {detail}";
     finds ProgramPrintsFailure "{node} prints the failure {detail}";
     finds ProgramBreaksAssertion "{node} breaks the assertion {detail}";
 }
 
-struct ProgramsDoNotFail;
+#[derive(Default)]
+struct ProgramsDoNotFail {
+    reader: Option<FailureReader>,
+}
 
 impl Check for ProgramsDoNotFail {
     fn hears(&self) -> Hears {
@@ -28,38 +31,43 @@ impl Check for ProgramsDoNotFail {
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let (node, programs) = (scene.node, &scene.history.programs);
+        let context = &scene.setup.program_context;
+        let reader = self.reader.get_or_insert_with(|| FailureReader::new(context));
         match event {
             Event::ProgramPrinted { line } if node != VERIFY => {
-                let Some(failure) = failure_in(line) else { return };
-                found.report(INFO.name, |n| {
-                    let violation = Violation::new(
-                        Finding::ProgramPrintsFailure,
-                        format!("{}: {failure}", Name(n, node)),
-                    );
-                    programs.with_refusals(violation.by(node).detailed(gist(failure)), node)
+                let Some(failure) = failure_in(line).filter(|_| found.has_room_for(INFO.name)) else {
+                    return;
+                };
+                found.report_distinct(context, |n| {
+                    let prefix = format!("{}: ", Name(n, node));
+                    let violation = reader.printed(Finding::ProgramPrintsFailure, &prefix, failure);
+                    Some(programs.with_refusals(violation.by(node), node))
                 });
             }
-            Event::ProgramAsserted { message, is_goal: false, holds: false, details } => {
-                found.report(INFO.name, |n| {
-                    let headline = format!("{} breaks its assertion: {message}", Name(n, node));
-                    let violation =
-                        Violation::new(Finding::ProgramBreaksAssertion, headline).by(node).detailed(message);
-                    if details.is_empty() { violation } else { violation.line(Label::Where, details.clone()) }
-                })
-            }
-            Event::ProgramEnded { status, asked: false }
-                if *status != 0 && node != VERIFY && !scene.setup.may_fail.contains(&node) =>
+            Event::ProgramAsserted { message, is_goal: false, holds: false, details } => found
+                .report_distinct(context, |n| {
+                    let violation = reader.asserted(&Name(n, node).to_string(), message).by(node);
+                    Some(if details.is_empty() {
+                        violation
+                    } else {
+                        violation.line(Label::Where, details.clone())
+                    })
+                }),
+            &Event::ProgramEnded { status, asked }
+                if status != 0 && node != VERIFY && !scene.setup.may_fail.contains(&node) =>
             {
-                found.report(INFO.name, |n| {
-                    let headline = format!("{} {}", Name(n, node), how_it_ends(*status));
-                    let detail = format!("{status} {}", gist(programs.last_line(node).unwrap_or_default()));
-                    let violation =
-                        Violation::new(Finding::ProgramEndsWithError, headline).by(node).detailed(detail);
+                found.report_distinct(context, |n| {
+                    let (name, lines) = (&Name(n, node).to_string(), programs.output.lines(node));
+                    let exit = ProcessExit { name, status, at: scene.at, after_sigterm: asked, lines };
+                    if asked && !exit.is_crash() || exit.repeats_printed_failure(false) {
+                        return None;
+                    }
+                    let violation = reader.exited(Finding::ProgramEndsWithError, exit).by(node);
                     let violation = programs.with_last_words(programs.with_refusals(violation, node), node);
-                    violation.line(
+                    Some(violation.line(
                         Label::Allowed,
                         "with `\"may_fail\": true`, if the program counts on a restart".into(),
-                    )
+                    ))
                 });
             }
             _ => {}

@@ -4,7 +4,7 @@ use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Scene, Violation, declare};
 use crate::{
-    judge::programs::{failure_in, gist, how_it_ends},
+    judge::failure::{FailureReader, ProcessExit, output::failure_in},
     scenario::{file::Verify, values::Span},
     trace::names::VERIFY,
 };
@@ -20,8 +20,8 @@ declare! {
 
 #[derive(Default)]
 struct VerifyPasses {
-    /// The first failure that it has printed.
-    printed: Option<String>,
+    /// The failures that it has printed. They are reported when it ends.
+    printed: Vec<String>,
 }
 
 impl Check for VerifyPasses {
@@ -30,30 +30,34 @@ impl Check for VerifyPasses {
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
-        let programs = &scene.history.programs;
-        let last_words = |violation| programs.with_last_words(violation, VERIFY);
-        let violation = match (event, &self.printed) {
+        let (status, asked) = match event {
             _ if scene.node != VERIFY => return,
-            (Event::ProgramPrinted { line }, None) => {
-                return self.printed = failure_in(line).map(String::from);
-            }
-            (Event::ProgramEnded { .. }, Some(failure)) => {
-                Violation::new(Finding::VerifyFails, failure).detailed(gist(failure))
-            }
-            (Event::ProgramEnded { asked: true, .. }, None) => last_words(Violation::new(
-                Finding::VerifyNeverEnds,
-                format!("verify has not ended after {}", Span(Verify::PATIENCE)),
-            )),
-            (Event::ProgramEnded { status, .. }, None) if *status != 0 => {
-                let last = programs.last_line(VERIFY).unwrap_or_default();
-                last_words(
-                    Violation::new(Finding::VerifyFails, format!("verify {}", how_it_ends(*status)))
-                        .detailed(gist(last)),
-                )
-            }
+            Event::ProgramPrinted { line } => return self.printed.extend(failure_in(line).map(String::from)),
+            Event::ProgramEnded { status, asked } => (*status, *asked),
             _ => return,
         };
-        found.report(INFO.name, |_| programs.with_refusals(violation.by(VERIFY), VERIFY));
+        let programs = &scene.history.programs;
+        let context = &scene.setup.program_context;
+        let mut reader = FailureReader::new(context);
+        let of_verify = |violation: Violation| Some(programs.with_refusals(violation.by(VERIFY), VERIFY));
+        for failure in self.printed.drain(..) {
+            if found.has_room_for(INFO.name) {
+                found.report_distinct(context, |_| {
+                    of_verify(reader.printed(Finding::VerifyFails, "", &failure))
+                });
+            }
+        }
+        let lines = programs.output.lines(VERIFY);
+        let exit = ProcessExit { name: Verify::NAME, status, at: scene.at, after_sigterm: false, lines };
+        let violation = if asked {
+            let headline = format!("verify has not ended after {}", Span(Verify::PATIENCE));
+            Violation::new(Finding::VerifyNeverEnds, headline)
+        } else if status != 0 && !exit.repeats_printed_failure(true) {
+            reader.exited(Finding::VerifyFails, exit)
+        } else {
+            return;
+        };
+        found.report_distinct(context, |_| of_verify(programs.with_last_words(violation, VERIFY)));
     }
 }
 

@@ -10,6 +10,7 @@ use trial_model::{
 };
 
 use super::{
+    failure::FailureIdentity,
     findings::Finding,
     found::{Label, Name, Violation},
     mistake::Mistake,
@@ -34,6 +35,8 @@ pub struct Evidence {
     pub words: Option<(String, String)>,
     /// Which node waits for which, if something does not happen.
     pub wait: Option<Wait>,
+    /// Which failure of a program it is.
+    pub failure: Option<FailureIdentity>,
 }
 
 /// The last event that fits a description.

@@ -11,6 +11,7 @@ use trial_model::{
 use super::{
     evidence::Evidence,
     excuse::{Excuse, Excused, TRUSTED_RESTARTS},
+    failure::ProgramContext,
     findings::Finding,
 };
 
@@ -237,6 +238,7 @@ labels! {
     Producer = "producer",
     Queued = "queued",
     Quorum = "quorum",
+    RaisedAt = "raised at",
     Reaches = "log range",
     Read = "read",
     Record = "record",
@@ -278,6 +280,9 @@ pub struct Found {
     excused: Vec<Excused>,
     demanded: Vec<String>,
 }
+
+/// A check keeps this many different failures of programs.
+const MOST_DISTINCT: usize = 64;
 
 /// A violation that was reported at a node's step, before the order of the nodes in that instant was known.
 pub(crate) type EarlyViolation = (NodeId, Violation);
@@ -415,6 +420,25 @@ impl Found {
             let violation = self.told(tell);
             self.violations.push(violation);
         }
+    }
+
+    /// Reports the failure of a program. The first of each identity is kept, so that a frequent one hides no other.
+    pub(crate) fn report_distinct(
+        &mut self,
+        context: &ProgramContext,
+        look: impl FnOnce(&dyn EventNames) -> Option<Violation>,
+    ) {
+        let Some(violation) = self.looked(look) else { return };
+        self.count(violation.check);
+        let identity = violation.identity();
+        if self.has_room_for(violation.check) && self.violations.iter().all(|it| it.identity() != identity) {
+            self.violations.push(context.redact(violation));
+        }
+    }
+
+    /// Whether [`Found::report_distinct`] would keep another failure.
+    pub(crate) fn has_room_for(&self, check: &str) -> bool {
+        self.violations.iter().filter(|it| it.check == check).count() < MOST_DISTINCT
     }
 
     /// Reports a violation of `check`, or notes it as excused. [`Scene::excuse`](super::scene::Scene::excuse) finds the excuse.

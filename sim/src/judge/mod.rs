@@ -7,6 +7,7 @@
 //! - `excuse`: what Kafka does not promise, one file for each thing that can happen.
 //! - `found`, `findings`: a violation, and the ways in which a check can fail.
 //! - `evidence`, `mistake`: the wrong decision that a violation points to.
+//! - `failure`: what identifies the failure of a user's program.
 //! - `consequences`: which checks fail because of another one.
 //! - `replayed`: compares a transaction coordinator with its log.
 //! - `wire`: what the requests of programs show. `untested`: whether a program has done its work.
@@ -18,6 +19,7 @@
 
 pub mod consequences;
 pub mod excuse;
+pub mod failure;
 pub mod history;
 pub mod programs;
 pub mod transactions;

@@ -1,6 +1,6 @@
 //! What is known of the user's programs: what they have printed, were refused and have committed.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use trial_model::{
     event::Event,
@@ -8,7 +8,10 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 
-use super::found::{Label, Violation};
+use super::{
+    failure::output::ProgramOutput,
+    found::{Label, Violation},
+};
 
 /// A report shows so many of a program's last lines, and of its refusals.
 const SHOWN: usize = 3;
@@ -18,8 +21,8 @@ const SHOWN: usize = 3;
 pub struct ProgramHistory {
     /// The nodes that run programs.
     nodes: Vec<NodeId>,
-    /// The last lines of each program's present process.
-    last_lines: BTreeMap<NodeId, VecDeque<String>>,
+    /// What they have printed.
+    pub(crate) output: ProgramOutput,
     /// What programs were refused, each as the end of a sentence.
     pub refusals: Vec<(NodeId, String)>,
     /// Whether a program has reached an assertion that can fail a run.
@@ -59,13 +62,8 @@ impl ProgramHistory {
     }
 
     pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+        self.output.event(at, node, event);
         match event {
-            Event::ProgramStarted {} => drop(self.last_lines.remove(&node)),
-            Event::ProgramPrinted { line } if !line.is_empty() => {
-                let lines = self.last_lines.entry(node).or_default();
-                lines.push_back(line.clone());
-                lines.drain(..lines.len().saturating_sub(SHOWN));
-            }
             Event::ProgramRefused { what } => self.refusals.push((node, what.clone())),
             Event::ProgramAsserted { message, is_goal: true, holds, .. } => {
                 *self.goals.entry(message.clone()).or_default() += u64::from(*holds);
@@ -96,14 +94,11 @@ impl ProgramHistory {
         group
     }
 
-    pub(crate) fn last_line(&self, node: NodeId) -> Option<&str> {
-        self.last_lines.get(&node)?.back().map(String::as_str)
-    }
-
-    /// Adds what a program has printed last.
+    /// Adds what a program has printed last, unless that is a stack trace.
     pub(crate) fn with_last_words(&self, violation: Violation, node: NodeId) -> Violation {
-        let lines = self.last_lines.get(&node).into_iter().flatten();
-        lines.fold(violation, |it, line| it.line(Label::Printed, line.clone()))
+        let shown = if violation.said(Label::RaisedAt).is_some() { 0 } else { SHOWN };
+        let lines = self.output.lines(node).iter().rev().take(shown).rev();
+        lines.fold(violation, |it, line| it.line(Label::Printed, line.text.clone()))
     }
 
     /// Adds what a program was refused.
@@ -111,18 +106,6 @@ impl ProgramHistory {
         let refusals = self.refusals.iter().filter(|(refused, _)| *refused == node).take(SHOWN);
         refusals.fold(violation, |it, (_, what)| it.line(Label::Refused, format!("it {what}")))
     }
-}
-
-/// What follows the word `FAIL` at the beginning of a line.
-pub(crate) fn failure_in(line: &str) -> Option<&str> {
-    let rest = line.strip_prefix("FAIL").filter(|rest| rest.is_empty() || rest.starts_with([' ', ':']))?;
-    Some(Some(rest.trim_start_matches([' ', ':'])).filter(|rest| !rest.is_empty()).unwrap_or(line))
-}
-
-/// The words that tell one kind of failure from another: those before the first colon, unless they have digits.
-pub(crate) fn gist(failure: &str) -> String {
-    let words = failure.split(':').next().unwrap_or_default().split_whitespace();
-    words.filter(|word| !word.contains(|it: char| it.is_ascii_digit())).take(8).collect::<Vec<_>>().join(" ")
 }
 
 /// The end of a sentence about a program with this status.

@@ -302,6 +302,8 @@ pub struct JudgeSetup {
     pub programs: Vec<NodeId>,
     /// The programs that may end with an error.
     pub may_fail: Vec<NodeId>,
+    /// Where the source code of the programs is.
+    pub program_context: super::failure::ProgramContext,
     /// Who holds the metadata.
     pub coordination: Coordination,
     /// The quorum's voters, or the servers of ZooKeeper.

@@ -190,7 +190,7 @@ impl Wire {
     pub(super) fn withholds(&mut self, event: &Event) -> bool {
         let Some(has_failed) = &mut self.provisional_failure else { return false };
         *has_failed |= match event {
-            Event::ProgramPrinted { line } => super::programs::failure_in(line).is_some(),
+            Event::ProgramPrinted { line } => super::failure::output::failure_in(line).is_some(),
             Event::ProgramAsserted { is_goal, holds, .. } => !is_goal && !holds,
             Event::ProgramEnded { status, asked } => *status != 0 || *asked,
             _ => return false,

@@ -423,6 +423,9 @@ pub struct Origin {
     /// The name of the failure's cause, such as `truncated-committed`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// The failure to report first, if the run shows other failures before it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub report_first: Option<String>,
     /// For a broken requirement: the file of its scenario, from the root of the repository. As a kept failure, the repro runs
     /// its faults with the cluster and the clients that this file has now.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -2,6 +2,7 @@
 //!
 //! - `file`: the structure of the file and its topology, with the help that editors show.
 //! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
+//! - `variables`: the values of the variables that programs get by name.
 //! - `faults`: what goes wrong, one file each.
 //! - `kafka`, `kafka_limits`: Apache Kafka's own servers in place of the model's, and what they cannot have.
 //! - `operations`: what operators do, one file each.
@@ -26,6 +27,7 @@ pub mod security;
 pub mod processor;
 pub mod share_consumer;
 pub mod program;
+pub mod variables;
 pub mod kafka;
 pub mod kafka_limits;
 pub mod faults;

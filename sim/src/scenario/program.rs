@@ -33,9 +33,12 @@ pub struct Program {
     /// them, and `{security}` for the folder with its files. Default: `name`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// Its environment variables, with the same placeholders. It gets none of yours.
+    /// Its environment variables, with the same placeholders.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
+    /// Names of variables that it gets from your environment. Their values stay out of repros.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pass_env: Vec<String>,
     /// More host names by which all programs reach it, such as `["db"]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<String>,
@@ -66,6 +69,9 @@ pub struct Verify {
     /// Its environment variables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
+    /// Names of variables that it gets from your environment. Their values stay out of repros.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pass_env: Vec<String>,
     /// The programs are at rest when they have done nothing new for this long. Default: `"10s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet: Option<Span>,
@@ -85,6 +91,7 @@ impl Verify {
             count: 1,
             user: None,
             env: self.env.clone(),
+            pass_env: self.pass_env.clone(),
             hosts: Vec::new(),
             from: Span::default(),
             until: None,
@@ -96,7 +103,7 @@ impl Verify {
 }
 
 /// The root of the git repository that has this directory.
-fn repository_of(directory: &Path) -> Option<PathBuf> {
+pub(crate) fn repository_of(directory: &Path) -> Option<PathBuf> {
     directory.canonicalize().ok()?.ancestors().find(|it| it.join(".git").exists()).map(Path::to_owned)
 }
 

@@ -88,6 +88,7 @@ pub(super) fn judge_setup(
         hiccups: super::calm::hiccups(scenario),
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
         may_fail: programs(scenario, |it| it.may_fail).collect(),
+        program_context: crate::judge::failure::ProgramContext::of(scenario),
         mirror: scenario.second_cluster.as_ref().map(|it| it.mirror.settings()),
         except,
         patience: patience(scenario, &broker, &controller),

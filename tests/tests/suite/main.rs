@@ -17,6 +17,7 @@ mod imports;
 mod inputs;
 mod installed;
 mod kafka_bugs;
+mod known_failures;
 mod ledger;
 mod library;
 mod limits;

@@ -87,6 +87,7 @@ fn shape(violation: &Violation, names: &RunNames) -> String {
         shape.push('\n');
         shape.push_str(label);
     }
+    shape.extend(violation.evidence.failure.iter().filter_map(|it| it.hash.as_deref()));
     if let Some(place) = violation.said(Label::Where) {
         // Without line and column: they move with every edit.
         shape.push('\n');

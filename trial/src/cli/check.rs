@@ -136,6 +136,7 @@ fn valid(scenario: &Scenario) -> String {
     let verify = scenario.verify.as_ref().map(Verify::program);
     let command = |it: &Program| {
         let variables = it.env.iter().map(|(name, value)| format!("{name}={value}"));
+        let variables = it.pass_env.iter().map(|name| format!("{name}=${name}")).chain(variables);
         let words: Vec<String> =
             variables.chain(it.run.iter().cloned()).map(crate::report::commands::path).collect();
         format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))

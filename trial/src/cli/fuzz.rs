@@ -34,6 +34,7 @@ use super::{
     input, interrupt, planted, reports,
     require::RequireArgs,
     seed::SeedArg,
+    variables::{self, VariableArg},
 };
 use crate::{
     report::{
@@ -92,10 +93,11 @@ pub struct Fuzz {
     #[arg(long, value_name = "PATH=VALUE", value_parser = input::change, requires = "files")]
     #[arg(help_heading = "Given scenarios")]
     set: Vec<Change>,
-    /// Give all programs this environment variable, unless their scenario sets it.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = variable, requires = "files")]
+    /// Give all programs this environment variable, unless their scenario sets it. Repros keep only its name. NAME alone
+    /// takes the value from your environment, and saves it nowhere.
+    #[arg(long, value_name = "NAME[=VALUE]", value_parser = variables::parse, requires = "files")]
     #[arg(help_heading = "Given scenarios")]
-    env: Vec<(String, String)>,
+    env: Vec<VariableArg>,
     #[command(flatten, next_help_heading = "Given scenarios")]
     on: super::on_kafka::OnArgs,
 
@@ -174,14 +176,6 @@ pub struct Fuzz {
     canary: bool,
 }
 
-/// Parses `NAME=VALUE` of `--env`.
-fn variable(text: &str) -> Result<(String, String), String> {
-    let parts = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    parts
-        .map(|(name, value)| (name.into(), value.into()))
-        .ok_or("expected NAME=VALUE, such as LOG=debug".into())
-}
-
 /// How often the summary is saved while the campaign runs.
 const DRAFT_EVERY: Duration = Duration::from_secs(30);
 /// After ctrl-c, the time that remains to confirm and save the failures found so far.
@@ -204,6 +198,7 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     };
     let findings =
         CampaignDir::begin(&common.out, &plan.campaign).map_err(|why| output.fail(Exit::Usage, &why))?;
+    variables::save(&it.env, findings.place()).map_err(|why| output.fail(Exit::Usage, &why))?;
     interrupt::listen();
     let examining = OnceLock::<Instant>::new();
     let keeps_waiting =
@@ -231,7 +226,7 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     // Without a failure, too, a campaign that is killed leaves what it has done.
     save_draft(&plan, &executor, &findings, &seen, &BTreeMap::new(), Duration::ZERO);
     let mut found = runs(&plan, &executor, common, &findings, &mut watch, &mut seen, output)?;
-    bugs::uncover(&mut found, &mut seen, &executor, &findings, watch.took());
+    bugs::uncover(&mut found, &mut seen, &executor, &plan, &findings, watch.took());
     save_draft(&plan, &executor, &findings, &seen, &found, watch.took());
     if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
         match dir.save(&interesting) {

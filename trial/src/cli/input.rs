@@ -35,7 +35,10 @@ pub fn load_quietly(path: &Path, changes: &[Change], output: &mut Output) -> Res
     let source = named::read(path).map_err(|why| output.fail(Exit::Usage, &why))?;
     match scenario::load(&source.text, changes) {
         Ok(mut scenario) => {
-            source.file.iter().for_each(|file| scenario.anchor_folder(file));
+            if let Some(file) = &source.file {
+                scenario.anchor_folder(file);
+                super::variables::restore(file, &scenario).map_err(|why| output.fail(Exit::Usage, &why))?;
+            }
             Ok(LoadedScenario { source, scenario })
         }
         Err(problems) => {

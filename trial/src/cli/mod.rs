@@ -25,6 +25,7 @@ mod launch;
 mod nemesis;
 mod require;
 mod event_filter;
+mod variables;
 mod verbose;
 mod limit;
 mod run;

@@ -200,6 +200,9 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
         false if !recording.changed_files.is_empty() => {
             (Outcome::Skipped, "files of the programs have changed")
         }
+        false if recording.may_have_other_variables() => {
+            (Outcome::Skipped, "the variables of `pass_env` may have other values")
+        }
         false if !recording.is_by_this_build() => (Outcome::Skipped, "another build has made the recording"),
         false => (Outcome::Failed, "the same seed gave another trace"),
     };
@@ -209,6 +212,7 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
 fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, Exit> {
     let subject = subject::find(it.what.as_deref(), common, output)?;
     let input::LoadedScenario { source, scenario } = input::load(&subject.file, &[], output)?;
+    super::variables::require(&scenario, output)?;
     let path = subject.path;
     let changed = origin::was_changed(&scenario);
     let changed_files = crate::report::files::changed(&scenario);
@@ -260,7 +264,12 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
 impl Recording {
     /// Whether Trial and the user's programs are those that have made the recording.
     fn is_of_this_code(&self) -> bool {
-        self.is_by_this_build() && self.changed_files.is_empty()
+        self.is_by_this_build() && self.changed_files.is_empty() && !self.may_have_other_variables()
+    }
+
+    /// A repro has only the names of the variables in `pass_env`.
+    fn may_have_other_variables(&self) -> bool {
+        self.scenario.passed_variables().iter().any(|it| !trial_sim::scenario::variables::is_given(it))
     }
 
     fn is_by_this_build(&self) -> bool {
@@ -382,6 +391,9 @@ fn comparison_text(
             };
             format!("a new run with the same faults: {}{others} changed", std::path::Path::new(first).shown())
         }
+        Some(false) if recording.may_have_other_variables() => {
+            "a new run with the same faults: the variables of `pass_env` may have other values".to_string()
+        }
         Some(false) => {
             let recorded = recording.digest.as_deref().unwrap_or_default();
             format!("NOT identical to the recording, {}", recorded.get(..8).unwrap_or(recorded))
@@ -443,7 +455,7 @@ fn with_other_seeds(
             0 => format!("{check} is no longer violated, with any of {seeds} seeds: fixed?\n"),
             _ => format!("{check} is still violated, with {failed} of {seeds} seeds\n"),
         });
-        if !it.bisect && recording.changed_files.is_empty() {
+        if !it.bisect && recording.changed_files.is_empty() && !recording.is_by_this_build() {
             output.say(&bisect(&recording.path));
         }
     }

@@ -8,6 +8,11 @@ use trial_sim::trace::Reader;
 use super::{
     Common, Exit, Format, Output,
     event_filter::{EventFilterArgs, KnownNames},
+    failures::{
+        allowed::{KnownRun, RunFailures},
+        list::{FailureList, is_failure},
+        occurs,
+    },
     input::{self, LoadedScenario, check_name},
     interrupt, kafka_settings,
     launch::{EngineName, Launch},
@@ -19,6 +24,7 @@ use super::{
     rundir::UnfinishedRunDir,
     seed::SeedArg,
     trace_file::TraceOutcome,
+    variables,
     verbose::Verbose,
 };
 use crate::{
@@ -73,6 +79,9 @@ pub struct Run {
     /// Switch this check off (`trial list checks`).
     #[arg(long, value_name = "CHECK", value_parser = check_name)]
     without_check: Vec<CheckName>,
+    /// Exit with 0 if the run shows only open failures (`trial failures`). A repro runs as it does before a campaign.
+    #[arg(long, conflicts_with_all = ["until", "stop_at", "without_check"])]
+    allow_known: bool,
     /// Whether to write the trace file.
     #[arg(long, value_enum, default_value_t = TraceArg::Full)]
     trace: TraceArg,
@@ -109,6 +118,11 @@ pub fn main(it: &Run, common: &Common, output: &mut Output) -> Exit {
 fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let mut loaded =
         input::load_quietly(&it.file, &nemesis::changes(it.nemesis.as_deref(), &it.set), output)?;
+    let kept = if it.allow_known { FailureList::here(output)? } else { FailureList::default() };
+    if it.allow_known && is_failure(&loaded.scenario) {
+        loaded.scenario = occurs::as_regression(&loaded.scenario);
+    }
+    variables::require(&loaded.scenario, output)?;
     if let Some(file) = &it.properties {
         kafka_settings::put(&mut loaded.scenario, file, output)?;
     }
@@ -139,7 +153,8 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let (story, reader) = Story::new();
     let reader: Option<Box<dyn Reader>> = it.story.then(|| Box::new(reader) as Box<dyn Reader>);
     let (mut summary, draft, trace) = carry_out(it, common, &loaded, seed, reader, output)?;
-    let again = again(it, seed);
+    let again =
+        again(it, seed) + if it.allow_known && is_failure(&loaded.scenario) { " --allow-known" } else { "" };
     let scenario = &loaded.scenario;
     let report = |summary: &Summary| text(summary, scenario, &again);
     let place = match draft.finish(scenario, &mut summary, &again, report, trace) {
@@ -179,8 +194,18 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         again: &again,
         more: &[],
     };
-    let written = reports::write_verdict(common, &case, output);
-    let exit = if interrupt::interrupted() { Exit::Interrupted } else { summary.verdict.into() };
+    let failures = RunFailures::of(scenario, &summary, &kept);
+    if common.format == Format::Human {
+        output.say(&failures.text())
+    } else {
+        output.note(&failures.text())
+    }
+    let (exit, written) = if failures.are_all_known() {
+        (Exit::Ok, reports::write_verdict(common, &KnownRun(&case, &failures), output))
+    } else {
+        (summary.verdict.into(), reports::write_verdict(common, &case, output))
+    };
+    let exit = if interrupt::interrupted() { Exit::Interrupted } else { exit };
     Ok(exit.or(written))
 }
 

@@ -119,6 +119,7 @@ impl CampaignDir {
                 .filter(|hash| !hash.is_empty() && campaign.without.is_empty()),
             bucket: Some(failure.kind()),
             cause: Some(kind.into()),
+            report_first: scenario.origin.take().and_then(|it| it.report_first),
             ..Origin::default()
         });
         scenario

@@ -150,6 +150,7 @@ fn repeatable(scenario: &Scenario, summary: &Summary, command: &str) -> Scenario
     let bucket = bucket.filter(fails_so);
     exact.origin = Some(Origin {
         cause: cause.filter(|_| bucket.is_some()),
+        report_first: scenario.origin.as_ref().and_then(|it| it.report_first.clone()),
         found_by: Some(command.into()),
         seed: Some(summary.seed),
         index: None,

@@ -5,11 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{
-    bucket::Signature,
-    fuzz::{BestRun, FinishedRun},
-};
-use crate::explain::is_decision;
+use super::fuzz::{BestRun, FinishedRun};
+use crate::explain::{LaterFailure, is_decision, is_requirement};
 
 /// How many runs of a kind are kept. A run may fail to show it when one check alone judges it.
 const KEPT: usize = 4;
@@ -31,9 +28,19 @@ pub struct HiddenKind {
     /// The number of runs that show it.
     pub runs: u64,
     /// Those with the fewest faults, each with its kind of violation. The best is first.
-    pub best: Vec<(BestRun, Signature)>,
+    pub best: Vec<(BestRun, LaterFailure)>,
+    /// Whether one run is enough to count it: see [`is_independent`].
+    pub is_independent: bool,
     /// The kinds of failure that these runs show first.
     pub behind: BTreeSet<String>,
+}
+
+/// Whether a later failure counts by itself in a run that fails the check `first`. A bug of the cluster has many effects,
+/// so statistics decide about those. Each failure of the user's programs and requirements counts, and excuses no other.
+pub fn is_independent(first: &str, later: &LaterFailure) -> bool {
+    let is_of_program = |check| trial_sim::check::info(check).is_some_and(|it| it.of_programs);
+    !later.follows
+        && (is_of_program(later.signature.check()) || is_of_program(first) || is_requirement(first))
 }
 
 impl HiddenKinds {
@@ -46,7 +53,9 @@ impl HiddenKinds {
             let kind = self.kinds.entry(it.cause.clone()).or_default();
             kind.runs += 1;
             kind.behind.extend(run.kind());
-            kind.best.push((BestRun::of(run), it.signature));
+            kind.best.push((BestRun::of(run), it.clone()));
+            kind.is_independent |=
+                run.failure.as_ref().is_some_and(|first| is_independent(first.check(), it));
             kind.best.sort_by_key(|(run, _)| (run.faults(), run.index));
             kind.best.truncate(KEPT);
         }
@@ -65,7 +74,8 @@ impl HiddenKinds {
         let is_own = |cause: &str, kind: &HiddenKind| is_decision(cause) || !self.is_rare_effect(kind);
         let is_often = |cause: &str, kind: &HiddenKind| is_decision(cause) && kind.runs >= OFTEN;
         self.kinds.iter().filter(move |(cause, kind)| {
-            !is_found(cause) && (is_often(cause, kind) || is_hidden(kind) && is_own(cause, kind))
+            !is_found(cause)
+                && (kind.is_independent || is_often(cause, kind) || is_hidden(kind) && is_own(cause, kind))
         })
     }
 
@@ -84,7 +94,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        explain::LaterFailure,
+        search::bucket::Signature,
         search::fuzz::{DrawOptions, Failure, draw},
     };
 
@@ -93,6 +103,7 @@ mod tests {
         let signature: Signature = "isr_members_agree/e708".parse().expect("it is a kind of violation");
         let later = behind.map(|cause| LaterFailure {
             signature,
+            identity: signature.check().into(),
             headline: String::new(),
             cause: cause.into(),
             related: false,

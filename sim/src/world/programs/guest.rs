@@ -93,7 +93,11 @@ impl Guest {
         let launch = Launch {
             address: address_of(node),
             run: program.run.iter().map(filled).collect(),
-            environment: program.env.iter().map(|(key, value)| (key.clone(), filled(value))).collect(),
+            environment: program
+                .environment()
+                .iter()
+                .map(|(key, value)| (key.clone(), filled(value)))
+                .collect(),
             may_lose_power: node != VERIFY && scenario.faults.iter().any(|fault| takes_power(&fault.act)),
             memory_limit: program.memory.unwrap_or(MEMORY).0,
             output_limit: OUTPUT.0,

@@ -89,6 +89,9 @@ impl World {
     /// Makes the programs of a scenario the processes of their nodes. Must be called before the first instant. Their
     /// files are copied to `keep` at the end.
     pub fn add_programs(&mut self, scenario: &Scenario, seed: u64, keep: Option<&Path>) {
+        if let Err(why) = scenario.check_variables() {
+            return self.give_up_programs(None, why);
+        }
         let addresses = Addresses::of(scenario);
         let folder = scenario.real_folder();
         let stage = match Stage::new(&folder, &addresses.hosts) {

@@ -5,14 +5,13 @@
 
 use std::fmt::Debug;
 
-use trial_sim::check::{Finding, Label, Violation};
+use trial_sim::{
+    check::{Finding, Label, Violation},
+    judge::failure::name_words,
+};
 
 use super::{Case, CausalTrace, Mistake, Wrong, is_only_noticed, is_requirement};
 use crate::bucket::first_home;
-
-/// So many words of a program, of at most so many letters, are part of a name. The name is also that of a directory.
-const OWN_WORDS: usize = 6;
-const OWN_WORD: usize = 32;
 
 impl Case {
     /// The name of the wrong decision. If none is known, what the check has found.
@@ -28,7 +27,9 @@ pub(super) fn name(
     wrong: Option<&Wrong>,
 ) -> String {
     match wrong {
-        _ if violation.finding == Finding::NeedsExcuse => of_violation(violation),
+        _ if violation.finding == Finding::NeedsExcuse || violation.evidence.failure.is_some() => {
+            of_violation(violation)
+        }
         // Kafka's rules permit the step that cost a system its records, so what counts is what was lost.
         Some(Wrong { mistake: Mistake::Noticed | Mistake::LostRecords, .. }) => of_violation(violation),
         Some(wrong) if !is_only_noticed(record, blamed, wrong) => of_mistake(wrong.mistake),
@@ -44,6 +45,27 @@ pub fn is_decision(cause: &str) -> bool {
     Mistake::ALL.iter().any(|mistake| mistake.is_decision() && of_mistake(*mistake) == cause)
 }
 
+/// The words of a program in the name of its failure, each after a `-`. `None` for other causes.
+pub fn program_words(cause: &str) -> Option<&str> {
+    let all = [
+        Finding::ProgramEndsWithError,
+        Finding::ProgramPrintsFailure,
+        Finding::ProgramBreaksAssertion,
+        Finding::VerifyFails,
+    ];
+    all.into_iter().find_map(|it| cause.strip_prefix(&of_finding(it)))
+}
+
+/// Whether a cause is a failure that a user's program has reported.
+pub fn is_program_failure(cause: &str) -> bool {
+    program_words(cause).is_some()
+}
+
+/// Whether a cause is the failure of a program, and ends with the hash of its identity.
+pub fn has_identity_hash(cause: &str) -> bool {
+    program_words(cause).is_some_and(|it| it.ends_with(|it: char| it.is_ascii_digit()))
+}
+
 /// The names that a cause has in lists of known failures from earlier versions.
 pub fn former_names(cause: &str) -> Vec<String> {
     let of_mistakes =
@@ -57,14 +79,14 @@ pub fn former_names(cause: &str) -> Vec<String> {
 }
 
 /// The name of a violation without a known wrong decision. A panic is named after its source file, the failure of a
-/// program after its own words, and a broken requirement after its cause.
-fn of_violation(violation: &Violation) -> String {
+/// program after its identity, and a broken requirement after its cause.
+pub fn of_violation(violation: &Violation) -> String {
     let name = of_finding(violation.finding);
     if is_requirement(violation.check)
         || trial_sim::check::info(violation.check).is_some_and(|it| it.of_programs)
     {
-        let words = violation.detail.split(|it: char| !it.is_ascii_alphabetic());
-        let words = words.filter(|word| (1..=OWN_WORD).contains(&word.len())).take(OWN_WORDS);
+        let hash = violation.evidence.failure.iter().filter_map(|it| it.hash.as_deref());
+        let words = name_words(&violation.detail).chain(hash);
         return words.fold(name, |name, word| format!("{name}-{}", word.to_ascii_lowercase()));
     }
     let Some(place) = violation.said(Label::Where) else { return name };

@@ -17,6 +17,9 @@ use crate::bucket::Signature;
 pub struct LaterFailure {
     /// The kind of violation.
     pub signature: Signature,
+    /// Tells it from the other failures of the run: see [`Violation::identity`].
+    #[serde(default)]
+    pub identity: String,
     /// The violation in one line.
     pub headline: String,
     /// The name of its cause. If it follows from an earlier violation, the cause of that one.
@@ -29,7 +32,7 @@ pub struct LaterFailure {
 }
 
 impl Case {
-    /// Explains a run like [`Case::of`], and the first violation of each other check.
+    /// Explains a run like [`Case::of`], the first violation of each other check, and each other failure of a program.
     pub fn with_later(scenario: &Scenario, seed: u64) -> Option<(Case, Vec<LaterFailure>)> {
         Case::with_causes(scenario, seed).map(|(case, _, later)| (case, later))
     }
@@ -45,7 +48,8 @@ impl Case {
             false => Case::of_long(scenario, seed, &run, events, violation),
         };
         let explain = |other: &Violation| match case.is_long() {
-            _ if other.check == case.violation.check => case.cause(),
+            _ if other.identity() == case.violation.identity() => case.cause(),
+            _ if other.evidence.failure.is_some() => cause::of_violation(other),
             true => Case::of_long(scenario, seed, &run, events, other.clone()).cause(),
             false => {
                 let (blamed, wrong) = blame(&case.record, &run, other);
@@ -59,30 +63,32 @@ impl Case {
         {
             let is_other = other.check != case.violation.check;
             let is_blamed = is_other && other.check == case.blamed.check;
-            let earlier = all.iter().find(|it| {
+            let is_of_program = trial_sim::check::info(other.check).is_some_and(|it| it.of_programs);
+            let earlier = all.iter().filter(|_| !is_of_program).find(|it| {
                 is_blamed
                     || leads_to(it.signature.check(), other.check)
                     || is_other && leads_to(case.blamed.check, other.check)
             });
             all.push(LaterFailure {
                 signature: Signature::of_violation(other, &run.names),
+                identity: other.identity(),
                 headline: other.headline.clone(),
                 cause: earlier.map_or_else(|| explain(other), |it| it.cause.clone()),
                 related: is_blamed || are_related(&case.violation, other),
                 follows: earlier.is_some(),
             });
         }
-        let own = all.iter().position(|it| it.signature.check() == case.violation.check)?;
+        let own = all.iter().position(|it| it.identity == case.violation.identity())?;
         let cause = all.remove(own).cause;
         Some((case, cause, all))
     }
 }
 
-/// The first violation of each check, causes before effects. The reported one is first, unless it is a panic: a report
+/// The first violation of each identity, causes before effects. The reported one is first, unless it is a panic: a report
 /// begins with a panic, but the run ends with it.
 fn in_order<'a>(all: &'a [Violation], reported: &'a Violation) -> Vec<&'a Violation> {
-    let mut checks = BTreeSet::from([reported.check]);
-    let mut order: Vec<&Violation> = all.iter().filter(|it| checks.insert(it.check)).collect();
+    let mut seen = BTreeSet::from([reported.identity()]);
+    let mut order: Vec<&Violation> = all.iter().filter(|it| seen.insert(it.identity())).collect();
     // The audit is judged before the liveness checks, but it cannot read from a cluster that does not recover.
     order.sort_by_key(|it| it.finding == Finding::AckedRecordUnread);
     let is_panic = matches!(reported.finding, Finding::RunPanicked | Finding::NodePanicked);

@@ -47,7 +47,10 @@ pub use self::{
     turned::{Turned, fork_seed, turned, turned_with},
 };
 pub use self::{
-    cause::{former_names, is_decision},
+    cause::{
+        former_names, has_identity_hash, is_decision, is_program_failure, of_violation as name_of_violation,
+        program_words,
+    },
     later::LaterFailure,
 };
 use crate::report::words::seconds;

@@ -67,7 +67,11 @@ pub fn report_with(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> 
     let has_remedy = is_of_settings && !summary.against.is_empty();
     let next = &if has_remedy { next.with_remedy() } else { next.after_violation_of(&first.check) };
     let mut commands = next.lines();
-    let others: Vec<&str> = summary.broken().into_iter().filter(|check| *check != first.check).collect();
+    // Programs may fail in several ways, and each is a bug of its own.
+    let is_of_programs = trial_sim::check::info(&first.check).is_some_and(|it| it.of_programs);
+    let more = summary.violations.iter().filter(|it| is_of_programs && it.check == first.check).skip(1);
+    let others = summary.broken().into_iter().filter(|check| *check != first.check);
+    let others: Vec<&str> = others.chain(more.map(|it| it.headline.as_str())).collect();
     let others = if others.is_empty() { Vec::new() } else { paragraph("also", &others.join(", "), 2) };
     // Lines that are always needed: the title and a blank line, one after the check's details, the schedule and one
     // after it, and the line of the trace.

@@ -409,9 +409,10 @@ fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
     let unkept = programs.unkept.iter().map(|why| format!("the files of the programs are not kept: {why}"));
     let verified = programs.verified.filter(|_| run.violations.iter().any(|it| it.check == "verify_passes"));
     let verified = verified.map(|(at, idle)| {
-let (at, idle) = (trial_sim::words::moment(at.0), idle.as_secs());
-format!("verify started at {at}, after {idle} s without new work. If a program pauses for longer, raise `verify.quiet`")
-});
+        let (at, idle) = (trial_sim::words::moment(at.0), idle.as_secs());
+        let advice = "If a program pauses for longer, raise `verify.quiet`";
+        format!("verify started at {at}, after {idle} s without new work. {advice}")
+    });
     // For an inconclusive run, this is the reason for the verdict.
     let untested =
         run.unshown.iter().filter(|it| verdict == Verdict::Fail && matches!(it, Unshown::Program(_)));
@@ -424,6 +425,7 @@ format!("verify started at {at}, after {idle} s without new work. If a program p
         .chain(verified)
         .chain(programs.notes.clone())
         .chain(unkept)
+        .chain(programs.unclean_shutdowns.clone())
         .collect()
 }
 

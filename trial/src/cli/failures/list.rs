@@ -6,11 +6,13 @@
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
+use super::renamed::FormerRepro;
 use crate::{
     cli::{Exit, Output, input},
-    explain::{former_names, is_requirement},
+    explain::{former_names, has_identity_hash, is_program_failure, is_requirement, program_words},
     json,
     report::campaign::CampaignSummary,
     scenario::{Scenario, file::Origin},
@@ -52,11 +54,16 @@ pub struct KeptFailure {
     pub since: Option<String>,
     /// What its owners have written about it, such as the number of a ticket.
     pub ticket: Option<String>,
+    /// Its repro, if it is the failure of a program and may have another name now.
+    pub former: Option<Arc<FormerRepro>>,
 }
 
 impl KeptFailure {
     /// Whether a kind of failure of a campaign is this one. `noticed` is what the checks have reported about it.
     fn is(&self, kind: &str, noticed: &BTreeSet<String>) -> bool {
+        if is_program_failure(kind) {
+            return self.is_of_program(kind, noticed);
+        }
         if self.is_of_requirement(kind)
             || former_names(kind).contains(self.cause.as_ref().unwrap_or(&self.name))
         {
@@ -68,6 +75,23 @@ impl KeptFailure {
             Some(cause) => cause == kind || self.noticed.contains(kind) || noticed.contains(cause),
             None => self.name == kind || self.noticed.iter().any(|it| it == kind || noticed.contains(it)),
         }
+    }
+
+    /// Whether this is that failure of a program.
+    fn is_of_program(&self, kind: &str, noticed: &BTreeSet<String>) -> bool {
+        let name = self.cause.as_ref().unwrap_or(&self.name);
+        name == kind
+            || match (&self.file, &self.former) {
+                // A fixed repro shows nothing.
+                (Some(file), Some(former)) => self.state == State::Open && former.shows(file, kind),
+                (Some(_), None) => false,
+                // Earlier versions kept only the first words of a message. A single word is the type of an exception.
+                (None, _) => {
+                    let is_message = program_words(name).is_some_and(|it| it.matches('-').count() >= 2);
+                    noticed.contains(name)
+                        || is_message && has_identity_hash(kind) && kind.starts_with(&format!("{name}-"))
+                }
+            }
     }
 
     /// Whether this is the broken requirement of a bucket, under a shorter name. The name from `trial shrink` lacks the
@@ -89,6 +113,7 @@ impl KeptFailure {
             noticed: BTreeSet::from([name.into()]),
             since: None,
             ticket: (!ticket.is_empty()).then(|| ticket.into()),
+            former: None,
         }
     }
 
@@ -106,6 +131,12 @@ impl KeptFailure {
             state: if is_open(file) { State::Open } else { State::Fixed },
             file: Some(file.into()),
             scenario: value["name"].as_str().filter(|_| is_required(&origin)).map(String::from),
+            former: origin
+                .cause
+                .as_ref()
+                .or(origin.bucket.as_ref())
+                .and_then(|it| FormerRepro::of(it, text))
+                .map(Arc::new),
             cause: origin.cause,
             noticed: origin.bucket.into_iter().collect(),
             since: origin.since,
@@ -117,8 +148,13 @@ impl KeptFailure {
 const IN: &str = "-in-";
 
 /// The name of a broken requirement with this cause in this scenario.
-pub fn in_scenario(cause: &str, scenario: &str) -> String {
+fn in_scenario(cause: &str, scenario: &str) -> String {
     format!("{cause}{IN}{}", scenario.replace(|it: char| !it.is_ascii_alphanumeric() && it != '_', "-"))
+}
+
+/// The name of the bucket for a cause in a given scenario. What a scenario requires is a failure of that scenario alone.
+pub fn kind_in(check: &str, cause: &str, scenario: &Scenario) -> String {
+    if is_requirement(check) { in_scenario(cause, &scenario.name) } else { cause.into() }
 }
 
 /// Whether a file is in a folder of open failures.
@@ -249,6 +285,10 @@ impl FailureList {
 
     /// What a kind of failure of a campaign is. `noticed` is what the checks have reported about it.
     pub fn standing(&self, kind: &str, noticed: &BTreeSet<String>) -> Standing<'_> {
+        // An exact name saves the runs of repros from earlier versions.
+        if self.in_state(State::Open).any(|it| it.cause.as_deref() == Some(kind)) {
+            return Standing::Known;
+        }
         let like = |state: State| self.0.iter().find(|it| it.state == state && it.is(kind, noticed));
         match (like(State::Open), like(State::Fixed)) {
             (Some(_), _) => Standing::Known,

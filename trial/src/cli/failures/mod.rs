@@ -1,7 +1,10 @@
 //! `trial failures`: the life of a failure, from the campaign that found it until it is fixed, and back.
 
+pub mod allowed;
 pub mod list;
 pub mod occurs;
+mod renamed;
+mod retry;
 mod told;
 
 use std::{
@@ -13,16 +16,14 @@ use std::{
 use clap::{Args, Subcommand};
 use serde_json::json;
 use trial_model::{museum::Museum, printable::printable};
-use trial_sim::{
-    run::{Engine, Options},
-    simulate,
-};
 
 use self::{
     list::{FOLDERS, FailureList, KeptFailure, LIST, OPEN, Standing, State},
+    occurs::Rerun,
+    retry::RetryArgs,
     told::{StepResult, StepResults},
 };
-use super::{Common, Exit, Format, Output, findings::write_file, input, interrupt, rundir, subject};
+use super::{Common, Exit, Format, Output, findings::write_file, input, rundir, subject};
 use crate::{
     json,
     report::{
@@ -30,12 +31,7 @@ use crate::{
         commands::{path, program, quoted},
         words::{counted, grouped},
     },
-    scenario::{
-        self, Scenario,
-        diagnostic::suggest,
-        values::{BugName, Seed},
-    },
-    search::bucket::Signature,
+    scenario::{self, diagnostic::suggest, values::BugName},
     shown::ShowPath,
     studio::edit::{Edit, EditError, edited},
 };
@@ -66,6 +62,8 @@ enum Step {
     Fixed {
         /// The name of the failure.
         name: String,
+        #[command(flatten)]
+        retry: RetryArgs,
     },
     /// Say that a fixed failure is known to be back, and not fixed.
     Reopen {
@@ -80,7 +78,11 @@ enum Step {
         /// Switch on a historical bug, to rehearse.
         #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
         plant: Vec<BugName>,
+        #[command(flatten)]
+        retry: RetryArgs,
     },
+    /// Record in open repros of earlier versions which failure of a program each of them shows.
+    Update,
 }
 
 pub fn main(it: &Failures, common: &Common, output: &mut Output) -> Exit {
@@ -89,9 +91,10 @@ pub fn main(it: &Failures, common: &Common, output: &mut Output) -> Exit {
         Some(Step::Add { what, name, ticket }) => {
             add(what.as_deref(), name.as_deref(), ticket.as_deref(), common, output)
         }
-        Some(Step::Fixed { name }) => fixed(name, common, output),
+        Some(Step::Fixed { name, retry }) => fixed(name, retry, common, output),
         Some(Step::Reopen { name, ticket }) => reopen(name, ticket.as_deref(), common, output),
-        Some(Step::Check { plant }) => check(plant, common, output),
+        Some(Step::Check { plant, retry }) => check(plant, retry, common, output),
+        Some(Step::Update) => update(common, output),
     };
     match done {
         Ok(exit) => exit,
@@ -254,7 +257,11 @@ fn add(
         let text = json::text_of(&file)?;
         let text = marked(&text, &[("since", Some(&today())), ("ticket", ticket)], &file)?;
         write_file(&target, &text)?;
-        let text = String::new();
+        let repro = input::load_quietly(&target, &[], output)?.scenario;
+        let text = match Vec::from_iter(repro.passed_variables()).join(", ") {
+            names if names.is_empty() => names,
+            names => format!("needs {} in the environment", printable(&names)),
+        };
         told.tell(StepResult { state: "open", name: &name, file: Some(&target), text }, output);
     }
     told.end(output)?;
@@ -294,20 +301,16 @@ fn found_in(place: &Path, output: &mut Output) -> Result<Vec<(String, PathBuf)>,
 }
 
 /// Moves an open failure to the fixed ones, if its repro passes.
-fn fixed(name: &str, common: &Common, output: &mut Output) -> Result<Exit, Refused> {
+fn fixed(name: &str, retry: &RetryArgs, common: &Common, output: &mut Output) -> Result<Exit, Refused> {
     let list = FailureList::here(output)?;
     let failure = named(&list, name, State::Open)?;
     let Some(file) = &failure.file else { return unlisted(name, common, output) };
     let scenario = input::load_quietly(file, &[], output)?.scenario;
-    let seeds = occurs::enough_seeds(occurs::strength_of(&scenario));
-    interrupt::listen();
-    match still_fails(name, &scenario, &[], &list, seeds) {
-        None => return Ok(Exit::Interrupted),
-        Some((Some(seed), _)) => {
-            let why = format!("{name} still fails, with seed {seed}: trial run {} --seed {seed}", path(file));
-            return Err(output.fail(Exit::Failed, &why).into());
-        }
-        Some((None, _)) => {}
+    let (seeds, regression) = (retry.seeds(&scenario), &occurs::as_regression(&scenario));
+    let rerun = Rerun { name, regression, planted: Museum::default(), kept: &list };
+    if let Some(seed) = retry.failing_seed(rerun, common, output)? {
+        let why = format!("{name} still fails, with seed {seed}: trial run {} --seed {seed}", path(file));
+        return Err(output.fail(Exit::Failed, &why).into());
     }
     if !scenario.plant.is_empty() {
         let bugs: Vec<String> = scenario.plant.iter().map(BugName::to_string).collect();
@@ -361,9 +364,14 @@ fn reopen(name: &str, ticket: Option<&str>, common: &Common, output: &mut Output
 }
 
 /// Says which open failures no longer occur.
-fn check(plant: &[BugName], common: &Common, output: &mut Output) -> Result<Exit, Refused> {
+fn check(
+    plant: &[BugName],
+    retry: &RetryArgs,
+    common: &Common,
+    output: &mut Output,
+) -> Result<Exit, Refused> {
     let list = FailureList::here(output)?;
-    interrupt::listen();
+    let planted = plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
     let mut told = StepResults::new(common);
     let mut looked = 0;
     for failure in list.in_state(State::Open) {
@@ -375,11 +383,11 @@ fn check(plant: &[BugName], common: &Common, output: &mut Output) -> Result<Exit
         };
         looked += 1;
         let scenario = input::load_quietly(repro, &[], output)?.scenario;
-        let seeds = occurs::enough_seeds(occurs::strength_of(&scenario));
-        let (state, text) = match still_fails(name, &scenario, plant, &list, seeds) {
-            None => return Ok(Exit::Interrupted),
-            Some((Some(seed), _)) => ("open", format!("fails with seed {seed}")),
-            Some((None, _)) => ("gone?", GoneFailure { name: name.into(), seeds }.advice(program())),
+        let (seeds, regression) = (retry.seeds(&scenario), &occurs::as_regression(&scenario));
+        let rerun = Rerun { name, regression, planted, kept: &list };
+        let (state, text) = match retry.failing_seed(rerun, common, output)? {
+            Some(seed) => ("open", format!("fails with seed {seed}")),
+            None => ("gone?", GoneFailure { name: name.into(), seeds }.advice(program())),
         };
         told.tell(StepResult { state, name, file: None, text }, output);
     }
@@ -390,23 +398,26 @@ fn check(plant: &[BugName], common: &Common, output: &mut Output) -> Result<Exit
     Ok(Exit::Ok)
 }
 
-/// Runs a repro without the bugs that it plants itself, but with those of `plant`.
-fn still_fails(
-    name: &str,
-    scenario: &Scenario,
-    plant: &[BugName],
-    kept: &FailureList,
-    seeds: u64,
-) -> Option<(Option<Seed>, u64)> {
-    let regression = occurs::as_regression(scenario);
-    let museum = plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
-    let rerun = occurs::Rerun { name, regression: &regression, planted: museum, kept };
-    occurs::find(&regression, seeds, |seed| {
-        let options = Options { engine: Engine::Direct, museum, stop_at_first: true, ..Options::default() };
-        let noticed = Signature::of(&simulate(&regression, seed.0, options)).map(|it| it.to_string());
-        let fails = noticed.is_some() && !rerun.shows_only_others(seed, noticed);
-        (!interrupt::interrupted()).then_some(fails)
-    })
+/// Writes the present name of its failure into each open repro of an earlier version.
+fn update(common: &Common, output: &mut Output) -> Result<Exit, Refused> {
+    let list = FailureList::here(output)?;
+    let mut told = StepResults::new(common);
+    for failure in list.in_state(State::Open) {
+        let Some(file) = &failure.file else { continue };
+        let text = match failure.former.as_ref().map(|it| it.run(file)) {
+            Some(None) => "does not show its failure, and is unchanged".into(),
+            Some(Some(shown)) if failure.cause.as_ref() != Some(&shown.cause) => {
+                let bucket = shown.signature.to_string();
+                let entries = [("cause", Some(shown.cause.as_str())), ("bucket", Some(bucket.as_str()))];
+                write_file(file, &marked(&json::text_of(file)?, &entries, file)?)?;
+                format!("is {} now: {}", shown.cause, shown.headline)
+            }
+            _ => "is up to date".into(),
+        };
+        told.tell(StepResult { state: "open", name: &failure.name, file: Some(file), text }, output);
+    }
+    told.end(output)?;
+    Ok(Exit::Ok)
 }
 
 /// The failure with this name and state.

@@ -6,7 +6,7 @@
 use trial_model::{museum::Museum, printable::printable};
 use trial_sim::nth_seed;
 
-use super::list::{FailureList, State};
+use super::list::{FailureList, State, kind_in};
 use crate::{
     explain::Case,
     scenario::{
@@ -31,6 +31,14 @@ pub fn enough_seeds(strength: Option<(u64, u64)>) -> u64 {
     let share = fails.max(1) as f64 / (of + 1) as f64;
     let enough = (0.01_f64.ln() / (1.0 - share).ln()).ceil();
     (enough as u64).clamp(FEWEST, MOST)
+}
+
+/// An estimate of the strength if shrinking has not measured it: `times` of a scenario's `runs` have shown the failure.
+/// `None` for a rare failure, whose repro is much stronger than its scenario.
+pub fn strength_in_campaign(times: u64, runs: u64) -> Option<[u64; 2]> {
+    // The run of the repro itself does not count.
+    let (fails, of) = (times.checked_sub(1)?, runs.checked_sub(1)?);
+    ((1..=of).contains(&fails) && enough_seeds(Some((fails, of))) < UNKNOWN).then_some([fails, of])
 }
 
 /// The strength that a repro names.
@@ -99,9 +107,17 @@ impl Rerun<'_> {
             later.into_iter().filter(|it| !it.follows).map(|it| (it.cause, Some(it.signature.to_string())));
         let mut all = own.chain([(cause, noticed)]);
         all.all(|(cause, noticed)| {
-            self.kept.is_open_beside(self.name, &cause, &noticed.into_iter().collect())
+            let check = noticed.as_deref().and_then(|it| it.split('/').next()).unwrap_or_default();
+            let (kind, noticed) = (kind_in(check, &cause, &scenario), noticed.into_iter().collect());
+            [cause, kind].iter().any(|it| self.kept.is_open_beside(self.name, it, &noticed))
         })
     }
+}
+
+/// The seeds with which a repro is tried. The first is its own.
+pub fn seed_at(scenario: &Scenario, index: u64) -> Seed {
+    let own = scenario.seed.unwrap_or(Seed(1));
+    if index == 0 { own } else { Seed(nth_seed(own.0, index)) }
 }
 
 /// The first seed with which a failure still occurs, and how many were tried. `fails` runs the scenario with a seed.
@@ -110,9 +126,8 @@ pub fn find(
     seeds: u64,
     mut fails: impl FnMut(Seed) -> Option<bool>,
 ) -> Option<(Option<Seed>, u64)> {
-    let own = scenario.seed.unwrap_or(Seed(1));
     for index in 0..seeds {
-        let seed = if index == 0 { own } else { Seed(nth_seed(own.0, index)) };
+        let seed = seed_at(scenario, index);
         if fails(seed)? {
             return Some((Some(seed), index + 1));
         }

@@ -5,7 +5,9 @@ use std::{collections::BTreeMap, sync::Mutex, time::Duration};
 use std::path::Path;
 
 use crate::{
-    cli::failures::list::in_scenario, explain::is_requirement, report::repository::path_in_repository,
+    cli::failures::{list::kind_in, occurs},
+    explain::is_requirement,
+    report::repository::path_in_repository,
 };
 
 use super::{
@@ -114,8 +116,7 @@ impl RunExecutor<'_> {
 
     /// The name of the bucket for a cause. What a given scenario requires is a failure of that scenario alone.
     pub fn kind_of(&self, check: &str, cause: &str, scenario: &Scenario) -> String {
-        let is_own = is_requirement(check) && !self.campaign.scenarios.is_empty();
-        if is_own { in_scenario(cause, &scenario.name) } else { cause.into() }
+        if self.campaign.scenarios.is_empty() { cause.into() } else { kind_in(check, cause, scenario) }
     }
 
     /// Explains a failing run. `None` if that takes too long.
@@ -324,6 +325,12 @@ impl RunExecutor<'_> {
                 let tried = self.try_one(&mut worker, &proposal).ok().flatten();
                 bucket.confirmed = tried.and_then(|(it, _)| it.failure).is_some_and(|it| it.kind() == kind);
             }
+        }
+        if !self.campaign.scenarios.is_empty() {
+            let times = bucket.times.get(&bucket.scenario).copied().unwrap_or(0);
+            let runs = seen.scenarios.get(&bucket.scenario).map_or(0, |it| it.0);
+            let origin = repro.origin.get_or_insert_default();
+            origin.strength = origin.strength.or(occurs::strength_in_campaign(times, runs));
         }
         let kept = findings.keep(kind, "repro.json", &text(&repro));
         if kept.is_err() {

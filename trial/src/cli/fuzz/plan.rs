@@ -11,7 +11,7 @@ use trial_model::museum::Museum;
 
 use std::sync::Arc;
 
-use crate::scenario::file::{Actor, Requirement};
+use crate::scenario::file::Requirement;
 
 use super::{Fuzz, corpus_dir::CorpusDir, known, pool::WorkerCommand, regressions};
 use crate::{
@@ -20,6 +20,7 @@ use crate::{
         failures::list::{FOLDERS, FailureList, Standing, State},
         input, named, nemesis,
         seed::SeedArg,
+        variables,
     },
     report::campaign::{CampaignSettings, Unreadable},
     scenario::{
@@ -304,7 +305,8 @@ fn scenarios(it: &Fuzz, output: &mut Output) -> Result<(Vec<Scenario>, ScenarioF
     for file in files {
         let loaded = input::load(&file, &nemesis::changes(it.nemesis.as_deref(), &it.set), output)?;
         let mut scenario = loaded.scenario;
-        give_variables(&mut scenario, &it.env);
+        variables::pass(&it.env, &mut scenario);
+        variables::require(&scenario, output)?;
         it.require.add_to(&mut scenario, output)?;
         it.on.apply(&mut scenario, output)?;
         // Two folders may have scenarios of the same name.
@@ -335,20 +337,6 @@ fn scenarios(it: &Fuzz, output: &mut Output) -> Result<(Vec<Scenario>, ScenarioF
         scenarios.push(scenario);
     }
     Ok((scenarios, texts))
-}
-
-/// Adds the variables of `--env` to those of the programs and of `verify`.
-fn give_variables(scenario: &mut Scenario, variables: &[(String, String)]) {
-    let programs = scenario.workload.iter_mut().filter_map(|actor| match actor {
-        Actor::Program(program) => Some(&mut program.env),
-        _ => None,
-    });
-    for own in programs.chain(scenario.verify.as_mut().map(|verify| &mut verify.env)) {
-        // The last value of a name counts.
-        for (name, value) in variables.iter().rev() {
-            own.entry(name.clone()).or_insert_with(|| value.clone());
-        }
-    }
 }
 
 /// The failures that were known at another place, and this place.

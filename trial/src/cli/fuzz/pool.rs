@@ -100,6 +100,7 @@ impl Worker {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         command.env_remove("RUST_LOG");
+        command.envs(trial_sim::scenario::variables::for_child_process());
         // The allocator reserves a gibibyte at once. The limit of memory must count only what is used of it.
         command.env("MIMALLOC_ARENA_EAGER_COMMIT", "0");
         // In a process group of its own, the worker does not receive ctrl-c. The campaign ends it.

@@ -15,7 +15,7 @@ use crate::{
             list::{FOLDERS, FailureList, is_failure, is_open, name_of},
             occurs::{self, Rerun},
         },
-        input,
+        input, variables,
     },
     report::{
         Verdict,
@@ -95,6 +95,9 @@ pub fn all(nth: u64, of: u64, planted: Museum, output: &mut Output) -> Result<Ve
     let read = mine.map(|(_, file)| {
         let scenario = input::load_quietly(&file, &[], output)?.scenario;
         let (open, found) = (is_open(&file), is_failure(&scenario));
+        if !open {
+            variables::require(&scenario, output)?;
+        }
         Ok(PastFailure { scenario, file, open, found })
     });
     let read: Vec<PastFailure> = read.collect::<Result<_, Exit>>()?;

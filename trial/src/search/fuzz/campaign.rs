@@ -138,7 +138,8 @@ impl FinishedRun {
 
 /// What the checks have found in a run.
 pub(crate) struct Findings {
-    /// In the order in which they first found it. A broken requirement comes with its cause.
+    /// In the order in which they first found it. A broken requirement comes with its cause, a program's failure with its
+    /// identity.
     pub all: Vec<(Finding, String)>,
     /// Whether the first violation is in the second cluster.
     pub is_in_second_cluster: bool,
@@ -287,7 +288,7 @@ impl Campaign {
             headline: run.violations.first().map(|violation| violation.headline.clone()).unwrap_or_default(),
         });
         // The signature of a broken requirement does not have its cause.
-        let cause = |it: &Violation| if is_requirement(it.check) { it.detail.clone() } else { String::new() };
+        let cause = |it: &Violation| if is_requirement(it.check) { it.detail.clone() } else { it.identity() };
         let mut findings: Vec<_> = run.violations.iter().map(|it| (it.finding, cause(it))).collect();
         let mut seen = BTreeSet::new();
         findings.retain(|finding| seen.insert(finding.clone()));

@@ -28,14 +28,22 @@ const TOGETHER: usize = 5;
 type Hash = [u8; 32];
 
 /// Which failures count as the original one.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct WantedFailure {
+    /// The check, or which failure of a program it is.
+    pub identity: String,
     /// The original kind of failure.
     pub signature: Signature,
     /// Whether only this kind counts; otherwise any violation of the same check does.
     pub same_bucket: bool,
     /// Whether the violation must come in the chaos phase. Runs then end with that phase.
     pub in_chaos: bool,
+}
+
+impl WantedFailure {
+    fn is_first_in(&self, run: &Run) -> bool {
+        run.violations.first().is_some_and(|first| first.identity() == self.identity)
+    }
 }
 
 /// Runs candidates within the limits, and remembers the results.
@@ -171,7 +179,8 @@ impl<'a> Lab<'a> {
             return *known;
         }
         let Some(run) = self.run(candidate, seed_of(candidate)) else { return false };
-        let same = Signature::of(&run).is_some_and(|found| self.is_wanted(found));
+        let same =
+            self.wanted.is_first_in(&run) && Signature::of(&run).is_some_and(|found| self.is_wanted(found));
         let fails = same && self.innocent_without(candidate);
         if !self.stopped {
             self.failing.insert(hash, fails);
@@ -267,7 +276,7 @@ impl<'a> Lab<'a> {
             return !known;
         }
         let Some(run) = self.run(twin, seed_of(twin)) else { return true };
-        let breaks = Signature::of(&run).is_some_and(|found| found.check() == self.wanted.signature.check());
+        let breaks = self.wanted.is_first_in(&run);
         if !self.stopped {
             self.innocent.insert(hash, !breaks);
         }
@@ -319,11 +328,8 @@ impl<'a> Lab<'a> {
     /// For each seed, whether it makes the scenario fail. Empty if the time limit was reached.
     fn together(&mut self, scenario: &Scenario, seeds: &[u64]) -> Vec<bool> {
         self.runs += seeds.len() as u64;
-        let (check, options) = (self.wanted.signature.check(), self.options(scenario));
-        let fails = move |seed: &u64| {
-            let run = simulate(scenario, *seed, options.begin());
-            run.violations.first().is_some_and(|first| first.check == check)
-        };
+        let (wanted, options) = (&self.wanted, self.options(scenario));
+        let fails = move |seed: &u64| wanted.is_first_in(&simulate(scenario, *seed, options.begin()));
         let share = seeds.len().div_ceil(self.limits.jobs.max(1)).max(1);
         let found = std::thread::scope(|scope| {
             let begun: Vec<_> = seeds

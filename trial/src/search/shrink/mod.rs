@@ -161,8 +161,12 @@ pub fn shrink(
     let first = simulate(&before, seed.0, options(true));
     let signature = Signature::of(&first).ok_or(Refusal::Passes)?;
     let rest = wishes.rest.unwrap_or_else(|| Rest::by_default(&before, signature.check()));
-    let wanted =
-        WantedFailure { signature, same_bucket: wishes.same_bucket, in_chaos: in_chaos(&before, &first) };
+    let wanted = WantedFailure {
+        identity: first.violations[0].identity(),
+        signature,
+        same_bucket: wishes.same_bucket,
+        in_chaos: in_chaos(&before, &first),
+    };
     let system = (rest == Rest::Keep).then(|| System::of(&before));
     let mut lab = Lab::new(&before, wanted, (kept, system), limits, began, tell);
     let mut now = before.clone();
@@ -282,6 +286,9 @@ fn tell_origin(scenario: &mut Scenario, seed: Seed, run: &Run) {
     origin.build = origin::build_entries(&Build::this(), scenario);
     origin.trace_hash = Some(format!("blake3:{}", run.digest.hex()));
     origin.bucket = Signature::of(run).map(|kind| kind.to_string());
+    if let Some(first) = run.violations.first().filter(|it| it.evidence.failure.is_some()) {
+        origin.cause = Some(crate::explain::name_of_violation(first));
+    }
     origin.files = crate::report::files::hashes(scenario, &run.programs.files_read);
     scenario.origin = Some(origin);
 }

@@ -14,7 +14,7 @@ const MOST_INSTANCES: u32 = 100;
 
 pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     let name = &program.name;
-    command(it, name, &program.run, &program.env, at);
+    command(it, name, &program.run, &program.env, &program.pass_env, at);
     let hosts = program.hosts.iter().enumerate().map(|(nth, host)| (host, at.key("hosts").nth(nth)));
     for (host, at) in [(name, at.key("name"))].into_iter().chain(hosts) {
         let is_name = host.len() < 60 && host.starts_with(|it: char| it.is_ascii_alphabetic());
@@ -55,7 +55,7 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
 pub fn check_whole(it: &mut Checker<'_>) {
     let (scenario, root) = (it.scenario, it.root);
     if let Some(verify) = &scenario.verify {
-        command(it, Verify::NAME, &verify.run, &verify.env, root.key("verify"));
+        command(it, Verify::NAME, &verify.run, &verify.env, &verify.pass_env, root.key("verify"));
         if let Some(nth) = scenario.workload.iter().position(|actor| actor.name() == Verify::NAME) {
             it.report_at(
                 root.key("workload").nth(nth),
@@ -85,6 +85,7 @@ fn command(
     name: &str,
     run: &[String],
     env: &BTreeMap<String, String>,
+    pass_env: &[String],
     at: JsonLocation<'_>,
 ) {
     match run {
@@ -102,12 +103,10 @@ fn command(
         }
         _ => {}
     }
-    for key in env.keys().filter(|key| key.is_empty() || key.contains(['=', '\0'])) {
-        it.report_at(
-            at.key("env").key(key),
-            format!("`{key}` cannot name a variable"),
-            "no `=`, and not empty",
-        );
+    let passed = pass_env.iter().enumerate().map(|(nth, key)| (key, at.key("pass_env").nth(nth)));
+    let keys = env.keys().map(|key| (key, at.key("env").key(key))).chain(passed);
+    for (key, at) in keys.filter(|(key, _)| key.is_empty() || key.contains(['=', '\0'])) {
+        it.report_at(at, format!("`{key}` cannot name a variable"), "no `=`, and not empty");
     }
     let words = run.iter().enumerate().map(|(nth, word)| (word, at.key("run").nth(nth)));
     for (text, at) in words.chain(env.iter().map(|(key, value)| (value, at.key("env").key(key)))) {

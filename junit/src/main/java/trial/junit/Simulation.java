@@ -47,7 +47,7 @@ public final class Simulation {
         return options("--require=" + requirement);
     }
 
-    /** Gives the programs an environment variable. */
+    /** Gives the programs an environment variable. A repro keeps only its name. */
     public Simulation env(String name, String value) {
         return options("--env=" + name + "=" + value);
     }

@@ -3,6 +3,8 @@ package trial.junit;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.opentest4j.AssertionFailedError;
 
@@ -34,5 +36,8 @@ class SimulationTest {
         Process replay = new ProcessBuilder("sh", "-c", line.substring(7)).redirectErrorStream(true).start();
         String replayed = new String(replay.getInputStream().readAllBytes());
         assertTrue(replayed.contains("identical to the recording"), replayed);
+        Path place = Path.of(line.substring(line.lastIndexOf(' ') + 1));
+        String repro = Files.readString(Files.isDirectory(place) ? place.resolve("repro.json") : place);
+        assertTrue(repro.contains("GREETING") && !repro.contains("FAIL not today"), repro);
     }
 }

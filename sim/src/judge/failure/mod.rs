@@ -1,0 +1,278 @@
+//! Identifies the failure of a program: by where it was raised, or by its message without the data.
+//!
+//! In doubt, two failures are different. One bug in two buckets costs less than a hidden bug.
+//!
+//! - `output`: what programs have printed, and how they have shut down.
+//! - `stack`: the stack traces of Python, Java, Node, Go and Rust.
+//! - `message`: removes the data from a message.
+//! - `source`: finds statements and format strings in the user's source files.
+
+pub(crate) mod output;
+mod stack;
+mod message;
+mod source;
+
+use std::{collections::BTreeMap, time::Duration};
+
+use trial_model::time::Instant;
+
+pub use self::source::ProgramContext;
+use self::{
+    output::{PrintedLine, failure_in},
+    source::SourceFiles,
+    stack::{Exception, Frame, StackTrace},
+};
+use super::{
+    findings::Finding,
+    found::{Label, Violation},
+    programs::how_it_ends,
+};
+
+/// The name of a failure has at most this many of its words. It is also the name of a directory.
+const NAME_WORDS: usize = 6;
+const LONGEST_WORD: usize = 32;
+/// Output within this time before the end of a process may tell why it ended.
+const RECENT: Duration = Duration::from_secs(1);
+/// Functions that raise a failure for their caller.
+const HELPERS: [&str; 11] = [
+    "assert",
+    "check",
+    "checkerr",
+    "die",
+    "ensure",
+    "expect",
+    "fail",
+    "fatal",
+    "invariant",
+    "must",
+    "require",
+];
+/// The usual ways to leave a loop after SIGTERM.
+const INTERRUPTIONS: [&str; 6] = [
+    "AbortError",
+    "CancelledError",
+    "InterruptException",
+    "InterruptedException",
+    "KeyboardInterrupt",
+    "WakeupException",
+];
+
+/// What tells a program's failure from others, beside the `detail` of its violation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FailureIdentity {
+    /// A hash of the whole identity, as six digits. `None` if the words of the name are the whole identity.
+    pub hash: Option<String>,
+    /// The `detail` that earlier versions gave it. Their lists of known failures have names made of it.
+    pub former_detail: String,
+}
+
+/// The words of a violation's `detail` that are part of its name.
+pub fn name_words(detail: &str) -> impl Iterator<Item = &str> {
+    let words = detail.split(|it: char| !it.is_ascii_alphabetic());
+    words.filter(|word| (1..=LONGEST_WORD).contains(&word.len())).take(NAME_WORDS)
+}
+
+impl Violation {
+    /// Tells the failures of one run apart: the check, and for the failure of a program also which one it is.
+    pub fn identity(&self) -> String {
+        let Some(failure) = &self.evidence.failure else { return self.check.into() };
+        let words: Vec<&str> = name_words(&self.detail).chain(failure.hash.as_deref()).collect();
+        format!("{} {:?} {}", self.check, self.finding, words.join(" ").to_lowercase())
+    }
+
+    /// The failure of a program as earlier versions identified it. `None` for other violations.
+    pub fn with_former_identity(&self) -> Option<Violation> {
+        let mut former = self.clone();
+        former.detail = former.evidence.failure.take()?.former_detail;
+        Some(former)
+    }
+
+    /// `words` name the failure. `rest` is what else identifies it.
+    fn identified(mut self, words: &str, rest: &str, former_detail: String) -> Violation {
+        let is_whole = rest.is_empty() && name_words(words).eq(words.split_whitespace());
+        let hash = (!is_whole).then(|| {
+            let [a, b, c, d, ..] = *blake3::hash(format!("{words}\n{rest}").as_bytes()).as_bytes();
+            format!("{:06}", u32::from_be_bytes([a, b, c, d]) % 1_000_000)
+        });
+        self.evidence.failure = Some(FailureIdentity { hash, former_detail });
+        self.detailed(words)
+    }
+}
+
+/// The end of a process whose status is not 0.
+#[derive(Clone, Copy)]
+pub(crate) struct ProcessExit<'a> {
+    /// The name of the node.
+    pub name: &'a str,
+    pub status: i32,
+    pub at: Instant,
+    pub after_sigterm: bool,
+    /// The last lines of the process.
+    pub lines: &'a [PrintedLine],
+}
+
+impl ProcessExit<'_> {
+    fn is_recent(&self, line: &PrintedLine) -> bool {
+        self.at.since(line.at) <= RECENT
+    }
+
+    fn all_traces(&self) -> Vec<StackTrace> {
+        stack::traces(&self.lines.iter().map(|it| it.text.as_str()).collect::<Vec<_>>())
+    }
+
+    /// The stack trace that the process ended with. A program may also log an exception and continue.
+    fn stack_trace(&self) -> Option<StackTrace> {
+        let is_final = |it: &StackTrace| {
+            self.is_recent(&self.lines[it.end - 1])
+                || !self.after_sigterm && (it.is_of_main || it.end == self.lines.len())
+        };
+        let rank = |it: &StackTrace| {
+            (self.is_recent(&self.lines[it.end - 1]) && !it.is_ignored, it.is_of_main, it.end)
+        };
+        self.all_traces().into_iter().filter(is_final).max_by_key(rank)
+    }
+
+    /// Whether it died of a fault signal or an uncaught exception. That is a failure after SIGTERM, too.
+    pub fn is_crash(&self) -> bool {
+        let is_uncaught = |trace: StackTrace| {
+            trace.is_of_main && !trace.chain.iter().all(|it| INTERRUPTIONS.contains(&it.short_type()))
+        };
+        // SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV and SIGSYS.
+        output::signal_of(self.status)
+            .map_or_else(|| self.stack_trace().is_some_and(is_uncaught), |it| matches!(it, 4..=8 | 11 | 31))
+    }
+
+    /// Whether the exit code only repeats a `FAIL` line. `verify` may print that at any time.
+    pub fn repeats_printed_failure(&self, at_any_time: bool) -> bool {
+        let Some(last) = self.lines.iter().rposition(|it| failure_in(&it.text).is_some()) else {
+            return false;
+        };
+        let has_other_error =
+            self.lines[last + 1..].iter().any(|it| self.is_recent(it) && message::is_error(&it.text));
+        (at_any_time || self.is_recent(&self.lines[last]))
+            && !has_other_error
+            && !self.is_crash()
+            && self.stack_trace().is_none()
+    }
+}
+
+/// Makes the violations of programs. It reads source files only after a failure.
+pub(crate) struct FailureReader {
+    sources: SourceFiles,
+    /// The result of `without_data` by the words of a message. A program may print one failure many times.
+    messages: BTreeMap<Vec<String>, (String, bool)>,
+}
+
+impl FailureReader {
+    pub fn new(context: &ProgramContext) -> FailureReader {
+        FailureReader { sources: SourceFiles::new(context.clone()), messages: BTreeMap::new() }
+    }
+
+    /// A line with `FAIL` and this text. The headline begins with `prefix`.
+    pub fn printed(&mut self, finding: Finding, prefix: &str, text: &str) -> Violation {
+        let (words, _) = self.without_data(text);
+        Violation::new(finding, format!("{prefix}{text}")).identified(&words, "", message::former_gist(text))
+    }
+
+    /// A broken assertion of an SDK. Its message is constant.
+    pub fn asserted(&self, name: &str, message: &str) -> Violation {
+        Violation::new(Finding::ProgramBreaksAssertion, format!("{name} breaks its assertion: {message}"))
+            .identified(&self.sources.context.redacted(message), "", message.into())
+    }
+
+    /// A process that has ended with an error.
+    pub fn exited(&mut self, finding: Finding, exit: ProcessExit<'_>) -> Violation {
+        let ProcessExit { name, status, lines, .. } = exit;
+        let last = lines.last().map_or("", |it| it.text.as_str());
+        let former = message::former_gist(last);
+        let when = if exit.after_sigterm { " during its shutdown" } else { "" };
+        let ending = format!("{name} {}{when}", how_it_ends(status));
+        if let Some(trace) = exit.stack_trace() {
+            let later = lines.last().filter(|_| exit.all_traces().iter().all(|it| it.end < lines.len()));
+            return self.raised(finding, &ending, &trace, later, former);
+        }
+        let mut own = lines.iter().rev().filter(|it| !stack::is_runtime_footer(&it.text));
+        let last = own.clone().next().map_or("", |it| it.text.as_str());
+        let error = own.find(|it| exit.is_recent(it) && message::is_error(&it.text));
+        let error = error.map_or(last, |it| it.text.as_str());
+        let (words, _) = self.without_data(error);
+        let mut rest = if error == last { String::new() } else { self.without_data(last).0 };
+        if status != 1 || words.is_empty() && finding != Finding::VerifyFails {
+            // Instances of one program fail alike.
+            rest +=
+                &format!(" {status} {}", name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '-'));
+        }
+        let headline =
+            if error.is_empty() { ending } else { format!("{ending} after printing: {}", error.trim()) };
+        Violation::new(finding, headline).identified(&words, &rest, former)
+    }
+
+    /// `later` is the last line of the process, if it is not part of a trace.
+    fn raised(
+        &mut self,
+        finding: Finding,
+        ending: &str,
+        trace: &StackTrace,
+        later: Option<&PrintedLine>,
+        former: String,
+    ) -> Violation {
+        let mut places: Vec<String> = trace.chain.iter().map(|it| self.place_of(it)).collect();
+        places.sort();
+        places.dedup();
+        let main = trace.chain.iter().find(|it| !self.own_frames(it).is_empty()).unwrap_or(&trace.chain[0]);
+        let frame = self.own_frames(main).last().copied().or(main.frames.first());
+        let mut headline = format!("{ending}: {main}");
+        // Suppose the program logs an exception, and then exits with a message of its own.
+        if let Some(later) = later
+            && let (words, true) = self.without_data(&later.text)
+        {
+            places.push(words);
+            headline = format!("{ending} after printing: {} (and before that: {main})", later.text.trim());
+        }
+        let words = format!("{} {}", main.short_type(), frame.map_or("", Frame::short_name));
+        let violation = Violation::new(finding, headline).identified(&words, &places.join("\n"), former);
+        frame.into_iter().fold(violation, |it, frame| it.line(Label::RaisedAt, frame.to_string()))
+    }
+
+    /// The innermost frame of the user's code. If that is a helper such as `check`, its callers follow.
+    fn own_frames<'a>(&self, exception: &'a Exception) -> Vec<&'a Frame> {
+        let mut frames: Vec<&Frame> = exception.frames.iter().filter(|it| !it.is_library).collect();
+        // The list of Java's libraries cannot be complete. A frame with a source file is the user's for sure.
+        let first = frames.iter().position(|it| self.sources.statement(&it.file, it.line).is_some());
+        let is_helper = |frame: &&&Frame| {
+            let name = frame.short_name().to_lowercase();
+            HELPERS.contains(&name.trim_start_matches('_')) || name.starts_with("assert")
+        };
+        let first = first.unwrap_or(0);
+        frames.truncate(first + frames[first..].iter().take_while(is_helper).count() + 1);
+        frames
+    }
+
+    /// The type of an exception and its place. The text of a statement survives edits that move its line.
+    fn place_of(&mut self, exception: &Exception) -> String {
+        let own = self.own_frames(exception);
+        let mut place = exception.kind.clone();
+        for frame in &own {
+            let statement = self.sources.statement(&frame.file, frame.line);
+            let statement = statement.unwrap_or_else(|| frame.line.to_string());
+            place += &format!(" {} {statement}", frame.file_name());
+        }
+        if own.is_empty() {
+            // A library raises many different errors in one place.
+            let function = exception.frames.first().map_or("", Frame::short_name);
+            place += &format!(" {function} {}", self.without_data(&exception.message).0);
+        }
+        place
+    }
+
+    /// The constant words of a message, and whether the user's source has them.
+    fn without_data(&mut self, text: &str) -> (String, bool) {
+        let sources = &self.sources;
+        let known = self.messages.entry(message::words(&sources.context.redacted(text)));
+        let found = known.or_insert_with_key(|words| match sources.literal_words(words) {
+            Some(literal) => (literal.join(" "), true),
+            None => (words.join(" "), false),
+        });
+        found.clone()
+    }
+}

@@ -1,0 +1,159 @@
+//! Finds statements and format strings in the user's source files.
+
+use std::{
+    cell::OnceCell,
+    collections::VecDeque,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use super::message;
+use crate::{
+    judge::Violation,
+    scenario::{Scenario, program::repository_of, variables},
+};
+
+const EXTENSIONS: [&str; 17] = [
+    "awk", "bash", "c", "cc", "cjs", "cpp", "go", "java", "js", "kt", "mjs", "pl", "py", "rs", "scala", "sh",
+    "ts",
+];
+/// Folders with the code of libraries, or with copies of the user's.
+const SKIPPED: [&str; 6] = ["build", "dist-packages", "node_modules", "site-packages", "target", "vendor"];
+/// Limits of the search below one folder. The nearest files come first.
+const MOST_ENTRIES: usize = 20_000;
+const LARGEST_FILE: u64 = 512 << 10;
+/// A shorter value of a variable is no secret, and may be part of any message.
+const SHORTEST_SECRET: usize = 6;
+
+/// What a scenario says about its programs, as far as it helps to identify their failures.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ProgramContext {
+    /// The scenario's folder. `None` without programs.
+    folder: Option<PathBuf>,
+    /// The words of all commands. A word may be a script, or the name of one.
+    commands: Vec<String>,
+    /// The names in `pass_env`.
+    variables: Vec<String>,
+}
+
+impl ProgramContext {
+    pub(crate) fn of(scenario: &Scenario) -> ProgramContext {
+        let commands = scenario.programs().map(|it| &it.run).chain(scenario.verify.iter().map(|it| &it.run));
+        ProgramContext {
+            folder: scenario.starts_commands().then(|| scenario.real_folder()),
+            commands: commands.flatten().cloned().collect(),
+            variables: scenario.passed_variables().into_iter().map(String::from).collect(),
+        }
+    }
+
+    /// The violation without the values of passed variables.
+    pub(crate) fn redact(&self, mut violation: Violation) -> Violation {
+        let texts = violation.lines.iter_mut().map(|(_, text)| text).chain([&mut violation.headline]);
+        texts.for_each(|text| *text = self.redacted(text));
+        violation
+    }
+
+    /// A text with `$NAME` for the value of each passed variable. Repros contain the headline and the name of a failure.
+    pub(super) fn redacted(&self, text: &str) -> String {
+        self.variables.iter().fold(text.into(), |text, name| {
+            match variables::value(name).filter(|it| it.len() >= SHORTEST_SECRET) {
+                Some(value) => text.replace(&value, &format!("${name}")),
+                None => text,
+            }
+        })
+    }
+}
+
+struct SourceFile {
+    path: PathBuf,
+    text: OnceCell<String>,
+}
+
+impl SourceFile {
+    /// Empty if the file is too large or is no text.
+    fn text(&self) -> &str {
+        self.text.get_or_init(|| {
+            let is_small = self.path.metadata().is_ok_and(|it| it.is_file() && it.len() <= LARGEST_FILE);
+            is_small.then(|| fs::read_to_string(&self.path).ok()).flatten().unwrap_or_default()
+        })
+    }
+}
+
+pub(super) struct SourceFiles {
+    pub context: ProgramContext,
+    /// The files below the scenario's folder, and those of its repository.
+    lists: [OnceCell<Vec<SourceFile>>; 2],
+}
+
+impl SourceFiles {
+    pub fn new(context: ProgramContext) -> SourceFiles {
+        SourceFiles { context, lists: Default::default() }
+    }
+
+    /// Each list is made when it is first needed.
+    fn lists(&self) -> impl Iterator<Item = &Vec<SourceFile>> {
+        self.lists.iter().zip([false, true]).map(|(list, is_of_repository)| {
+            list.get_or_init(|| {
+                let folder = self.context.folder.clone();
+                let root = if is_of_repository { folder.and_then(|it| repository_of(&it)) } else { folder };
+                root.map_or(Vec::new(), |root| files_below(root, &self.context.commands))
+            })
+        })
+    }
+
+    /// The text of a line, with as many lines before it as make it unique in its file: Go has many a `panic(err)`.
+    /// `None` unless one file fits the end of the path better than all others.
+    pub fn statement(&self, path: &str, line: usize) -> Option<String> {
+        let fit = |file: &SourceFile| {
+            file.path.iter().rev().zip(Path::new(path).iter().rev()).take_while(|(a, b)| a == b).count()
+        };
+        let file = self.lists().find_map(|files| {
+            // A script's path in the working directory is exact.
+            let exact = path.strip_prefix("/trial/work/").zip(self.context.folder.as_ref());
+            let exact = exact.map(|(path, folder)| folder.join(path));
+            let best = files.iter().map(fit).max().filter(|it| *it > 0)?;
+            let fitting: Vec<&SourceFile> = files.iter().filter(|it| fit(it) == best).collect();
+            fitting.iter().copied().find(|it| fitting.len() == 1 || exact.as_ref() == Some(&it.path))
+        })?;
+        let lines: Vec<&str> = file.text().lines().map(str::trim).collect();
+        let before = lines.get(..line)?;
+        let mut endings = (1..=line.min(10)).map(|length| &before[line - length..]);
+        endings
+            .find(|it| lines.windows(it.len()).filter(|other| other == it).count() == 1)
+            .map(|it| it.join("\n"))
+    }
+
+    /// The words of a message that its format string has. `None` if no source has such a string.
+    pub fn literal_words<'a>(&self, words: &'a [String]) -> Option<Vec<&'a str>> {
+        if words.len() < 2 {
+            return None;
+        }
+        self.lists().find_map(|files| {
+            let texts =
+                self.context.commands.iter().map(String::as_str).chain(files.iter().map(SourceFile::text));
+            texts.filter_map(|text| message::literal_words(words, text)).max_by_key(Vec::len)
+        })
+    }
+}
+
+fn files_below(root: PathBuf, commands: &[String]) -> Vec<SourceFile> {
+    let (mut folders, mut files, mut seen) = (VecDeque::from([root]), Vec::new(), 0);
+    while let Some(folder) = folders.pop_front().filter(|_| seen < MOST_ENTRIES) {
+        let mut entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
+        entries.sort_by_cached_key(fs::DirEntry::file_name);
+        seen += entries.len();
+        for entry in entries {
+            let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            let is_source = match name.rsplit_once('.') {
+                Some((_, extension)) => EXTENSIONS.contains(&extension),
+                None => commands.iter().any(|it| Path::new(it).ends_with(&name)),
+            };
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                folders.extend((!name.starts_with('.') && !SKIPPED.contains(&name.as_str())).then_some(path));
+            } else if is_source {
+                files.push(SourceFile { path, text: OnceCell::new() });
+            }
+        }
+    }
+    files
+}

@@ -1,0 +1,81 @@
+//! `--env`: gives programs variables whose values stay out of repros.
+
+use std::{collections::BTreeMap, fs, io::Write, path::Path};
+
+use trial_sim::scenario::variables;
+
+use super::{Exit, Output};
+use crate::{
+    saved::results::VARIABLES,
+    scenario::{Scenario, file::Actor},
+    shown::ShowPath,
+};
+
+/// `NAME=VALUE`, or `NAME` for the value in the environment.
+#[derive(Clone)]
+pub struct VariableArg {
+    name: String,
+    value: Option<String>,
+}
+
+pub fn parse(text: &str) -> Result<VariableArg, String> {
+    let (name, value) = text.split_once('=').map_or((text, None), |(name, value)| (name, Some(value.into())));
+    if name.is_empty() || value.is_none() && variables::value(name).is_none() {
+        return Err("expected NAME=VALUE, such as LOG=debug, or the name of a variable that is set".into());
+    }
+    Ok(VariableArg { name: name.into(), value })
+}
+
+/// The last value of each name.
+fn values(arguments: &[VariableArg]) -> BTreeMap<&String, &String> {
+    arguments.iter().filter_map(|it| Some((&it.name, it.value.as_ref()?))).collect()
+}
+
+/// Adds the names to `pass_env` of the programs and of `verify`, unless these set the variable themselves.
+pub fn pass(arguments: &[VariableArg], scenario: &mut Scenario) {
+    values(arguments).into_iter().for_each(|(name, value)| variables::give(name, value));
+    let programs = scenario.workload.iter_mut().filter_map(|actor| match actor {
+        Actor::Program(it) => Some((&it.env, &mut it.pass_env)),
+        _ => None,
+    });
+    for (own, passed) in programs.chain(scenario.verify.as_mut().map(|it| (&it.env, &mut it.pass_env))) {
+        for VariableArg { name, .. } in arguments {
+            if !own.contains_key(name) && !passed.contains(name) {
+                passed.push(name.clone());
+            }
+        }
+    }
+}
+
+/// Saves the values of the command line beside a campaign's buckets, so that the commands of its report work. Only the
+/// owner can read the file.
+pub fn save(arguments: &[VariableArg], campaign: &Path) -> Result<(), String> {
+    let (values, file) = (values(arguments), campaign.join(VARIABLES));
+    if values.is_empty() {
+        return Ok(());
+    }
+    let mut options = fs::OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let opened = options.write(true).create_new(true).open(&file);
+    // The results may lie inside a repository that does not ignore them.
+    let written = fs::write(campaign.join(".gitignore"), format!("/{VARIABLES}\n/.gitignore\n"))
+        .and_then(|()| opened?.write_all(&serde_json::to_vec(&values)?));
+    written.map_err(|error| format!("{} cannot be written: {error}", file.shown()))
+}
+
+/// Restores the saved values, if `repro` is `buckets/NAME/FILE` of a campaign.
+pub fn restore(repro: &Path, scenario: &Scenario) -> Result<(), String> {
+    let names = scenario.passed_variables();
+    let file = repro.canonicalize().ok().and_then(|it| Some(it.ancestors().nth(3)?.join(VARIABLES)));
+    let Some(file) = file.filter(|it| !names.is_empty() && it.is_file()) else { return Ok(()) };
+    let saved: BTreeMap<String, String> = serde_json::from_str(&crate::json::text_of(&file)?)
+        .map_err(|error| format!("{} is damaged: {error}", file.shown()))?;
+    saved.iter().for_each(|(name, value)| variables::give(name, value));
+    Ok(())
+}
+
+/// Refuses to run a scenario if one of its variables has no value.
+pub fn require(scenario: &Scenario, output: &mut Output) -> Result<(), Exit> {
+    scenario.check_variables().map_err(|why| output.fail(Exit::Usage, &why))
+}
