@@ -38,6 +38,11 @@ pub fn searched(short: u64, long: u64) -> u64 {
     if std::env::var_os("TRIAL_LONG").is_some() { long } else { short }
 }
 
+/// Whether the second engine runs this scenario, too: one in six, and all at night.
+pub fn has_second_engine(name: &str) -> bool {
+    name.bytes().map(u64::from).sum::<u64>().is_multiple_of(searched(6, 1))
+}
+
 /// All scenario files below a folder of `scenarios/`, sorted by path; `""` means all folders.
 pub fn scenario_files(folder: &str) -> Vec<PathBuf> {
     let mut found = Vec::new();

@@ -12,7 +12,7 @@ use trial::{
     museum::gate::{self, WitnessProblem},
     require::REQUIREMENTS,
 };
-use trial_tests::{load, root, scenario_files, seed_of};
+use trial_tests::{has_second_engine, load, root, scenario_files, seed_of};
 
 pub fn tests() -> Vec<Trial> {
     let mut trials: Vec<Trial> = CATALOGUE
@@ -56,11 +56,13 @@ fn witness(check: &'static str) -> Result<(), Failed> {
             return Err(format!("violated also without the bug: {}: {}", other.check, other.headline).into());
         }
     }
-    let options = Options { engine: Engine::Tasks(Scheduling::default()), ..Options::default() };
-    let other = trial::simulate(&scenario, seed_of(&scenario), options);
-    let first = other.violations.iter().find(|violation| violation.check == check);
-    if first.map(|it| &it.headline) != shown.fired.as_ref().map(|it| &it.headline) {
-        return Err(format!("the engines differ: {first:?} and {:?}", shown.fired).into());
+    if has_second_engine(check) {
+        let options = Options { engine: Engine::Tasks(Scheduling::default()), ..Options::default() };
+        let other = trial::simulate(&scenario, seed_of(&scenario), options);
+        let first = other.violations.iter().find(|violation| violation.check == check);
+        if first.map(|it| &it.headline) != shown.fired.as_ref().map(|it| &it.headline) {
+            return Err(format!("the engines differ: {first:?} and {:?}", shown.fired).into());
+        }
     }
     // The gate must notice the missing check.
     let blind = gate::show(&scenario, info, Engine::Direct, &BTreeSet::from([check]));

@@ -1,4 +1,5 @@
-//! Runs every scenario file on both engines, checks the verdict, and compares the golden trace.
+//! Runs every scenario file, checks the verdict, and compares the golden trace. The second engine runs every sixth
+//! scenario, and all with `TRIAL_LONG`.
 //!
 //! The golden trace of a scenario is under `snapshots/`, with the same path. `snapshots/digests.txt` has the digest of
 //! each run, which covers more than the golden trace shows. A regression has only its digest.
@@ -16,7 +17,8 @@ use std::{
 use libtest_mimic::{Failed, Trial};
 use trial::{Engine, Options, Run, Scenario, Scheduling, require::REQUIREMENTS, simulate};
 use trial_tests::{
-    accepts_new_texts, load, name_of, root, run_with_golden, scenario_files, seed_of, verdict,
+    accepts_new_texts, has_second_engine, load, name_of, root, run_with_golden, scenario_files, seed_of,
+    verdict,
 };
 
 /// The digests of the runs of this test, by scenario.
@@ -101,9 +103,11 @@ fn check(path: &Path, name: &str, kept: Kept) -> Result<(), Failed> {
     {
         return Err(format!("the fault `{}` never begins, so the scenario has lost its case", idle.id).into());
     }
-    let (other, other_golden) = run_on(Engine::Tasks(Scheduling::default()));
-    if run.digest != other.digest || golden != other_golden {
-        return Err(format!("the engines differ: {} and {}", run.digest, other.digest).into());
+    if has_second_engine(name) {
+        let (other, other_golden) = run_on(Engine::Tasks(Scheduling::default()));
+        if run.digest != other.digest || golden != other_golden {
+            return Err(format!("the engines differ: {} and {}", run.digest, other.digest).into());
+        }
     }
     let digest = run.digest.to_string();
     DIGESTS.lock().expect("no test panicked while it wrote").insert(name.to_owned(), digest.clone());

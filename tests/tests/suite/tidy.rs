@@ -55,7 +55,7 @@ fn nothing_in_the_model_can_break_a_replay() {
 /// The first line of every file says what the file is for.
 #[test]
 fn every_file_begins_with_a_description() {
-    for folder in ["model", "host", "loader", "sim", "trial", "tests"] {
+    for folder in ["model", "host", "sim", "trial", "tests"] {
         for (path, text) in sources(folder) {
             assert!(
                 text.starts_with("//!") || text.starts_with("#![cfg"),
@@ -69,7 +69,7 @@ fn every_file_begins_with_a_description() {
 #[test]
 fn no_source_has_a_reminder_of_unfinished_work() {
     let words = ["to".to_owned() + "do!(", "un".to_owned() + "implemented!(", "FIX".to_owned() + "ME"];
-    for folder in ["model", "host", "loader", "sim", "trial", "tests"] {
+    for folder in ["model", "host", "sim", "trial", "tests"] {
         for (path, text) in sources(folder) {
             for word in &words {
                 assert!(
@@ -153,9 +153,10 @@ fn every_bug_is_caught_by_a_check_of_the_catalogue() {
 /// `MUSEUM.md` is the output of `trial museum page`.
 #[test]
 fn the_page_of_the_museum_is_up_to_date() {
-    let results = trial::museum::results::read(&root().join("museum/results.json"))
-        .expect("museum/results.json can be read");
-    let no_hint = trial::museum::results::read(&root().join("museum/no-hint.json")).expect("it has results");
+    let results = trial::museum::results::read(&root().join("scenarios/museum/results.json"))
+        .expect("scenarios/museum/results.json can be read");
+    let no_hint =
+        trial::museum::results::read(&root().join("scenarios/museum/no-hint.json")).expect("it has results");
     assert_committed(&root().join("MUSEUM.md"), &trial::museum::page::page(&results, &no_hint));
     assert!(Bug::ALL.len() >= 56);
 }

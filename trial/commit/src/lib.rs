@@ -13,8 +13,7 @@ use proc_macro::TokenStream;
 
 /// The files and folders with the source code of the program `trial`. The scenarios that a release build packs are not
 /// among them.
-const SOURCES: [&str; 8] =
-    ["Cargo.lock", "Cargo.toml", "host", "loader", "model", "scenarios", "sim", "trial"];
+const SOURCES: [&str; 7] = ["Cargo.lock", "Cargo.toml", "host", "model", "scenarios", "sim", "trial"];
 
 /// Expands to `Option<(&'static str, bool)>`: the hash of the commit, and whether the sources had changes that were not
 /// committed.

@@ -48,7 +48,7 @@ pub fn find(given: Option<&Path>, site: &Path, output: &mut Output) -> Result<Op
 }
 
 fn has_sources(dir: &Path) -> bool {
-    dir.join("web/Cargo.toml").is_file() && dir.join("trial/Cargo.toml").is_file()
+    dir.join("trial/web/Cargo.toml").is_file() && dir.join("trial/Cargo.toml").is_file()
 }
 
 /// The command that gives a program from `cargo install` the simulator. Cargo keeps the sources, also those from git.

@@ -12,8 +12,8 @@ use crate::{
 
 #[derive(Args)]
 pub struct Page {
-    /// Results written by `trial museum bench --save`. Default: museum/results.json; if that does not exist, the page
-    /// has no figures. Those of `--no-hint` are read from no-hint.json beside it.
+    /// Results written by `trial museum bench --save`. Default: museum/results.json, also below scenarios/. Without it,
+    /// the page has no figures. Those of `--no-hint` are read from no-hint.json beside it.
     #[arg(long, value_name = "FILE")]
     results: Option<PathBuf>,
 }
@@ -22,7 +22,8 @@ pub fn main(it: &Page, output: &mut Output) -> Exit {
     if let Some(missing) = it.results.as_ref().filter(|path| !path.exists()) {
         return output.fail(Exit::Usage, &format!("there is no file {}", missing.shown()));
     }
-    let place = it.results.as_deref().unwrap_or(Path::new("museum/results.json"));
+    let own = Some(Path::new("museum/results.json")).filter(|it| it.exists());
+    let place = it.results.as_deref().or(own).unwrap_or(Path::new("scenarios/museum/results.json"));
     let no_hint = results::read(&place.with_file_name("no-hint.json"));
     match results::read(place).and_then(|results| Ok((results, no_hint?))) {
         Ok((results, no_hint)) => {

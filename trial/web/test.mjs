@@ -1,7 +1,7 @@
 // Runs a scenario in the simulator for browsers, and prints how large the simulator is and how long it takes. With a
 // digest, the run must have it: the one that `trial run` prints.
 //
-//   node web/test.mjs SIMULATOR.wasm SCENARIO.json [DIGEST]
+//   node trial/web/test.mjs SIMULATOR.wasm SCENARIO.json [DIGEST]
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
