@@ -3,6 +3,8 @@
 use std::{
     collections::BTreeMap,
     fmt,
+fs::File,
+io::{self, Read},
     sync::{LazyLock, OnceLock},
 };
 
@@ -19,7 +21,7 @@ pub struct Build {
     /// True if its sources had changes that were not committed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub modified: bool,
-    /// The first digits of the BLAKE3 hash of the program file. Different builds have different hashes.
+    /// The first digits of a hash of the program file. Different builds have different hashes.
     pub binary: String,
 }
 
@@ -36,14 +38,8 @@ impl Build {
 
     /// This program.
     pub fn this() -> Build {
-        // Computed only once, because it takes as long as a short run.
         static THIS: LazyLock<Build> = LazyLock::new(|| {
-            // The file is read in pieces, because it is larger than the memory that most runs need.
-            let binary = std::env::current_exe().and_then(std::fs::File::open).and_then(|file| {
-                let mut hasher = blake3::Hasher::new();
-                hasher.update_reader(file)?;
-                Ok(hasher.finalize().to_hex()[..8].to_string())
-            });
+let binary = std::env::current_exe().and_then(File::open).and_then(hash_of);
             let commit = *COMMIT.get_or_init(|| None);
             Build {
                 trial: env!("CARGO_PKG_VERSION").into(),
@@ -78,6 +74,18 @@ impl Build {
             binary: text("binary")?,
         })
     }
+}
+
+/// Hashing a whole program takes as long as a short run. If its first page has the linker's build id, that page will do.
+fn hash_of(file: File) -> io::Result<String> {
+    const NT_GNU_BUILD_ID: &[u8] = b"\x03\0\0\0GNU\0";
+    let (mut hasher, mut head) = (blake3::Hasher::new(), Vec::new());
+    (&file).take(4096).read_to_end(&mut head)?;
+    hasher.update(&file.metadata()?.len().to_le_bytes()).update(&head);
+    if !head.windows(NT_GNU_BUILD_ID.len()).take(4000).any(|it| it == NT_GNU_BUILD_ID) {
+        hasher.update_reader(file)?;
+    }
+    Ok(hasher.finalize().to_hex()[..8].into())
 }
 
 /// `trial 0.1.0, commit 4be1f07c00, build 9465f9f0`
