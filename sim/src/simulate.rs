@@ -712,11 +712,9 @@ fn report(
         let once = config.replica_fetch_wait_max_ms + config.replica_fetch_backoff_ms;
         if config.replica_fetch_min_bytes > 1 { std::time::Duration::MAX } else { once }
     };
-    if let Some(history) = judge.as_ref().map(|it| &it.history().programs) {
-        programs.is_unchecked =
-            scenario.starts_commands() && scenario.verify.is_none() && !history.has_assertions;
-        let calls = history.refusals.iter().filter(|it| crate::judge::programs::is_of_system_call(&it.1));
-        programs.notes.extend(calls.take(3).map(|(node, what)| format!("{} {what}", name(*node))));
+    if let Some(judge) = judge.as_ref().filter(|_| scenario.starts_commands()) {
+        programs.is_unchecked = scenario.verify.is_none() && !judge.history().programs.has_assertions;
+        programs.notes.extend(crate::judge::programs::notes(&judge.ledger(), &names.get()));
     }
     let timeline = judge.as_ref().map(|it| {
         it.timeline(Surroundings {

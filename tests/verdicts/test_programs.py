@@ -16,7 +16,7 @@ VERIFIED = {"verify": "parts.py all_booked", "faults": CRASH}
         ("forgets_to_flush", WRITER, "INCONCLUSIVE", "neither sent nor got"),
         ("sends_too_much", WRITER, "INCONCLUSIVE", "MESSAGE_TOO_LARGE"),
         ("never_commits_its_transaction", WRITER, "INCONCLUSIVE", "never committed a transaction"),
-        ("stops_after_50", READER, "FAIL", "FAIL lag"),
+        ("stops_after_50", READER, "FAIL", "app exited with code 0 at"),
         ("never_resumes_a_partition", READER, "FAIL", "FAIL lag"),
         ("dies_of_a_poison_record", {"may_fail": True}, "INCONCLUSIVE", "only crashed"),
         ("restarts_at_the_end", {**READER, "faults": CRASH}, "FAIL", "FAIL no_gaps"),

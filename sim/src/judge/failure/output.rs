@@ -45,6 +45,10 @@ impl ProgramOutput {
         self.lines.get(&node).map_or(&[], Vec::as_slice)
     }
 
+    pub fn last_error(&self, node: NodeId) -> Option<&str> {
+        self.lines(node).iter().map(|it| it.text.as_str()).rfind(|it| super::message::is_error(it))
+    }
+
     /// A sentence for each program that was killed after SIGTERM, or has ended with an error code then.
     pub fn unclean_shutdowns(&self, names: &RunNames) -> Vec<String> {
         let remark = |&(node, status): &(NodeId, i32)| {

@@ -24,7 +24,7 @@ pub(super) fn entries(case: &Case, room: usize) -> Vec<usize> {
                     weighed.extend(last.insert(*node, BTreeMap::new()).map(|_| (1, nth)));
                 }
                 Event::ProgramPrinted { line } if line.starts_with("FAIL") => drop(weighed.insert((5, nth))),
-                Event::ProgramRefused { .. } | Event::ProgramEnded { status: ..=-1 | 1.., asked: false } => {
+                Event::ProgramRefused { .. } | Event::ProgramEnded { asked: false, .. } => {
                     weighed.insert((4, nth));
                 }
                 Event::ProgramCommitted { .. }

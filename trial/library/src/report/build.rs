@@ -3,8 +3,8 @@
 use std::{
     collections::BTreeMap,
     fmt,
-fs::File,
-io::{self, Read},
+    fs::File,
+    io::{self, Read},
     sync::{LazyLock, OnceLock},
 };
 
@@ -39,7 +39,7 @@ impl Build {
     /// This program.
     pub fn this() -> Build {
         static THIS: LazyLock<Build> = LazyLock::new(|| {
-let binary = std::env::current_exe().and_then(File::open).and_then(hash_of);
+            let binary = std::env::current_exe().and_then(File::open).and_then(hash_of);
             let commit = *COMMIT.get_or_init(|| None);
             Build {
                 trial: env!("CARGO_PKG_VERSION").into(),
