@@ -54,7 +54,7 @@ impl ClientSecurity {
         })?;
         let keys = if protocol.has_tls() { own_keys(settings)? } else { None };
         let client_auth = if keys.is_some() { ClientAuth::Required } else { ClientAuth::None };
-        let tls = protocol.has_tls().then(|| tls::client(keys, &trusted(settings)?)).transpose()?;
+        let tls = protocol.has_tls().then(|| tls::client(keys, &trusted(settings)?, settings)).transpose()?;
         Ok(ClientSecurity {
             protocol,
             client_auth,
@@ -105,7 +105,7 @@ fn own_keys(settings: &Settings) -> Result<Option<Store>, String> {
     if files.is_empty() {
         return Store::keystore(settings);
     }
-    let store = Store::parse(&files.join(&b'\n'), "", settings.get("ssl.key.password").unwrap_or_default());
+    let store = Store::parse(&files.join(&b'\n'), "", settings.get("ssl.key.password").or(Some("")));
     store.map(Some).map_err(|why| format!("`ssl.certificate.location` {why}"))
 }
 
@@ -117,7 +117,7 @@ fn trusted(settings: &Settings) -> Result<Store, String> {
         .get("ssl.ca.location")
         .or(SYSTEM_ROOTS.into_iter().find(|it| std::path::Path::new(it).exists()));
     let bytes = keystore::read("ssl.ca.location", path.ok_or("TLS needs `ssl.truststore.location`")?)?;
-    Store::parse(&bytes, "", "").map_err(|why| format!("`ssl.ca.location` {why}"))
+    Store::parse(&bytes, "", None).map_err(|why| format!("`ssl.ca.location` {why}"))
 }
 
 fn login(settings: &Settings) -> Result<(Mechanism, String, String), String> {
@@ -137,7 +137,7 @@ fn login(settings: &Settings) -> Result<(Mechanism, String, String), String> {
         )?;
         return Ok((mechanism, String::new(), String::from_utf8_lossy(&token).trim().into()));
     }
-    let mut jaas = settings.jaas();
+    let mut jaas = crate::jaas::options(settings)?;
     let mut option = |name: &str| {
         let value = jaas.remove(name).or(settings.get(&format!("sasl.{name}")).map(str::to_owned));
         value.ok_or(format!("SASL needs a {name}: in `sasl.jaas.config`, or as `sasl.{name}`"))

@@ -1,11 +1,11 @@
-//! Reads keystores and truststores: PEM (KIP-651) and PKCS12. The content of a file tells its type.
+//! Reads keystores and truststores: PEM (KIP-651), PKCS12 and JKS. The content of a file tells its type.
 
 use std::{fs::File, io::Read};
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, pem::PemObject};
 use trial_model::printable::printable;
 
-use crate::{Settings, pkcs12};
+use crate::{Settings, jks, pbe, pkcs12};
 
 /// The largest file that is read.
 const LARGEST: u64 = 4 << 20;
@@ -13,8 +13,10 @@ const LARGEST: u64 = 4 << 20;
 /// The content of a store.
 #[derive(Default)]
 pub(crate) struct Store {
-    /// In a keystore, the owner's comes first.
+    /// The chain of the key. The owner's certificate comes first.
     pub(crate) certificates: Vec<CertificateDer<'static>>,
+    /// What it trusts as a truststore. Of a key's chain in PKCS12 or JKS, Java trusts only the first certificate.
+    pub(crate) trusted: Vec<CertificateDer<'static>>,
     pub(crate) key: Option<PrivateKeyDer<'static>>,
 }
 
@@ -31,15 +33,22 @@ pub(crate) fn read(key: &str, path: &str) -> Result<Vec<u8>, String> {
 impl Store {
     /// The keystore of these settings, if they have one.
     pub(crate) fn keystore(settings: &Settings) -> Result<Option<Store>, String> {
-        Store::of(settings, "ssl.keystore", &["ssl.keystore.key", "ssl.keystore.certificate.chain"])
+        let password =
+            settings.get("ssl.key.password").or(settings.get("ssl.keystore.password")).or(Some(""));
+        Store::of(settings, "ssl.keystore", &["ssl.keystore.key", "ssl.keystore.certificate.chain"], password)
     }
 
     /// Their truststore, if they have one.
     pub(crate) fn truststore(settings: &Settings) -> Result<Option<Store>, String> {
-        Store::of(settings, "ssl.truststore", &["ssl.truststore.certificates"])
+        Store::of(settings, "ssl.truststore", &["ssl.truststore.certificates"], None)
     }
 
-    fn of(settings: &Settings, prefix: &str, inline: &[&str]) -> Result<Option<Store>, String> {
+    fn of(
+        settings: &Settings,
+        prefix: &str,
+        inline: &[&str],
+        key_password: Option<&str>,
+    ) -> Result<Option<Store>, String> {
         let location = format!("{prefix}.location");
         let texts: Vec<&str> = inline.iter().filter_map(|key| settings.get(key)).collect();
         let (name, bytes) = match settings.get(&location) {
@@ -48,33 +57,30 @@ impl Store {
             None => return Ok(None),
         };
         let password = settings.get(&format!("{prefix}.password")).unwrap_or_default();
-        let store = Store::parse(&bytes, password, settings.get("ssl.key.password").unwrap_or(password));
+        let store = Store::parse(&bytes, password, key_password);
         store.map(Some).map_err(|why| format!("{name} {why}"))
     }
 
-    /// The error continues a sentence about the file.
-    pub(crate) fn parse(bytes: &[u8], password: &str, key_password: &str) -> Result<Store, String> {
+    /// The error continues a sentence about the file. Without `key_password` no encrypted key is read.
+    pub(crate) fn parse(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Store, String> {
         let store = match bytes {
-            [0xfe, 0xed, 0xfe, 0xed, ..] => {
-                return Err(
-                    "is in the format JKS. Convert it: keytool -importkeystore -deststoretype PKCS12".into(),
-                );
-            }
+            [0xfe, 0xed, 0xfe, 0xed, ..] => jks::read(bytes, password, key_password)?,
             [0x30, ..] => pkcs12::read(bytes, password, key_password)?,
-            _ => Store {
-                certificates: CertificateDer::pem_slice_iter(bytes)
+            _ => {
+                let certificates: Vec<_> = CertificateDer::pem_slice_iter(bytes)
                     .collect::<Result<_, _>>()
-                    .map_err(|_| "is damaged PEM")?,
-                key: match encrypted_key(bytes) {
-                    Some(key) => {
-                        Some(PrivatePkcs8KeyDer::from(pkcs12::decrypt_key(&key, key_password)?).into())
+                    .map_err(|_| "is damaged PEM")?;
+                let key = match encrypted_key(bytes).zip(key_password) {
+                    Some((key, password)) => {
+                        Some(PrivatePkcs8KeyDer::from(pbe::decrypt_key(&key, password)?).into())
                     }
                     None => PrivateKeyDer::from_pem_slice(bytes).ok(),
-                },
-            },
+                };
+                Store { trusted: certificates.clone(), certificates, key }
+            }
         };
-        match store.certificates.is_empty() {
-            true => Err("has no certificate: expected PEM or PKCS12".into()),
+        match store.certificates.is_empty() && store.trusted.is_empty() {
+            true => Err("has no certificate: expected PEM, PKCS12 or JKS".into()),
             false => Ok(store),
         }
     }

@@ -1,18 +1,28 @@
 //! TLS and SASL for real Kafka clients, on sockets and as programs in the simulation.
 //!
-//! This crate has no socket of its own, and no cryptography of its own: that is in `rustls`, `ring` and `aes`. What a
+//! This crate has no socket of its own, and no cipher, hash or curve: those are in `ring` and RustCrypto. What a
 //! principal may do is decided in the model. Errors are sentences for the user, and never contain a secret.
 #![warn(missing_docs)]
 
 // Kafka's settings, and the files that they name.
 mod settings;
+mod listeners;
+mod providers;
+mod jaas;
 mod keystore;
+mod der;
+mod pbe;
 mod pkcs12;
+mod jks;
+mod x509;
 mod principal;
 
 // The protocols.
 pub mod tls;
+mod signatures;
+mod trust;
 mod scram;
+mod jwks;
 mod token;
 mod sasl;
 
@@ -30,10 +40,11 @@ pub use rustls;
 pub use self::{
     client::{ClientSecurity, Stream},
     folder::client_settings,
+    listeners::Listeners,
     sasl::{Claim, Decision, Received, SaslServer},
     scram::credential,
     served::{Secure, Security},
-    settings::{ListenerSettings, Listeners, Settings},
+    settings::{ListenerSettings, Settings},
 };
 
 /// Random bytes from the operating system.

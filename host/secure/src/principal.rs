@@ -3,20 +3,18 @@
 use regex_lite::Regex;
 use trial_model::printable::printable;
 
-use crate::pkcs12::elements;
+use crate::{der::elements, x509::X509};
 
 /// The subject of a certificate: `CN=alice,O=Shop`. `None` if the certificate is damaged.
 pub(crate) fn subject(certificate: &[u8]) -> Option<String> {
-    let fields = elements(elements(certificate).ok()?.first()?).ok()?;
-    // The version comes first, unless it is 1.
-    let subject = fields.get(if fields.first()?.first() == Some(&0xa0) { 5 } else { 4 })?;
+    let subject = X509::parse(certificate).ok()?.subject;
     let part = |set: &Vec<u8>| {
         let pairs = yasna::parse_ber(set, |it| {
             it.collect_set_of(|it| it.read_sequence(|it| Ok((it.next().read_oid()?, it.next().read_der()?))))
         });
         Some(pairs.ok()?.iter().map(|(kind, value)| attribute(kind, value)).collect::<Vec<_>>().join("+"))
     };
-    Some(elements(subject).ok()?.iter().rev().map(part).collect::<Option<Vec<_>>>()?.join(","))
+    Some(elements(&subject).ok()?.iter().rev().map(part).collect::<Option<Vec<_>>>()?.join(","))
 }
 
 fn attribute(kind: &yasna::models::ObjectIdentifier, value: &[u8]) -> String {

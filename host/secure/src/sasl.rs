@@ -3,7 +3,7 @@
 //! Before authentication only one ApiVersions, the handshake and the messages of the mechanism are read. Anything else
 //! ends the connection. [`SaslServer`] has no credentials: its caller decides about each [`Claim`], at once or later.
 
-use std::{mem, sync::Arc, time::Duration};
+use std::{mem, ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use trial_model::{
@@ -26,11 +26,11 @@ pub enum Claim {
     /// It is this user of SCRAM. The decision is a [`Decision::Challenge`].
     ScramUser(UserName, trial_model::security::ScramMechanism),
     /// Whether it has proved the password of that challenge.
-    ScramProof(bool),
+    ScramProof(bool, Mechanism),
     /// It is this user of PLAIN, with this password.
     Password(UserName, String),
-    /// It has a well-formed token for this user, which ends at this time.
-    Token(UserName, Timestamp),
+    /// It has a well-formed token for this user, which is valid in this time.
+    Token(UserName, Range<Timestamp>),
 }
 
 /// The answer to a [`Claim`].
@@ -176,7 +176,7 @@ impl SaslServer {
             }
             Stage::Proof(mechanism, scram) => {
                 let last = scram.verify(text);
-                let claim = Claim::ScramProof(last.is_some());
+                let claim = Claim::ScramProof(last.is_some(), mechanism);
                 self.stage = Stage::Deciding(mechanism, last.unwrap_or_default());
                 Ok(claim)
             }
@@ -208,11 +208,11 @@ impl SaslServer {
             Mechanism::OAuthBearer => {
                 let (token, acts_as) = token::in_message(text).ok_or_else(malformed)?;
                 self.stage = Stage::Deciding(mechanism, String::new());
-                let (user, ends) = self.tokens.read(token)?;
+                let (user, valid) = self.tokens.read(token)?;
                 if acts_as.is_some_and(|it| it != user) {
                     return Err("it wants to act as another user than that of its token".into());
                 }
-                (user.as_str().into(), Claim::Token(user.as_str().into(), ends))
+                (user.as_str().into(), Claim::Token(user.as_str().into(), valid))
             }
         };
         (self.claimed, self.stage) = (Some(user), Stage::Deciding(mechanism, String::new()));

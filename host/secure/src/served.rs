@@ -17,10 +17,11 @@ use trial_model::{
 use crate::{
     Claim, Decision, ListenerSettings, SaslServer, Settings,
     folder::Folder,
+    jaas,
     keystore::Store,
     principal::{self, MappingRules},
     random, random_text, scram, tls,
-    token::TokenRules,
+    token::{self, TokenRules},
 };
 
 /// The names that the folder's own files have.
@@ -55,12 +56,49 @@ impl Secure {
             acls: [ResourceType::Topic, ResourceType::Group, ResourceType::TransactionalId].map(all).into(),
         }
     }
+
+    /// Notes on the settings that have no effect, and on logins that will surprise.
+    pub fn notes(&self) -> Vec<String> {
+        let name = self.settings.listeners().clients;
+        let mut notes =
+            [self.settings.without_effect(), self.settings.listener_notes(name.as_deref())].concat();
+        let own = self.settings.of_listener(name.as_deref());
+        if let Some(class) =
+            own.get("authorizer.class.name").filter(|it| *it != SecurityConfig::STANDARD_AUTHORIZER)
+        {
+            notes.push(format!("Kafka's StandardAuthorizer stands for {}", printable(class)));
+        }
+        let Some(listener) = own.listener().ok().filter(|_| self.users.is_empty()) else { return notes };
+        if listener.protocol == SecurityProtocol::Plaintext {
+            notes.push("the listener is PLAINTEXT: every client is User:ANONYMOUS".into());
+        }
+        if listener.mechanisms.iter().any(|it| matches!(it, Mechanism::Scram(_))) {
+            notes.push("the file has no users of SCRAM: `kafka-configs` adds them, after a login with another mechanism".into());
+        }
+        for mechanism in listener.mechanisms {
+            let own = own.of_mechanism(mechanism);
+            notes.push(match mechanism {
+                Mechanism::Plain if !own.jaas().keys().any(|it| it.starts_with("user_")) => {
+                    "PLAIN has no user: expected user_NAME=\"PASSWORD\" in `sasl.jaas.config`. No JAAS file is read".into()
+                }
+                Mechanism::OAuthBearer if !token::wants_signature(&own) => format!(
+                    "OAUTHBEARER accepts only unsigned tokens, of any audience and issuer. Signed ones need `{}` and `{}`",
+                    token::KEYS,
+                    printable(&Settings::listener_key(name.as_deref().unwrap_or("name"), &format!("oauthbearer.{}", token::HANDLER))),
+                ),
+                _ => continue,
+            });
+        }
+        notes
+    }
 }
 
 /// All that the nodes of a secure cluster need.
 pub struct Security {
     /// What the listeners want of clients.
     pub listener: ListenerSettings,
+    /// The name of that listener in the settings, if they have one.
+    pub listener_name: Option<String>,
     /// What the model needs.
     pub access: Arc<AccessSetup>,
     /// TLS for clients, if the listeners have it.
@@ -70,6 +108,8 @@ pub struct Security {
     /// The users that were made, and the folder with their files.
     pub made: (Vec<String>, String),
     passwords: BTreeMap<String, String>,
+    /// Each mechanism may have its own `connections.max.reauth.ms`.
+    sessions: BTreeMap<Mechanism, SecurityConfig>,
     rules: MappingRules,
     tokens: Arc<TokenRules>,
 }
@@ -94,7 +134,8 @@ impl Security {
             ));
         }
         let folder = Folder::open(data)?;
-        let mut settings = wanted.settings.of_listener(wanted.settings.listeners().clients.as_deref());
+        let listener_name = wanted.settings.listeners().clients;
+        let mut settings = wanted.settings.of_listener(listener_name.as_deref());
         let mut passwords = BTreeMap::new();
         if !wanted.users.is_empty() {
             passwords = folder.fill(host, &wanted.users)?;
@@ -117,17 +158,27 @@ impl Security {
                 credentials.push((user.as_str().into(), hash, credential));
             }
         }
-        passwords.extend(
-            settings.jaas().into_iter().filter_map(|(key, it)| Some((key.strip_prefix("user_")?.into(), it))),
-        );
+        let (mut sessions, mut tokens) = (BTreeMap::new(), TokenRules::default());
+        for &mechanism in &listener.mechanisms {
+            let own = settings.of_mechanism(mechanism);
+            let options = jaas::options(&own).map_err(|why| format!("{}: {why}", mechanism.name()))?;
+            sessions.insert(mechanism, own.config()?);
+            match mechanism {
+                Mechanism::Plain => passwords.extend(
+                    options.into_iter().filter_map(|(key, it)| Some((key.strip_prefix("user_")?.into(), it))),
+                ),
+                Mechanism::OAuthBearer => tokens = TokenRules::of(&own)?,
+                Mechanism::Scram(_) => {}
+            }
+        }
         let nodes = folder.of_nodes()?;
         let nodes = || {
-            Store::parse(nodes.as_bytes(), "", "")
+            Store::parse(nodes.as_bytes(), "", None)
                 .map_err(|why| format!("{} {why}", printable(&folder.path("nodes.pem"))))
         };
         let for_clients = listener.protocol.has_tls().then(|| {
             let keystore = Store::keystore(&settings)?.ok_or("TLS needs `ssl.keystore.location`")?;
-            tls::server(keystore, Store::truststore(&settings)?.as_ref(), listener.client_auth)
+            tls::server(keystore, Store::truststore(&settings)?.as_ref(), listener.client_auth, &settings)
         });
         Ok(Security {
             access: Arc::new(AccessSetup {
@@ -137,12 +188,14 @@ impl Security {
             }),
             for_clients: for_clients.transpose()?,
             for_nodes: (
-                tls::server(nodes()?, Some(&nodes()?), ClientAuth::Required)?,
-                tls::client(Some(nodes()?), &nodes()?)?,
+                tls::server(nodes()?, Some(&nodes()?), ClientAuth::Required, &Settings::default())?,
+                tls::client(Some(nodes()?), &nodes()?, &Settings::default())?,
             ),
             made: (wanted.users.clone(), folder.path("")),
             rules: MappingRules::parse(settings.get("ssl.principal.mapping.rules").unwrap_or("DEFAULT"))?,
-            tokens: Arc::new(TokenRules::of(&settings)?),
+            tokens: Arc::new(tokens),
+            sessions,
+            listener_name,
             listener,
             passwords,
         })
@@ -168,7 +221,13 @@ impl Security {
 
     /// Decides about a claim at the time `now`. `credential` is what the node's metadata has for a user of SCRAM.
     pub fn decide(&self, claim: Claim, credential: Option<ScramCredential>, now: Timestamp) -> Decision {
-        let config = &self.access.config;
+        let mechanism = match claim {
+            Claim::Mechanism(mechanism) | Claim::ScramProof(_, mechanism) => mechanism,
+            Claim::ScramUser(_, hash) => Mechanism::Scram(hash),
+            Claim::Password(..) => Mechanism::Plain,
+            Claim::Token(..) => Mechanism::OAuthBearer,
+        };
+        let config = self.sessions.get(&mechanism).unwrap_or(&self.access.config);
         let accepted = |is_right: bool, left: Option<i64>, why: String| match is_right {
             true => Decision::Accepted(config.session_lifetime(left)),
             false => Decision::Refused(why),
@@ -184,7 +243,7 @@ impl Security {
                     Mechanism::Scram(hash).name()
                 )),
             },
-            Claim::ScramProof(is_right) => accepted(is_right, None, "its password is wrong".into()),
+            Claim::ScramProof(is_right, _) => accepted(is_right, None, "its password is wrong".into()),
             Claim::Password(user, password) => {
                 let is_right = self
                     .passwords
@@ -196,10 +255,13 @@ impl Security {
                     format!("{} is no user of PLAIN, or has another password", shown(&user)),
                 )
             }
-            Claim::Token(user, ends) => {
-                let left = ends.0.saturating_sub(now.0);
+            Claim::Token(user, valid) if valid.start.0.saturating_sub(now.0) > self.tokens.skew_ms => {
+                Decision::Refused(format!("the token of {} is not valid yet", shown(&user)))
+            }
+            Claim::Token(user, valid) => {
+                let left = valid.end.0.saturating_sub(now.0);
                 accepted(
-                    config.accepts_token(left),
+                    left > -self.tokens.skew_ms,
                     Some(left),
                     format!("the token of {} has expired", shown(&user)),
                 )
@@ -218,7 +280,9 @@ impl Security {
         let with =
             if mechanisms.is_empty() { String::new() } else { format!(" with {}", mechanisms.join(", ")) };
         let acls = if self.access.config.has_authorizer() { "ACLs decide" } else { "no authorizer" };
-        let mut text = format!("  secure  {}{with}; {acls}\n", self.listener.protocol.name());
+        let name =
+            self.listener_name.as_ref().map_or(String::new(), |it| format!("; listener {}", printable(it)));
+        let mut text = format!("  secure  {}{with}; {acls}{name}\n", self.listener.protocol.name());
         let (users, folder) = &self.made;
         let Some(user) = users.first() else { return text };
         let folder = printable(folder);

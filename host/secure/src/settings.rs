@@ -1,4 +1,4 @@
-//! Kafka's keys for TLS and SASL: which listener has what, and the options of JAAS.
+//! Kafka's keys for TLS and SASL: which of them are read, and what they ask of a client.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +8,14 @@ use trial_model::{
     security::{ClientAuth, Mechanism, SecurityProtocol},
 };
 
+use crate::{jaas, token};
+
 /// The keys that are read beside those of [`SecurityConfig`]. Each may have the prefix of a listener and a mechanism.
-const KEYS: [&str; 23] = [
+const KEYS: [&str; 27] = [
+    Settings::LISTENER,
+    "ssl.enabled.protocols",
+    "ssl.cipher.suites",
+    "sasl.oauthbearer.scope.claim.name",
     "security.protocol",
     "sasl.enabled.mechanisms",
     "sasl.mechanism",
@@ -62,45 +68,43 @@ pub struct ListenerSettings {
     pub client_auth: ClientAuth,
 }
 
-/// The names of a server's listeners.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Listeners {
-    /// The first one that is not only for servers.
-    pub clients: Option<String>,
-    /// `inter.broker.listener.name`
-    pub brokers: Option<String>,
-    /// The first of `controller.listener.names`.
-    pub controllers: Option<String>,
-}
-
 impl Settings {
     /// The value of a key, unless it is empty.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.0.get(key).map(|it| it.trim()).filter(|it| !it.is_empty())
     }
 
-    fn list(&self, key: &str) -> impl Iterator<Item = &str> {
+    pub(crate) fn list(&self, key: &str) -> impl Iterator<Item = &str> {
         self.get(key).unwrap_or_default().split(',').map(str::trim).filter(|it| !it.is_empty())
     }
 
     /// Whether a key is about security, whether Trial reads it or not.
     pub fn is_about_security(key: &str) -> bool {
-        let starts = ["ssl.", "sasl.", "security.", "listener.name."];
+        let starts =
+            ["ssl.", "sasl.", "security.", "listener.name", "principal.builder.", "delegation.token."];
         starts.iter().any(|it| key.starts_with(it)) || SecurityConfig::KEYS.iter().any(|it| it.name == key)
     }
 
     /// A sentence for each key about security that has no effect.
     pub fn without_effect(&self) -> Vec<String> {
         let known = || KEYS.into_iter().chain(SecurityConfig::KEYS.iter().map(|it| it.name));
-        let unknown = self
-            .0
-            .keys()
-            .filter(|key| Settings::is_about_security(key) && !known().any(|it| key.ends_with(it)));
-        let sentence = |key: &String| match known().find(|it| strsim::damerau_levenshtein(it, key) <= 2) {
-            Some(near) => format!("`{}` has no effect: did you mean `{near}`?", printable(key)),
-            None => format!("`{}` has no effect", printable(key)),
+        let is_read = |key: &str, value: &str| {
+            known().any(|it| key == it || Settings::split_key(key).is_some() && key.ends_with(it))
+                || key.ends_with(&format!(".oauthbearer.{}", token::HANDLER))
+                    && value.starts_with("org.apache.kafka.")
         };
-        unknown.map(sentence).collect()
+        let sentence = |key: &String| {
+            let own = Settings::split_key(key).map_or(key.as_str(), |it| it.1);
+            let is_near =
+                |it: &&str| it.len().abs_diff(own.len()) <= 2 && strsim::damerau_levenshtein(it, own) <= 2;
+            match known().find(is_near) {
+                Some(near) => Some(format!("`{}` has no effect: did you mean `{near}`?", printable(key))),
+                None => {
+                    Settings::is_about_security(key).then(|| format!("`{}` has no effect", printable(key)))
+                }
+            }
+        };
+        self.0.iter().filter(|it| !is_read(it.0, it.1)).filter_map(|it| sentence(it.0)).collect()
     }
 
     /// The settings that the model has.
@@ -114,56 +118,21 @@ impl Settings {
         Ok(config)
     }
 
-    /// Which listener is for whom.
-    pub fn listeners(&self) -> Listeners {
-        let controllers: Vec<String> =
-            self.list("controller.listener.names").map(str::to_uppercase).collect();
-        let brokers = self.get("inter.broker.listener.name").or(self.get("security.inter.broker.protocol"));
-        let brokers = brokers.map(str::to_uppercase);
-        let all = self.list("listeners").chain(self.list("advertised.listeners"));
-        let mut names = all.filter_map(|it| Some(it.split_once("://")?.0.to_uppercase()));
-        let clients = names.find(|it| !controllers.contains(it) && Some(it) != brokers.as_ref());
-        Listeners {
-            clients: clients.or(brokers.clone()),
-            brokers,
-            controllers: controllers.into_iter().next(),
-        }
-    }
-
-    /// The settings as one listener has them: its own win, without their prefixes. Without a name, those of all
-    /// listeners count. Of the settings of JAAS, that of PLAIN is kept.
-    pub fn of_listener(&self, name: Option<&str>) -> Settings {
-        let mut own = self.clone();
-        for (key, value) in &self.0 {
-            let Some((listener, key)) = key.strip_prefix("listener.name.").and_then(|it| it.split_once('.'))
-            else {
-                continue;
-            };
-            if name.is_none_or(|name| name.eq_ignore_ascii_case(listener)) {
-                let key =
-                    ["plain.", "oauthbearer."].iter().find_map(|it| key.strip_prefix(it)).unwrap_or(key);
-                if key != "sasl.jaas.config" || value.contains("PlainLoginModule") {
-                    own.0.insert(key.to_owned(), value.clone());
-                }
-            }
-        }
-        let mut map = self.list("listener.security.protocol.map").filter_map(|it| it.split_once(':'));
-        let mapped = name.and_then(|name| map.find(|it| it.0.eq_ignore_ascii_case(name))).map(|it| it.1);
-        if let Some(protocol) = mapped.or(name.filter(|it| SecurityProtocol::named(it).is_some())) {
-            own.0.entry("security.protocol".into()).or_insert(protocol.into());
-        }
-        own
-    }
-
     /// What the listener with these settings wants.
     pub fn listener(&self) -> Result<ListenerSettings, String> {
         let wrong = |key: &str, value: &str, expected: &str| {
             format!("`{key}` is `{}`: expected {expected}", printable(value))
         };
+        if let (Some(listener), None) = (self.get(Settings::LISTENER), self.get("security.protocol")) {
+            return Err(format!(
+                "`listener.security.protocol.map` has no protocol for {}",
+                printable(listener)
+            ));
+        }
         let name = self.get("security.protocol").unwrap_or("PLAINTEXT");
         let protocol = SecurityProtocol::named(name)
             .ok_or_else(|| wrong("security.protocol", name, "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"))?;
-        let client_auth = match self.get("ssl.client.auth").unwrap_or("none") {
+        let client_auth = match self.get("ssl.client.auth").unwrap_or("none").to_lowercase().as_str() {
             "none" => ClientAuth::None,
             "requested" => ClientAuth::Requested,
             "required" => ClientAuth::Required,
@@ -179,22 +148,8 @@ impl Settings {
         Ok(ListenerSettings { protocol, mechanisms, client_auth })
     }
 
-    /// The options of `sasl.jaas.config`, such as `username="ann"`.
+    /// The options of `sasl.jaas.config`, such as `username="ann"`. A malformed value has none.
     pub fn jaas(&self) -> BTreeMap<String, String> {
-        let (mut rest, mut options) = (self.get("sasl.jaas.config").unwrap_or_default(), BTreeMap::new());
-        while let Some((before, after)) = rest.split_once('=') {
-            let (mut value, mut chars) = (String::new(), after.trim_start().chars());
-            let quote = chars.clone().next().filter(|it| matches!(it, '"' | '\'')).and_then(|_| chars.next());
-            while let Some(next) = chars.next() {
-                match next {
-                    '\\' => value.extend(chars.next()),
-                    _ if quote.map_or(next.is_whitespace() || next == ';', |quote| next == quote) => break,
-                    _ => value.push(next),
-                }
-            }
-            options.insert(before.split_whitespace().last().unwrap_or_default().to_owned(), value);
-            rest = chars.as_str();
-        }
-        options
+        jaas::options(self).unwrap_or_default()
     }
 }

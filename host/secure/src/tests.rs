@@ -1,5 +1,7 @@
 //! Known answers, whole authentications, and seeded damage to all that a stranger or a file can give to a parser.
 
+mod handshakes;
+
 use base64::{Engine, prelude::*};
 use bytes::Bytes;
 use trial_model::{
@@ -23,6 +25,11 @@ const PKCS12: &str = include_str!("tests/alice.p12.base64");
 
 fn pkcs12() -> Vec<u8> {
     BASE64_STANDARD.decode(PKCS12.split_whitespace().collect::<String>()).unwrap()
+}
+
+/// An EC key and its self-signed certificate for `CN=localhost`, written by keytool with the password `secret`.
+fn jks() -> Vec<u8> {
+    BASE64_STANDARD.decode(include_str!("tests/localhost.jks.base64").replace('\n', "")).unwrap()
 }
 
 struct Served {
@@ -201,11 +208,11 @@ fn only_api_versions_is_served_before_authentication() {
 
 #[test]
 fn stores_are_read_with_their_passwords() {
-    let store = Store::parse(&pkcs12(), "secret", "secret").unwrap();
+    let store = Store::parse(&pkcs12(), "secret", Some("secret")).unwrap();
     assert!(store.key.is_some());
     assert_eq!(principal::subject(&store.certificates[0]).as_deref(), Some(r"CN=alice,O=Shop\, Inc"));
-    assert_eq!(Store::parse(&pkcs12(), "other", "other").err().as_deref(), Some("has another password"));
-    assert!(Store::parse(&[0xfe, 0xed, 0xfe, 0xed, 0], "", "").is_err_and(|why| why.contains("JKS")));
+    assert_eq!(Store::parse(&pkcs12(), "other", None).err().as_deref(), Some("has another password"));
+    assert!(Store::parse(&[0xfe, 0xed, 0xfe, 0xed, 0], "", None).is_err_and(|why| why == "is damaged"));
     let inline: Settings = [("ssl.truststore.certificates", Served::new().file("ca.pem").replace('\n', " "))]
         .into_iter()
         .collect();
@@ -230,11 +237,11 @@ fn rules_and_options_are_read_as_kafka_reads_them() {
 fn damaged_files_and_settings_give_errors_without_secrets() {
     let (served, mut rng) = (Served::new(), Rng::named(1, "files"));
     let (pem, p12) = (served.file("alice.pem"), pkcs12());
-    let certificate = Store::parse(&p12, "secret", "secret").unwrap().certificates.remove(0);
+    let certificate = Store::parse(&p12, "secret", Some("secret")).unwrap().certificates.remove(0);
     let mut errors = 0;
     for _ in 0..1_000 {
-        for file in [pem.as_bytes(), &p12] {
-            let Err(why) = Store::parse(&damaged(file, &mut rng), "secret", "secret") else { continue };
+        for file in [pem.as_bytes(), &p12, &jks()] {
+            let Err(why) = Store::parse(&damaged(file, &mut rng), "secret", Some("secret")) else { continue };
             assert!(why.len() < 100 && !why.contains("secret"), "{why}");
             errors += 1;
         }
@@ -251,5 +258,5 @@ fn damaged_files_and_settings_give_errors_without_secrets() {
         assert!(settings.jaas().len() <= 3);
         let _ = settings.of_listener(settings.listeners().clients.as_deref()).listener();
     }
-    assert!(errors > 1_000, "{errors}");
+    assert!(errors > 2_000, "{errors}");
 }

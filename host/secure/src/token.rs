@@ -1,101 +1,156 @@
-//! The tokens of OAUTHBEARER (RFC 7628, RFC 7519). With keys, a token must be signed with ES256 or RS256 (KIP-768).
+//! The tokens of OAUTHBEARER (RFC 7628, RFC 7519). With keys, a token must be signed (KIP-768).
 //! Without keys it must be unsigned, as for Kafka's default validator (KIP-255).
 
+use std::{collections::BTreeSet, ops::Range};
+
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD as BASE64};
-use ring::signature::{self, EcdsaKeyPair, KeyPair, RsaPublicKeyComponents, UnparsedPublicKey};
+use ring::signature::{self, EcdsaKeyPair, KeyPair};
 use serde_json::{Value, json};
 use trial_model::{printable::printable, time::Timestamp};
 
-use crate::{Settings, keystore};
+use crate::{
+    Settings, jaas,
+    jwks::{self, decoded},
+    keystore,
+};
 
-const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+pub(crate) const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
+pub(crate) const HANDLER: &str = "sasl.server.callback.handler.class";
 
-/// What a server wants of a token, beside its time.
+/// What a server wants of a token.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TokenRules {
     keys: Option<Vec<Value>>,
     audiences: Vec<String>,
     issuer: Option<String>,
     subject_claim: Option<String>,
+    scope_claim: Option<String>,
+    required_scopes: String,
+    /// How long before and after its validity a token is accepted.
+    pub(crate) skew_ms: i64,
+}
+
+/// Whether a listener validates signatures. A broker needs a callback handler for that. In settings that declare no
+/// listener, the keys are enough.
+pub(crate) fn wants_signature(settings: &Settings) -> bool {
+    match settings.get(&format!("oauthbearer.{HANDLER}")) {
+        Some(class) if class.starts_with("org.apache.kafka.") => !class.contains("Unsecured"),
+        None if settings.declared_listeners().next().is_some() => false,
+        _ => settings.get(KEYS).is_some(),
+    }
 }
 
 impl TokenRules {
+    /// The rules of a listener's settings for OAUTHBEARER.
     pub(crate) fn of(settings: &Settings) -> Result<TokenRules, String> {
-        let keys = settings.get(KEYS).map(|url| {
-            let path = url.strip_prefix("file://").or(url.strip_prefix("file:"));
-            let path = path.ok_or_else(|| format!("`{KEYS}` is `{}`: expected file:PATH", printable(url)))?;
-            let keys = serde_json::from_slice::<Value>(&keystore::read(KEYS, path)?)
-                .ok()
-                .and_then(|it| it["keys"].as_array().cloned());
-            keys.ok_or_else(|| format!("`{KEYS}`: {} is not a JSON Web Key Set", printable(path)))
-        });
+        if !wants_signature(settings) {
+            let options = Settings(jaas::options(settings)?);
+            let option = |name: &str| options.get(&format!("unsecuredValidator{name}")).map(str::to_owned);
+            let skew = option("AllowableClockSkewMs").map_or(Ok(0), |it| it.parse::<u32>());
+            return Ok(TokenRules {
+                subject_claim: option("PrincipalClaimName"),
+                scope_claim: option("ScopeClaimName"),
+                required_scopes: option("RequiredScope").unwrap_or_default(),
+                skew_ms: skew
+                    .map_err(|_| "`unsecuredValidatorAllowableClockSkewMs`: expected a number")?
+                    .into(),
+                ..TokenRules::default()
+            });
+        }
+        let url = settings.get(KEYS).unwrap_or_default();
+        let path = url.strip_prefix("file://").or(url.strip_prefix("file:"));
+        let path = path.ok_or_else(|| format!("`{KEYS}` is `{}`: expected file:PATH", printable(url)))?;
+        let keys = serde_json::from_slice::<Value>(&keystore::read(KEYS, path)?)
+            .ok()
+            .and_then(|it| it["keys"].as_array().cloned());
         let text = |key: &str| settings.get(&format!("sasl.oauthbearer.{key}")).map(str::to_owned);
         Ok(TokenRules {
-            keys: keys.transpose()?,
-            audiences: text("expected.audience")
-                .iter()
-                .flat_map(|it| it.split(','))
-                .map(|it| it.trim().into())
-                .collect(),
+            keys: Some(
+                keys.ok_or_else(|| format!("`{KEYS}`: {} is not a JSON Web Key Set", printable(path)))?,
+            ),
+            audiences: settings.list("sasl.oauthbearer.expected.audience").map(str::to_owned).collect(),
             issuer: text("expected.issuer"),
             subject_claim: text("sub.claim.name"),
+            scope_claim: text("scope.claim.name"),
+            required_scopes: String::new(),
+            skew_ms: 1_000 * i64::from(settings.config()?.sasl_oauthbearer_clock_skew_seconds),
         })
     }
 
-    /// The user of a token, and its end.
-    pub(crate) fn read(&self, token: &str) -> Result<(String, Timestamp), &'static str> {
+    /// The user of a token, and the time in which it is valid.
+    pub(crate) fn read(&self, token: &str) -> Result<(String, Range<Timestamp>), &'static str> {
         const MALFORMED: &str = "the token is not a JWT";
         let (signed, signature) = token.rsplit_once('.').ok_or(MALFORMED)?;
         let json = |part: &str| serde_json::from_slice::<Value>(&decoded(part)?).ok();
         let (header, claims) =
             signed.split_once('.').and_then(|it| json(it.0).zip(json(it.1))).ok_or(MALFORMED)?;
-        let is_signed = |key: &Value| {
-            decoded(signature).and_then(|it| verify(key, header["alg"].as_str()?, signed, &it)).is_some()
+        let end = time(&claims["exp"])?.ok_or("the token has no end")?;
+        let scopes = texts(&claims[self.scope_claim.as_deref().unwrap_or("scope")]);
+        let user = claims[self.subject_claim.as_deref().unwrap_or("sub")].as_str().unwrap_or_default();
+        require(!user.trim().is_empty(), "the token has no subject")?;
+        let (user, start) = if let Some(keys) = &self.keys {
+            let key =
+                jwks::select(keys, &header).ok_or("the issuer has no key for the token's `kid` and `alg`")?;
+            decoded(signature)
+                .and_then(|it| jwks::verify(key, header["alg"].as_str()?, signed.as_bytes(), &it))
+                .ok_or("the token is not signed with a key of the issuer")?;
+            require(texts(&header["crit"]).is_empty(), "the token has an unknown critical header")?;
+            self.check_signed_claims(&claims, &scopes, end)?;
+            (user.trim(), time(&claims["nbf"])?)
+        } else {
+            // Kafka's validator for unsigned tokens ignores `nbf`, `aud` and `iss`.
+            let issued = time(&claims["iat"])?;
+            require(
+                header["alg"] == "none" && signature.is_empty(),
+                "the token is signed, and the server has no keys",
+            )?;
+            require(issued < Some(end), "the token's `exp` is not after its `iat`")?;
+            let has = |wanted| scopes.iter().any(|it| it.trim() == wanted);
+            require(self.required_scopes.split_whitespace().all(has), "the token lacks a required scope")?;
+            (user, issued)
         };
-        match &self.keys {
-            Some(keys) if !keys.iter().any(is_signed) => {
-                return Err("the token is not signed with a key of the issuer");
-            }
-            None if header["alg"] != "none" || !signature.is_empty() => {
-                return Err("the token is signed, and the server has no keys");
-            }
-            _ => {}
-        }
-        let is_for = |it: &String| {
-            claims["aud"] == *it
-                || claims["aud"].as_array().is_some_and(|all| all.iter().any(|one| one == it))
-        };
-        if !(self.audiences.is_empty() || self.audiences.iter().any(is_for))
-            || self.issuer.as_ref().is_some_and(|it| claims["iss"] != *it)
-        {
-            return Err("the token has another audience or issuer");
-        }
-        let user = claims[self.subject_claim.as_deref().unwrap_or("sub")]
-            .as_str()
-            .filter(|it| !it.trim().is_empty());
-        let ends = claims["exp"].as_f64().map(|seconds| Timestamp((seconds * 1_000.0) as i64));
-        Ok((user.ok_or("the token has no subject")?.to_owned(), ends.ok_or("the token has no end")?))
+        Ok((user.into(), start.unwrap_or(Timestamp(0))..end))
+    }
+
+    fn check_signed_claims(
+        &self,
+        claims: &Value,
+        scopes: &[&str],
+        end: Timestamp,
+    ) -> Result<(), &'static str> {
+        let issued = time(&claims["iat"])?.ok_or("the token has no `iat`")?;
+        require(
+            issued <= end && time(&claims["nbf"])? <= Some(end),
+            "the token's `exp` is before its `iat` or `nbf`",
+        )?;
+        let audiences = texts(&claims["aud"]);
+        require(
+            self.audiences.is_empty() && claims["aud"].is_null()
+                || self.audiences.iter().any(|it| audiences.contains(&it.as_str())),
+            "the token's `aud` is not in sasl.oauthbearer.expected.audience",
+        )?;
+        require(
+            self.issuer.as_ref().is_none_or(|it| claims["iss"] == *it),
+            "the token's `iss` is not sasl.oauthbearer.expected.issuer",
+        )?;
+        let distinct: BTreeSet<&str> =
+            scopes.iter().map(|it| it.trim()).filter(|it| !it.is_empty()).collect();
+        require(distinct.len() == scopes.len(), "the token has an empty or a repeated scope")
     }
 }
 
-fn decoded(text: &str) -> Option<Vec<u8>> {
-    BASE64.decode(text.trim_end_matches('=')).ok()
+fn require(holds: bool, otherwise: &'static str) -> Result<(), &'static str> {
+    if holds { Ok(()) } else { Err(otherwise) }
 }
 
-fn verify(key: &Value, algorithm: &str, signed: &str, signature: &[u8]) -> Option<()> {
-    let part = |name: &str| decoded(key[name].as_str()?);
-    match algorithm {
-        "ES256" => UnparsedPublicKey::new(
-            &signature::ECDSA_P256_SHA256_FIXED,
-            [vec![4], part("x")?, part("y")?].concat(),
-        )
-        .verify(signed.as_bytes(), signature)
-        .ok(),
-        "RS256" => RsaPublicKeyComponents { n: part("n")?, e: part("e")? }
-            .verify(&signature::RSA_PKCS1_2048_8192_SHA256, signed.as_bytes(), signature)
-            .ok(),
-        _ => None,
-    }
+/// A claim that is a text or a list of texts.
+fn texts(claim: &Value) -> Vec<&str> {
+    claim.as_array().into_iter().flatten().chain([claim]).filter_map(Value::as_str).collect()
+}
+
+fn time(claim: &Value) -> Result<Option<Timestamp>, &'static str> {
+    require(claim.is_null() || claim.is_number(), "a time of the token is not a number")?;
+    Ok(claim.as_f64().map(|seconds| Timestamp((seconds * 1_000.0) as i64)))
 }
 
 /// Signs tokens with a key of P-256.

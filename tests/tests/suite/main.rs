@@ -45,6 +45,7 @@ mod reports;
 mod require;
 mod scenario_errors;
 mod schema;
+mod secure_file;
 mod security;
 mod serve;
 mod shrink;

@@ -42,6 +42,7 @@ pub fn put(scenario: &mut Scenario, file: &Path, output: &mut Output) -> Result<
 fn change(scenario: &mut Scenario, cluster: &ExistingCluster, notes: &mut Vec<String>) -> Result<(), String> {
     let mut settings = cluster.settings().map_err(|error| error.to_string())?;
     notes.extend([cluster.notes.clone(), settings.notes.clone(), settings.left_out.notes()].concat());
+    notes.extend(settings.security_left_out());
     if cluster.is_empty() {
         notes.push("this file has no settings".into());
     }

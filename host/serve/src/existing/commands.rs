@@ -1,11 +1,11 @@
-//! What Kafka's tools do to a cluster: `kafka-topics --create`, `kafka-configs --alter`, `kafka-storage format`.
+//! What Kafka's tools do to a cluster: `kafka-topics --create`, `kafka-configs --alter`, `kafka-acls --add`, `kafka-storage format`.
 
 use std::collections::BTreeMap;
 
-use trial_model::protocol::quotas::QuotaKind;
+use trial_model::{protocol::quotas::QuotaKind, security::Mechanism};
 
 use super::{
-    ExistingCluster, ExistingTopic, Place, WrittenSetting,
+    ExistingCluster, ExistingTopic, Place, WrittenSetting, acls,
     files::MOST_QUOTAS,
     shell::{ShellCommand, UNKNOWN, program_name},
     shown,
@@ -44,13 +44,16 @@ impl<'a> ToolOptions<'a> {
         self.all(name).next()
     }
 
-    fn has(&self, name: &'a str) -> bool {
+    pub(super) fn has(&self, name: &'a str) -> bool {
         self.get(name).is_some()
     }
 
     /// Fails if a value that matters is known only when the script runs. Addresses and credentials do not matter.
     fn known(&self) -> Result<(), String> {
-        let matters = |name: &str| !["--bootstrap-server", "--zookeeper", "--command-config"].contains(&name);
+        let matters = |name: &str| {
+            !["--bootstrap-server", "--zookeeper", "--command-config", "--authorizer-properties"]
+                .contains(&name)
+        };
         match self.0.iter().find(|(name, value)| matters(name) && value.contains(UNKNOWN)) {
             Some((name, value)) => Err(format!("{} is known only when it runs", unknown_part(name, value))),
             None => Ok(()),
@@ -74,6 +77,8 @@ pub(super) fn apply(commands: &[ShellCommand], cluster: &mut ExistingCluster) {
         ("kafka-topics", "--create"),
         ("kafka-topics", "--alter"),
         ("kafka-configs", "--alter"),
+        ("kafka-acls", "--add"),
+        ("kafka-acls", "--remove"),
         ("kafka-reassign-partitions", "--execute"),
         ("kafka-features", ""),
     ] {
@@ -99,6 +104,8 @@ pub(super) fn apply(commands: &[ShellCommand], cluster: &mut ExistingCluster) {
                     Ok(())
                 }
                 ("kafka-configs", _) => configure(&options, place, &topics, cluster),
+                ("kafka-acls", "--add") => acls::add(&options, &mut cluster.security.acls),
+                ("kafka-acls", _) => Err("the ACLs stay".into()),
                 _ => Err("Trial does not follow this tool".into()),
             });
             let name = format!("{tool} {action}");
@@ -123,6 +130,15 @@ pub(super) fn apply(commands: &[ShellCommand], cluster: &mut ExistingCluster) {
                 "{}: `{option}` begins a line, so the shell does not give it to the command before",
                 command.place
             ));
+        }
+        for credential in
+            ToolOptions::of(command, "kafka-storage").iter().flat_map(|it| it.all("--add-scram"))
+        {
+            let user = credential.split(['[', ',', ']']).find_map(|it| it.trim().strip_prefix("name="));
+            match user.filter(|it| !it.contains(UNKNOWN)) {
+                Some(user) => cluster.security.add_user(user.trim_matches('"')),
+                None => cluster.note(format!("{}: the user of `--add-scram` is not known", command.place)),
+            }
         }
         if ToolOptions::of(command, "kafka-topics").is_some_and(|options| options.has("--delete")) {
             cluster.note(format!("{}: `kafka-topics --delete` is not read: the topics stay", command.place));
@@ -227,6 +243,10 @@ fn configure(
         }
     } else if (user.is_some() || client.is_some()) && cluster.quotas.len() <= MOST_QUOTAS {
         for setting in &added {
+            if let (Some(user), Some(Mechanism::Scram(_))) = (user, Mechanism::named(&setting.key)) {
+                cluster.security.add_user(user);
+                continue;
+            }
             if QuotaKind::of_key(&setting.key).is_none() {
                 return Err(format!("`{}` is not simulated", shown(&setting.key)));
             }

@@ -11,7 +11,7 @@ use super::{
     compose::Image,
     dotenv::Variable,
     files::{Budget, MOST_NODES, MOST_PARTITIONS},
-    last_of_each, lines, listed,
+    helm_security, last_of_each, lines, listed,
     shell::{Shell, ShellCommand},
     variables::{self, Naming},
     yaml::Value,
@@ -111,8 +111,8 @@ pub(super) fn chart_values(document: &Value) -> Option<&Value> {
 }
 
 /// The values of several files. A later file wins.
-struct Values<'a> {
-    files: Vec<&'a Value>,
+pub(super) struct Values<'a> {
+    pub(super) files: Vec<&'a Value>,
     /// The paths that were asked for.
     asked: RefCell<BTreeSet<String>>,
 }
@@ -123,15 +123,15 @@ impl<'a> Values<'a> {
         self.files.iter().filter_map(|values| at(values, path)).collect()
     }
 
-    fn get(&self, path: &str) -> Option<&'a Value> {
+    pub(super) fn get(&self, path: &str) -> Option<&'a Value> {
         self.all(path).pop()
     }
 
-    fn text(&self, path: &str) -> Option<&'a str> {
+    pub(super) fn text(&self, path: &str) -> Option<&'a str> {
         self.get(path)?.text().map(str::trim).filter(|text| !text.is_empty())
     }
 
-    fn flag(&self, path: &str) -> Option<bool> {
+    pub(super) fn flag(&self, path: &str) -> Option<bool> {
         self.text(path).map(|text| ["true", "yes", "on"].contains(&&*text.to_ascii_lowercase()))
     }
 
@@ -180,6 +180,19 @@ impl<'a> Values<'a> {
         all
     }
 
+    /// The values about security that are set, and that nothing asked for. A long list of others must not hide them.
+    fn unread_security(&self) -> BTreeSet<String> {
+        let is_about_security = |path: &String| {
+            let top = path.split('.').next().unwrap_or_default();
+            helm_security::SECTIONS.contains(&top) && !path.ends_with(".containerPort")
+        };
+        let set = self.files.iter().flat_map(|it| it.settings()).filter(|it| !it.value.is_empty());
+        set.map(|it| it.key)
+            .filter(is_about_security)
+            .filter(|it| !self.asked.borrow().contains(it))
+            .collect()
+    }
+
     /// The values that nothing asked for: those at the top, and those of the two pools.
     fn unread(&self) -> BTreeSet<String> {
         let asked = self.asked.borrow();
@@ -190,6 +203,7 @@ impl<'a> Values<'a> {
                 "controller" | "broker" => all.extend(
                     inner.filter(|path| !asked.contains(path) && !asked.contains(&format!("{path}.enabled"))),
                 ),
+                key if helm_security::SECTIONS.contains(&key) => {}
                 key if asked.iter().any(|path| path.split('.').next() == Some(key)) => {}
                 key => drop(all.insert(key.to_owned())),
             }
@@ -219,6 +233,7 @@ pub(super) fn describe(
         confluents(&values, documents, cluster)?;
     } else {
         bitnamis(&values, is_old, cluster)?;
+        helm_security::add(&values, is_old, cluster)?;
     }
     cluster.has_all_brokers = true;
     for path in
@@ -237,9 +252,10 @@ pub(super) fn describe(
         }
     }
     let commands = topics(&values, budget, cluster)?;
-    let unread = values.unread();
-    if !unread.is_empty() {
-        cluster.note(format!("values that are not read: {}", listed(unread)));
+    for (what, unread) in [("security values", values.unread_security()), ("values", values.unread())] {
+        if !unread.is_empty() {
+            cluster.note(format!("{what} that are not read: {}", listed(unread)));
+        }
     }
     Ok(commands)
 }

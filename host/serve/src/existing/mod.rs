@@ -17,9 +17,11 @@ mod shell;
 // One kind of source each.
 mod variables;
 mod commands;
+mod acls;
 mod compose;
 mod strimzi;
 mod helm;
+mod helm_security;
 mod clients;
 mod spring;
 mod described;
@@ -84,6 +86,7 @@ impl ExistingCluster {
             && self.topics.is_empty()
             && self.quotas.is_empty()
             && self.security.users.is_empty()
+            && self.security.acls.is_empty()
     }
 
     /// Adds a remark, on one line. Past [`files::MOST_NOTES`] a last one says that there are more.

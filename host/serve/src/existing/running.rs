@@ -329,7 +329,8 @@ fn security(connection: &mut Connection, cluster: &mut ExistingCluster) {
     cluster.security.listeners[0] =
         Some(ListenerSettings { protocol, mechanisms, client_auth: own.client_auth });
     match connection.ask(inventory::ask_acls(&connection.abilities), inventory::read_acls) {
-        Ok(Err(ErrorCode::SecurityDisabled)) | Err(_) => return,
+        Ok(Err(ErrorCode::SecurityDisabled)) => return,
+        Err(why) => return cluster.note(format!("the ACLs are not read: {why}")),
         Ok(Err(error)) => cluster.note(format!("the ACLs are not shown ({error})")),
         Ok(Ok(acls)) => cluster.security.acls = acls,
     }

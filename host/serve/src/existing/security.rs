@@ -12,7 +12,10 @@ use trial_model::{
 };
 use trial_secure::{ClientSecurity, ListenerSettings};
 
-use super::{ExistingCluster, PropertiesError, Settings, lines, shown, text_of, yaml::Value};
+use super::{
+    ClusterSettings, ExistingCluster, ExistingNode, PropertiesError, Settings, files, lines, shown, text_of,
+    yaml::Value,
+};
 
 /// The security of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +30,8 @@ pub struct ExistingSecurity {
     pub users: BTreeSet<String>,
     /// The ACLs.
     pub acls: Vec<Acl>,
+    /// The settings that a Helm chart makes of its values. Those of the nodes win.
+    pub(super) of_chart: trial_secure::Settings,
 }
 
 impl ExistingSecurity {
@@ -38,37 +43,164 @@ impl ExistingSecurity {
             "inter.broker.protocol",
             "controller.protocol",
             "protocol.map",
+            "security.protocol",
+            "sasl.mechanism",
         ];
         ends.iter().any(|it| key.ends_with(it)) || SecurityConfig::KEYS.iter().any(|it| it.name == key)
     }
+
+    pub(super) fn add_user(&mut self, name: &str) {
+        self.users.extend(Some(name.trim()).filter(|it| !it.is_empty()).map(str::to_owned));
+    }
+}
+
+const ONLY_KRAFT: &str = "TLS, SASL and ACLs are left out: Trial simulates them only with KRaft";
+const MECHANISMS: &str = "sasl.enabled.mechanisms";
+
+impl ClusterSettings {
+    /// The note of `--properties`, which takes no security.
+    pub fn security_left_out(&self) -> Option<String> {
+        (self.security.0.is_some() || self.security.1.iter().any(|it| it == ONLY_KRAFT)).then(|| {
+            "TLS, SASL and ACLs are left out: `trial new NAME --from` imports them, and `--secure=FILE` serves them".into()
+        })
+    }
+}
+
+/// The listener with these settings. `used` is the mechanism that its peers choose.
+fn listener(
+    mut own: trial_secure::Settings,
+    used: Option<&str>,
+    what: &str,
+    notes: &mut Vec<String>,
+) -> Option<ListenerSettings> {
+    let mut mechanisms = used.or(own.get(MECHANISMS)).unwrap_or("GSSAPI").to_owned();
+    let has_sasl = own
+        .get("security.protocol")
+        .and_then(SecurityProtocol::named)
+        .is_some_and(SecurityProtocol::has_sasl);
+    if has_sasl && mechanisms.split(',').all(|it| Mechanism::named(it.trim()).is_none()) {
+        notes.push(format!("{what}: PLAIN stands for {}", shown(&mechanisms)));
+        mechanisms = "PLAIN".into();
+    }
+    own.0.insert(MECHANISMS.into(), mechanisms);
+    own.listener().map_err(|why| notes.push(format!("{what} is left out: {why}"))).ok()
 }
 
 impl ExistingCluster {
+    fn security_of(&self, node: Option<&ExistingNode>) -> trial_secure::Settings {
+        let own = node.iter().flat_map(|it| &it.settings).map(|it| (&it.key, &it.value));
+        self.security.of_chart.0.iter().chain(own).collect()
+    }
+
+    /// Takes the listeners that are not known yet from the settings of a broker and of a controller.
+    fn add_listeners(
+        &self,
+        broker: &trial_secure::Settings,
+        security: &mut ExistingSecurity,
+        notes: &mut Vec<String>,
+    ) {
+        let controller = self.nodes.iter().find(|it| it.is_controller).map(|it| self.security_of(Some(it)));
+        let (controller, names) = (controller.as_ref().unwrap_or(broker), broker.listeners());
+        let is_secure = |name: &String| {
+            !broker
+                .of_listener(Some(name))
+                .listener()
+                .is_ok_and(|it| it.protocol == SecurityProtocol::Plaintext)
+        };
+        let choice: Vec<&String> =
+            names.all.iter().filter(|it| Some(*it) != names.brokers.as_ref()).collect();
+        if names.all.len() > 1 && choice.iter().any(|it| is_secure(it)) {
+            let taken = match &security.listeners[0] {
+                Some(known) => format!("with {}", known.protocol.name()),
+                None => shown(names.clients.as_deref().unwrap_or_default()),
+            };
+            notes.push(format!(
+                "all clients use the listener {taken}; the brokers have {}",
+                broker.with_protocols(&names.all)
+            ));
+        }
+        let roles = [
+            (broker, names.clients, "sasl.mechanism"),
+            (broker, names.brokers, "sasl.mechanism.inter.broker.protocol"),
+            (controller, controller.listeners().controllers, "sasl.mechanism.controller.protocol"),
+        ];
+        for (nth, (all, name, key)) in roles.into_iter().enumerate() {
+            if security.listeners[nth].is_some()
+                || name.is_none() && (nth > 0 || all.get("security.protocol").is_none())
+            {
+                continue;
+            }
+            let own = all.of_listener(name.as_deref());
+            if nth == 0 {
+                let options = own.of_mechanism(Mechanism::Plain).jaas();
+                options.keys().filter_map(|it| it.strip_prefix("user_")).for_each(|it| security.add_user(it));
+            }
+            notes.extend(all.listener_notes(name.as_deref()).into_iter().take(files::MOST_NOTES));
+            let what = format!("the listener {}", shown(name.as_deref().unwrap_or("for clients")));
+            security.listeners[nth] = listener(own, all.get(key), &what, notes);
+        }
+    }
+
+    /// The settings of clients choose among the mechanisms. If the brokers name no listener, they also give the protocol.
+    fn add_client_security(&self, known: &mut Option<ListenerSettings>, notes: &mut Vec<String>) {
+        for written in self.producer.iter().chain(&self.consumer) {
+            let mut own: trial_secure::Settings = written.iter().map(|it| (&it.key, &it.value)).collect();
+            if own.get("security.protocol").is_none() {
+                continue;
+            }
+            if ["ssl.keystore.location", "ssl.keystore.key", "ssl.key.location"]
+                .iter()
+                .any(|it| own.get(it).is_some())
+            {
+                own.0.insert("ssl.client.auth".into(), "required".into());
+            }
+            let used = own.get("sasl.mechanism").or(own.get("sasl.mechanisms"));
+            let Some(wanted) = listener(own.clone(), used, "the security of a client", notes) else {
+                continue;
+            };
+            let known = known.get_or_insert_with(|| wanted.clone());
+            if known.protocol == wanted.protocol
+                && wanted.mechanisms.iter().all(|it| known.mechanisms.contains(it))
+            {
+                known.mechanisms = wanted.mechanisms;
+            } else {
+                let with =
+                    wanted.mechanisms.first().map_or(String::new(), |it| format!(" with {}", it.name()));
+                notes.push(format!(
+                    "a client's {}{with} is left out: the listener for clients does not offer it",
+                    wanted.protocol.name()
+                ));
+            }
+        }
+        if let Some([first, _, ..]) = known.as_ref().map(|it| &it.mechanisms[..]) {
+            notes.push(format!("all clients use {}, the first mechanism of their listener", first.name()));
+        }
+        if known.as_ref().is_some_and(|it| it.protocol.has_tls() && it.client_auth == ClientAuth::Requested) {
+            notes.push("ssl.client.auth=required stands for requested".into());
+        }
+    }
+
     /// The security, with what the settings of the first broker say. `None` if the cluster has none that Trial simulates.
     pub(super) fn whole_security(&self, notes: &mut Vec<String>) -> Option<ExistingSecurity> {
         let mut security = self.security.clone();
-        let node = self.nodes.iter().find(|it| it.is_broker).or(self.nodes.first());
-        let all: trial_secure::Settings =
-            node.iter().flat_map(|it| &it.settings).map(|it| (&it.key, &it.value)).collect();
-        let names = all.listeners();
-        let named = [
-            (names.clients, "sasl.mechanism"),
-            (names.brokers, "sasl.mechanism.inter.broker.protocol"),
-            (names.controllers, "sasl.mechanism.controller.protocol"),
-        ];
-        for (known, (name, key)) in
-            security.listeners.iter_mut().zip(named).filter(|(known, _)| known.is_none())
-        {
-            let Some(name) = name else { continue };
-            match all.of_listener(Some(&name)).listener() {
-                Err(why) => notes.push(format!("the listener {} is left out: {why}", shown(&name))),
-                Ok(mut listener) => {
-                    let used =
-                        all.get(key).and_then(Mechanism::named).filter(|_| listener.protocol.has_sasl());
-                    listener.mechanisms = used.map_or(listener.mechanisms, |it| vec![it]);
-                    *known = Some(listener);
-                }
-            }
+        let all = self.security_of(self.nodes.iter().find(|it| it.is_broker).or(self.nodes.first()));
+        self.add_listeners(&all, &mut security, notes);
+        self.add_client_security(&mut security.listeners[0], notes);
+        let read = self.nodes.iter().flat_map(|node| node.settings.iter().map(move |it| (node, it)));
+        let differing = read.filter(|(node, it)| {
+            let counts = if node.is_broker {
+                ExistingSecurity::reads(&it.key)
+            } else {
+                SecurityConfig::KEYS.iter().any(|key| key.name == it.key)
+            };
+            counts && node.get(&it.key) != all.0.get(&it.key).map(String::as_str)
+        });
+        let differing: BTreeSet<&String> = differing.map(|it| &it.1.key).collect();
+        if !differing.is_empty() {
+            notes.push(format!(
+                "the first broker's security counts for all nodes. Others differ in {}",
+                super::listed(differing)
+            ));
         }
         for key in SecurityConfig::KEYS.iter().map(|it| it.name) {
             match all.get(key) {
@@ -79,6 +211,9 @@ impl ExistingCluster {
                             .then(|| format!("Kafka's own authorizer stands for {}", shown(class))),
                     );
                 }
+                Some(value) if value.contains("${") => {
+                    notes.push(format!("{key} is left out: an import resolves no config provider"))
+                }
                 Some(value) if SecurityConfig::default().set(key, value).is_err() => {
                     notes.push(format!("{key}={} is left out: Kafka would refuse it", shown(value)))
                 }
@@ -86,11 +221,19 @@ impl ExistingCluster {
                 None => {}
             }
         }
+        if !security.has_authorizer && !security.acls.is_empty() {
+            security.has_authorizer = true;
+            notes.push(
+                "the files create ACLs and set no `authorizer.class.name`: an authorizer is assumed".into(),
+            );
+        }
+        let mut seen = BTreeSet::new();
+        notes.retain(|it| seen.insert(it.clone()));
         let has_listener =
             security.listeners.iter().flatten().any(|it| it.protocol != SecurityProtocol::Plaintext);
         let has_some = has_listener || security.has_authorizer || !security.users.is_empty();
         if has_some && self.zookeeper.is_some() {
-            notes.push("TLS, SASL and ACLs are left out: Trial simulates them only with KRaft".into());
+            notes.push(ONLY_KRAFT.into());
         }
         (has_some && self.zookeeper.is_none()).then_some(security)
     }
@@ -136,6 +279,18 @@ impl ExistingCluster {
                     shown(listener.text_at(&["name"]).unwrap_or_default())
                 ));
             }
+        }
+        if let Some(unused) = all.iter().find(|it| chosen.is_none() && has_tls(it)) {
+            self.note(format!(
+                "{}: this listener with TLS is left out: all clients use the plain one",
+                unused.place()
+            ));
+        }
+        if let Some(old) = kafka.get("listeners").filter(|it| !it.entries().is_empty()) {
+            self.note(format!(
+                "{}: the listeners and their security are not read: expected a list",
+                old.place()
+            ));
         }
         if let Some(authorization) = kafka.get("authorization").filter(|it| !it.is_null()) {
             self.security.has_authorizer = true;
@@ -217,7 +372,7 @@ impl ExistingCluster {
 }
 
 /// The one of `all` that `value` names.
-fn named<T: Copy>(
+pub(super) fn named<T: Copy>(
     value: &Value,
     what: &str,
     all: &[T],
@@ -237,12 +392,23 @@ fn named<T: Copy>(
 pub fn security_settings(file: &Path) -> Result<trial_secure::Settings, String> {
     let name = printable(&file.to_string_lossy()).into_owned();
     let text = text_of(file).map_err(|error| format!("cannot read {name}: {error}"))?;
-    let written = lines::properties(&text, Some(&name)).map_err(|error| error.to_string())?;
+    let parse = |text: &str| {
+        lines::properties(&files::with_line_feeds(text), Some(&name)).map_err(|error| error.to_string())
+    };
+    let mut written = parse(&text)?;
+    // Kafka's servers and tools read their file as ISO 8859-1. That changes a password in UTF-8.
+    if !text.is_ascii() && file.is_file() && std::fs::read(file).is_ok_and(|it| it == text.as_bytes()) {
+        let latin1 = parse(&text.bytes().map(char::from).collect::<String>())?;
+        written.extend(latin1.into_iter().filter(|it| it.key.ends_with("sasl.jaas.config")));
+    }
     Ok(written.into_iter().map(|it| (it.key, it.value)).collect())
 }
 
 /// A client with the settings of a file for Java's clients or for librdkafka.
 pub fn client_security(file: &Path) -> Result<ClientSecurity, String> {
-    ClientSecurity::of(&security_settings(file)?)
+    let mut settings = security_settings(file)?;
+    settings
+        .resolve(trial_secure::Settings::is_about_security, security_settings)
+        .and_then(|_| ClientSecurity::of(&settings))
         .map_err(|why| format!("{}: {why}", printable(&file.to_string_lossy())))
 }

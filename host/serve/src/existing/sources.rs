@@ -89,7 +89,9 @@ impl ExistingCluster {
     pub fn settings_of(file: &Path) -> Result<ClusterSettings, String> {
         let cluster = ExistingCluster::read(file)?;
         let mut settings = cluster.settings().map_err(|error| error.to_string())?;
+        let security = settings.security_left_out();
         let remarks = &mut settings.left_out.remarks;
+        remarks.extend(security);
         remarks.extend(cluster.notes.iter().chain(&settings.notes).cloned());
         remarks.extend(
             cluster.zookeeper.map(|_| "this cluster has ZooKeeper: `--zookeepers 3` starts it so".into()),

@@ -166,11 +166,11 @@ impl Handshakes {
     fn step_of(&mut self, claim: Claim) -> AuthenticateRequest {
         let (step, claimed) = match claim {
             Claim::Mechanism(mechanism) => return AuthenticateRequest::Mechanism(mechanism),
-            Claim::ScramProof(is_right) => return AuthenticateRequest::ScramProof(is_right),
+            Claim::ScramProof(is_right, _) => return AuthenticateRequest::ScramProof(is_right),
             Claim::ScramUser(user, hash) => {
                 (AuthenticateRequest::ScramUser(user.clone()), (user, Some(hash)))
             }
-            Claim::Token(user, ends) => (AuthenticateRequest::Token(user.clone(), ends), (user, None)),
+            Claim::Token(user, valid) => (AuthenticateRequest::Token(user.clone(), valid.end), (user, None)),
             Claim::Password(user, text) => (
                 AuthenticateRequest::Password(user.clone(), simulated::password_version(&user, &text)),
                 (user, None),

@@ -74,8 +74,8 @@ fn of_scenario(scenario: &Scenario) -> Option<(Secure, Vec<String>)> {
 
 /// `facts` with what a test needs to connect.
 pub fn facts(security: Option<&Security>, mut facts: Value) -> Value {
-    if let Some(Security { listener, made: (users, folder), .. }) = security {
-        facts["security"] = json!({ "protocol": listener.protocol.name(), "users": users, "folder": folder });
+    if let Some(Security { listener, listener_name, made: (users, folder), .. }) = security {
+        facts["security"] = json!({ "protocol": listener.protocol.name(), "listener": listener_name, "users": users, "folder": folder });
     }
     facts
 }

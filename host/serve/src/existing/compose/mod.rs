@@ -102,7 +102,7 @@ pub(super) fn describe(
 
 fn uses_tools(container: &Container<'_>) -> bool {
     let uses = |tool| container.commands.iter().any(|command| ToolOptions::of(command, tool).is_some());
-    uses("kafka-topics") || uses("kafka-configs")
+    uses("kafka-topics") || uses("kafka-configs") || uses("kafka-acls")
 }
 
 /// The images of wurstmeister and Debezium create the topics that a variable lists. People set it for others, too.
