@@ -32,7 +32,15 @@ def test_all_requirements_hold_for_a_healthy_producer_and_consumer(trial):
 @pytest.mark.parametrize("words", ["0", "0 same", "1", "1 same"])
 def test_no_loss_counts_the_records_that_the_log_lacks(trial, words):
     store = {"consumer": {"name": "store", "topic": "orders", "group": "store"}}
-    result = trial(f"services.py writes {words}", BOOKS, feed=False, clients=[store], verify="parts.py count", faults=LEADER_ISOLATED, require=["no_loss"])
+    result = trial(
+        f"services.py writes {words}",
+        BOOKS,
+        feed=False,
+        clients=[store],
+        verify="parts.py count",
+        faults=LEADER_ISOLATED,
+        require=["no_loss"],
+    )
     result.expect("FAIL", "FAIL no_loss", "0 acknowledged, 150 sent with acks=0" if "0" in words else "(acks=1)")
     stored, clients = int((result.folder / "out/latest/files/count").read_text()), result.clients()
     assert clients["producers"][0]["lost"] == 150 - stored
@@ -66,7 +74,12 @@ def test_the_wire_cannot_decide_no_repeats_after_a_redelivery(trial):
 
 @pytest.mark.parametrize(
     ("required", "why"),
-    [(LAG, "group ledger never began"), ("no_gaps", "no consumer"), ("no_repeats", "no consumer"), (WAIT, "sent no record")],
+    [
+        (LAG, "group ledger never began"),
+        ("no_gaps", "no consumer"),
+        ("no_repeats", "no consumer"),
+        (WAIT, "sent no record"),
+    ],
 )
 def test_a_requirement_about_a_client_that_never_appears_fails(trial, required, why):
     trial("true", require=[required]).expect("FAIL", why)
@@ -87,7 +100,9 @@ def test_a_program_that_did_no_work_is_inconclusive(trial, program, why):
 
 def test_a_campaign_that_tested_nothing_is_inconclusive_in_all_its_reports(trial, folder):
     why = "app never reached a broker"
-    trial("sleep 100000", words="fuzz --seeds=2 --report=junit:../junit.xml").expect("INCONCLUSIVE", "INCONCLUSIVE", why)
+    trial("sleep 100000", words="fuzz --seeds=2 --report=junit:../junit.xml").expect(
+        "INCONCLUSIVE", "INCONCLUSIVE", why
+    )
     assert re.search(f"<error[^>]*{why}", (folder.parent / "junit.xml").read_text())
     summary = json.loads((folder.parent / "out/fuzz/latest/summary.json").read_text())
     assert (summary["exit"], summary["scenarios"][0]["inconclusive"]["runs"]) == (3, 2)
@@ -135,3 +150,7 @@ def test_a_system_call_that_a_program_can_do_without_is_a_note(trial):
 def test_a_loss_by_a_reused_sequence_number_is_not_blamed_on_a_leader(trial):
     result = trial("libraries.py reuses_a_sequence", feed=False, require=["no_loss"])
     result.expect("FAIL", "1 acknowledged record is lost", "used sequence number 0 again", without=["acks=1"])
+
+
+def test_the_first_request_of_a_program_can_create_a_topic(trial):
+    trial("services.py asks_once", feed=False).expect("PASS")

@@ -429,7 +429,10 @@ impl World {
         let now = self.now;
         let slot = &mut self.slots[index];
         let id = slot.id;
-        if !self.director.has_set_up_topics() || BuiltInClients::include(id) {
+        // A program may ask only once. It must not wait until the set-up has noticed that the topics exist.
+        let is_ready = self.director.has_set_up_topics()
+            || (self.network.programs.contains(id) && self.director.has_its_topics(&self.names));
+        if !is_ready || BuiltInClients::include(id) {
             effects.mail.iter_mut().for_each(create_no_topic);
         }
         if let Some(scribe) = &self.scribe {

@@ -17,7 +17,9 @@ def producer(**settings):
 
 
 def consumer(topic="orders", **settings):
-    it = Consumer(config({"group_id": "ledger", "auto_offset_reset": "earliest", "session_timeout_ms": 6000, **settings}))
+    it = Consumer(
+        config({"group_id": "ledger", "auto_offset_reset": "earliest", "session_timeout_ms": 6000, **settings})
+    )
     if topic:
         it.subscribe([topic])
     return it

@@ -68,6 +68,13 @@ def keeps_state_in_a_topic():
     books()
 
 
+def asks_once():
+    writer = producer()
+    writer.list_topics("new", timeout=5)
+    time.sleep(0.3)
+    assert "new" in writer.list_topics(timeout=5).topics
+
+
 def beats():
     send(producer(), itertools.count(), "invoices", pause=2, key="alive")
 

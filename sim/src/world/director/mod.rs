@@ -461,6 +461,11 @@ impl Director {
         self.startup.is_none() && self.workload.has_set_up_topics()
     }
 
+    /// Whether all topics of the scenario exist, and the clients have begun.
+    pub(super) fn has_its_topics(&self, names: &RunNames) -> bool {
+        self.startup.is_none() && self.workload.has_its_topics(names)
+    }
+
     /// The next command for a client that is due at `now`.
     pub fn next_told(&mut self, now: Instant, names: &RunNames) -> Option<ClientTask> {
         let mut tasks = std::iter::from_fn(|| self.workload.next_told(now, &self.view, names));
