@@ -36,10 +36,10 @@ extern crate madsim_tokio as tokio;
 // The description of a cluster.
 mod limits;
 mod layout;
-pub mod existing;
+pub use trial_import as existing;
 mod properties;
 mod secure;
-mod spelling;
+use trial_import::spelling;
 
 // Observing and disturbing a cluster.
 mod watch;

@@ -147,7 +147,7 @@ pub(super) fn are_of_a_node(settings: &[WrittenSetting]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::existing::Place;
+    use crate::Place;
 
     #[test]
     fn the_image_decides_which_key_a_variable_sets() {

@@ -4,7 +4,7 @@ use super::{
     images::{Image, ImageFamily},
     service::{MountedFile, Service},
 };
-use crate::existing::{
+use crate::{
     ExistingCluster, ExistingNode, Place, PropertiesError, WrittenSetting,
     commands::{ToolOptions, unknown_part},
     files::Budget,

@@ -8,7 +8,7 @@ use std::{
 };
 
 use super::service::{Mount, MountSource, Service, arguments};
-use crate::existing::{
+use crate::{
     Place, PropertiesError,
     dotenv::{self, Variable},
     files::{Budget, DEEPEST_REFERENCE, MOST_NODES, MOST_SETTINGS},

@@ -1,6 +1,6 @@
 //! What the images of Kafka do when they start, and which version of Kafka a tag has.
 
-use crate::existing::{KafkaVersion, variables::Naming};
+use crate::{KafkaVersion, variables::Naming};
 
 /// An image, by the way it makes Kafka's settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

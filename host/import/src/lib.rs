@@ -12,6 +12,7 @@ mod lines;
 mod interpolation;
 mod dotenv;
 mod yaml;
+pub mod spelling;
 mod shell;
 
 // One kind of source each.

@@ -1,7 +1,7 @@
 //! Makes arguments of a word of a script: removes its quotes, and fills in its variables.
 
 use super::{Shell, UNKNOWN};
-use crate::existing::{
+use crate::{
     Place, PropertiesError,
     interpolation::{after_operator, enclosed, split_name},
 };

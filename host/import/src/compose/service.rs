@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::existing::{
+use crate::{
     Place, PropertiesError, dotenv::Variable, files::Budget, interpolation::OutsideVariables, shell::FileText,
 };
 

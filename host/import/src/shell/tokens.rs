@@ -1,6 +1,6 @@
 //! Splits a shell script into words and operators.
 
-use crate::existing::interpolation::enclosed;
+use crate::interpolation::enclosed;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Token {
