@@ -162,8 +162,10 @@ impl Broker {
         let batch = match validate(batch, config, now.wall) {
             Ok(batch) => batch,
             Err(invalid) => {
-                // Kafka looks at a batch only if the replica could append it.
-                partition.check_writable(acks.all(), museum)?;
+                // Kafka checks the role and the ISR first. Recorded runs depend on the other order for these two errors.
+                if !matches!(invalid.error, ErrorCode::MessageTooLarge | ErrorCode::InvalidTimestamp) {
+                    partition.check_writable(acks.all(), museum)?;
+                }
                 *rejected = invalid.records;
                 return Err(invalid.error);
             }
