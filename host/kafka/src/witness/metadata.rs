@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_model::{
+    config::MetadataVersion,
     controller::{
         announce::announce,
         image::Image,
@@ -17,6 +18,7 @@ use trial_model::{
     protocol::{
         TopicName,
         configs::ConfigOwner,
+        features::METADATA_VERSION,
         producer_ids::ProducerIdBlock,
         quotas::{EntityName, QuotaEntity, QuotaKind},
     },
@@ -115,8 +117,7 @@ impl Metadata {
             for record in stored.value.and_then(|value| self.read(at, Fields(&value))).unwrap_or_default() {
                 committed.events[1].extend(self.replaced_move(&record));
                 let change = self.image.apply(at, &record);
-                // The model has no records for the levels with which a cluster begins.
-                if !matches!(record, Record::FeatureLevel(_)) || self.image.brokers().len() > 0 {
+                if self.is_announced(&record) {
                     for (events, is_active) in committed.events.iter_mut().zip([false, true]) {
                         announce(&self.image, &change, at, is_active, events);
                     }
@@ -125,6 +126,14 @@ impl Metadata {
             }
         }
         committed
+    }
+
+    /// The feature levels with which a cluster begins have no events, as in the model. The exception is an older
+    /// `metadata.version`: without its event, the judge assumes the newest.
+    fn is_announced(&self, record: &Record) -> bool {
+        let Record::FeatureLevel(it) = record else { return true };
+        self.image.brokers().len() > 0
+            || (it.feature == METADATA_VERSION && it.level < MetadataVersion::NEWEST.0)
     }
 
     /// Whether a record changes a move that has not ended, because an operator has asked for another.
@@ -360,4 +369,21 @@ fn quota(mut it: Fields<'_>) -> Option<Record> {
         (QuotaEntity { user: part("user"), client_id: part("client-id") }, QuotaKind::of_key(it.text()??)?);
     let limit = (f64::from_be_bytes(it.bytes()?) * kind.one() as f64).round() as u64;
     Some(Record::ClientQuota(ClientQuotaRecord { entity, kind, limit: (it.byte()? == 0).then_some(limit) }))
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{record::codec::BatchBuilder, time::Timestamp};
+
+    use super::*;
+
+    #[test]
+    fn the_first_metadata_version_has_an_event_unless_it_is_the_newest() {
+        for (level, events) in [(21, 1), (MetadataVersion::NEWEST.0, 0)] {
+            let record = [&b"\x01\x0c\0\x11metadata.version"[..], &level.to_be_bytes(), &[0]].concat();
+            let mut batch = BatchBuilder::new();
+            batch.push(Timestamp(0), None, Some(&record), &[]);
+            assert_eq!(Metadata::default().commit(&batch.build(), true).len(), events);
+        }
+    }
 }
