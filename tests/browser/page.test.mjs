@@ -225,7 +225,7 @@ test('a page of a part says what it leaves out, and has the state from before', 
   const { stderr } = results.trial('view', run, '--no-open', '-o', page, '--window', '4s..5s');
   assert.match(stderr, /This page shows [\d,]+ of [\d,]+ events, from 4\.\d+ s to [45]\.\d+ s/);
   const tab = await browser.open(page, READY);
-  assert.match(await tab.value('document.getElementById("notes").textContent'), /of [\d,]+ events.*--window/);
+  assert.match(await tab.value('document.getElementById("notes").textContent'), /of [\d,]+ events.*--from/);
   await tab.value('trial.view.select(0)');
   await tab.until('document.querySelectorAll("#logs tbody tr").length === 3');
 });

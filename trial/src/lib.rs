@@ -6,6 +6,7 @@
 //!
 //! - `museum` tells the stories of planted bugs, and shows that every check can fail.
 //! - `search` finds failing scenarios, shrinks them and groups them.
+//! - `campaign` runs a search in worker processes, and compares what it finds with the known failures.
 //! - `remedy` tries which setting would have prevented an outage.
 //! - `sweep` tries how often a scenario passes, and with which values.
 //! - `live` works with clusters on real sockets.
@@ -22,6 +23,8 @@ pub mod live;
 pub mod report;
 pub mod view;
 pub mod studio;
+mod campaign;
+mod interrupt;
 mod saved;
 mod inspect;
 mod starter;

@@ -43,6 +43,7 @@ mod regions;
 mod remedy;
 mod reports;
 mod require;
+mod run_options;
 mod scenario_errors;
 mod schema;
 mod secure_file;

@@ -1,8 +1,10 @@
-//! Loads the scenarios of Trial, and tells and explains its runs. It runs in browsers, too. The crate `trial` exports all
+//! Loads the scenarios of Trial, and tells and explains its runs. It runs in browsers, too. The crate `trial` exports most
 //! of this.
 //!
 //! - `scenario` loads scenario files and reports their mistakes.
 //! - `report` sums a run up.
+//! - `arguments`, `names`, `single_run`, `saved` and `exit` are what the programs `trial` and `trial-first` share.
+//! - `museum` has the stories of planted bugs.
 //! - `bucket` sorts failures into kinds.
 //! - `explain` finds the wrong decision behind a failure, and compares runs.
 //! - `story` tells a run in plain sentences.
@@ -12,6 +14,12 @@
 
 pub mod scenario;
 pub mod report;
+pub mod arguments;
+pub mod names;
+pub mod single_run;
+pub mod saved;
+pub mod exit;
+pub mod museum;
 pub mod bucket;
 pub mod explain;
 pub mod story;

@@ -19,12 +19,12 @@ use trial_sim::nth_seed;
 use self::watched::Unfinished;
 use super::{
     Common, Exit, Format, Output,
+    arguments::SeedArg,
     fuzz::regressions,
     input, interrupt,
     names::bug_name,
     progress,
     reports::{self, Findings},
-    seed::SeedArg,
 };
 use crate::{
     json, museum,
@@ -381,7 +381,7 @@ fn hangs(bug: Bug, groups: bool, (strategy, base): (StrategyKind, u64)) -> Strin
     format!(
         "a run with {bug} does not end\n\
          a campaign ends such a run and keeps it: \
-         trial fuzz --plant {bug}{groups} --strategy {strategy} --base {base} --time 10m"
+         trial fuzz --plant {bug}{groups} --strategy {strategy} --seed {base} --time 10m"
     )
 }
 

@@ -10,6 +10,7 @@ use trial_sim::scenario::file::{Program, Verify};
 use super::{
     Common, Exit, Format, Output, input, named, recorded,
     reports::{self, Findings},
+    run_options::RunOptions,
 };
 use crate::{
     live::recording,
@@ -33,7 +34,9 @@ use crate::{
 pub struct Check {
     /// Scenarios (files, names from `trial list scenarios`, or directories), or directories of recordings.
     #[arg(required = true)]
-    files: Vec<PathBuf>,
+    pub files: Vec<PathBuf>,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 /// After this many problems, only their number is printed for each further file.
@@ -51,13 +54,16 @@ pub struct Checked {
 pub fn main(it: &Check, common: &Common, output: &mut Output) -> Exit {
     let (recordings, files): (Vec<PathBuf>, Vec<PathBuf>) =
         it.files.iter().cloned().partition(|path| recording::is_one(path));
+    if !recordings.is_empty() && it.options.changes_run() {
+        return output.fail(Exit::Usage, "options cannot change the recording of a real cluster");
+    }
     let (mut worst, mut checked) = (Exit::Ok, Checked::default());
     for dir in &recordings {
         let exit = recorded::judge(dir, common, &mut checked, output);
         worst = if worst == Exit::Ok { exit } else { worst };
     }
     if !files.is_empty() {
-        match check_files(&files, worst, common, &mut checked, output) {
+        match check_files(&it.options, &files, worst, common, &mut checked, output) {
             Ok(exit) => worst = exit,
             Err(exit) => return exit,
         }
@@ -74,6 +80,7 @@ pub fn main(it: &Check, common: &Common, output: &mut Output) -> Exit {
 
 /// Checks scenario files. Returns the exit code, which is `worst` or another one.
 fn check_files(
+    options: &RunOptions,
     files: &[PathBuf],
     mut worst: Exit,
     common: &Common,
@@ -97,8 +104,15 @@ fn check_files(
                 continue;
             }
         };
-        match scenario::load(&source.text, &[]) {
-            Ok(scenario) => {
+        match scenario::load(&source.text, &options.set) {
+            Ok(mut scenario) => {
+                let changed = options.configure(&mut scenario, output);
+                if let Err(exit) = changed.and_then(|()| options.on.choose(&mut scenario, output)) {
+                    checked.documents.push(json!({ "file": source.path, "ok": false, "problems": [] }));
+                    checked.cases.push(TestCase::of(&source.path, Outcome::Failed, "the options do not fit"));
+                    worst = exit;
+                    continue;
+                }
                 if common.format == Format::Human && !common.quiet {
                     output.say(&valid(&scenario));
                     output.note(&input::notes(&source, &scenario));

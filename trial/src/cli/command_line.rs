@@ -33,6 +33,11 @@ pub fn command_line() -> Command {
             it.args(hidden).after_help(format!("Example:\n  {}", commands::example(row)))
         });
     }
+    whole = whole.mut_subcommand("fuzz", |fuzz| {
+        let help = "Base seed, from which all seeds are derived. Default: 1, or with --profile the commit";
+        let fuzz = fuzz.mut_arg("seed", |it| it.help(help));
+        ["set", "env", "properties"].iter().fold(fuzz, |fuzz, id| fuzz.mut_arg(id, |it| it.requires("files")))
+    });
     whole.help_template(template)
 }
 
@@ -44,7 +49,16 @@ fn by_task(whole: &Command) -> String {
         text += &format!("\n{heading}{task}:{heading:#}\n");
         for command in rows.iter().filter_map(|(path, ..)| whole.find_subcommand(path)) {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            text += &format!("  {:<17}  {about}\n", command.get_name());
+            // Clap does not wrap the text of a template.
+            let mut line = format!("  {:<17} ", command.get_name());
+            for word in about.split(' ') {
+                if line.chars().count() + word.chars().count() >= 100 {
+                    text += &format!("{line}\n");
+                    line = " ".repeat(20);
+                }
+                line += &format!(" {word}");
+            }
+            text += &format!("{line}\n");
         }
     }
     text
@@ -160,6 +174,25 @@ mod tests {
         let lacking = fuzz.get_opts().filter(|it| it.get_help_heading().is_none() && !it.is_hide_set());
         assert_eq!(lacking.map(|it| it.get_id().as_str()).collect::<Vec<_>>(), [""; 0]);
         assert!(fuzz.clone().render_help().to_string().contains("Example:\n  trial fuzz "));
+    }
+
+    #[test]
+    fn the_help_wraps_and_hides_old_spellings() {
+        let mut whole = command_line();
+        whole.build();
+        for command in commands::rows().map(|row| found(&whole, row.0)).chain([&whole]) {
+            let help = command.clone().render_long_help().to_string();
+            help.lines().for_each(|line| assert!(line.chars().count() <= 100, "{line}"));
+            for old in ["--state-at", "--window", "--base ", "--engine", "--forks", "--unlimited"] {
+                assert!(command.is_hide_set() || !help.contains(old), "{old}: {help}");
+            }
+        }
+    }
+
+    #[test]
+    fn cargo_first_knows_all_commands() {
+        let names: Vec<&str> = commands::rows().map(|row| row.0).filter(|it| !it.contains(' ')).collect();
+        assert_eq!(names.join(" "), trial_library::arguments::COMMANDS);
     }
 
     fn found<'a>(whole: &'a Command, path: &str) -> &'a Command {

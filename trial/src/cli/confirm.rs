@@ -8,9 +8,9 @@ use trial_sim::scenario::file::Kafka;
 use super::{
     Common, Exit, Format, Output, input, interrupt,
     launch::{EngineName, Launch},
-    limit, on_kafka, progress, run,
+    limit, on_kafka, progress,
+    run_options::RunOptions,
     rundir::UnfinishedRunDir,
-    seed::SeedArg,
     subject,
 };
 use crate::{
@@ -19,38 +19,25 @@ use crate::{
         commands::{path, program},
         human,
     },
-    scenario::{
-        Change, Scenario,
-        values::{BugName, Seed},
-    },
+    scenario::{Scenario, values::Seed},
     shown::ShowPath,
 };
 
-/// Play a run of the model on Apache Kafka's own servers, and say whether they do the same.
+/// Repeat a run of the model on Apache Kafka, and compare the results.
 ///
-/// Exit codes: 0 if Kafka does this too, 1 if the two part, 3 if the run was not staged.
+/// Exit codes: 0 if Kafka does this too, 1 if Kafka differs, 3 if the run was not reproduced.
 #[derive(Args)]
 pub struct Confirm {
     /// A run directory, a repro, a scenario, or a name from `trial list scenarios`. Default: the latest run.
-    run: Option<PathBuf>,
-    /// Seed of the model's run. Default: that of the run or of the file, or 1.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Switch on a historical bug in the model (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    plant: Vec<BugName>,
-    /// Override a value of the scenario: faults.0.for=100ms.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
-    /// Which Apache Kafka runs: a version that Maven gets, or the folder of a release or of a built source tree.
-    #[arg(long, value_name = "VERSION|DIR", default_value = Kafka::MODELLED)]
-    kafka: String,
+    pub run: Option<PathBuf>,
     /// How often Kafka plays the run, each time with other delays and another order of threads.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
     seeds: u32,
     /// Stop as soon as Kafka agrees.
     #[arg(long)]
     first: bool,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 pub fn main(it: &Confirm, common: &Common, output: &mut Output) -> Exit {
@@ -60,19 +47,23 @@ pub fn main(it: &Confirm, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn confirm(it: &Confirm, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
+    if it.options.on.wants_model() {
+        return Err(output.fail(Exit::Usage, "`trial confirm` always runs Kafka; use `trial run --on model`"));
+    }
+    let kafka = it.options.on.kafka.as_deref().unwrap_or(Kafka::MODELLED);
+    let of_model = RunOptions { on: on_kafka::OnArgs::default(), ..it.options.clone() };
     let subject = subject::find(it.run.as_deref(), common, output)?;
-    let input::SeededScenario { scenario, seed } =
-        subject.changed(&it.set, it.seed.map(|it| it.0), &it.plant, output)?;
+    let input::SeededScenario { scenario, seed } = subject.seeded(&of_model, output)?;
     let is_told = common.format == Format::Human && !common.quiet;
-    let mut staged = Staged::of(&scenario, seed.0, &on_kafka::anchored(&it.kafka));
-    let (mut version, mut runs) = (it.kafka.clone(), Vec::new());
+    let mut staged = Staged::of(&scenario, seed.0, &on_kafka::anchored(kafka));
+    let (mut version, mut runs) = (kafka.to_owned(), Vec::new());
     if let Ok(for_kafka) = &staged.scenario.clone() {
         version = on_kafka::prepare(for_kafka, output)?.unwrap_or(version);
         if is_told {
             output.say(&format!("{}\n", human::head(for_kafka, seed)));
             staged.left_out.iter().for_each(|it| output.say(&format!("  without {it}\n")));
         }
-        let again = format!("{} confirm {} --seed {seed}", program(), path(&subject.path));
+        let again = it.options.command(&format!("{} confirm {}", program(), path(&subject.path)), seed);
         for nth in 1..=it.seeds {
             let mut variant = for_kafka.clone();
             variant.kafka.iter_mut().for_each(|it| it.variant = Some(nth));
@@ -112,7 +103,7 @@ fn play(
     interrupt::listen();
     let draft = UnfinishedRunDir::begin(&common.out, scenario, seed).map_err(&mut failed)?;
     let ((writer, trace), (watched, reader)) =
-        (draft.trace(scenario, seed).map_err(&mut failed)?, Watched::new());
+        (draft.trace::<super::trace_file::Zstd>(scenario, seed).map_err(&mut failed)?, Watched::new());
     let bar = progress::shown(common);
     let launch = Launch {
         scenario,
@@ -129,7 +120,7 @@ fn play(
         scenario,
         &mut summary,
         again,
-        |summary| run::text(summary, scenario, again),
+        |summary| trial_library::single_run::report(summary, scenario, again),
         Some(trace),
     ) {
         Ok(saved) => {

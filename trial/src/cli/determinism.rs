@@ -4,8 +4,9 @@
 //! engine. If two traces differ, the first event that differs is printed.
 
 use std::{
+    ffi::OsString,
     io::{self, BufRead, BufReader, Write},
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::{Command, Stdio},
     thread,
 };
@@ -21,18 +22,19 @@ use trial_sim::{
 
 use super::{
     Common, Exit, Format, Output,
+    arguments::SeedArg,
     compare::{self, FirstDifference, InMemoryTrace},
     input, interrupt,
     launch::EngineName,
     progress,
     reports::{self, Findings},
-    seed::SeedArg,
+    run_options::RunOptions,
 };
 use crate::{
     report::test_report::{Outcome, TestCase, TestReport},
     scenario::{
         Scenario,
-        values::{BugName, CheckName, Seed},
+        values::{CheckName, Seed},
     },
 };
 
@@ -41,7 +43,7 @@ use crate::{
 pub struct CheckDeterminism {
     /// Scenario files, or directories that contain them.
     #[arg(required = true)]
-    files: Vec<PathBuf>,
+    pub files: Vec<PathBuf>,
     /// Number of seeds for each scenario.
     #[arg(long, default_value_t = 20, value_parser = input::count)]
     seeds: u64,
@@ -49,25 +51,25 @@ pub struct CheckDeterminism {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(2..))]
     runs: u64,
     /// Base from which the seeds are derived.
-    #[arg(long, default_value = "1")]
+    #[arg(long, default_value = "1", hide = true, conflicts_with = "seed")]
     base: SeedArg,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 /// Print the digest of one run, or its events.
 #[derive(Args)]
 pub struct DigestOf {
     file: PathBuf,
-    #[arg(long)]
-    seed: SeedArg,
     #[arg(long, value_enum, default_value_t = EngineName::Tasks)]
     engine: EngineName,
-    #[arg(long)]
-    plant: Vec<BugName>,
     #[arg(long, value_parser = input::check_name)]
     without_check: Vec<CheckName>,
     /// Print the events instead, one JSON document per line.
     #[arg(long)]
     lines: bool,
+    #[command(flatten)]
+    options: RunOptions,
 }
 
 /// One way to run a seed. The trace must not depend on it.
@@ -110,14 +112,22 @@ fn check(it: &CheckDeterminism, common: &Common, output: &mut Output) -> Result<
     let variants = variants(it.runs);
     let (mut worst, mut documents, mut cases) = (Exit::Ok, Vec::new(), Vec::new());
     for file in files {
-        let scenario = input::load(&file, &[], output)?.scenario;
+        let mut scenario = input::load(&file, &it.options.set, output)?.scenario;
+        it.options.apply(&mut scenario, output)?;
+        let arguments = [vec![file.into_os_string()], it.options.arguments()].concat();
+        let base = it.options.seed.unwrap_or(it.base).0;
         let bar = progress::bar(it.seeds, progress::shown(common));
         bar.set_message(scenario.name.clone());
         let mut difference = None;
         let mut done = 0;
         for index in 0..it.seeds {
-            let seed = scenario.seed.filter(|_| index == 0).unwrap_or(Seed(nth_seed(it.base.0.0, index)));
-            difference = one_seed(&file, &scenario, seed, &variants)
+            let seed = it
+                .options
+                .seed()
+                .or(scenario.seed)
+                .filter(|_| index == 0)
+                .unwrap_or(Seed(nth_seed(base.0, index)));
+            difference = one_seed(&arguments, &scenario, seed, &variants)
                 .map_err(|why| output.fail(Exit::Internal, &why))?;
             if difference.is_some() || interrupt::interrupted() {
                 break;
@@ -216,19 +226,19 @@ fn result_text(
 }
 
 fn one_seed(
-    file: &Path,
+    arguments: &[OsString],
     scenario: &Scenario,
     seed: Seed,
     variants: &[RunVariant],
 ) -> Result<Option<Nondeterminism>, String> {
     let mut first: Option<(RunVariant, String)> = None;
     for variant in variants {
-        let digest = digest_of(file, scenario, seed, *variant)?;
+        let digest = digest_of(arguments, scenario, seed, *variant)?;
         match &first {
             None => first = Some((*variant, digest)),
             Some((_, expected)) if *expected == digest => {}
             Some((before, _)) => {
-                let difference = first_difference_of(file, scenario, seed, *before, *variant)?;
+                let difference = first_difference_of(arguments, scenario, seed, *before, *variant)?;
                 return Ok(Some(Nondeterminism { seed, variants: (*before, *variant), difference }));
             }
         }
@@ -266,33 +276,36 @@ fn run_here(
 }
 
 /// The command that runs the seed in a fresh process and prints the digest, or with `lines` the events.
-fn fresh_process(file: &Path, scenario: &Scenario, seed: Seed, lines: bool) -> Result<Command, String> {
+fn fresh_process(arguments: &[OsString], seed: Seed, lines: bool) -> Result<Command, String> {
     let program =
         std::env::current_exe().map_err(|error| format!("the path of this program is unknown: {error}"))?;
     let mut command = Command::new(program);
     command
         .arg("digest")
-        .arg(file)
+        .args(arguments)
+        .envs(trial_sim::scenario::variables::for_child_process())
         .arg("--seed")
         .arg(seed.to_string())
         .stdout(Stdio::piped())
         .stderr(Stdio::inherit());
     command.env_remove("RUST_LOG");
-    scenario.plant.iter().for_each(|bug| {
-        command.arg("--plant").arg(bug.to_string());
-    });
     if lines {
         command.arg("--lines");
     }
     Ok(command)
 }
 
-fn digest_of(file: &Path, scenario: &Scenario, seed: Seed, variant: RunVariant) -> Result<String, String> {
+fn digest_of(
+    arguments: &[OsString],
+    scenario: &Scenario,
+    seed: Seed,
+    variant: RunVariant,
+) -> Result<String, String> {
     if variant != RunVariant::FreshProcess {
         return run_here(scenario, seed, variant, Vec::new());
     }
     let failed = |error: io::Error| format!("cannot start another process: {error}");
-    let output = fresh_process(file, scenario, seed, false)?.output().map_err(failed)?;
+    let output = fresh_process(arguments, seed, false)?.output().map_err(failed)?;
     if !output.status.success() {
         return Err(format!("another process failed: {}", output.status));
     }
@@ -301,7 +314,7 @@ fn digest_of(file: &Path, scenario: &Scenario, seed: Seed, variant: RunVariant) 
 
 /// Repeats two runs and returns the first event that differs between them.
 fn first_difference_of(
-    file: &Path,
+    arguments: &[OsString],
     scenario: &Scenario,
     seed: Seed,
     first: RunVariant,
@@ -316,7 +329,7 @@ fn first_difference_of(
         run_here(scenario, seed, second, vec![reader])?;
         return comparison.first_difference().map_err(failed);
     }
-    let mut child = fresh_process(file, scenario, seed, true)?.spawn().map_err(failed)?;
+    let mut child = fresh_process(arguments, seed, true)?.spawn().map_err(failed)?;
     let events = child.stdout.take().ok_or("another process has no standard output")?;
     let difference = first_difference(lines, BufReader::new(events)).map_err(failed)?;
     // The process may still be writing events. They are no longer needed, so it is killed.
@@ -339,20 +352,19 @@ fn first_difference(first: impl BufRead, second: impl BufRead) -> io::Result<Opt
 
 /// `trial digest`: prints the digest of one run, or its events.
 pub fn digest(it: &DigestOf, output: &mut Output) -> Exit {
-    let mut scenario = match input::load(&it.file, &[], output) {
+    let mut scenario = match input::load(&it.file, &it.options.set, output) {
         Ok(loaded) => loaded.scenario,
         Err(exit) => return exit,
     };
-    for bug in &it.plant {
-        if !scenario.plant.contains(bug) {
-            scenario.plant.push(*bug);
-        }
+    if let Err(exit) = it.options.apply(&mut scenario, output) {
+        return exit;
     }
-    let engine = it.engine.engine(it.seed.0);
+    let seed = it.options.seed().or(scenario.seed).unwrap_or(Seed(1));
+    let engine = it.engine.engine(seed);
     let readers: Vec<Box<dyn Reader>> =
         if it.lines { vec![Box::new(JsonLines::new(io::BufWriter::new(io::stdout())))] } else { Vec::new() };
     let without = it.without_check.iter().map(|check| check.0).collect();
-    let run = simulate(&scenario, it.seed.0.0, Options { engine, readers, without, ..Options::default() });
+    let run = simulate(&scenario, seed.0, Options { engine, readers, without, ..Options::default() });
     if !it.lines {
         output.say(&format!("{}\n", run.digest.hex()));
     }

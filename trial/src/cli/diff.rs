@@ -8,8 +8,9 @@ use trial_model::event::EventKind;
 use trial_sim::Scenario;
 
 use super::{
-    Common, Exit, Format, Output, input,
+    Common, Exit, Format, Output,
     reports::{self, Findings},
+    run_options::RunOptions,
     subject,
 };
 use crate::{
@@ -18,41 +19,37 @@ use crate::{
         failure::COLUMNS,
         test_report::{TestCase, TestReport},
     },
-    scenario::{Change, values::Seed},
+    scenario::values::Seed,
 };
 
 /// Compare two runs: the first event that differs, the state of the nodes at a given time, and what the clients got.
 ///
-/// If one run has ZooKeeper and the other KRaft, shows how each replaces a leader, unless --only or --state-at is given.
+/// If one run has ZooKeeper and the other KRaft, shows how each replaces a leader, unless --only or --at is given.
 #[derive(Args)]
 pub struct Diff {
     /// First run: a run directory, a repro, or a scenario, optionally as FILE@SEED or FILE@SEED+BUG.
     a: String,
-    /// Second run, in the same form.
+    /// Second run, in the same form. --set, --properties, --on and --plant change only this one.
     b: String,
-    /// Change a value of the second run's scenario: `trial diff FILE FILE --set PATH=VALUE` shows what it does.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
     /// Compare the states at this moment: a time such as 3.066s or an event such as #21338. Default: where the
     /// failing run went wrong, else the first difference.
-    #[arg(long, value_name = "T|#E")]
-    state_at: Option<Moment>,
+    #[arg(long, value_name = "T|#E", alias = "state-at")]
+    at: Option<Moment>,
     /// Of the events that only one run has, print only those of this kind.
     #[arg(long, value_name = "KIND", value_parser = kind)]
     only: Option<EventKind>,
     /// Print at most this many of them.
     #[arg(long, value_name = "N", default_value_t = 12)]
     most: usize,
+    #[command(flatten)]
+    options: RunOptions,
 }
 
 fn kind(text: &str) -> Result<EventKind, String> {
     EventKind::from_name(text).ok_or_else(|| {
-        let near = EventKind::ALL.iter().map(|kind| kind.name());
-        let near = near.max_by(|a, b| strsim::jaro(a, text).total_cmp(&strsim::jaro(b, text)));
-        format!(
-            "there is no event `{text}`; did you mean `{}`? `trial list events` prints all",
-            near.unwrap_or_default()
-        )
+        let near = super::names::nearest(text, EventKind::ALL.iter().map(|kind| kind.name()));
+        let near = near.map_or(String::new(), |near| near + " ");
+        format!("there is no event `{text}`; {near}`trial list events` prints all")
     })
 }
 
@@ -63,17 +60,17 @@ pub fn main(it: &Diff, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn carry_out(it: &Diff, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let (one, seed_a) = read(&it.a, &[], output)?;
-    let (other, seed_b) = read(&it.b, &it.set, output)?;
+    let (one, seed_a) = read(it, &it.a, false, common, output)?;
+    let (other, seed_b) = read(it, &it.b, true, common, output)?;
     let (a, b) = (Side::of(&one, seed_a.0), Side::of(&other, seed_b.0));
-    if let Some(Moment::Event(number)) = it.state_at {
+    if let Some(Moment::Event(number)) = it.at {
         let most = a.record.entries.len().max(b.record.entries.len());
         if number >= most {
-            let why = format!("--state-at: there is no event #{number}; the longer run has {most} events");
+            let why = format!("--at: there is no event #{number}; the longer run has {most} events");
             return Err(output.fail(Exit::Usage, &why));
         }
     }
-    let difference = compare(&a, &b, it.state_at, it.only);
+    let difference = compare(&a, &b, it.at, it.only);
     let inputs = difference.parting.as_ref().map(|_| input_differences(&one, &other, seed_a, seed_b));
     let mut document = as_json(&a, &b, &difference);
     let ways = [&one, &other].map(|it| it.topology.coordination);
@@ -85,7 +82,7 @@ fn carry_out(it: &Diff, common: &Common, output: &mut Output) -> Result<Exit, Ex
         document["failover"] = sheet.rows.iter().map(step).collect();
     }
     let text = inputs.unwrap_or_default()
-        + &match failovers.filter(|_| it.only.is_none() && it.state_at.is_none()) {
+        + &match failovers.filter(|_| it.only.is_none() && it.at.is_none()) {
             Some(sheet) => format!("a leader is replaced\n{}{}", sheet.text(COLUMNS), diff::verdicts(&a, &b)),
             None => diff::show(&a, &b, &difference, it.most),
         };
@@ -98,10 +95,16 @@ fn carry_out(it: &Diff, common: &Common, output: &mut Output) -> Result<Exit, Ex
     Ok(Exit::Ok.or(reports::write(common, &Findings { tests, document }, output)))
 }
 
-fn read(text: &str, set: &[Change], output: &mut Output) -> Result<(Scenario, Seed), Exit> {
-    let chosen = subject::with_suffixes(Path::new(text)).map_err(|why| output.fail(Exit::Usage, &why))?;
-    let subject = subject::of_path(&chosen.path, output)?;
-    let seeded = subject.changed(set, chosen.seed, &chosen.plant, output)?;
+fn read(
+    it: &Diff,
+    name: &str,
+    is_last: bool,
+    common: &Common,
+    output: &mut Output,
+) -> Result<(Scenario, Seed), Exit> {
+    let (what, options) = it.options.of_side(Some(Path::new(name)), is_last, output)?;
+    let subject = subject::find(what.as_deref(), common, output)?;
+    let seeded = subject.seeded(&options, output)?;
     Ok((seeded.scenario, seeded.seed))
 }
 

@@ -22,7 +22,7 @@ use super::{
     interrupt, progress,
     reports::{self, Reported},
     require::RequireArgs,
-    seed::SeedArg,
+    run_options::RunOptions,
     subject::{self, Subject},
 };
 use crate::{
@@ -39,7 +39,7 @@ use crate::{
     },
     scenario::{
         requirement,
-        values::{BugName, Seed, Span},
+        values::{Seed, Span},
     },
     shown::ShowPath,
 };
@@ -49,20 +49,14 @@ use crate::{
 pub struct Explain {
     /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check.
     /// Default: the latest run.
-    what: Option<PathBuf>,
-    /// The seed, if the file contains none.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Switch on a historical bug (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = super::names::bug_name)]
-    plant: Vec<BugName>,
+    pub what: Option<PathBuf>,
     #[command(flatten)]
     require: RequireArgs,
     /// Print at most this many events.
-    #[arg(long, value_name = "N", default_value_t = 14, value_parser = clap::value_parser!(u16).range(3..=200))]
+    #[arg(long, value_name = "N", default_value_t = 14, value_parser = clap::value_parser!(u16).range(3..=200), hide = true)]
     depth: u16,
     /// Runs to fork at each event, to estimate how likely the failure was from there on; 0 turns this off.
-    #[arg(long, value_name = "N", default_value_t = 20)]
+    #[arg(long, value_name = "N", default_value_t = 20, hide = true)]
     forks: u16,
     /// Maximum number of variants to run to find out which faults the failure needs; 0 turns this off.
     #[arg(long, value_name = "N", default_value_t = 250)]
@@ -73,6 +67,8 @@ pub struct Explain {
     /// Format of the text. `--format json` prints one JSON document instead.
     #[arg(long = "as", value_enum, default_value_t = Form::Human)]
     form: Form,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -93,13 +89,13 @@ pub fn main(it: &Explain, common: &Common, output: &mut Output) -> Exit {
 
 fn explain(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let began = Instant::now();
-    let is_changed = it.seed.is_some() || !it.plant.is_empty() || it.require.words().next().is_some();
+    let is_changed = it.options.changes_run() || it.require.words().next().is_some();
     let subject = subject::find_failure(it.what.as_deref(), is_changed, common, output)?;
-    let mut seeded = subject.seeded(it.seed.map(|seed| seed.0), &it.plant, output)?;
+    let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
     let recorded = subject.saved.as_ref().map(|saved| &saved.summary);
     let is_cut = |it: &&Summary| it.was_interrupted() && it.violations.is_empty() && it.seed == seeded.seed;
-    if recorded.filter(is_cut).is_some() && it.plant.is_empty() {
+    if recorded.filter(is_cut).is_some() && !it.options.changes_scenario() {
         let dir = subject.path.shown();
         let why = format!("nothing to explain: {dir} was interrupted before a check failed");
         return Err(output.fail(Exit::Usage, &why));
@@ -245,7 +241,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 fn recorded_result(it: &Explain, subject: &Subject, seed: Seed) -> String {
     let Some(summary) = subject.saved.as_ref().map(|saved| &saved.summary) else { return String::new() };
     let long = summary.events.values().sum::<u64>() > WHOLE as u64;
-    let changed = summary.seed != seed || !it.plant.is_empty();
+    let changed = summary.seed != seed || it.options.changes_scenario();
     let Some(first) = summary.violations.first().filter(|_| long && !changed) else { return String::new() };
     let mut out = format!("{} failed at {}s: {}\n", first.check, seconds(first.at, 3), first.headline);
     if let Some(Decision { what, but }) = &summary.decision {

@@ -1,17 +1,9 @@
 //! `trial fuzz`: searches for failures with many seeds, random clusters and random faults.
 
 mod areas;
-mod bugs;
-mod causes;
-mod corpus_dir;
-mod desk;
-mod known;
 mod plan;
-mod pool;
 pub mod regressions;
-mod standstill;
 mod watch;
-mod wire;
 pub mod worker;
 
 use std::{
@@ -29,37 +21,41 @@ use trial_model::printable::printable;
 use trial_sim::{check::CATALOGUE, simulate::looked_at};
 
 use super::{
-    Common, Exit, Format, Output, campaign_reports,
+    Common, Exit, Format, Output,
+    arguments::SeedArg,
+    campaign_reports,
     findings::{CampaignDir, KEPT_RUNS, run_file, text, write_file},
     input, interrupt, planted, reports,
     require::RequireArgs,
-    seed::SeedArg,
-    variables::{self, VariableArg},
+    run_options::RunOptions,
+    variables::{self},
 };
 use crate::{
+    campaign::{
+        bugs, causes, corpus_dir, desk, known, plan::Plan, pool, standstill, totals::CampaignTotals, wire,
+    },
     report::{
         Build,
         campaign::{Bucket, CampaignSummary, FILE, FORMAT, Regression, ScenarioRuns, base_text, human},
         repository::path_in_repository,
         words::counted,
     },
-    scenario::{
-        Change,
-        values::{BugName, CheckName, Seed, Size, Span},
-    },
+    scenario::values::{BugName, CheckName, Seed, Size, Span},
     search::fuzz::{BestRun, FinishedRun, FoundFailure, InterestingRuns, Proposal, Shard, StrategyKind},
     shown::ShowPath,
 };
 use causes::KnownCauses;
 use desk::{ExaminedFailure, RunExecutor};
-use plan::{CANARY, Plan, Profile};
-use watch::{CampaignProgress, CampaignTotals};
+use plan::{CANARY, Profile};
+use watch::CampaignProgress;
 
 /// Search for failures: run random clusters, or given scenarios with many seeds and random faults.
 #[derive(Args)]
 pub struct Fuzz {
     /// Scenario files, or directories that contain them, run in turn. Without any, clusters are random.
-    files: Vec<PathBuf>,
+    pub files: Vec<PathBuf>,
+    #[command(flatten)]
+    pub options: RunOptions,
 
     /// Number of runs for each scenario, over all shards. Default: 1,000, unless --time is given. With both, the
     /// campaign ends with the first that is reached.
@@ -89,29 +85,18 @@ pub struct Fuzz {
     #[arg(long, value_name = "NAME|FILE", requires = "files")]
     #[arg(help_heading = "Given scenarios")]
     nemesis: Option<String>,
-    /// Override a value of each scenario: faults.0.for=100ms, topology.broker_config[min.insync.replicas]=2.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change, requires = "files")]
-    #[arg(help_heading = "Given scenarios")]
-    set: Vec<Change>,
-    /// Give all programs this environment variable, unless their scenario sets it. Repros keep only its name. NAME alone
-    /// takes the value from your environment, and saves it nowhere.
-    #[arg(long, value_name = "NAME[=VALUE]", value_parser = variables::parse, requires = "files")]
-    #[arg(help_heading = "Given scenarios")]
-    env: Vec<VariableArg>,
-    #[command(flatten, next_help_heading = "Given scenarios")]
-    on: super::on_kafka::OnArgs,
 
     #[command(flatten, next_help_heading = "Random clusters")]
     areas: areas::AreaArgs,
     /// How random clusters and faults are chosen.
     #[arg(long, value_name = "NAME", default_value_t = StrategyKind::default(), conflicts_with = "files")]
     #[arg(long_help = StrategyKind::help())]
-    #[arg(help_heading = "Random clusters")]
+    #[arg(hide = true)]
     strategy: StrategyKind,
     /// Allow any number of simultaneous faults in random clusters. These may be unable to recover, so only safety
     /// checks run.
     #[arg(long, conflicts_with = "files")]
-    #[arg(help_heading = "Random clusters")]
+    #[arg(hide = true)]
     unlimited: bool,
 
     #[command(flatten, next_help_heading = "What counts as a failure")]
@@ -122,7 +107,7 @@ pub struct Fuzz {
     without_check: Vec<CheckName>,
     /// Encode each message in Kafka's wire format and decode it again. A run fails if this changes a message.
     #[arg(long)]
-    #[arg(help_heading = "What counts as a failure")]
+    #[arg(hide = true)]
     wire: bool,
     /// Real time limit of a run. A run that exceeds it counts as a failure. On Kafka the default is 30m.
     #[arg(long, value_name = "T", default_value = "60s")]
@@ -136,7 +121,7 @@ pub struct Fuzz {
 
     /// Base from which the seeds are derived. Default: 1, or with --profile the current commit.
     #[arg(long)]
-    #[arg(help_heading = "From one campaign to the next")]
+    #[arg(hide = true, conflicts_with = "seed")]
     base: Option<SeedArg>,
     /// Ignore kinds of failure that are known in this place: a campaign's directory or summary.json, a list of kinds, a
     /// checkout, or a git revision with its regressions/.
@@ -166,10 +151,6 @@ pub struct Fuzz {
     #[arg(help_heading = "Cores and machines")]
     worker: Option<PathBuf>,
 
-    /// Switch on a historical bug (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    #[arg(help_heading = "Planted bugs")]
-    plant: Vec<BugName>,
     /// Test the fuzzer itself: plant a known bug, and fail unless it is found.
     #[arg(long)]
     #[arg(help_heading = "Planted bugs")]
@@ -198,7 +179,7 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     };
     let findings =
         CampaignDir::begin(&common.out, &plan.campaign).map_err(|why| output.fail(Exit::Usage, &why))?;
-    variables::save(&it.env, findings.place()).map_err(|why| output.fail(Exit::Usage, &why))?;
+    variables::save(&it.options.env, findings.place()).map_err(|why| output.fail(Exit::Usage, &why))?;
     interrupt::listen();
     let examining = OnceLock::<Instant>::new();
     let keeps_waiting =
@@ -213,7 +194,7 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         causes: KnownCauses::default(),
         began: std::time::SystemTime::now(),
     };
-    let past = regressions::run(&executor, old, &plan.all_kept());
+    let past = crate::campaign::regressions::run(&executor, old, &plan.all_kept());
     if common.format == Format::Human && !common.quiet {
         output.say(&head(&plan, &past.fixed));
     }

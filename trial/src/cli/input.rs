@@ -1,10 +1,12 @@
 //! Reads scenarios from files and run directories, and applies the command line's changes to them.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
+pub use trial_library::{
+    arguments::{change, path},
+    scenario::named::{files_below, is_scenario, walk},
+    single_run::notes,
+};
 use trial_model::time::billionths;
 
 pub use super::names::{bug_name, check_name};
@@ -49,12 +51,6 @@ pub fn load_quietly(path: &Path, changes: &[Change], output: &mut Output) -> Res
     }
 }
 
-/// Notes about settings that do not do what they seem to do in this scenario; empty if there are none.
-pub fn notes(source: &Source, scenario: &Scenario) -> String {
-    let line = |note: String| format!("note: {}: {note}\n", source.path);
-    scenario::notes(scenario).into_iter().map(line).collect()
-}
-
 /// Gives the cluster with this alias the first place in a scenario with two clusters.
 pub fn put_first(scenario: &mut Scenario, alias: &str) -> Result<(), String> {
     let [first, second] = scenario.aliases().ok_or("--cluster: the scenario has no `second_cluster`")?;
@@ -90,45 +86,6 @@ pub fn count(text: &str) -> Result<u64, String> {
     whole.and_then(|total| u64::try_from(total).ok()).filter(|total| *total > 0).ok_or_else(wrong)
 }
 
-/// Parses `PATH=VALUE` of `--set`. A value that is not valid JSON is taken as a string.
-pub fn change(text: &str) -> Result<Change, String> {
-    let (path, value) = text.split_once('=').ok_or("expected PATH=VALUE, such as faults.0.for=100ms")?;
-    let path = self::path(path)?;
-    let value = serde_json::from_str(value).unwrap_or_else(|_| value.into());
-    Ok(Change { path, value })
-}
-
-/// Parses the path of a value in a scenario: `faults.0.for`.
-pub fn path(text: &str) -> Result<Vec<String>, String> {
-    let path = keys(text);
-    if path.iter().any(String::is_empty) {
-        return Err("expected keys and positions separated by dots, such as faults.0.for".into());
-    }
-    Ok(path)
-}
-
-/// Splits a path at its dots. Configuration keys that contain dots are in brackets: `broker_config[a.b.c]`.
-fn keys(path: &str) -> Vec<String> {
-    let mut keys = vec![String::new()];
-    let mut bracketed = false;
-    for c in path.chars() {
-        match c {
-            '[' if !bracketed => {
-                bracketed = true;
-                keys.push(String::new());
-            }
-            ']' if bracketed => bracketed = false,
-            '.' if !bracketed => keys.push(String::new()),
-            c => {
-                if let Some(last) = keys.last_mut() {
-                    last.push(c);
-                }
-            }
-        }
-    }
-    keys
-}
-
 /// Expands directories to all scenario and repro files below them, sorted by path, and names of scenario folders, such
 /// as `replication`, to the scenarios in them. Files and names of scenarios stay as they are.
 ///
@@ -159,55 +116,9 @@ pub fn scenarios(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     Ok(found)
 }
 
-/// All scenario and repro files below a directory, sorted by path.
-///
-/// These are `NAME.scenario.json`, `NAME.repro.json`, and what `trial` itself writes into the directories of buckets
-/// and runs: `repro.json` and `scenario.json`.
-pub fn files_below(dir: &Path) -> Result<Vec<PathBuf>, String> {
-    Ok(walk(dir)?.into_iter().filter(|file| is_scenario(file)).collect())
-}
-
-/// True if a file has the name of a scenario or repro.
-pub fn is_scenario(file: &Path) -> bool {
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    ["repro.json", "scenario.json"]
-        .iter()
-        .any(|own| name.strip_suffix(own).is_some_and(|before| before.is_empty() || before.ends_with('.')))
-}
-
-/// All files below a directory, sorted by path. Symbolic links are listed like files. Links to directories are not
-/// followed, because they may form a loop.
-pub fn walk(dir: &Path) -> Result<Vec<PathBuf>, String> {
-    let failed = |error: std::io::Error| format!("{} cannot be read: {error}", dir.shown());
-    let mut entries: Vec<PathBuf> = Vec::new();
-    for entry in fs::read_dir(dir).map_err(failed)? {
-        entries.push(entry.map_err(failed)?.path());
-    }
-    entries.sort();
-    let mut found = Vec::new();
-    for path in entries {
-        if path.is_dir() && !path.is_symlink() {
-            found.extend(walk(&path)?);
-        } else {
-            found.push(path);
-        }
-    }
-    Ok(found)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn scenarios_are_known_by_their_names() {
-        for name in ["a.scenario.json", "b/a.repro.json", "b/repro.json", "scenario.json"] {
-            assert!(is_scenario(Path::new(name)), "{name}");
-        }
-        for name in ["found.json", "a.json", "my-repro.json", "a.repro (1).json", "a.repro.json.bak"] {
-            assert!(!is_scenario(Path::new(name)), "{name}");
-        }
-    }
 
     #[test]
     fn a_count_may_be_short() {
@@ -220,15 +131,5 @@ mod tests {
         {
             assert!(count(text).is_err(), "{text}");
         }
-    }
-
-    #[test]
-    fn a_change_is_a_path_and_a_value() {
-        let it = change("faults.0.for=100ms").expect("the change is valid");
-        assert_eq!((it.path, it.value), (vec!["faults".into(), "0".into(), "for".into()], "100ms".into()));
-        let it = change("topology.broker_config[replica.lag.time.max.ms]=500").expect("the change is valid");
-        assert_eq!(it.path, ["topology", "broker_config", "replica.lag.time.max.ms"]);
-        assert_eq!(it.value, 500);
-        assert!(change("faults.0.for").is_err() && change("=3").is_err() && change("a..b=3").is_err());
     }
 }

@@ -99,12 +99,9 @@ impl Launch<'_> {
             stop_at_first: self.stop_at_first,
             without: self.without.iter().map(|check| check.0).collect(),
             readers,
-            timeline: true,
             keep_files: files,
-            end_state: self.scenario.kafka.is_some(),
-            threads: std::thread::available_parallelism().is_ok_and(|processors| processors.get() > 1),
             progress: Some(report_progress(&clock)),
-            ..Options::default()
+            ..trial_library::single_run::options(self.scenario)
         };
         let began = RealTime::now();
         let run = simulate(self.scenario, self.seed.0, options);

@@ -71,7 +71,11 @@ pub fn main(it: &List, common: &Common, output: &mut Output) -> Exit {
         Format::Human if chosen.is_empty() && !words.is_empty() => {
             return output.fail(Exit::Usage, &nothing_found(what, &rows, words));
         }
-        Format::Human => output.say(&table(&chosen)),
+        Format::Human => {
+            // No option or scenario takes the code of a check.
+            let shown = |row: &&Row| row.iter().filter(|it| it.0 != "code").cloned().collect();
+            output.say(&table(&chosen.iter().map(shown).collect::<Vec<Row>>()));
+        }
         Format::Json => {
             let all: Vec<Value> = chosen.iter().map(value).collect();
             output.say(&(serde_json::to_string_pretty(&json!(all)).unwrap_or_default() + "\n"));
@@ -146,7 +150,7 @@ fn name(row: &Row) -> &str {
 }
 
 /// Aligns the columns.
-fn table(rows: &[&Row]) -> String {
+fn table(rows: &[Row]) -> String {
     let columns = rows.iter().map(|row| row.len()).max().unwrap_or(0);
     // A longer text moves the rest of its own line, and does not widen all others.
     const WIDEST: usize = 80;
@@ -154,7 +158,7 @@ fn table(rows: &[&Row]) -> String {
         |nth: usize| rows.iter().filter_map(move |row| row.get(nth)).map(|(_, text)| text.chars().count());
     let width = |nth: usize| lengths(nth).filter(|length| *length <= WIDEST).max();
     let widths: Vec<usize> = (0..columns).map(|nth| width(nth).unwrap_or(0)).collect();
-    let line = |row: &&Row| {
+    let line = |row: &Row| {
         let cells =
             row.iter().zip(&widths).map(|((_, text), width)| format!("{:<width$}  ", printable(text)));
         cells.collect::<String>().trim_end().to_string() + "\n"

@@ -7,16 +7,12 @@
 mod commands;
 mod command_line;
 
-mod exit;
 mod output;
 mod reports;
-mod planted;
 mod input;
 mod kafka_settings;
 mod subject;
-mod named;
-mod seed;
-mod interrupt;
+mod run_options;
 mod logging;
 mod progress;
 
@@ -73,11 +69,13 @@ mod manual;
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 use clap::{Args, FromArgMatches, Parser, Subcommand, ValueEnum, error::ErrorKind};
+use trial_library::{arguments, exit, museum::planted, scenario::named};
 use trial_model::printable::printable;
 
 use crate::report::Build;
 use crate::{
     inspect::{compare, look, names, world_line},
+    interrupt,
     saved::{findings, results, rundir, trace_file},
 };
 use command_line::{command_line, drop_useless_options};
@@ -118,7 +116,7 @@ enum Command {
     Lessons(lessons::Lessons),
     Studio(studio::Studio),
     View(view::View),
-    /// Compare two runs: where they part, and the state at a given time.
+    /// Compare two runs: the first difference, and the state at a given time.
     Diff(diff::Diff),
     /// Run many seeds with random faults, and keep what fails.
     Fuzz(fuzz::Fuzz),
@@ -207,7 +205,7 @@ enum Colour {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let (cli, warnings) = match parsed(std::env::args_os()) {
+    let (mut cli, warnings) = match parsed(std::env::args_os()) {
         Ok(parsed) => parsed,
         // Clap prints only the version number. `Build::this` adds the hash of the program file, which takes too long to
         // compute at every start.
@@ -237,10 +235,11 @@ pub fn main() -> ExitCode {
         output::leave_to_report();
     }
     logging::start();
+    let bad_name = take_suffixes(&mut cli.command).err();
     let outcome = std::panic::catch_unwind(|| {
         let mut output = Output::new();
         warnings.iter().for_each(|warning| output.note(&format!("warning: {warning}\n")));
-        let exit = match reports::unwritable(&cli.common) {
+        let exit = match bad_name.or_else(|| reports::unwritable(&cli.common)) {
             Some(why) => output.fail(Exit::Usage, &why),
             None => dispatch(&cli, &mut output),
         };
@@ -264,6 +263,26 @@ fn parsed(arguments: impl Iterator<Item = OsString>) -> Result<(Cli, Vec<String>
     let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     let warnings = drop_useless_options(&matches, &mut cli.common);
     Ok((cli, warnings))
+}
+
+/// Turns `NAME@SEED` into `NAME --seed SEED`. Commands that take two runs do this for each run.
+fn take_suffixes(command: &mut Command) -> Result<(), String> {
+    match command {
+        Command::Run(it) => it.options.take_suffixes([&mut it.file]),
+        Command::Sweep(it) => it.options.take_suffixes([&mut it.what]),
+        Command::Replay(it) => it.options.take_suffixes(&mut it.what),
+        Command::Story(it) => it.options.take_suffixes(&mut it.what),
+        Command::Explain(it) => it.options.take_suffixes(&mut it.what),
+        Command::Shrink(it) => it.options.take_suffixes(&mut it.what),
+        Command::Remedy(it) => it.options.take_suffixes(&mut it.what),
+        Command::Confirm(it) => it.options.take_suffixes(&mut it.run),
+        Command::Studio(it) => it.options.take_suffixes(&mut it.file),
+        Command::Fuzz(it) => it.options.take_suffixes(&mut it.files),
+        Command::Check(it) => it.options.take_suffixes(&mut it.files),
+        Command::CheckDeterminism(it) => it.options.take_suffixes(&mut it.files),
+        Command::Serve(it) => it.take_seed(),
+        _ => Ok(()),
+    }
 }
 
 fn dispatch(cli: &Cli, output: &mut Output) -> Exit {

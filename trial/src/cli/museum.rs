@@ -27,10 +27,13 @@ enum MuseumCommand {
         bug: BugName,
     },
     /// Print the contents of `MUSEUM.md`: all bugs with the results of the benchmark.
+    #[command(hide = true)]
     Page(page::Page),
     /// Measure how long fuzzing takes to find each bug.
+    #[command(hide = true)]
     Bench(bench::Bench),
     /// Show that every check can fail, by running a scenario that violates it.
+    #[command(hide = true)]
     Gate(super::gate::Gate),
 }
 

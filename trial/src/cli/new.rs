@@ -43,7 +43,7 @@ pub struct New {
     /// Further files for `--from`, as in `--from deploy/*.yaml`.
     #[arg(value_name = "FILE", requires = "from")]
     more: Vec<PathBuf>,
-    /// The settings of a client, for a cluster that wants TLS or SASL: the file that Kafka's tools take, or that of kcat.
+    /// Client configs for a cluster that requires TLS or SASL: the file that Kafka's CLI tools take, or that of kcat.
     #[arg(long, value_name = "FILE", requires = "from")]
     command_config: Option<PathBuf>,
     /// Your own program, such as "python app.py", to run in the simulation under random faults. Can be repeated.

@@ -3,18 +3,18 @@
 use clap::{Args, ValueEnum};
 use trial_sim::{scenario::file::Kafka, world::prepare_kafka};
 
-use super::{Exit, Output};
+use super::{Exit, Output, run_options::HEADING};
 use crate::{report::commands::quoted, scenario::Scenario};
 
 #[derive(Args, Clone, Default)]
 pub struct OnArgs {
     /// Whose brokers and controllers run. Default: the model's, unless the scenario has `kafka`.
-    #[arg(long, value_enum, value_name = "SERVERS")]
+    #[arg(long, value_enum, value_name = "SERVERS", help_heading = HEADING)]
     on: Option<Servers>,
     /// Which Apache Kafka runs: a version that Maven gets, or the folder of a release or of a built source tree. Implies
     /// --on kafka. Default: 4.3.1.
-    #[arg(long, value_name = "VERSION|DIR")]
-    kafka: Option<String>,
+    #[arg(long, value_name = "VERSION|DIR", help_heading = HEADING)]
+    pub kafka: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -47,8 +47,19 @@ impl OnArgs {
         self.on == Some(Servers::Kafka) || self.kafka.is_some()
     }
 
+    /// Whether the options ask for the model.
+    pub fn wants_model(&self) -> bool {
+        self.on == Some(Servers::Model)
+    }
+
     /// Gives the scenario its servers, and makes them ready. Refuses what they cannot have.
     pub fn apply(&self, scenario: &mut Scenario, output: &mut Output) -> Result<(), Exit> {
+        self.choose(scenario, output)?;
+        prepare(scenario, output).map(drop)
+    }
+
+    /// The same without getting Kafka.
+    pub fn choose(&self, scenario: &mut Scenario, output: &mut Output) -> Result<(), Exit> {
         match (self.on, &self.kafka) {
             (Some(Servers::Model), Some(_)) => {
                 return Err(output.fail(Exit::Usage, "--kafka contradicts --on model"));
@@ -74,14 +85,19 @@ impl OnArgs {
             );
             return Err(output.fail(Exit::Usage, &why));
         }
-        prepare(scenario, output).map(drop)
+        Ok(())
     }
 
     /// The options as the user gave them.
     pub fn words(&self) -> Option<String> {
+        self.argument().map(|(option, value)| format!("{option} {}", quoted(value)))
+    }
+
+    /// The option that decides, and its value.
+    pub fn argument(&self) -> Option<(&str, &str)> {
         match (self.on, &self.kafka) {
-            (_, Some(version)) => Some(format!("--kafka {}", quoted(version))),
-            (on, None) => on.map(|it| if it == Servers::Kafka { "--on kafka" } else { "--on model" }.into()),
+            (_, Some(version)) => Some(("--kafka", version)),
+            (on, None) => on.map(|it| ("--on", if it == Servers::Kafka { "kafka" } else { "model" })),
         }
     }
 }

@@ -7,21 +7,18 @@ use serde_json::json;
 use trial_library::plot::{self, PlottedRun};
 
 use super::{
-    Common, Exit, Format, Output, input, interrupt,
+    Common, Exit, Format, Output, interrupt,
     launch::{EngineName, Launch},
     picture_file, progress,
-    seed::SeedArg,
+    run_options::RunOptions,
     subject,
 };
-use crate::{
-    report::{Summary, commands::set_option},
-    scenario::{Change, Scenario},
-    shown::ShowPath,
-};
+use crate::{report::Summary, scenario::Scenario, shown::ShowPath};
 
-/// Draw a run over time: throughput, waits, lag and replicas, with its faults and your limits.
+/// Plot a run: throughput, latency, consumer lag, replicas and faults.
 ///
-/// Two runs share one picture. `--set` then changes only the second: `trial plot FILE FILE --set PATH=VALUE` shows what a
+/// Two runs share one picture. --set, --properties, --on and --plant then change only the second:
+/// `trial plot FILE FILE --set PATH=VALUE` shows what a
 /// setting does. Each run is repeated from its seed.
 #[derive(Args)]
 pub struct Plot {
@@ -32,12 +29,8 @@ pub struct Plot {
     /// The file to write: .svg, .png, or .csv for the figures. Default: plot.svg in the directory for results.
     #[arg(short = 'o', long = "output", value_name = "FILE", value_parser = picture_file::parse)]
     file: Option<PathBuf>,
-    /// The seed, in place of that of the file or the run.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Change a value of the scenario: with two runs, of the second.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
+    #[command(flatten)]
+    options: RunOptions,
 }
 
 pub fn main(it: &Plot, common: &Common, output: &mut Output) -> Exit {
@@ -47,9 +40,9 @@ pub fn main(it: &Plot, common: &Common, output: &mut Output) -> Exit {
 fn draw(it: &Plot, common: &Common, output: &mut Output) -> Result<(), Exit> {
     let mut made = Vec::new();
     if let [first, _] = &it.what[..] {
-        made.push(repeat(it, Some(first), &[], common, output)?);
+        made.push(repeat(it, Some(first), false, common, output)?);
     }
-    made.push(repeat(it, it.what.last().map(PathBuf::as_path), &it.set, common, output)?);
+    made.push(repeat(it, it.what.last().map(PathBuf::as_path), true, common, output)?);
     let runs: Vec<_> =
         made.iter().map(|(scenario, summary, changes)| PlottedRun { scenario, summary, changes }).collect();
     let file = it.file.clone().unwrap_or_else(|| common.out.join("plot.svg"));
@@ -66,19 +59,15 @@ fn draw(it: &Plot, common: &Common, output: &mut Output) -> Result<(), Exit> {
 fn repeat(
     it: &Plot,
     what: Option<&Path>,
-    set: &[Change],
+    is_last: bool,
     common: &Common,
     output: &mut Output,
 ) -> Result<(Scenario, Summary, String), Exit> {
-    let chosen =
-        what.map(subject::with_suffixes).transpose().map_err(|why| output.fail(Exit::Usage, &why))?;
-    let subject = subject::find(chosen.as_ref().map(|it| it.path.as_path()), common, output)?;
-    let (seed, plant) = chosen.map_or((None, Vec::new()), |it| (it.seed, it.plant));
-    let seed = seed.or(it.seed.map(|seed| seed.0));
-    let seeded = subject.changed(set, seed, &plant, output)?;
+    let (what, options) = it.options.of_side(what, is_last, output)?;
+    let subject = subject::find(what.as_deref(), common, output)?;
+    let seeded = subject.seeded(&options, output)?;
     // A changed run does not end like the recorded one.
-    let before =
-        subject.saved.map(|it| it.summary).filter(|_| set.is_empty() && plant.is_empty() && seed.is_none());
+    let before = subject.saved.map(|it| it.summary).filter(|_| !options.changes_run());
     let launch = Launch {
         scenario: &seeded.scenario,
         seed: seeded.seed,
@@ -96,6 +85,5 @@ fn repeat(
         output
             .note("note: the run is not the same as when it was recorded. The picture shows the new run.\n");
     }
-    let changes = set.iter().map(set_option).chain(plant.iter().map(|bug| format!("--plant {bug}")));
-    Ok((seeded.scenario, summary, changes.collect::<Vec<_>>().join(" ")))
+    Ok((seeded.scenario, summary, options.words().join(" ")))
 }

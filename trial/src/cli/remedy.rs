@@ -7,11 +7,11 @@ use serde_json::json;
 use trial_sim::Scenario;
 
 use super::{
-    Common, Exit, Format, Output, input, interrupt,
+    Common, Exit, Format, Output, interrupt,
     progress::ManyRuns,
     reports::{self, Findings},
     require::RequireArgs,
-    seed::SeedArg,
+    run_options::RunOptions,
     subject::{self, Subject},
 };
 use crate::{
@@ -22,37 +22,33 @@ use crate::{
     },
     scenario::{
         file::Expect,
-        values::{BugName, Seed, Span},
+        values::{Seed, Span},
     },
     shown::ShowPath,
 };
 
 /// Find the setting that would have prevented an outage, and what it costs.
 ///
-/// Runs the scenario with settings that protect from what it shows: lost, repeated or skipped records, long waits. Each
+/// Runs the scenario with settings that protect from what it shows: lost, duplicate or skipped records, high latency. Each
 /// setting is tried with the same seed and others; if none holds everywhere, pairs are tried. Exits with 0 if a setting
 /// holds in every run, with 1 if none does, and with 2 if nothing is broken.
 #[derive(Args)]
 pub struct Remedy {
     /// A scenario, a run directory, a repro, or the directory of a bucket or campaign. Default: the latest run.
-    what: Option<PathBuf>,
+    pub what: Option<PathBuf>,
     #[command(flatten)]
     require: RequireArgs,
     /// How many other seeds each setting has to hold with.
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=10_000))]
     seeds: u64,
-    /// The first seed, if the file contains none.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Switch on a historical bug (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    plant: Vec<BugName>,
     /// Stop after this time, and print what is known. Default: no limit.
     #[arg(long, value_name = "T")]
     time: Option<Span>,
     /// Number of parallel runs. Default: the number of cores.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 pub fn main(it: &Remedy, common: &Common, output: &mut Output) -> Exit {
@@ -62,9 +58,9 @@ pub fn main(it: &Remedy, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn remedy(it: &Remedy, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let is_changed = it.seed.is_some() || !it.plant.is_empty() || it.require.words().next().is_some();
+    let is_changed = it.options.changes_run() || it.require.words().next().is_some();
     let subject = subject::find_failure(it.what.as_deref(), is_changed, common, output)?;
-    let mut seeded = subject.seeded(it.seed.map(|seed| seed.0), &it.plant, output)?;
+    let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
     let all = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let watch = ManyRuns::start(common, it.time);
@@ -146,10 +142,10 @@ fn nothing_to_do(subject: &Subject, runs: usize, required: &[&str], failed: Opti
 /// The command that runs the scenario as it was tried, but for the setting.
 fn again(it: &Remedy, subject: &Subject, scenario: &Scenario, seed: Seed, found: &Found) -> String {
     let mut words = vec![format!("{} run", program()), path(&subject.file)];
-    if scenario.seed != Some(seed) && seed != Seed(1) {
+    if scenario.seed.unwrap_or(Seed(1)) != seed {
         words.push(format!("--seed {seed}"));
     }
-    words.extend(it.plant.iter().map(|bug| format!("--plant {bug}")));
+    words.extend(it.options.words());
     words.extend(it.require.words());
     if found.is_guessed {
         let name = found.requirement.info().name;

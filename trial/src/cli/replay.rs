@@ -18,6 +18,7 @@ use super::{
     output::coloured,
     progress,
     reports::{self, Findings},
+    run_options::RunOptions,
     rundir::{SavedRun, TRACE},
     subject, trace_file,
     verbose::Verbose,
@@ -43,7 +44,7 @@ use crate::{
 #[derive(Args)]
 pub struct Replay {
     /// A run directory, the directory of a bucket or campaign, or a repro. Default: the latest run.
-    what: Option<PathBuf>,
+    pub what: Option<PathBuf>,
     /// End the run at this simulated time or after this event. The trace is then not compared.
     #[arg(long, value_name = "T|#E")]
     until: Option<Moment>,
@@ -66,8 +67,10 @@ pub struct Replay {
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// Engine that schedules the nodes; the trace does not depend on it.
-    #[arg(long, value_enum, default_value_t = EngineName::Direct)]
+    #[arg(long, value_enum, default_value_t = EngineName::Direct, hide = true)]
     engine: EngineName,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 /// At least this many seeds say how often a failure still occurs.
@@ -139,6 +142,12 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
         output.say(&format!("{}\n", human::head(&recording.scenario, recording.seed)));
     }
     let (summary, difference) = run_again(it, common, &recording, until, output)?;
+    let mut again = format!("{} replay {}", program(), path(&recording.path));
+    if it.options.changes_run() {
+        again = it.options.command(&again, recording.seed);
+    }
+    // With options, the path alone names another run.
+    let place = (!it.options.changes_run()).then_some(recording.path.as_path());
     let same = same_digest(&recording, &summary, it.until.is_some());
     match common.format {
         Format::Human => {
@@ -146,8 +155,8 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
             if !common.quiet {
                 output.say(&human::phases(&summary));
             }
-            let next = NextSteps::after_replay(&recording.path);
-            let place = Some(recording.path.as_path());
+            let next =
+                place.map_or_else(|| NextSteps::after_run(program(), None, &again), NextSteps::after_replay);
             output.say(&coloured(&human::verdict_with(&summary, &recording.scenario, place, &next)));
         }
         format => {
@@ -185,8 +194,8 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
         text: &recording.source.text,
         scenario: &recording.scenario,
         summary: &summary,
-        place: Some(&recording.path),
-        again: &format!("{} replay {}", program(), path(&recording.path)),
+        place,
+        again: &again,
         more: &more,
     };
     Ok(exit.or(reports::write_verdict(common, &case, output)))
@@ -211,10 +220,14 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
 
 fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, Exit> {
     let subject = subject::find(it.what.as_deref(), common, output)?;
-    let input::LoadedScenario { source, scenario } = input::load(&subject.file, &[], output)?;
+    let input::LoadedScenario { source, mut scenario } = input::load(&subject.file, &it.options.set, output)?;
+    it.options.apply(&mut scenario, output)?;
+    let own_seed = scenario.seed.or(scenario.origin.as_ref().and_then(|origin| origin.seed));
+    let other_seed = it.options.seed().filter(|seed| Some(*seed) != own_seed);
     super::variables::require(&scenario, output)?;
     let path = subject.path;
-    let changed = origin::was_changed(&scenario);
+    let changed = origin::was_changed(&scenario) || it.options.changes_scenario() || other_seed.is_some();
+    scenario.seed = other_seed.or(scenario.seed);
     let changed_files = crate::report::files::changed(&scenario);
     let Some(saved) = subject.saved else {
         let origin = scenario.origin.clone().unwrap_or_default();

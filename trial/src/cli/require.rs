@@ -12,8 +12,8 @@ use crate::{
 /// The option `--require` of every command that runs a scenario to judge it.
 #[derive(Args, Clone, Debug, Default)]
 pub struct RequireArgs {
-    /// Fail a run that breaks this, whatever Kafka promises: no_loss, no_repeats, no_gaps, no_kafka_bugs, or a limit
-    /// as in a scenario, such as '{"wait": {"client": "shop", "p99": "500ms"}}' (`trial list requirements`).
+    /// Fail a run that breaks this, whatever Kafka guarantees: no_loss, no_duplicate_processing, no_gaps, no_kafka_bugs, or a limit
+    /// as in a scenario, such as '{"produce_latency": {"client": "shop", "p99": "500ms"}}' (`trial list requirements`).
     #[arg(long, value_name = "REQUIREMENT")]
     require: Vec<String>,
     /// Fail a run in which a check needs this excuse, or with `all` any excuse (`trial list excuses`).

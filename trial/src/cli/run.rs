@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use trial_library::single_run;
 use trial_sim::trace::Reader;
 
 use super::{
@@ -14,29 +15,28 @@ use super::{
         occurs,
     },
     input::{self, LoadedScenario, check_name},
-    interrupt, kafka_settings,
+    interrupt,
     launch::{EngineName, Launch},
     limit, nemesis,
-    on_kafka::OnArgs,
     output::coloured,
-    planted, progress, reports,
+    progress, reports,
     require::RequireArgs,
+    run_options::RunOptions,
     rundir::UnfinishedRunDir,
-    seed::SeedArg,
     trace_file::TraceOutcome,
     variables,
     verbose::Verbose,
 };
 use crate::{
     report::{
-        Summary, Verdict, ci,
-        commands::{NextSteps, path, program, quoted, set_option},
+        Summary, ci,
+        commands::{path, program, quoted},
         human,
         repository::path_in_repository,
     },
     scenario::{
-        Change, Scenario,
-        values::{BugName, CheckName, Seed, Span},
+        Scenario,
+        values::{CheckName, Seed, Span},
     },
     story::{self, Ending, Story},
 };
@@ -45,29 +45,14 @@ use crate::{
 #[derive(Args)]
 pub struct Run {
     /// The scenario: a file, or a name from `trial list scenarios`.
-    file: PathBuf,
-    /// Seed: 0x…, decimal, a 40-digit commit hash, or random. Default: the seed in the file, or 1.
-    #[arg(long)]
-    seed: Option<SeedArg>,
+    pub file: PathBuf,
     /// Inject random faults chosen by the seed: none, light, default, heavy, or a JSON file.
     #[arg(long, value_name = "NAME|FILE")]
     nemesis: Option<String>,
-    /// Switch on a historical bug (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    plant: Vec<BugName>,
-    /// Override a value of the scenario: faults.0.for=100ms, topology.broker_config[min.insync.replicas]=2.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
-    /// Take the settings of a cluster that you have, or of its clients: a server.properties, a compose or .env file,
-    /// resources of Strimzi, Helm values, a producer.properties. They win over those of the scenario.
-    #[arg(long, value_name = "FILE")]
-    properties: Option<PathBuf>,
     /// In a scenario with two clusters, the one that the trace is about, by its alias. The run stays the same. Default: the
     /// first.
     #[arg(long, value_name = "ALIAS")]
     cluster: Option<String>,
-    #[command(flatten)]
-    on: OnArgs,
     #[command(flatten)]
     require: RequireArgs,
     /// End the run at this simulated time.
@@ -89,10 +74,12 @@ pub struct Run {
     #[arg(long)]
     story: bool,
     /// Engine that schedules the nodes; the trace does not depend on it.
-    #[arg(long, value_enum, default_value_t = EngineName::Direct)]
+    #[arg(long, value_enum, default_value_t = EngineName::Direct, hide = true)]
     engine: EngineName,
     #[command(flatten)]
     events: EventFilterArgs,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -117,49 +104,41 @@ pub fn main(it: &Run, common: &Common, output: &mut Output) -> Exit {
 
 fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let mut loaded =
-        input::load_quietly(&it.file, &nemesis::changes(it.nemesis.as_deref(), &it.set), output)?;
+        input::load_quietly(&it.file, &nemesis::changes(it.nemesis.as_deref(), &it.options.set), output)?;
     let kept = if it.allow_known { FailureList::here(output)? } else { FailureList::default() };
     if it.allow_known && is_failure(&loaded.scenario) {
         loaded.scenario = occurs::as_regression(&loaded.scenario);
     }
+    it.options.configure(&mut loaded.scenario, output)?;
     variables::require(&loaded.scenario, output)?;
-    if let Some(file) = &it.properties {
-        kafka_settings::put(&mut loaded.scenario, file, output)?;
-    }
     output.note(&input::notes(&loaded.source, &loaded.scenario));
-    for bug in &it.plant {
-        if !loaded.scenario.plant.contains(bug) {
-            loaded.scenario.plant.push(*bug);
-        }
-    }
     if let Some(name) = &it.nemesis {
         nemesis::put(&mut loaded.scenario, name).map_err(|why| output.fail(Exit::Usage, &why))?;
     }
     it.require.add_to(&mut loaded.scenario, output)?;
-    let seed = it.seed.map(|seed| seed.0).or(loaded.scenario.seed).unwrap_or(Seed(1));
+    let seed = it.options.seed().or(loaded.scenario.seed).unwrap_or(Seed(1));
     if common.format == Format::Human && !common.quiet {
-        loaded
-            .scenario
-            .ranges
-            .iter()
-            .for_each(|it| output.say(&format!("drawn  {}={}\n", it.path, it.drawn(seed.0))));
+        output.say(&single_run::drawn_times(&loaded.scenario, seed));
     }
     if let Some(alias) = &it.cluster {
         // The paths of ranges count from the first cluster.
         loaded.scenario = loaded.scenario.with_drawn_times(seed.0);
         input::put_first(&mut loaded.scenario, alias).map_err(|why| output.fail(Exit::Usage, &why))?;
     }
-    it.on.apply(&mut loaded.scenario, output)?;
+    it.options.on.apply(&mut loaded.scenario, output)?;
     let (story, reader) = Story::new();
     let reader: Option<Box<dyn Reader>> = it.story.then(|| Box::new(reader) as Box<dyn Reader>);
     let (mut summary, draft, trace) = carry_out(it, common, &loaded, seed, reader, output)?;
     let again =
         again(it, seed) + if it.allow_known && is_failure(&loaded.scenario) { " --allow-known" } else { "" };
     let scenario = &loaded.scenario;
-    let report = |summary: &Summary| text(summary, scenario, &again);
+    let report = |summary: &Summary| single_run::report(summary, scenario, &again);
     let place = match draft.finish(scenario, &mut summary, &again, report, trace) {
         Ok(saved) => {
             saved.without_trace.into_iter().for_each(|why| output.note(&format!("{why}\n")));
+            if let Err(why) = variables::save(&it.options.env, &saved.place) {
+                output.note(&format!("{why}\n"));
+            }
             limit::hold(common, &saved.place, output);
             Some(saved.place)
         }
@@ -229,7 +208,9 @@ fn carry_out(
     let mut readers: Vec<Box<dyn Reader>> = story.into_iter().collect();
     let mut trace = None;
     if it.trace == TraceArg::Full {
-        let (reader, outcome) = draft.trace(scenario, seed).map_err(|why| output.fail(Exit::Usage, &why))?;
+        let (reader, outcome) = draft
+            .trace::<super::trace_file::Zstd>(scenario, seed)
+            .map_err(|why| output.fail(Exit::Usage, &why))?;
         readers.push(reader);
         trace = Some(outcome);
     }
@@ -247,13 +228,11 @@ fn carry_out(
         bar,
     };
     let (mut summary, _) = launch.run_whole(readers, Some(draft.files()));
-    summary.explain(scenario);
-    if let Some(remark) = planted::remark(&launch, &summary) {
-        if summary.verdict == Verdict::Fail {
-            output.note(&format!("{remark}\n"));
-        } else {
-            summary.because.get_or_insert(remark);
-        }
+    let repeat = |scenario: &Scenario| {
+        Launch { scenario, without: launch.without.clone(), ..launch }.run_whole(Vec::new(), None).0
+    };
+    if let Some(remark) = single_run::explain(&mut summary, scenario, repeat) {
+        output.note(&format!("{remark}\n"));
     }
     Ok((summary, draft, trace))
 }
@@ -279,27 +258,12 @@ fn verbose(it: &Run, common: &Common, scenario: &Scenario) -> Result<Option<Verb
     Ok(wanted.then(|| verbose().choosing(filter)))
 }
 
-/// The text of `report.txt`: as on the screen, without colours. Its commands work in the directory of the file.
-pub(super) fn text(summary: &Summary, scenario: &trial_sim::Scenario, command: &str) -> String {
-    let here = NextSteps::in_run_directory();
-    format!(
-        "{}\n{}{}       made by {}\n       with {command}\n",
-        human::head(scenario, summary.seed),
-        human::phases(summary),
-        human::verdict_with(summary, scenario, None, &here),
-        summary.build,
-    )
-}
-
 /// The command line that repeats this run, with the seed written out.
 fn again(it: &Run, seed: Seed) -> String {
     let mut words = vec![format!("{} run", program()), path(&it.file), format!("--seed {seed}")];
     words.extend(it.nemesis.iter().map(|name| format!("--nemesis {}", quoted(name))));
-    words.extend(it.plant.iter().map(|bug| format!("--plant {bug}")));
-    words.extend(it.set.iter().map(set_option));
-    words.extend(it.properties.iter().map(|file| format!("--properties {}", path(file))));
+    words.extend(it.options.words());
     words.extend(it.cluster.iter().map(|alias| format!("--cluster {}", quoted(alias))));
-    words.extend(it.on.words());
     words.extend(it.require.words());
     words.extend(it.without_check.iter().map(|check| format!("--without-check {check}")));
     words.extend(it.until.map(|until| format!("--until {until}")));

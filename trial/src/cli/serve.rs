@@ -25,7 +25,7 @@ use trial_sim::{
 };
 
 use self::{data::DataRoot, printer::Printer};
-use super::{Common, Exit, Output, input, kafka_settings, nemesis, seed::SeedArg};
+use super::{Common, Exit, Output, arguments::SeedArg, input, kafka_settings, nemesis};
 use crate::{
     live::{
         faults::{Course, possible, told},
@@ -43,7 +43,7 @@ use crate::{
 ///
 /// Time and the network are real, so a run cannot be replayed. The scenario's faults are injected as far as real
 /// processes and connections allow; the others are listed at the start. Commands on standard input inject faults by
-/// hand: type help. SIGTERM, ctrl-c and the command quit shut the cluster down in order.
+/// hand: type help. SIGTERM, ctrl-c and the command quit start a controlled shutdown.
 #[derive(Args)]
 pub struct Serve {
     /// The scenario that defines the brokers, controllers, settings and topics. Default: three brokers, three
@@ -67,7 +67,7 @@ pub struct Serve {
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
     /// Be the cluster of a test: --listen 127.0.0.1:0 --format jsonl --end-with-stdin. A dead broker is noticed after
-    /// 1.5 s, a new group does not wait for more members, and Kafka's own topics have three partitions. Your own settings
+    /// 1.5 s, a new group does not wait for more members, and internal topics have three partitions. Your own settings
     /// win.
     #[arg(long)]
     for_tests: bool,
@@ -96,8 +96,8 @@ struct ServerArgs {
     /// Directory for the nodes' data. Default: a temporary directory, which is removed at the end.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Take the settings of a cluster that you have, or of its clients: a server.properties, a compose or .env file,
-    /// resources of Strimzi, Helm values, a producer.properties. They win over those of the scenario.
+    /// Use the configs of your cluster or clients: a server.properties, a compose or .env file,
+    /// Strimzi resources, Helm values, a producer.properties. They override those of the scenario.
     #[arg(long, value_name = "FILE")]
     properties: Option<PathBuf>,
     /// Override a value of the scenario: topology.brokers=1, topology.broker_config[min.insync.replicas]=2.
@@ -128,6 +128,16 @@ impl Serve {
             true if self.place.data.is_none() && self.record.is_none() => Some(Order::Discard),
             for_tests => (for_tests || self.place.end_with_stdin).then_some(Order::Quit),
         }
+    }
+}
+
+impl Serve {
+    /// Turns `NAME@SEED` into `NAME --seed SEED`.
+    pub fn take_seed(&mut self) -> Result<(), String> {
+        let mut options = super::run_options::RunOptions::default();
+        options.take_suffixes(&mut self.file)?;
+        self.seed = options.seed.or(self.seed);
+        if options.plant.is_empty() { Ok(()) } else { Err("`trial serve` takes no +BUG".into()) }
     }
 }
 

@@ -17,7 +17,7 @@ use super::{
     input, interrupt, progress,
     reports::{self, Findings},
     require::RequireArgs,
-    seed::SeedArg,
+    run_options::RunOptions,
     subject::{self, Subject},
 };
 use crate::{
@@ -26,7 +26,7 @@ use crate::{
         test_report::{Outcome, TestCase, TestReport},
         words::{counted, grouped, seconds, shortened, trigger},
     },
-    scenario::values::{BugName, Seed, Span},
+    scenario::values::{Seed, Span},
     search::shrink::{Limits, Progress, Refusal, Rest, ShrinkOptions, Shrunk, shrink, written},
     shown::ShowPath,
 };
@@ -40,7 +40,7 @@ use crate::{
 pub struct Shrink {
     /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check.
     /// Default: the latest run.
-    what: Option<PathBuf>,
+    pub what: Option<PathBuf>,
     /// Time limit; 0s is no limit and needs --runs.
     #[arg(long, value_name = "T", default_value = "60s")]
     time: Span,
@@ -57,12 +57,6 @@ pub struct Shrink {
     /// Accept only scenarios with the same kind of failure, not merely a violation of the same check.
     #[arg(long)]
     same_bucket: bool,
-    /// The seed, if the file contains none.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Switch on a historical bug (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    plant: Vec<BugName>,
     #[command(flatten)]
     require: RequireArgs,
     /// Number of parallel runs. Default: the number of cores.
@@ -71,6 +65,8 @@ pub struct Shrink {
     /// File for the reduced scenario. Default: a new file in the current directory, named after the failure.
     #[arg(short, value_name = "FILE")]
     output: Option<PathBuf>,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 /// What becomes of the user's system.
@@ -98,9 +94,9 @@ pub fn main(it: &Shrink, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn carry_out(it: &Shrink, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let is_changed = it.seed.is_some() || !it.plant.is_empty() || it.require.words().next().is_some();
+    let is_changed = it.options.changes_run() || it.require.words().next().is_some();
     let subject = subject::find_failure(it.what.as_deref(), is_changed, common, output)?;
-    let mut seeded = subject.seeded(it.seed.map(|seed| seed.0), &it.plant, output)?;
+    let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
     let scenario = Scenario { seed: Some(seeded.seed), ..seeded.scenario };
     if let Some(path) = &it.output {

@@ -7,11 +7,11 @@ use clap::Args;
 use serde_json::json;
 
 use super::{
-    Common, Exit, Format, Output, input,
+    Common, Exit, Format, Output,
     launch::{EngineName, Launch},
     progress,
     reports::{self, Findings},
-    seed::SeedArg,
+    run_options::RunOptions,
     subject,
 };
 use crate::{
@@ -19,7 +19,6 @@ use crate::{
         human,
         test_report::{TestCase, TestReport},
     },
-    scenario::values::BugName,
     story::{self, Ending, Story},
 };
 
@@ -27,16 +26,12 @@ use crate::{
 #[derive(Args)]
 pub struct TellStory {
     /// A run directory, a repro, a scenario, or the directory of a bucket. Default: the latest run.
-    what: Option<PathBuf>,
-    /// The seed, if the file contains none.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Switch on a historical bug (`trial list bugs`).
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    plant: Vec<BugName>,
+    pub what: Option<PathBuf>,
     /// Tell at most this many moments.
     #[arg(long, value_name = "N", default_value_t = story::LINES)]
     lines: usize,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 pub fn main(it: &TellStory, common: &Common, output: &mut Output) -> Exit {
@@ -47,7 +42,7 @@ pub fn main(it: &TellStory, common: &Common, output: &mut Output) -> Exit {
 
 fn tell(it: &TellStory, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let subject = subject::find(it.what.as_deref(), common, output)?;
-    let seeded = subject.seeded(it.seed.map(|seed| seed.0), &it.plant, output)?;
+    let seeded = subject.seeded(&it.options, output)?;
     let (story, reader) = Story::new();
     let launch = Launch {
         scenario: &seeded.scenario,

@@ -16,7 +16,8 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{
-    Common, Exit, Format, Output, fuzz::worker::limit_memory, interrupt, named, view::open_in_browser,
+    Common, Exit, Format, Output, fuzz::worker::limit_memory, interrupt, named, run_options::RunOptions,
+    view::open_in_browser,
 };
 use crate::{
     report::commands::{path, program},
@@ -43,13 +44,15 @@ const MEMORY: Size = Size(3 << 30);
 #[derive(Args)]
 pub struct Studio {
     /// The scenario: a file, or a name from `trial list scenarios`. Default: a lesson about a leader that dies.
-    file: Option<PathBuf>,
+    pub file: Option<PathBuf>,
     /// The port to listen on. Default: a free one.
     #[arg(long, value_name = "PORT", default_value_t = 0, hide_default_value = true)]
     port: u16,
     /// Do not open the page in a browser.
     #[arg(long)]
     no_open: bool,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 /// Run scenarios for `trial studio`.
@@ -58,9 +61,9 @@ pub struct StudioWorker {}
 
 pub fn main(it: &Studio, common: &Common, output: &mut Output) -> Exit {
     let asked = it.file.as_deref().unwrap_or(Path::new(FIRST));
-    let source = match named::read(asked) {
+    let source = match source(asked, &it.options, output) {
         Ok(source) => source,
-        Err(why) => return output.fail(Exit::Usage, &why),
+        Err(exit) => return exit,
     };
     interrupt::listen();
     match start(it, &source, asked) {
@@ -81,6 +84,21 @@ pub fn main(it: &Studio, common: &Common, output: &mut Output) -> Exit {
         thread::sleep(Duration::from_millis(50));
     }
     Exit::Ok
+}
+
+/// The text that the page begins with. If options change it, it is no longer that of its file, and is saved to a new one.
+fn source(asked: &Path, options: &RunOptions, output: &mut Output) -> Result<Source, Exit> {
+    if !options.changes_run() {
+        return named::read(asked).map_err(|why| output.fail(Exit::Usage, &why));
+    }
+    let mut scenario = super::input::load(asked, &options.set, output)?.scenario;
+    options.apply(&mut scenario, output)?;
+    scenario.seed = options.seed().or(scenario.seed);
+    Ok(Source {
+        path: String::new(),
+        file: None,
+        text: serde_json::to_string_pretty(&scenario).unwrap_or_default(),
+    })
 }
 
 /// Starts the server. Returns the address of the page.
@@ -119,7 +137,7 @@ fn is_run(body: &str) -> bool {
 
 fn worker() -> Command {
     let mut command = Command::new(env::current_exe().unwrap_or_else(|_| "trial".into()));
-    command.arg("studio-worker");
+    command.arg("studio-worker").envs(trial_sim::scenario::variables::for_child_process());
     command
 }
 

@@ -5,18 +5,15 @@ use std::path::{Path, PathBuf};
 use super::{
     Common, Exit, Output,
     input::{self, SeededScenario},
+    run_options::RunOptions,
     rundir::{self, SavedRun, Unreadable},
-    seed::SeedArg,
 };
 use crate::{
     report::{
         Verdict,
         campaign::{self, CampaignSummary},
     },
-    scenario::{
-        Change,
-        values::{BugName, Seed, Span},
-    },
+    scenario::values::{Seed, Span},
     shown::ShowPath,
 };
 
@@ -78,30 +75,6 @@ pub fn find_failure(
     let Some(dir) = campaign.filter(has_failures) else { return Ok(subject) };
     output.note(&format!("the latest run has passed; this is the failure in {}\n", dir.shown()));
     of_campaign(&dir, output)
-}
-
-/// A run as some commands take it: `FILE`, `FILE@SEED` or `FILE@SEED+BUG`.
-#[derive(Debug, PartialEq, Eq)]
-pub struct ChosenRun {
-    /// The path or name.
-    pub path: PathBuf,
-    /// The seed behind `@`.
-    pub seed: Option<Seed>,
-    /// The bugs behind each `+`.
-    pub plant: Vec<BugName>,
-}
-
-/// Separates a seed and bugs from a path. If there is a file with the whole path, it is meant.
-pub fn with_suffixes(whole: &Path) -> Result<ChosenRun, String> {
-    let plain = ChosenRun { path: whole.into(), seed: None, plant: Vec::new() };
-    let Some(text) = whole.to_str().filter(|_| !whole.exists()) else { return Ok(plain) };
-    let wrong = |why: String| format!("{text}: {why}");
-    let (rest, bugs) = text.split_once('+').map_or((text, None), |(rest, bugs)| (rest, Some(bugs)));
-    let (path, seed) = rest.rsplit_once('@').map_or((rest, None), |(path, seed)| (path, Some(seed)));
-    let seed: Option<SeedArg> = seed.map(str::parse).transpose().map_err(wrong)?;
-    let bugs = bugs.into_iter().flat_map(|bugs| bugs.split('+'));
-    let plant = bugs.map(input::bug_name).collect::<Result<_, _>>().map_err(wrong)?;
-    Ok(ChosenRun { path: path.into(), seed: seed.map(|seed| seed.0), plant })
 }
 
 /// The latest run of a directory of results, else its latest campaign.
@@ -171,62 +144,16 @@ impl Subject {
         self.saved.as_ref()?.summary.ended_early_at()
     }
 
-    /// The scenario with the bugs `plant`, and the seed to run it with.
+    /// The scenario as the options change it, and the seed to run it with.
     ///
-    /// The seed is the first one found: `seed` from the command line, the recorded run, the file's `seed`, its
+    /// The seed is the first one found: that of the command line, the recorded run, the file's `seed`, its
     /// `origin`. Without any it is 1, as for `trial run`.
-    pub fn seeded(
-        &self,
-        seed: Option<Seed>,
-        plant: &[BugName],
-        output: &mut Output,
-    ) -> Result<SeededScenario, Exit> {
-        self.changed(&[], seed, plant, output)
-    }
-
-    /// The same with `changes` to the scenario.
-    pub fn changed(
-        &self,
-        changes: &[Change],
-        seed: Option<Seed>,
-        plant: &[BugName],
-        output: &mut Output,
-    ) -> Result<SeededScenario, Exit> {
-        let mut scenario = input::load(&self.file, changes, output)?.scenario;
+    pub fn seeded(&self, options: &RunOptions, output: &mut Output) -> Result<SeededScenario, Exit> {
+        let mut scenario = input::load(&self.file, &options.set, output)?.scenario;
         let recorded = self.saved.as_ref().map(|saved| saved.summary.seed);
         let of_origin = scenario.origin.as_ref().and_then(|origin| origin.seed);
-        let seed = seed.or(recorded).or(scenario.seed).or(of_origin).unwrap_or(Seed(1));
-        for bug in plant {
-            if !scenario.plant.contains(bug) {
-                scenario.plant.push(*bug);
-            }
-        }
+        let seed = options.seed().or(recorded).or(scenario.seed).or(of_origin).unwrap_or(Seed(1));
+        options.apply(&mut scenario, output)?;
         Ok(SeededScenario { scenario, seed })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_seed_and_bugs_may_follow_a_path() {
-        let read = |text: &str| with_suffixes(Path::new(text));
-        let bug = |name| input::bug_name(name).expect("the bug exists");
-        let chosen = |path: &str, seed: Option<u64>, plant| ChosenRun {
-            path: path.into(),
-            seed: seed.map(Seed),
-            plant,
-        };
-        assert_eq!(read("a.json"), Ok(chosen("a.json", None, vec![])));
-        assert_eq!(read("a@b@7"), Ok(chosen("a@b", Some(7), vec![])));
-        let both = vec![bug("truncate-to-local-hw"), bug("raft-ack-before-flush")];
-        assert_eq!(read("a@0x7+truncate-to-local-hw+raft-ack-before-flush"), Ok(chosen("a", Some(7), both)));
-        assert!(
-            read("a+truncate-to-local-hv")
-                .expect_err("the bug does not exist")
-                .contains("truncate-to-local-hw")
-        );
-        assert!(read("a@x").expect_err("it is no seed").starts_with("a@x: "));
     }
 }

@@ -16,7 +16,7 @@ use super::{
     progress::ManyRuns,
     reports::{self, Findings},
     require::RequireArgs,
-    seed::SeedArg,
+    run_options::RunOptions,
     subject,
 };
 use crate::{
@@ -39,26 +39,20 @@ const VALUES: usize = 50;
 /// The most runs of a sweep.
 const RUNS: u64 = 1_000_000;
 
-/// Run a scenario with many seeds, for each value of one or two settings: how often it passes, and how long clients wait.
+/// Measure pass rate and latency over many seeds, varying one or two settings.
 ///
-/// A time may be a range, such as "20s..40s". Each seed then draws its own, and the result says at which times runs fail.
+/// A time may be a range, such as "20s..40s". Each seed then picks its own, and the result says at which times runs fail.
 /// Exits with 0 if every run passes, with 1 if one fails, and otherwise with 3.
 #[derive(Args)]
 pub struct SweepArgs {
     /// A scenario, its name, a run directory or a repro.
-    what: PathBuf,
+    pub what: PathBuf,
     /// A value of the scenario and what to try for it: faults.0.for=1s,10s,60s. At most twice.
     #[arg(long, value_name = "PATH=A,B,C", value_parser = varied)]
     vary: Vec<Varied>,
     /// The number of seeds for each value, over all shards.
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=RUNS))]
     seeds: u64,
-    /// The seed from which the others follow. Default: the seed in the file, or 1.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Change a value of the scenario in all runs: faults.0.when.at=20s..40s.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
     /// Inject random faults chosen by the seed: none, light, default, heavy, or a JSON file.
     #[arg(long, value_name = "NAME|FILE")]
     nemesis: Option<String>,
@@ -77,6 +71,8 @@ pub struct SweepArgs {
     /// Run only this part, such as 2/4; auto reads it from the job scheduler's environment. `trial merge` joins the parts.
     #[arg(long, value_name = "M/N|auto", default_value = "1/1")]
     shard: Shard,
+    #[command(flatten)]
+    pub options: RunOptions,
 }
 
 /// A path as it was typed, and each value with its change.
@@ -147,13 +143,15 @@ fn plan(
     }
     let (mut points, mut scenarios, mut hasher) = (Vec::new(), Vec::new(), blake3::Hasher::new());
     for values in combinations {
-        let changes: Vec<Change> = it.set.iter().chain(values.iter().map(|it| &it.1)).cloned().collect();
+        let changes: Vec<Change> =
+            it.options.set.iter().chain(values.iter().map(|it| &it.1)).cloned().collect();
         let load = if scenarios.is_empty() { input::load } else { input::load_quietly };
         let mut scenario = load(file, &nemesis::changes(it.nemesis.as_deref(), &changes), output)?.scenario;
         if let Some(name) = &it.nemesis {
             nemesis::put(&mut scenario, name).map_err(|why| output.fail(Exit::Usage, &why))?;
         }
         it.require.add_to(&mut scenario, output)?;
+        it.options.apply(&mut scenario, output)?;
         // The folder of a scenario differs from machine to machine.
         hasher.update(json!(Scenario { folder: None, ..scenario.clone() }).to_string().as_bytes());
         points.push(Point {
@@ -182,7 +180,7 @@ fn plan(
 
 fn carry_out(it: &SweepArgs, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let subject = subject::find(Some(&it.what), common, output)?;
-    let seed = it.seed.map(|it| it.0).or(subject.saved.as_ref().map(|it| it.summary.seed));
+    let seed = it.options.seed().or(subject.saved.as_ref().map(|it| it.summary.seed));
     let (plan, scenarios) = plan(it, &subject.file, seed, output)?;
     // All points take turns, so a sweep that is stopped has some runs of each.
     let points = scenarios.len() as u64;
@@ -197,7 +195,7 @@ fn carry_out(it: &SweepArgs, common: &Common, output: &mut Output) -> Result<Exi
         SweptRun::of(indexes[nth], point_of(indexes[nth]), work[nth].0, &run)
     });
     watch.stop();
-    let words = [path(&subject.file)].into_iter().chain(it.set.iter().map(set_option));
+    let words = [path(&subject.file)].into_iter().chain(it.options.words());
     let words = words
         .chain(it.nemesis.iter().map(|name| format!("--nemesis {}", quoted(name))))
         .chain(it.require.words());

@@ -14,7 +14,7 @@ use crate::{
 /// `NAME=VALUE`, or `NAME` for the value in the environment.
 #[derive(Clone)]
 pub struct VariableArg {
-    name: String,
+    pub name: String,
     value: Option<String>,
 }
 
@@ -47,10 +47,10 @@ pub fn pass(arguments: &[VariableArg], scenario: &mut Scenario) {
     }
 }
 
-/// Saves the values of the command line beside a campaign's buckets, so that the commands of its report work. Only the
+/// Saves the values of the command line in the directory of a run or campaign, so that the commands of its report work. Only the
 /// owner can read the file.
-pub fn save(arguments: &[VariableArg], campaign: &Path) -> Result<(), String> {
-    let (values, file) = (values(arguments), campaign.join(VARIABLES));
+pub fn save(arguments: &[VariableArg], dir: &Path) -> Result<(), String> {
+    let (values, file) = (values(arguments), dir.join(VARIABLES));
     if values.is_empty() {
         return Ok(());
     }
@@ -59,16 +59,21 @@ pub fn save(arguments: &[VariableArg], campaign: &Path) -> Result<(), String> {
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let opened = options.write(true).create_new(true).open(&file);
     // The results may lie inside a repository that does not ignore them.
-    let written = fs::write(campaign.join(".gitignore"), format!("/{VARIABLES}\n/.gitignore\n"))
+    let written = fs::write(dir.join(".gitignore"), format!("/{VARIABLES}\n/.gitignore\n"))
         .and_then(|()| opened?.write_all(&serde_json::to_vec(&values)?));
     written.map_err(|error| format!("{} cannot be written: {error}", file.shown()))
 }
 
-/// Restores the saved values, if `repro` is `buckets/NAME/FILE` of a campaign.
+/// Restores the saved values, if `repro` is in a run directory, or is `buckets/NAME/FILE` of a campaign.
 pub fn restore(repro: &Path, scenario: &Scenario) -> Result<(), String> {
     let names = scenario.passed_variables();
-    let file = repro.canonicalize().ok().and_then(|it| Some(it.ancestors().nth(3)?.join(VARIABLES)));
-    let Some(file) = file.filter(|it| !names.is_empty() && it.is_file()) else { return Ok(()) };
+    let file = repro.canonicalize().ok().and_then(|it| {
+        [1, 3]
+            .into_iter()
+            .filter_map(|up| Some(it.ancestors().nth(up)?.join(VARIABLES)))
+            .find(|it| it.is_file())
+    });
+    let Some(file) = file.filter(|_| !names.is_empty()) else { return Ok(()) };
     let saved: BTreeMap<String, String> = serde_json::from_str(&crate::json::text_of(&file)?)
         .map_err(|error| format!("{} is damaged: {error}", file.shown()))?;
     saved.iter().for_each(|(name, value)| variables::give(name, value));

@@ -15,25 +15,22 @@ use serde_json::json;
 use trial_model::time::Instant;
 
 use self::loaded::{LoadedRun, RunToRepeat};
-use super::{Common, Exit, Format, Output, input, rundir, seed::SeedArg, subject};
+use super::{Common, Exit, Format, Output, run_options::RunOptions, rundir, subject};
 use crate::{
     live::recording,
     report::{
         commands,
         words::{grouped, size},
     },
-    scenario::{
-        Change,
-        values::{BugName, Span},
-    },
+    scenario::values::Span,
     shown::ShowPath,
     view::{self, Window},
 };
 
-/// Write a run as a web page and open it: what every node did, and the state at any moment. Two runs stand on one page.
+/// Open one or two runs as a web page, with the state of every node over time.
 ///
-/// The page is one file that needs no network. Runs are repeated to record their messages. With two runs, `--plant` and
-/// `--set` change only the second one: `trial view FILE FILE --plant BUG` shows a run without the bug and with it.
+/// The page is one file that needs no network. Runs are repeated to record their messages. With two runs, --set, --properties,
+/// --on and --plant change only the second one: `trial view FILE FILE --plant BUG` shows a run without the bug and with it.
 #[derive(Args)]
 pub struct View {
     /// Up to two runs: run directories, repros, scenarios or their names, or recordings of real clusters. A seed and
@@ -42,7 +39,7 @@ pub struct View {
     what: Vec<PathBuf>,
     /// Write the failures of a campaign, each with a page of its own. DIR is the directory of the campaign. Default:
     /// the latest campaign.
-    #[arg(long, value_name = "DIR", num_args = 0..=1, conflicts_with_all = ["seed", "plant", "set"])]
+    #[arg(long, value_name = "DIR", num_args = 0..=1, conflicts_with_all = ["seed", "plant", "set", "env", "on", "kafka", "properties"])]
     index: Option<Option<PathBuf>>,
     /// Where to write the page. Default: view.html in the directory of the run or campaign, else a file in the folder
     /// `view` of the results.
@@ -52,20 +49,28 @@ pub struct View {
     #[arg(long)]
     no_open: bool,
     /// Show only this part of the run: 3s..5s.
-    #[arg(long, value_name = "FROM..TO", value_parser = window)]
+    #[arg(long, value_name = "FROM..TO", value_parser = window, hide = true, conflicts_with_all = ["from", "to"])]
     window: Option<Window>,
+    /// Show the run from this time on.
+    #[arg(long, value_name = "T")]
+    from: Option<Span>,
+    /// Show the run up to this time.
+    #[arg(long, value_name = "T")]
+    to: Option<Span>,
     /// Show at most this many events: those around the violation, else around the first fault.
     #[arg(long, value_name = "N", default_value_t = 2_000_000, value_parser = clap::value_parser!(u32).range(1..))]
     max_events: u32,
-    /// The seed, if the file contains none.
-    #[arg(long)]
-    seed: Option<SeedArg>,
-    /// Switch on a historical bug (`trial list bugs`): with two runs, in the second.
-    #[arg(long, value_name = "BUG", value_parser = input::bug_name)]
-    plant: Vec<BugName>,
-    /// Change a value of the scenario: with two runs, of the second.
-    #[arg(long, value_name = "PATH=VALUE", value_parser = input::change)]
-    set: Vec<Change>,
+    #[command(flatten)]
+    options: RunOptions,
+}
+
+impl View {
+    /// The part of the run to show, if one is given.
+    fn window(&self) -> Option<Window> {
+        let at = |time: Option<Span>, otherwise| time.map_or(otherwise, |time| Instant(time.nanos()));
+        let range = Window { from: at(self.from, Window::ALL.from), to: at(self.to, Window::ALL.to) };
+        self.from.or(self.to).map(|_| range).or(self.window)
+    }
 }
 
 fn window(text: &str) -> Result<Window, String> {
@@ -90,6 +95,11 @@ struct WrittenPage {
 }
 
 pub fn main(it: &View, common: &Common, output: &mut Output) -> Exit {
+    if let (Some(from), Some(to)) = (it.from, it.to)
+        && from > to
+    {
+        return output.fail(Exit::Usage, &format!("--from {from} is after --to {to}"));
+    }
     let written = match (&it.index, &it.what[..]) {
         (Some(place), what) => index::write(it, place.as_deref(), what, common, output),
         (None, [one, other]) => pair(it, [one, other], common, output),
@@ -108,8 +118,8 @@ pub fn main(it: &View, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn one(it: &View, what: Option<&PathBuf>, common: &Common, output: &mut Output) -> Result<WrittenPage, Exit> {
-    let (place, run) = load(it, what.map(PathBuf::as_path), true, it.window, common, output)?;
-    let made = view::page(&run.viewed(), it.window.unwrap_or(Window::ALL), it.max_events as usize);
+    let (place, run) = load(it, what.map(PathBuf::as_path), true, it.window(), common, output)?;
+    let made = view::page(&run.viewed(), it.window().unwrap_or(Window::ALL), it.max_events as usize);
     let page = made.map_err(|why| output.fail(Exit::Usage, &why))?;
     let in_run =
         || if place.is_dir() { place.join("view.html") } else { below_results(common, &name_of(&place)) };
@@ -122,7 +132,7 @@ fn one(it: &View, what: Option<&PathBuf>, common: &Common, output: &mut Output) 
 fn pair(it: &View, what: [&PathBuf; 2], common: &Common, output: &mut Output) -> Result<WrittenPage, Exit> {
     let (place_a, a) = load(it, Some(what[0]), false, None, common, output)?;
     let (place_b, b) = load(it, Some(what[1]), true, None, common, output)?;
-    let window = it.window.unwrap_or(Window::ALL);
+    let window = it.window().unwrap_or(Window::ALL);
     let page = view::pair(&[a.compared(), b.compared()], window, it.max_events as usize)
         .map_err(|why| output.fail(Exit::Usage, &why))?;
     let name = format!("{}-and-{}", name_of(&place_a), name_of(&place_b));
@@ -145,28 +155,20 @@ fn load(
         return Err(output.fail(Exit::Usage, &why));
     }
     if let Some(place) = what.filter(|place| is_recording(place)) {
+        if changed && it.options.changes_scenario() {
+            return Err(output.fail(Exit::Usage, "options cannot change the recording of a real cluster"));
+        }
         return Ok((place.into(), LoadedRun::recording(place, output)?));
     }
-    let chosen = what.map(subject::with_suffixes).transpose();
-    let chosen = chosen.map_err(|why| output.fail(Exit::Usage, &why))?;
-    let subject = subject::find(chosen.as_ref().map(|it| it.path.as_path()), common, output)?;
-    let mut plant = chosen.as_ref().map_or(Vec::new(), |it| it.plant.clone());
-    let set = if changed { &it.set[..] } else { &[] };
-    if changed {
-        plant.extend(&it.plant);
-    }
-    let given = chosen.and_then(|it| it.seed).or(it.seed.map(|seed| seed.0));
-    let seeded = subject.changed(set, given, &plant, output)?;
+    let (what, options) = it.options.of_side(what, changed, output)?;
+    let subject = subject::find(what.as_deref(), common, output)?;
+    let seeded = subject.seeded(&options, output)?;
     // The link `latest` may soon point to another run.
     let linked = subject.path.is_symlink().then(|| fs::canonicalize(&subject.path).ok()).flatten();
     let place = linked.unwrap_or(subject.path);
-    let is_changed = !set.is_empty() || !plant.is_empty() || given.is_some();
+    let is_changed = options.changes_run();
     let again = if is_changed {
-        let mut words =
-            vec!["trial run".into(), commands::path(&subject.file), format!("--seed {}", seeded.seed)];
-        words.extend(plant.iter().map(|bug| format!("--plant {bug}")));
-        words.extend(set.iter().map(commands::set_option));
-        words.join(" ")
+        options.command(&format!("trial run {}", commands::path(&subject.file)), seeded.seed)
     } else {
         format!("trial replay {}", commands::path(&place))
     };
@@ -219,7 +221,7 @@ fn tell(common: &Common, page: &WrittenPage, output: &mut Output) {
         return output.say(&format!("{told}\n"));
     }
     if let Some(left_out) = left_out {
-        output.note(&format!("{left_out} See others with --window or --max-events.\n"));
+        output.note(&format!("{left_out} See others with --from, --to or --max-events.\n"));
     }
     let (events, file) = (grouped(page.events as u64), page.file.shown());
     output.say(&format!("{events} events, {}   {file}\n", size(page.bytes as u64)));

@@ -1,6 +1,7 @@
 //! Looks into a run: its names, its events, the state of its nodes, and where it differs from a saved trace.
 
-pub mod names;
 pub mod world_line;
 pub mod look;
 pub mod compare;
+
+pub use trial_library::names;

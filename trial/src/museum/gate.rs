@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant as RealTime},
 };
 
-use trial_model::museum::Bug;
+pub use trial_library::museum::witness_of;
 use trial_sim::{
     Engine, Options, Run, Scenario,
     check::{self, CATALOGUE, CheckInfo, Violation},
@@ -18,16 +18,8 @@ use trial_sim::{
 
 use crate::scenario::{
     file::Expect,
-    shipped,
     values::{CheckName, Seed},
 };
-
-/// The path of the witness that shows a planted bug, if there is one.
-pub fn witness_of(bug: Bug) -> Option<String> {
-    let name = format!("gate/{}", bug.caught_by());
-    let witness = crate::scenario::load(shipped().iter().find(|it| it.name == name)?.text, &[]).ok()?;
-    witness.plant.iter().any(|it| it.0 == bug).then(|| format!("scenarios/{name}.scenario.json"))
-}
 
 /// The result of running a witness.
 #[derive(Clone, Debug)]

@@ -1,77 +1,15 @@
 //! The museum: the story of each historical bug, and how soon it was found.
 //!
-//! The stories are in `stories.json`. The figures come from `trial museum bench --save`.
+//! The stories come from `trial_library`. The figures come from `trial museum bench --save`.
 
 pub mod results;
 pub mod page;
 pub mod gate;
 pub mod owns;
 
-use serde::Deserialize;
+pub use trial_library::museum::{Story, is_mutant, stories, story, unfixed, unfixed_note};
 use trial_model::museum::{Bug, Museum};
 use trial_sim::{check, scenario::file::Coordination};
-
-use crate::{explain::Mistake, scenario::values::BugName};
-
-/// The story of one bug.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Story {
-    /// The bug.
-    pub bug: BugName,
-    /// The part of Kafka: replication, in-sync replicas, log, quorum, controller, producer, consumer,
-    /// consumer groups, transactions.
-    pub area: String,
-    /// What went wrong in Kafka or a related project.
-    pub story: String,
-    /// What makes the bug show.
-    pub trigger: String,
-    /// How it was fixed. For an unfixed bug: how it could be.
-    pub mended: String,
-    /// Where Kafka 4.3.1 still has the bug, in a sentence. Then every run has it, and planting it changes nothing.
-    #[serde(default)]
-    pub unfixed: Option<String>,
-    /// The file of the model that has the planted bug.
-    pub file: String,
-    /// The function in that file.
-    pub function: String,
-    /// The drill that has the outline of its trigger: a function in `search/fuzz/drill`.
-    #[serde(default)]
-    pub drill: Option<String>,
-    /// The scenario that fails with the bug and passes without it, if there is one. That of an unfixed bug shows it as it is.
-    #[serde(default)]
-    pub scenario: Option<String>,
-    /// What a node decides wrongly because of the bug. `trial explain` must find exactly this decision. Every story
-    /// with a scenario has it.
-    #[serde(default)]
-    pub decision: Option<Mistake>,
-}
-
-/// All stories, in the order of the catalogue of bugs.
-pub fn stories() -> Vec<Story> {
-    serde_json::from_str(include_str!("stories.json")).expect("stories.json is valid: a test reads it")
-}
-
-/// The story of a bug. `None` for a mutant.
-pub fn story(bug: BugName) -> Option<Story> {
-    stories().into_iter().find(|story| story.bug == bug)
-}
-
-/// The bugs that Kafka 4.3.1 still has, and so every run. Their names remain valid wherever a bug is named.
-pub fn unfixed() -> Vec<Bug> {
-    stories().iter().filter(|story| story.unfixed.is_some()).map(|story| story.bug.0).collect()
-}
-
-/// A note for a user who plants one of the [`unfixed`] bugs. `None` if Kafka has fixed all of `bugs`.
-pub fn unfixed_note(bugs: &[BugName]) -> Option<String> {
-    let unfixed = if bugs.is_empty() { Vec::new() } else { unfixed() };
-    let names: Vec<String> =
-        bugs.iter().filter(|bug| unfixed.contains(&bug.0)).map(|bug| format!("`{bug}`")).collect();
-    let (names, them) = (names.join(", "), if names.len() == 1 { "it" } else { "them" });
-    (!names.is_empty()).then(|| {
-        format!("Kafka 4.3.1 still has {names}, and so has every run: planting {them} changes nothing")
-    })
-}
 
 /// Whether only clusters with transactions can have one of these bugs, according to their area. A mutant has no
 /// story, so its name says it.
@@ -130,16 +68,12 @@ pub fn historical() -> impl Iterator<Item = Bug> {
     Bug::ALL.iter().copied().filter(|bug| !is_mutant(*bug))
 }
 
-/// Whether the bug is invented. Such mutants exist for checks that no historical bug breaks first.
-pub fn is_mutant(bug: Bug) -> bool {
-    bug.ticket().starts_with("none")
-}
-
 #[cfg(test)]
 mod tests {
     use std::{fs, path::Path};
 
     use super::*;
+    use crate::scenario::values::BugName;
 
     const AREAS: [&str; 13] = [
         "replication",

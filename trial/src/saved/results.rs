@@ -9,11 +9,12 @@ use std::{
 use super::findings::is_run_file;
 
 /// The files in the directory of a run.
-const OF_RUN: &[&str] = &["scenario.json", "result.json", "report.txt", "trace.jsonl.zst", "view.html"];
+const OF_RUN: &[&str] =
+    &["scenario.json", "result.json", "report.txt", "trace.jsonl.zst", "view.html", VARIABLES, ".gitignore"];
 /// The files in the directory of a campaign.
 const OF_CAMPAIGN: &[&str] =
     &["summary.json", "summary.md", "junit.xml", "view.html", VARIABLES, ".gitignore"];
-/// The file of a campaign with the values of `--env NAME=VALUE`.
+/// The file of a run or campaign with the values of `--env NAME=VALUE`.
 pub const VARIABLES: &str = ".variables.json";
 /// The files in a bucket of a campaign.
 const OF_BUCKET: &[&str] = &["repro.json", "found.json", "report.txt", "seeds.txt", "view.html"];

@@ -1,15 +1,14 @@
-//! Writes the trace of a run to a compressed file, with a hash that shows later damage, and opens it again.
+//! Compresses and opens trace files with the C library of Zstandard.
 
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Write},
     path::Path,
-    sync::{Arc, Mutex, PoisonError},
 };
 
+pub use trial_library::saved::trace_file::TraceOutcome;
+use trial_library::saved::trace_file::{Encoder, HashingFile};
 use zstd::zstd_safe::CParameter;
-
-use crate::report::summary::TraceFile;
 
 /// The fastest level of zstd. Higher levels take longer than the run itself.
 const LEVEL: i32 = 1;
@@ -17,89 +16,28 @@ const LEVEL: i32 = 1;
 /// 7 % larger.
 const SMALL: [CParameter; 2] = [CParameter::WindowLog(16), CParameter::HashLog(11)];
 
-/// Writes a trace to its file. Write errors are not returned but stored in the [`TraceOutcome`]. The file is
-/// complete once the writer is dropped.
-pub struct TraceWriter {
-    /// `None` after a write error.
-    encoder: Option<zstd::Encoder<'static, HashingFile>>,
-    outcome: TraceOutcome,
-}
+/// The encoder of the C library.
+pub struct Zstd(zstd::Encoder<'static, HashingFile>);
 
-/// The result of writing a trace file: its size and hash, or the first error.
-#[derive(Clone, Default)]
-pub struct TraceOutcome(Arc<Mutex<Option<io::Result<TraceFile>>>>);
-
-impl TraceOutcome {
-    fn set(&self, outcome: io::Result<TraceFile>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(outcome);
-    }
-
-    /// Takes the result. Fails while the [`TraceWriter`] still exists.
-    pub fn take(&self) -> io::Result<TraceFile> {
-        let outcome = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
-        outcome.unwrap_or_else(|| Err(io::Error::other("the trace was not finished")))
-    }
-}
-
-impl TraceWriter {
-    /// Creates the file, replacing an existing one.
-    pub fn create(path: &Path) -> io::Result<(TraceWriter, TraceOutcome)> {
-        let file = HashingFile { file: File::create(path)?, hasher: blake3::Hasher::new(), bytes: 0 };
+impl Encoder for Zstd {
+    fn start(file: HashingFile) -> io::Result<Zstd> {
         let mut encoder = zstd::Encoder::new(file, LEVEL)?;
         SMALL.into_iter().try_for_each(|it| encoder.set_parameter(it))?;
-        let outcome = TraceOutcome::default();
-        Ok((TraceWriter { encoder: Some(encoder), outcome: outcome.clone() }, outcome))
+        Ok(Zstd(encoder))
+    }
+
+    fn finish(self) -> io::Result<HashingFile> {
+        self.0.finish()
     }
 }
 
-/// `write` always succeeds. After an error the rest of the trace is dropped.
-impl Write for TraceWriter {
+impl Write for Zstd {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if let Some(encoder) = &mut self.encoder
-            && let Err(error) = encoder.write_all(bytes)
-        {
-            self.encoder = None;
-            self.outcome.set(Err(error));
-        }
-        Ok(bytes.len())
+        self.0.write(bytes)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.encoder.as_mut().map_or(Ok(()), zstd::Encoder::flush)
-    }
-}
-
-impl Drop for TraceWriter {
-    fn drop(&mut self) {
-        if let Some(encoder) = self.encoder.take() {
-            self.outcome.set(encoder.finish().map(HashingFile::outcome));
-        }
-    }
-}
-
-/// A file that hashes and counts the bytes written to it.
-struct HashingFile {
-    file: File,
-    hasher: blake3::Hasher,
-    bytes: u64,
-}
-
-impl HashingFile {
-    fn outcome(self) -> TraceFile {
-        TraceFile { bytes: self.bytes, hash: self.hasher.finalize().to_hex().to_string() }
-    }
-}
-
-impl Write for HashingFile {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write(bytes)?;
-        self.hasher.update(&bytes[..written]);
-        self.bytes += written as u64;
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.file.flush()
+        self.0.flush()
     }
 }
 
@@ -125,12 +63,16 @@ pub fn header(path: &Path) -> io::Result<serde_json::Value> {
 
 #[cfg(test)]
 mod tests {
+    use trial_library::saved::trace_file::TraceWriter;
+
     use super::*;
+    use crate::report::summary::TraceFile;
 
     #[test]
     fn a_trace_file_has_the_recorded_size_and_hash() {
         let path = std::env::temp_dir().join(format!("trial-trace-file-{}", std::process::id()));
-        let (mut writer, outcome) = TraceWriter::create(&path).expect("the trace file can be created");
+        let (mut writer, outcome) =
+            TraceWriter::<Zstd>::create(&path).expect("the trace file can be created");
         let text: Vec<u8> = (0..100_000).flat_map(|nth| format!("{nth}\n").into_bytes()).collect();
         text.chunks(777).for_each(|piece| writer.write_all(piece).expect("errors come with the outcome"));
         assert!(outcome.take().is_err(), "there is no result before the writer is closed");
@@ -148,7 +90,7 @@ mod tests {
     #[cfg(target_os = "linux")]
     fn a_full_disk_is_reported() {
         let (mut writer, outcome) =
-            TraceWriter::create(Path::new("/dev/full")).expect("/dev/full can be opened");
+            TraceWriter::<Zstd>::create(Path::new("/dev/full")).expect("/dev/full can be opened");
         writer.write_all(b"a line\n").expect("errors come with the outcome");
         drop(writer);
         assert_eq!(

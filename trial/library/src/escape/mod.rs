@@ -9,5 +9,6 @@ pub mod html;
 pub mod markdown;
 pub mod mermaid;
 pub mod shell;
+pub mod terminal;
 pub mod visible;
 pub mod xml;

@@ -21,7 +21,9 @@ pub fn program() -> &'static str {
         match std::env::var("TRIAL_COMMAND") {
             Ok(command) if !command.is_empty() => command,
             // Cargo sets this variable for the programs that it runs.
-            _ if std::env::var_os("CARGO_PKG_NAME").is_some_and(|name| name == "trial") => {
+            _ if std::env::var_os("CARGO_PKG_NAME")
+                .is_some_and(|name| name == "trial" || name == "trial-first") =>
+            {
                 "cargo trial".into()
             }
             _ if started_as.file_stem().is_some_and(|name| name == "kafka-trial") => "kafka-trial".into(),

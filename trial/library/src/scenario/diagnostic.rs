@@ -70,13 +70,9 @@ pub fn suggest<'a>(wrong: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
     if wrong.parse::<f64>().is_ok() {
         return None;
     }
-    let near = |name: &str| {
-        let distance = strsim::damerau_levenshtein(&wrong.to_lowercase(), &name.to_lowercase());
-        (distance <= 1 + name.chars().count() / 4).then_some(distance)
-    };
-    let nearest =
-        names.into_iter().filter(|name| *name != wrong).filter_map(|name| Some((near(name)?, name))).min()?;
-    Some(format!("did you mean `{}`?", printable(nearest.1)))
+    let others = names.into_iter().filter(|name| *name != wrong);
+    let nearest = crate::names::similar(wrong, others).into_iter().min()?;
+    Some(format!("did you mean `{}`?", printable(nearest)))
 }
 
 /// Renders the problems of a file in the style of rustc, with colours if `styled`: the first twenty, and how many

@@ -3,6 +3,7 @@
 pub mod load;
 mod shipped;
 mod open;
+pub mod named;
 mod text;
 pub mod json;
 mod types;

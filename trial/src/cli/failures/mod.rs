@@ -1,9 +1,7 @@
 //! `trial failures`: the life of a failure, from the campaign that found it until it is fixed, and back.
 
 pub mod allowed;
-pub mod list;
-pub mod occurs;
-mod renamed;
+mod kept;
 mod retry;
 mod told;
 
@@ -24,6 +22,7 @@ use self::{
     told::{StepResult, StepResults},
 };
 use super::{Common, Exit, Format, Output, findings::write_file, input, rundir, subject};
+pub(super) use crate::campaign::failures::{list, occurs};
 use crate::{
     json,
     report::{

@@ -1,26 +1,18 @@
 //! Turns the arguments of `trial fuzz` into a campaign with its limits.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::Path,
-    time::Duration,
-};
+use std::{collections::BTreeMap, path::Path, time::Duration};
 
 use clap::ValueEnum;
 use trial_model::museum::Museum;
 
-use std::sync::Arc;
-
-use crate::scenario::file::Requirement;
-
 use super::{Fuzz, corpus_dir::CorpusDir, known, pool::WorkerCommand, regressions};
 use crate::{
+    campaign::plan::Plan,
     cli::{
         Exit, Output,
-        failures::list::{FOLDERS, FailureList, Standing, State},
-        input, named, nemesis,
-        seed::SeedArg,
-        variables,
+        arguments::SeedArg,
+        failures::list::{FOLDERS, FailureList},
+        input, named, nemesis, variables,
     },
     report::campaign::{CampaignSettings, Unreadable},
     scenario::{
@@ -47,51 +39,16 @@ pub const CANARY_RUNS: u64 = 400;
 /// Default number of runs.
 const RUNS: u64 = 1_000;
 
-/// A campaign and everything else that the arguments ask for.
-pub struct Plan {
-    /// The campaign.
-    pub campaign: Campaign,
-    /// How to start worker processes.
-    pub worker_command: WorkerCommand,
-    /// What every scenario requires, also a drawn one.
-    required: Vec<Requirement>,
-    /// How to start worker processes without the canary. `None` if no canary is planted.
-    pub worker_without_canary: Option<WorkerCommand>,
-    /// The settings as the summary records them.
-    pub what: CampaignSettings,
-    /// Stop after this many kinds of failure, not counting known ones.
-    pub stop_after: Option<usize>,
-    /// Time to shrink each kind of failure.
-    pub shrink: Duration,
-    /// The failures that this repository keeps. Open ones do not count, and fixed ones must not come back.
-    pub kept: FailureList,
-    /// The failures that were known at the place of `--new-since`. They do not count either.
-    pub known: Option<FailureList>,
-    /// Path and text of each scenario file, by name of the scenario.
-    pub files: BTreeMap<String, (String, String)>,
-    /// Search for a canary before the campaign starts.
-    pub canary_first: bool,
-    /// The directory for runs that reach something new. `None` if they are not kept.
-    pub corpus_dir: Option<CorpusDir>,
-}
-
 impl Plan {
-    /// True if no run has other faults than those of its scenario.
-    pub fn varies_only_seeds(&self) -> bool {
-        let given = &self.campaign.scenarios;
-        let is_fixed = |it: &Scenario| it.nemesis.is_none() && !it.faults.is_empty();
-        !given.is_empty() && given.iter().all(is_fixed)
-    }
-
     /// Builds the plan. Refuses arguments that contradict each other.
-    pub fn of(it: &Fuzz, output: &mut Output) -> Result<Plan, Exit> {
+    pub(super) fn of(it: &Fuzz, output: &mut Output) -> Result<Plan, Exit> {
         contradiction(it).map_err(|why| output.fail(Exit::Usage, &why))?;
         let (mut scenarios, files) = scenarios(it, output)?;
         if it.wire {
             scenarios.iter_mut().for_each(|scenario| scenario.wire = Some(true));
         }
         let canary = it.canary.then(|| CANARY.parse::<BugName>()).and_then(Result::ok);
-        let planted = it.plant.iter().copied().chain(canary);
+        let planted = it.options.plant.iter().copied().chain(canary);
         let museum = planted.fold(Museum::default(), |museum, bug| museum.with(bug.0));
         let turns = scenarios.len().max(1) as u64;
         let (runs, time) = runs_and_time(it, turns);
@@ -112,7 +69,11 @@ impl Plan {
         let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run: it.run_timeout.0 };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let corpus = if scenarios.is_empty() { past_failures(it, output)? } else { Corpus::default() };
-        let corpus_dir = it.corpus.as_ref().map(|dir| CorpusDir::open(dir, &scenarios, output)).transpose();
+        let corpus_dir = it
+            .corpus
+            .as_ref()
+            .map(|dir| CorpusDir::open(dir, &scenarios, &mut |note| output.note(note)))
+            .transpose();
         let corpus_dir = corpus_dir.map_err(|why| output.fail(Exit::Usage, &why))?;
         let corpus = corpus_dir.as_ref().map_or(corpus.clone(), |dir| corpus.and(dir.corpus()));
         if corpus.is_empty() && it.strategy == StrategyKind::Corpus {
@@ -144,7 +105,7 @@ impl Plan {
             scenarios,
         };
         let worker_without_canary = it.canary.then(|| {
-            let bugs = it.plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
+            let bugs = it.options.plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
             worker_command(it, &Campaign { museum: bugs, ..campaign.clone() })
         });
         Ok(Plan {
@@ -161,19 +122,12 @@ impl Plan {
             files,
             corpus_dir,
             required: it.require.of_excuses().collect(),
-            canary_first: it.profile == Some(Profile::Nightly) && it.plant.is_empty() && !it.canary,
+            canary_first: it.profile == Some(Profile::Nightly) && it.options.plant.is_empty() && !it.canary,
         })
     }
 
-    /// A proposed scenario with what the command line requires.
-    pub fn with_requirements(&self, scenario: &Arc<Scenario>) -> Arc<Scenario> {
-        let mut scenario = Arc::clone(scenario);
-        self.required.iter().for_each(|it| Arc::make_mut(&mut scenario).require_once(it.clone()));
-        scenario
-    }
-
     /// A copy of the campaign with the canary planted. It ends when the canary is found.
-    pub fn canary(&self, it: &Fuzz) -> Result<(Campaign, WorkerCommand), String> {
+    pub(super) fn canary(&self, it: &Fuzz) -> Result<(Campaign, WorkerCommand), String> {
         let bug: BugName = CANARY.parse()?;
         let mut campaign = self.campaign.clone();
         // A given scenario may be unable to trigger the bug; random clusters can.
@@ -183,41 +137,6 @@ impl Plan {
         campaign.limits = Limits { runs: CANARY_RUNS, time: None, kinds: Some(1), ..campaign.limits };
         let worker_command = worker_command(it, &campaign)?;
         Ok((campaign, worker_command))
-    }
-
-    /// The number of runs in this shard. `None` if only time limits the campaign.
-    pub fn runs_here(&self) -> Option<u64> {
-        let Shard { nth, of } = self.campaign.shard;
-        let runs = self.campaign.limits.runs;
-        (runs != u64::MAX).then(|| (runs + of - nth) / of)
-    }
-
-    /// What a kind of failure is, compared with those that are known. `noticed` is what the checks have reported about it.
-    pub fn standing(&self, kind: &str, noticed: &BTreeSet<String>) -> Standing<'_> {
-        match self.kept.standing(kind, noticed) {
-            Standing::New => match self.known.as_ref().map(|known| known.standing(kind, noticed)) {
-                Some(Standing::Known) => Standing::Known,
-                _ => Standing::New,
-            },
-            known => known,
-        }
-    }
-
-    /// True if a kind of failure is new or back. `None` if there are no known failures to compare with.
-    pub fn is_new(&self, kind: &str, noticed: &BTreeSet<String>) -> Option<bool> {
-        let compares = self.known.is_some() || !self.kept.0.is_empty();
-        compares.then(|| self.standing(kind, noticed) != Standing::Known)
-    }
-
-    /// The failures of the repository, and those that were known at the place of `--new-since`.
-    pub fn all_kept(&self) -> FailureList {
-        FailureList(self.kept.0.iter().chain(self.known.iter().flat_map(|it| &it.0)).cloned().collect())
-    }
-
-    /// The number of open failures that are known.
-    pub fn known_count(&self) -> usize {
-        let open = |list: &FailureList| list.in_state(State::Open).count();
-        open(&self.kept) + self.known.as_ref().map_or(0, open)
     }
 }
 
@@ -253,7 +172,7 @@ fn past_failures(it: &Fuzz, output: &mut Output) -> Result<Corpus, Exit> {
 /// The base of the seeds. With `--profile` it comes from the current commit, so that every commit tries new seeds.
 fn base(it: &Fuzz) -> u64 {
     let of_commit = || it.profile.and_then(|_| known::head()?.parse::<SeedArg>().ok());
-    it.base.or_else(of_commit).map_or(1, |base| base.0.0)
+    it.options.seed.or(it.base).or_else(of_commit).map_or(1, |base| base.0.0)
 }
 
 /// Refuses arguments that contradict each other.
@@ -272,14 +191,14 @@ fn contradiction(it: &Fuzz) -> Result<(), String> {
     if it.files.is_empty() && it.require.needs_scenario() {
         return Err("--require needs scenarios: random clusters may lose records by chance".into());
     }
-    if it.corpus.is_some() && (it.canary || !it.plant.is_empty()) {
+    if it.corpus.is_some() && (it.canary || !it.options.plant.is_empty()) {
         return Err("--corpus keeps runs for the next campaign, and a planted bug would decide which; leave out one of them"
             .into());
     }
     if it.canary && it.new_since.is_some() {
         return Err("--canary with --new-since: a canary must be found even if it is a known failure".into());
     }
-    if it.on.wants_kafka() && (it.files.is_empty() || it.canary || !it.plant.is_empty()) {
+    if it.options.on.wants_kafka() && (it.files.is_empty() || it.canary || !it.options.plant.is_empty()) {
         return Err("on Kafka a campaign needs scenarios, and can plant no bug: search in the model, and `trial confirm` what it finds".into());
     }
     if it.canary && it.profile == Some(Profile::Pr) {
@@ -303,12 +222,15 @@ fn scenarios(it: &Fuzz, output: &mut Output) -> Result<(Vec<Scenario>, ScenarioF
     let files = input::scenarios(&it.files).map_err(|why| output.fail(Exit::Usage, &why))?;
     let (mut scenarios, mut texts) = (Vec::new(), ScenarioFiles::new());
     for file in files {
-        let loaded = input::load(&file, &nemesis::changes(it.nemesis.as_deref(), &it.set), output)?;
+        let loaded = input::load(&file, &nemesis::changes(it.nemesis.as_deref(), &it.options.set), output)?;
         let mut scenario = loaded.scenario;
-        variables::pass(&it.env, &mut scenario);
+        let own_bugs = scenario.plant.len();
+        it.options.configure(&mut scenario, output)?;
+        // The campaign plants its bugs itself.
+        scenario.plant.truncate(own_bugs);
         variables::require(&scenario, output)?;
         it.require.add_to(&mut scenario, output)?;
-        it.on.apply(&mut scenario, output)?;
+        it.options.on.apply(&mut scenario, output)?;
         // Two folders may have scenarios of the same name.
         let folder = file.parent().and_then(Path::file_name).map(|folder| folder.to_string_lossy());
         if texts.contains_key(&scenario.name)

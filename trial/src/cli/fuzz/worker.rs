@@ -142,7 +142,7 @@ fn judge(campaign: &Campaign, scenario: &Scenario, seed: Seed, requested: JudgeE
     let began = RealTime::now();
     let (run, _) = campaign.carry_out(scenario, seed.0, engine);
     let around = Circumstances {
-        engine: requested.name().name().into(),
+        engine: requested.name().into(),
         took: began.elapsed(),
         until: None,
         stop_at_first: false,

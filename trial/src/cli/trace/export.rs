@@ -11,7 +11,7 @@ use serde_json::json;
 use trial_model::time::Instant;
 
 use crate::{
-    cli::{Common, Exit, Format, Output, event_filter::KnownNames, seed::SeedArg, subject},
+    cli::{Common, Exit, Format, Output, event_filter::KnownNames, run_options::RunOptions, subject},
     escape::csv::BYTE_ORDER_MARK,
     explain::recorded,
     export::{ExportFormat, Exported, ExportedRun, Window, export},
@@ -40,9 +40,8 @@ pub struct Export {
     /// Only what happened up to this time.
     #[arg(long, value_name = "T")]
     to: Option<Span>,
-    /// The seed, if the file contains none.
-    #[arg(long)]
-    seed: Option<SeedArg>,
+    #[command(flatten)]
+    options: RunOptions,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -64,8 +63,9 @@ pub fn main(it: &Export, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn run(it: &Export, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let subject = subject::find(it.run.as_deref(), common, output)?;
-    let seeded = subject.seeded(it.seed.map(|seed| seed.0), &[], output)?;
+    let (what, options) = it.options.of_side(it.run.as_deref(), true, output)?;
+    let subject = subject::find(what.as_deref(), common, output)?;
+    let seeded = subject.seeded(&options, output)?;
     if let (Some(from), Some(to)) = (it.from, it.to)
         && from > to
     {

@@ -95,7 +95,7 @@ fn bucket_run(
     }
     let unreadable = |_| format!("{} cannot be read.", bucket.repro);
     let subject = subject::of_path(&repro, output).map_err(unreadable)?;
-    let seeded = subject.seeded(None, &[], output).map_err(unreadable)?;
+    let seeded = subject.seeded(&it.options, output).map_err(unreadable)?;
     let (story, reader) = Story::new();
     let run = RunToRepeat {
         scenario: seeded.scenario,
@@ -108,7 +108,7 @@ fn bucket_run(
     };
     let run = LoadedRun::repeat(run, vec![Box::new(reader)], common, output)
         .map_err(|_| "The run cannot be repeated.".to_string())?;
-    let page = view::page(&run.viewed(), it.window.unwrap_or(Window::ALL), it.max_events as usize)?;
+    let page = view::page(&run.viewed(), it.window().unwrap_or(Window::ALL), it.max_events as usize)?;
     let ending = run.summary.as_ref().map(Ending::from).unwrap_or_default();
     let moments = story.moments(&ending, MOMENTS);
     let schedule = run.viewed().faults.iter().map(|fault| (fault.at, fault.what.clone())).collect();

@@ -60,9 +60,9 @@ class Side {
   notes() {
     const { notes, left_out: leftOut, messages } = this.run.about;
     const all = [...notes];
-    if (leftOut) all.push(`${leftOut} Another part: trial view --window 3s..5s.`);
+    if (leftOut) all.push(`${leftOut} Another part: trial view --from 3s --to 5s.`);
     if (messages.left_out)
-      all.push(`${grouped(messages.left_out)} messages at the end are left out. A shorter --window has all.`);
+      all.push(`${grouped(messages.left_out)} messages at the end are left out. A shorter range (--from, --to) has all.`);
     return all.map(note => (this.name ? `${this.name}: ${note}` : note));
   }
 

@@ -11,11 +11,10 @@ use std::{
 
 use super::renamed::FormerRepro;
 use crate::{
-    cli::{Exit, Output, input},
     explain::{former_names, has_identity_hash, is_program_failure, is_requirement, program_words},
     json,
     report::campaign::CampaignSummary,
-    scenario::{Scenario, file::Origin},
+    scenario::{Scenario, file::Origin, named},
     shown::ShowPath,
 };
 
@@ -204,33 +203,12 @@ pub struct DamagedRepro {
 pub struct FailureList(pub Vec<KeptFailure>);
 
 impl FailureList {
-    /// The failures that are kept in the current directory. If a repro is damaged, prints why and returns the exit code.
-    pub fn here(output: &mut Output) -> Result<FailureList, Exit> {
-        let mut damaged = Vec::new();
-        let list =
-            FailureList::below(Path::new(""), &mut damaged).map_err(|why| output.fail(Exit::Usage, &why))?;
-        let Some(DamagedRepro { file, why }) = damaged.first() else { return Ok(list) };
-        // Its error shows the line.
-        input::load_quietly(file, &[], output)?;
-        Err(output.fail(Exit::Usage, why))
-    }
-
-    /// The same, but a damaged repro only gets a note.
-    pub fn readable_here(output: &mut Output) -> Result<FailureList, Exit> {
-        let mut damaged = Vec::new();
-        let list = FailureList::below(Path::new(""), &mut damaged);
-        for repro in damaged {
-            output.note(&format!("note: a damaged repro does not count as known: {}\n", repro.why));
-        }
-        list.map_err(|why| output.fail(Exit::Usage, &why))
-    }
-
     /// Adds the failure of a file. A file with another name than a repro's counts if it is one, and may be anything else.
     pub fn add(&mut self, file: &Path, text: Result<String, String>, damaged: &mut Vec<DamagedRepro>) {
         let named = |why| format!("{}: {why}", file.shown());
         match text.and_then(|text| KeptFailure::of_repro(file, &text).map_err(named)) {
             Ok(failure) => self.0.extend(failure),
-            Err(why) if input::is_scenario(file) => damaged.push(DamagedRepro { file: file.into(), why }),
+            Err(why) if named::is_scenario(file) => damaged.push(DamagedRepro { file: file.into(), why }),
             Err(_) => {}
         }
     }
@@ -239,7 +217,7 @@ impl FailureList {
     pub fn below(dir: &Path, damaged: &mut Vec<DamagedRepro>) -> Result<FailureList, String> {
         let mut all = FailureList::default();
         for folder in FOLDERS.iter().map(|folder| dir.join(folder)).filter(|folder| folder.is_dir()) {
-            for file in input::walk(&folder)? {
+            for file in named::walk(&folder)? {
                 all.add(&file, json::text_of(&file), damaged);
             }
         }

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use trial_model::{event::EventKind, time::Instant};
 
 use crate::{
-    cli::launch::EngineName,
     explain::LaterFailure,
     report::{Summary, summary::Decision},
     scenario::{
@@ -43,10 +42,10 @@ pub enum JudgeEngine {
 
 impl JudgeEngine {
     /// The name on the command line.
-    pub const fn name(self) -> EngineName {
+    pub const fn name(self) -> &'static str {
         match self {
-            JudgeEngine::Direct => EngineName::Direct,
-            JudgeEngine::Tasks => EngineName::Tasks,
+            JudgeEngine::Direct => "direct",
+            JudgeEngine::Tasks => "tasks",
         }
     }
 }

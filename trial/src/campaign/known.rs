@@ -8,7 +8,7 @@ use std::{
 use trial_model::{encoding::decode, printable::printable};
 
 use crate::{
-    cli::failures::list::{DamagedRepro, FOLDERS, FailureList, LIST},
+    campaign::failures::list::{DamagedRepro, FOLDERS, FailureList, LIST},
     json,
     report::campaign::{CampaignSummary, Unreadable},
     shown::ShowPath,

@@ -10,7 +10,6 @@ use std::{
 
 use trial_model::printable::printable;
 
-use super::input;
 use crate::{
     scenario::{Source, diagnostic::suggest, shipped},
     shown::ShowPath,
@@ -47,7 +46,7 @@ impl NamedScenario {
 /// All scenarios that have names. A file hides the program's scenario of the same name.
 pub fn all() -> Vec<NamedScenario> {
     // Without this folder only the program's scenarios have names.
-    let files = input::files_below(Path::new(FOLDER)).unwrap_or_default();
+    let files = files_below(Path::new(FOLDER)).unwrap_or_default();
     let mut found: Vec<NamedScenario> =
         files.into_iter().map(|file| NamedScenario { name: name_of(&file), file: Some(file) }).collect();
     let own: Vec<String> = found.iter().map(|it| it.name.clone()).collect();
@@ -78,7 +77,7 @@ pub fn below(asked: &Path) -> Vec<PathBuf> {
 pub fn file_meant_by(asked: &Path) -> Option<PathBuf> {
     let file = ENDINGS.iter().map(|ending| with_ending(asked, ending)).find(|file| file.is_file())?;
     let is_meant_itself = match asked.is_dir() {
-        true => input::files_below(asked).is_ok_and(|files| !files.is_empty()),
+        true => files_below(asked).is_ok_and(|files| !files.is_empty()),
         // A scenario may begin with a comment.
         false => Source::read(asked).is_ok_and(|it| it.text.trim_start().starts_with(['{', '/'])),
     };
@@ -146,7 +145,7 @@ fn is_directory(dir: &Path) -> String {
         let path = crate::report::commands::path(dir);
         return format!("{shown} is the directory of a run: `trial replay {path}` repeats it");
     }
-    let mut inside = input::files_below(dir).unwrap_or_default();
+    let mut inside = files_below(dir).unwrap_or_default();
     inside.extend(below(dir));
     match inside.first() {
         Some(first) => format!(
@@ -218,6 +217,42 @@ fn listed(scenarios: &[&NamedScenario]) -> String {
     }
 }
 
+/// All scenario and repro files below a directory, sorted by path.
+///
+/// These are `NAME.scenario.json`, `NAME.repro.json`, and what `trial` itself writes into the directories of buckets
+/// and runs: `repro.json` and `scenario.json`.
+pub fn files_below(dir: &Path) -> Result<Vec<PathBuf>, String> {
+    Ok(walk(dir)?.into_iter().filter(|file| is_scenario(file)).collect())
+}
+
+/// True if a file has the name of a scenario or repro.
+pub fn is_scenario(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    ["repro.json", "scenario.json"]
+        .iter()
+        .any(|own| name.strip_suffix(own).is_some_and(|before| before.is_empty() || before.ends_with('.')))
+}
+
+/// All files below a directory, sorted by path. Symbolic links are listed like files. Links to directories are not
+/// followed, because they may form a loop.
+pub fn walk(dir: &Path) -> Result<Vec<PathBuf>, String> {
+    let failed = |error: std::io::Error| format!("{} cannot be read: {error}", dir.shown());
+    let mut entries: Vec<PathBuf> = Vec::new();
+    for entry in fs::read_dir(dir).map_err(failed)? {
+        entries.push(entry.map_err(failed)?.path());
+    }
+    entries.sort();
+    let mut found = Vec::new();
+    for path in entries {
+        if path.is_dir() && !path.is_symlink() {
+            found.extend(walk(&path)?);
+        } else {
+            found.push(path);
+        }
+    }
+    Ok(found)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -252,6 +287,16 @@ mod tests {
             ("a.json", "a.json"),
         ] {
             assert_eq!(name_of(Path::new(path)), name, "{path}");
+        }
+    }
+
+    #[test]
+    fn scenarios_are_known_by_their_names() {
+        for name in ["a.scenario.json", "b/a.repro.json", "b/repro.json", "scenario.json"] {
+            assert!(is_scenario(Path::new(name)), "{name}");
+        }
+        for name in ["found.json", "a.json", "my-repro.json", "a.repro (1).json", "a.repro.json.bak"] {
+            assert!(!is_scenario(Path::new(name)), "{name}");
         }
     }
 }

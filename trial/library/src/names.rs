@@ -56,13 +56,7 @@ pub fn check_name(text: &str) -> Result<CheckName, String> {
 /// common with it. `None` if no name is near.
 pub fn nearest<'a>(wrong: &str, names: impl Iterator<Item = &'a str> + Clone) -> Option<String> {
     let lower = wrong.to_lowercase();
-    let misspelled = names.clone().filter_map(|name| {
-        let distance = strsim::damerau_levenshtein(&lower, &name.to_lowercase());
-        (distance <= 1 + name.chars().count() / 4).then_some((distance, name))
-    });
-    let least = misspelled.clone().map(|(distance, _)| distance).min();
-    let mut near: Vec<&str> =
-        misspelled.filter(|(distance, _)| Some(*distance) == least).map(|(_, name)| name).collect();
+    let mut near = similar(wrong, names.clone());
     if near.is_empty() {
         let words: Vec<&str> = lower.split(|c: char| !c.is_alphanumeric()).filter(|w| w.len() > 2).collect();
         let shared = |name: &str| {
@@ -85,6 +79,15 @@ pub fn one_of(names: &[&str]) -> String {
         [one] => one.clone(),
         [first @ .., last] => format!("{} or {last}", first.join(", ")),
     }
+}
+
+/// The names with the smallest edit distance from `wrong`, if that is small enough for a typo.
+pub(crate) fn similar<'a>(wrong: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    let lower = wrong.to_lowercase();
+    let near = names.map(|name| (strsim::damerau_levenshtein(&lower, &name.to_lowercase()), name));
+    let near: Vec<_> = near.filter(|(distance, name)| *distance <= 1 + name.chars().count() / 4).collect();
+    let least = near.iter().map(|it| it.0).min();
+    near.into_iter().filter(|it| Some(it.0) == least).map(|it| it.1).collect()
 }
 
 #[cfg(test)]

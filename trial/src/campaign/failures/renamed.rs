@@ -13,8 +13,8 @@ use trial_sim::{
 
 use super::occurs;
 use crate::{
-    cli::interrupt,
     explain::{has_identity_hash, is_program_failure, name_of_violation},
+    interrupt,
     report::{commands::program, files},
     scenario,
     search::bucket::Signature,

@@ -7,12 +7,8 @@ use std::{
 };
 
 use crate::{
-    cli::{
-        Output,
-        findings::{text, write_file},
-        input,
-    },
     report::words::counted,
+    saved::findings::{text, write_file},
     scenario::{self, Scenario, Source},
     search::fuzz::{Corpus, InterestingRuns, prepared},
     shown::ShowPath,
@@ -34,11 +30,11 @@ impl CorpusDir {
     ///
     /// A file that this version of Trial cannot read is left out with a note: the corpus may come from another version,
     /// and is no reason to stop.
-    pub fn open(dir: &Path, given: &[Scenario], output: &mut Output) -> Result<CorpusDir, String> {
+    pub fn open(dir: &Path, given: &[Scenario], note: &mut dyn FnMut(&str)) -> Result<CorpusDir, String> {
         fs::create_dir_all(dir)
             .map_err(|error| format!("--corpus {} cannot be created: {error}", dir.shown()))?;
         let (mut before, mut outdated) = (BTreeMap::new(), Vec::new());
-        for file in input::files_below(dir)? {
+        for file in scenario::named::files_below(dir)? {
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
             // Text that is no UTF-8 is left out like any other text that is no scenario.
             let loaded = Source::read(&file).ok().and_then(|source| scenario::load(&source.text, &[]).ok());
@@ -56,7 +52,7 @@ impl CorpusDir {
                 }
                 None => {
                     let file = crate::report::commands::path(&file);
-                    output.note(&format!("note: {file} is left out; `trial check {file}` says why\n"));
+                    note(&format!("note: {file} is left out; `trial check {file}` says why\n"));
                 }
             }
         }

@@ -1,24 +1,27 @@
 //! Tells the user if a planted bug changed nothing, or made no check fail: such a run does not show that the scenario would
 //! catch the bug.
 
-use super::launch::Launch;
 use crate::{
-    museum::{gate::witness_of, story, unfixed_note},
+    museum::{story, unfixed_note, witness_of},
     report::{Summary, Verdict},
     scenario::{Scenario, values::BugName},
 };
 
 /// Repeats the run without the planted bugs. Returns a sentence if both runs are the same, or if no check failed.
-pub fn remark(launch: &Launch<'_>, summary: &Summary) -> Option<String> {
-    let bugs = &launch.scenario.plant;
+pub fn remark(
+    scenario: &Scenario,
+    summary: &Summary,
+    run: impl FnOnce(&Scenario) -> Summary,
+) -> Option<String> {
+    let bugs = &scenario.plant;
     if bugs.is_empty() || summary.verdict == Verdict::Inconclusive {
         return None;
     }
     if let Some(note) = unfixed_note(bugs) {
         return Some(note);
     }
-    let scenario = &Scenario { plant: Vec::new(), ..launch.scenario.clone() };
-    let sound = Launch { scenario, without: launch.without.clone(), ..*launch }.run(Vec::new()).ok()?;
+    let scenario = &Scenario { plant: Vec::new(), ..scenario.clone() };
+    let sound = run(scenario);
     let what = if bugs.len() == 1 { "the planted bug" } else { "the planted bugs" };
     let shown = shown_by(bugs[0]);
     // A check that looks into a node sees a bug also before it changes the run.

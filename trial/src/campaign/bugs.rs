@@ -6,10 +6,10 @@ use std::{
     time::Duration,
 };
 
-use super::{desk::RunExecutor, plan::Plan, watch::CampaignTotals, wire::JudgeEngine};
+use super::{desk::RunExecutor, plan::Plan, totals::CampaignTotals, wire::JudgeEngine};
 use crate::{
-    cli::findings::CampaignDir,
     explain::LaterFailure,
+    saved::findings::CampaignDir,
     scenario::{
         Scenario,
         file::Property,

@@ -13,7 +13,7 @@ pub fn listen() {
     LISTENING.call_once(|| {
         let heard = ctrlc::set_handler(|| {
             if INTERRUPTED.swap(true, Ordering::Relaxed) {
-                std::process::exit(i32::from(super::Exit::Interrupted.code()));
+                std::process::exit(i32::from(trial_library::exit::Exit::Interrupted.code()));
             }
         });
         if let Err(error) = heard {

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Mutex, time::Duration};
 use std::path::Path;
 
 use crate::{
-    cli::failures::{list::kind_in, occurs},
+    campaign::failures::{list::kind_in, occurs},
     explain::is_requirement,
     report::repository::path_in_repository,
 };
@@ -14,20 +14,18 @@ use super::{
     causes::KnownCauses,
     plan::Plan,
     pool::{WorkerCommand, WorkerDeath, WorkerReply, WorkerSlot},
-    watch::CampaignTotals,
+    totals::CampaignTotals,
     wire::{Explanation, JudgeEngine, WorkerRequest, WorkerResponse},
 };
 use crate::{
-    cli::{
-        failures::list::Standing,
-        findings::{CampaignDir, text},
-    },
+    campaign::failures::list::Standing,
     report::{
         Summary,
         campaign::{Bucket, ShrinkResult},
         failure,
         words::{clock, counted},
     },
+    saved::findings::{CampaignDir, text},
     scenario::{
         Scenario,
         values::{CheckName, Seed},

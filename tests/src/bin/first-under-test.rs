@@ -1,0 +1,7 @@
+//! The command `cargo first`, built for the tests.
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    trial_first::main(trial_commit::commit!())
+}

@@ -1,0 +1,7 @@
+//! The command `cargo first`.
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    trial_first::main(trial_commit::commit!())
+}

@@ -1,0 +1,70 @@
+//! The steps of one reported run that `trial run` and `cargo first` share.
+
+use trial_sim::Options;
+
+use crate::{
+    museum::planted,
+    report::{Summary, Verdict, commands::NextSteps, human},
+    scenario::{
+        self, Scenario, Source,
+        values::{BugName, Seed},
+    },
+};
+
+/// Notes about settings that do not do what they seem to do in this scenario; empty if there are none.
+pub fn notes(source: &Source, scenario: &Scenario) -> String {
+    let line = |note: String| format!("note: {}: {note}\n", source.path);
+    scenario::notes(scenario).into_iter().map(line).collect()
+}
+
+/// A line for each time range of the scenario, with the value that the seed picks.
+pub fn drawn_times(scenario: &Scenario, seed: Seed) -> String {
+    scenario.ranges.iter().map(|it| format!("drawn  {}={}\n", it.path, it.drawn(seed.0))).collect()
+}
+
+/// The options with which a run collects all that its report needs.
+pub fn options(scenario: &Scenario) -> Options {
+    Options {
+        timeline: true,
+        end_state: scenario.kafka.is_some(),
+        threads: std::thread::available_parallelism().is_ok_and(|processors| processors.get() > 1),
+        ..Options::default()
+    }
+}
+
+/// Adds the causes to a summary. Returns a note about planted bugs if the summary has no place for it. `run` repeats the
+/// run with another scenario.
+pub fn explain(
+    summary: &mut Summary,
+    scenario: &Scenario,
+    run: impl FnOnce(&Scenario) -> Summary,
+) -> Option<String> {
+    summary.explain(scenario);
+    let remark = planted::remark(scenario, summary, run)?;
+    if summary.verdict == Verdict::Fail {
+        return Some(remark);
+    }
+    summary.because.get_or_insert(remark);
+    None
+}
+
+/// The text of `report.txt`: as on the screen, without colours. Its commands work in the directory of the file.
+pub fn report(summary: &Summary, scenario: &Scenario, command: &str) -> String {
+    let here = NextSteps::in_run_directory();
+    format!(
+        "{}\n{}{}       made by {}\n       with {command}\n",
+        human::head(scenario, summary.seed),
+        human::phases(summary),
+        human::verdict_with(summary, scenario, None, &here),
+        summary.build,
+    )
+}
+
+/// Plants those of the bugs that the scenario does not have yet.
+pub fn plant(scenario: &mut Scenario, bugs: &[BugName]) {
+    for bug in bugs {
+        if !scenario.plant.contains(bug) {
+            scenario.plant.push(*bug);
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! The failures that a repository keeps, and whether they still occur.
+
+pub mod list;
+pub mod occurs;
+mod renamed;

@@ -1,0 +1,14 @@
+//! Runs a fuzzing campaign in worker processes, examines its failures, and compares them with the known ones.
+
+pub mod plan;
+pub mod pool;
+pub mod wire;
+pub mod standstill;
+pub mod desk;
+pub mod totals;
+pub mod causes;
+pub mod bugs;
+pub mod failures;
+pub mod known;
+pub mod regressions;
+pub mod corpus_dir;

@@ -1,0 +1,97 @@
+//! A campaign with its limits, and the failures that it knows.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use super::{
+    corpus_dir::CorpusDir,
+    failures::list::{FailureList, Standing, State},
+    pool::WorkerCommand,
+};
+use crate::{
+    report::campaign::CampaignSettings,
+    scenario::{Scenario, file::Requirement},
+    search::fuzz::{Campaign, Shard},
+};
+
+/// A campaign and everything else that the arguments ask for.
+pub struct Plan {
+    /// The campaign.
+    pub campaign: Campaign,
+    /// How to start worker processes.
+    pub worker_command: WorkerCommand,
+    /// What every scenario requires, also a drawn one.
+    pub required: Vec<Requirement>,
+    /// How to start worker processes without the canary. `None` if no canary is planted.
+    pub worker_without_canary: Option<WorkerCommand>,
+    /// The settings as the summary records them.
+    pub what: CampaignSettings,
+    /// Stop after this many kinds of failure, not counting known ones.
+    pub stop_after: Option<usize>,
+    /// Time to shrink each kind of failure.
+    pub shrink: Duration,
+    /// The failures that this repository keeps. Open ones do not count, and fixed ones must not come back.
+    pub kept: FailureList,
+    /// The failures that were known at the place of `--new-since`. They do not count either.
+    pub known: Option<FailureList>,
+    /// Path and text of each scenario file, by name of the scenario.
+    pub files: BTreeMap<String, (String, String)>,
+    /// Search for a canary before the campaign starts.
+    pub canary_first: bool,
+    /// The directory for runs that reach something new. `None` if they are not kept.
+    pub corpus_dir: Option<CorpusDir>,
+}
+
+impl Plan {
+    /// True if no run has other faults than those of its scenario.
+    pub fn varies_only_seeds(&self) -> bool {
+        let given = &self.campaign.scenarios;
+        let is_fixed = |it: &Scenario| it.nemesis.is_none() && !it.faults.is_empty();
+        !given.is_empty() && given.iter().all(is_fixed)
+    }
+
+    /// A proposed scenario with what the command line requires.
+    pub fn with_requirements(&self, scenario: &Arc<Scenario>) -> Arc<Scenario> {
+        let mut scenario = Arc::clone(scenario);
+        self.required.iter().for_each(|it| Arc::make_mut(&mut scenario).require_once(it.clone()));
+        scenario
+    }
+
+    /// The number of runs in this shard. `None` if only time limits the campaign.
+    pub fn runs_here(&self) -> Option<u64> {
+        let Shard { nth, of } = self.campaign.shard;
+        let runs = self.campaign.limits.runs;
+        (runs != u64::MAX).then(|| (runs + of - nth) / of)
+    }
+
+    /// What a kind of failure is, compared with those that are known. `noticed` is what the checks have reported about it.
+    pub fn standing(&self, kind: &str, noticed: &BTreeSet<String>) -> Standing<'_> {
+        match self.kept.standing(kind, noticed) {
+            Standing::New => match self.known.as_ref().map(|known| known.standing(kind, noticed)) {
+                Some(Standing::Known) => Standing::Known,
+                _ => Standing::New,
+            },
+            known => known,
+        }
+    }
+
+    /// True if a kind of failure is new or back. `None` if there are no known failures to compare with.
+    pub fn is_new(&self, kind: &str, noticed: &BTreeSet<String>) -> Option<bool> {
+        let compares = self.known.is_some() || !self.kept.0.is_empty();
+        compares.then(|| self.standing(kind, noticed) != Standing::Known)
+    }
+
+    /// The failures of the repository, and those that were known at the place of `--new-since`.
+    pub fn all_kept(&self) -> FailureList {
+        FailureList(self.kept.0.iter().chain(self.known.iter().flat_map(|it| &it.0)).cloned().collect())
+    }
+
+    /// The number of open failures that are known.
+    pub fn known_count(&self) -> usize {
+        let open = |list: &FailureList| list.in_state(State::Open).count();
+        open(&self.kept) + self.known.as_ref().map_or(0, open)
+    }
+}
