@@ -108,7 +108,7 @@ class Cluster:
         return self._each("crash", nodes)
 
     def shutdown(self, *nodes: str) -> list[str]:
-        """Asks nodes to shut down in order. Returns their names."""
+        """Starts a controlled shutdown of nodes. Returns their names."""
         return self._each("shutdown", nodes)
 
     def restart(self, *nodes: str) -> None:

@@ -13,7 +13,7 @@ use crate::judge::history::SentRecord;
 
 declare! {
     safety(acked_offset_holds_the_record, "BB-offset-dup");
-    about "A record acknowledged with acks=all is read at the offset that its producer was told, and no two records are told the same offset.";
+    about "A record acknowledged with acks=all is read at the offset that its producer received, and no two records get the same offset.";
     judged_by Check: AckedOffsetHoldsTheRecord;
     leads_to [];
     finds TwoRecordsAcked "two records were acknowledged at {partition}" ["one" "another"];

@@ -70,7 +70,7 @@ impl Check for AcknowledgementsGetOutcomes {
         );
         let violation = Violation::new(
             Finding::DropsAcknowledgement,
-            format!("{name} has {what}, and was told no outcome"),
+            format!("{name} has {what}, and received no outcome"),
         );
         let last = Cited::last(&[EventKind::ShareAcknowledging]).by(node).of(partition).until(*at);
         Some(
@@ -78,7 +78,7 @@ impl Check for AcknowledgementsGetOutcomes {
                 .by(node)
                 .in_partition(partition)
                 .decided(last)
-                .told(what, "its application was told no outcome"),
+                .told(what, "its application received no outcome"),
         )
     }
 }

@@ -11,7 +11,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
 declare! {
     safety(brokers_obey_newest_controller, "WB-Zk-Obey").only_under(Coordination::ZooKeeper);
-    about "A broker on ZooKeeper refuses a controller's request if it has obeyed a newer controller, or if the request is meant for an earlier registration. It carries out all others.";
+    about "A broker on ZooKeeper rejects a controller's request if it has obeyed a newer controller, or if the request is meant for an earlier registration. It carries out all others.";
     judged_by Check: BrokersObeyNewestController::default();
     leads_to [metadata_never_goes_back partitions_have_leaders];
     finds ObeysFormerController "{node} obeys a controller that was replaced";
@@ -56,7 +56,7 @@ impl Check for BrokersObeyNewestController {
             }
             Some(ErrorCode::StaleBrokerEpoch) if broker_epoch < own => return,
             Some(ErrorCode::StaleControllerEpoch) if epoch < newest => return,
-            Some(_) => (Finding::RefusesNewestController, "refuses a request of the newest controller"),
+            Some(_) => (Finding::RefusesNewestController, "rejects a request of the newest controller"),
         };
         found.report(INFO.name, |n| {
             let request = format!(

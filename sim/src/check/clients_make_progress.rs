@@ -414,7 +414,7 @@ impl Application {
                 Finding::ConsumerStandsStill,
                 format!("{name} reads nothing new, with unread records in {place}"),
             ),
-            (WorkResult::Answer, _) => (Finding::OperatorUnanswered, format!("{name} gets no answer")),
+            (WorkResult::Answer, _) => (Finding::OperatorUnanswered, format!("{name} gets no response")),
             (WorkResult::Transaction, _) => {
                 (Finding::TransactionsStandStill, format!("{name} ends no transaction"))
             }

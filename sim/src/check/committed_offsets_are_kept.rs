@@ -6,7 +6,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 
 declare! {
     safety(committed_offsets_are_kept, "WB-CommitDurable").about_groups();
-    about "A client that asks for a group's committed offset is told the last one that was acknowledged before it asked, or a newer one.";
+    about "A client that asks for a group's committed offset receives the last one that was acknowledged before it asked, or a newer one.";
     judged_by Check: CommittedOffsetsAreKept;
     leads_to [committed_offsets_never_go_back groups_begin_where_they_committed];
     finds CommittedOffsetForgotten "{node} is told that {group} has committed nothing in {partition}"

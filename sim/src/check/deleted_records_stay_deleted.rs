@@ -13,7 +13,7 @@ use crate::trace::world_event::{Stop, WorldEvent};
 
 declare! {
     safety(deleted_records_stay_deleted, "WB-LogStart");
-    about "After an orderly shutdown, a log starts where it did before: records that DeleteRecords has removed do not come back (KIP-107).";
+    about "After a controlled shutdown, a log starts where it did before: records that DeleteRecords has removed do not come back (KIP-107).";
     judged_by Check: DeletedRecordsStayDeleted::default();
     leads_to [];
     finds LogStartGoesBack "{node} has deleted records of {partition} again after a shutdown"

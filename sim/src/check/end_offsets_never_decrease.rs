@@ -80,7 +80,7 @@ impl Check for EndOffsetsNeverDecrease {
         found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::EndOffsetDecreases,
-                format!("{} is told a lower end offset of {} than before", Name(n, node), Name(n, id)),
+                format!("{} receives a lower end offset of {} than before", Name(n, node), Name(n, id)),
             )
             .in_partition(id)
             .by(node)

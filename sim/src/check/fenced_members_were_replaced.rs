@@ -6,7 +6,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 
 declare! {
     safety(fenced_members_were_replaced, "WB-Static").about_groups();
-    about "A static member is told FENCED_INSTANCE_ID only if another process joined with its group.instance.id (KIP-345).";
+    about "A static member receives FENCED_INSTANCE_ID only if another process joined with its group.instance.id (KIP-345).";
     judged_by Check: FencedMembersWereReplaced;
     leads_to [];
     finds FencedByItself "{node} is fenced by its own former process" ["member" "wrong"];

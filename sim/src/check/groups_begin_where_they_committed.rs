@@ -157,7 +157,7 @@ impl Check for GroupsBeginWhereTheyCommitted {
                     let told = match told {
                         Some(Some(offset)) => format!("the group's committed offset is @{offset}"),
                         Some(None) => "the group has no committed offset".into(),
-                        None => "no answer yet".into(),
+                        None => "no response yet".into(),
                     };
                     Violation::new(
                         Finding::BeginsElsewhere,

@@ -31,7 +31,7 @@ impl Check for LastDeliveryIsAlone {
                     Name(n, *client)
                 );
                 let but =
-                    format!("this is delivery {limit} of {limit}: if one of them fails, all are given up");
+                    format!("this is delivery {limit} of {limit}: if one of them fails, all are archived");
                 Violation::of(Finding::RisksGoodRecords, n, scene.node, what, but)
                     .in_partition(*partition)
                     .of_group(group)

@@ -5,7 +5,7 @@ use crate::judge::state::DirectoryTrouble;
 
 declare! {
     liveness(log_moves_end, "L-log-move").only_under(Coordination::KRaft);
-    about "A move between the log directories of a broker ends or is given up, and the controllers learn the directory of each replica (KIP-113, KIP-858).";
+    about "A move between the log directories of a broker ends or is cancelled, and the controllers learn the directory of each replica (KIP-113, KIP-858).";
     judged_by Check: LogMovesEnd;
     leads_to [];
     finds LogMoveNeverEnds "{node} never ends the copy of a log" as LeftLogMove at [LogMoving]

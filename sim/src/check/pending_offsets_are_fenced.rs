@@ -93,7 +93,7 @@ impl Check for PendingOffsetsAreFenced {
                 });
                 found.report_unless(excuse, INFO.name, |n| {
                     let headline = format!(
-                        "{} is told an offset of {} that a transaction is about to replace",
+                        "{} receives an offset of {} that a transaction is about to replace",
                         Name(n, node),
                         Name(n, *id)
                     );

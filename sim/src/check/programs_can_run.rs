@@ -4,7 +4,7 @@ use super::{Check, declare};
 
 declare! {
     safety(programs_can_run, "P-run").only_with_programs();
-    about "Every program starts, and stays within the simulation's limits of memory, output and processor time.";
+    about "Every program starts, and stays within the simulation's limits of memory, output and CPU time.";
     judged_by Check: ProgramsCanRun;
     leads_to [];
     finds ProgramCannotRun "a program cannot run";

@@ -13,7 +13,7 @@ use super::{
 
 declare! {
     safety(refusals_have_a_cause, "WB-Refusal").early();
-    about "A controller refuses an operator only for a reason that its metadata shows. No server calls a request of Trial's own servers, members or producers invalid.";
+    about "A controller rejects an operator only for a reason that its metadata shows. No server calls a request of Trial's own servers, members or producers invalid.";
     judged_by Inspect: RefusalsHaveACause;
     leads_to [];
     finds RefusalWithoutCause "{node} answers {detail} without a cause";

@@ -16,7 +16,7 @@ use crate::trace::world_event::{Phase, WorldEvent};
 
 declare! {
     liveness(refused_clients_recover, "SEC-Recovers").waiting_for_clients();
-    about "A producer that was refused for lack of a right has records acknowledged again once the ACLs allow it, without a restart.";
+    about "A producer that was rejected for lack of an ACL has records acknowledged again once the ACLs allow it, without a restart.";
     judged_by Check: RefusedClientsRecover::default();
     leads_to [clients_recover clients_make_progress];
     finds ProducerStaysRefused "{node} has the right by now, and its records still fail" as StayedRefused;
@@ -71,7 +71,7 @@ impl Check for RefusedClientsRecover {
                     .by(*node)
                     .decided(Cited::last(&[EventKind::AccessDenied]).until(refused.at))
                     .blaming(*node)
-                    .told("took this refusal for final".into(), "it has the right by now")
+                    .told("took this rejection for final".into(), "the ACLs allow it by now")
                     .line(Label::Refused, lacked)
                     .line(Label::Last, format!("{at}s, a record failed with {error}")),
             )

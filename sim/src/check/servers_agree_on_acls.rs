@@ -8,7 +8,7 @@ use super::{Cited, Finding, Found, Inside, Inspect, Rest, Violation, declare};
 
 declare! {
     safety(servers_agree_on_acls, "SEC-Converge");
-    about "The authorizer of a server at rest has exactly the ACLs of the metadata that the server has applied. So all servers come to the same decisions.";
+    about "The authorizer of an idle server has exactly the ACLs of the metadata that the server has applied. So all servers come to the same decisions.";
     judged_by Inspect: ServersAgreeOnAcls;
     leads_to [decisions_follow_acls];
     finds AuthorizerDiffers "the authorizer of {node} has other ACLs than its metadata" as MissedAclChange;

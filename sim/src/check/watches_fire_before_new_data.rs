@@ -14,7 +14,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
 
 declare! {
     safety(watches_fire_before_new_data, "BB-Zk-Watch").only_under(Coordination::ZooKeeper);
-    about "A client of ZooKeeper gets the event of a watch before any answer that includes the change, also if it has changed its server.";
+    about "A client of ZooKeeper gets the event of a watch before any response that includes the change, also if it has changed its server.";
     judged_by Check: WatchesFireBeforeNewData::default();
     leads_to [controller_is_active];
     finds WatchMissed "{node} misses a change that it watches";

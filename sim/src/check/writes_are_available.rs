@@ -77,7 +77,7 @@ impl Check for WritesAreAvailable {
                 Violation::new(
                     Finding::HealthyPartitionUnwritable,
                     format!(
-                        "writes to {} get no answer although the partition is healthy",
+                        "writes to {} get no response although the partition is healthy",
                         Name(n, partition.id)
                     ),
                 )

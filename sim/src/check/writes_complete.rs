@@ -50,7 +50,7 @@ impl Check for WritesComplete {
                     Violation::new(
                         Finding::WriteUnanswered,
                         format!(
-                            "the write of {value} to {} has had no answer since {}s",
+                            "the write of {value} to {} has had no response since {}s",
                             scene.cluster.called(partition.id),
                             sent.at
                         ),

@@ -193,7 +193,7 @@ labels! {
     Content = "content",
     Controller = "controller",
     Counted = "counted",
-    Cut = "cut",
+    Cut = "truncated",
     Earlier = "earlier",
     Elected = "elected",
     EndedBy = "ended by",

@@ -95,7 +95,7 @@ pub struct Scenario {
     /// The clients: producers, consumers, admin clients and your own programs.
     #[serde(default)]
     pub workload: Vec<Actor>,
-    /// A command that judges the result of your programs when they have come to rest.
+    /// A command that judges the result of your programs when they are idle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verify: Option<Verify>,
     /// The folder that the paths of programs count from, and that their working directory shows. It counts from this

@@ -11,6 +11,7 @@
 //! - `security`: listeners, users, certificates and ACLs.
 //! - `expect`: the expected result.
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
+//! - `aliases`: keys with two names.
 //! - `adding`: faults that tests add in code.
 //! - `racks`: the racks of the brokers.
 //! - `coordination`: KRaft or ZooKeeper.
@@ -36,6 +37,7 @@ pub mod expect;
 pub mod values;
 mod versions;
 pub mod names;
+pub mod aliases;
 mod adding;
 pub mod node_sets;
 pub mod peaks;

@@ -166,17 +166,17 @@ impl Selector {
         ("zookeeper-1", "a server of ZooKeeper by its number"),
         ("p1", "a client by its name; p1-2 is the second where count is more than one"),
         ("leader:orders-0", "the leader of a partition"),
-        ("follower:orders-0", "one follower of a partition, drawn at random"),
+        ("follower:orders-0", "one follower of a partition, chosen at random"),
         ("followers:orders-0", "all followers of a partition"),
         ("isr:orders-0", "all in-sync replicas of a partition"),
         ("controller:active", "the active controller; with ZooKeeper it is a broker"),
-        ("controller:standby", "a controller that is not active, drawn at random"),
+        ("controller:standby", "a controller that is not active, chosen at random"),
         ("zookeeper:leader", "the leader of ZooKeeper"),
-        ("zookeeper:follower", "another server of ZooKeeper, drawn at random"),
+        ("zookeeper:follower", "another server of ZooKeeper, chosen at random"),
         ("coordinator:GROUP", "the coordinator of a consumer group"),
         (
             "any:broker",
-            "one broker, drawn at random; also any:controller, any:zookeeper, any:client, any:server, any:node",
+            "one broker, chosen at random; also any:controller, any:zookeeper, any:client, any:server, any:node",
         ),
         (
             "all:brokers",
@@ -188,7 +188,7 @@ impl Selector {
         ("app:shop", "all processes of an entry of the workload, also of a program"),
         ("all:rack-of:leader:orders-0", "all brokers in the rack of a broker, here of a leader"),
         ("victim:ID", "the nodes that the fault ID hit last"),
-        ("rest", "in a cut, all nodes that no other side names"),
+        ("rest", "in a network partition, all nodes that no other side names"),
     ];
 
     /// The selector that names a broker, a controller or a server of ZooKeeper.
@@ -430,12 +430,12 @@ impl TriggerKind {
 /// Implements `FromStr`, `Display`, serde and JSON Schema for a name out of a fixed list. `$spell` gives the name of
 /// an entry of `$all`.
 macro_rules! in_a_list {
-    ($name:ident, $what:literal, $all:expr, $spell:expr) => {
+    ($name:ident, $what:literal, $all:expr, $spell:expr $(, $alias:path)?) => {
         impl FromStr for $name {
             type Err = String;
             fn from_str(text: &str) -> Result<$name, String> {
                 let spell = $spell;
-                $all.find(|it| spell(it) == text)
+                $all.find(|it| spell(it) == text $(|| $alias(spell(it)) == text)?)
                     .ok_or_else(|| unknown($what, text, &$all.map(|it| spell(&it)).collect::<Vec<_>>()))
             }
         }
@@ -545,7 +545,8 @@ in_a_list!(
         .chain(crate::judge::require::REQUIREMENTS)
         .map(|check| CheckName(check.name))
         .chain([CheckName::SOMETIMES]),
-    |check: &CheckName| check.0
+    |check: &CheckName| check.0,
+    super::aliases::standard_name
 );
 
 /// The name of an excuse, such as `lost_markers`, or `all`.

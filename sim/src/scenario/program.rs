@@ -54,12 +54,12 @@ pub struct Program {
     /// The most memory for each of its processes. Default: `"4GiB"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory: Option<Size>,
-    /// The most real processor time that it may use without a wait. Default: `"20s"`.
+    /// The most real CPU time that it may use without a wait. Default: `"20s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub computes: Option<Span>,
 }
 
-/// A command that judges the result of the programs. It runs when they have come to rest, and meets no faults. The run
+/// A command that judges the result of the programs. It runs when they are idle, and meets no faults. The run
 /// fails unless its exit code is 0.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -72,7 +72,7 @@ pub struct Verify {
     /// Names of variables that it gets from your environment. Their values stay out of repros.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pass_env: Vec<String>,
-    /// The programs are at rest when they have done nothing new for this long. Default: `"10s"`.
+    /// The programs are idle when they have done nothing new for this long. Default: `"10s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet: Option<Span>,
 }

@@ -48,10 +48,10 @@ pub struct Mirror {
     pub link: Option<RackLinks>,
     /// MirrorMaker's configuration, such as `"sync.group.offsets.enabled": true`.
     pub config: Config,
-    /// Kafka's keys for the consumer that reads the source, such as `"isolation.level": "read_committed"`.
+    /// Kafka configs for the consumer that reads the source, such as `"isolation.level": "read_committed"`.
     #[serde(skip_serializing_if = "Config::is_empty")]
     pub consumer_config: Config,
-    /// Kafka's keys for the producer that writes the target.
+    /// Kafka configs for the producer that writes the target.
     #[serde(skip_serializing_if = "Config::is_empty")]
     pub producer_config: Config,
 }

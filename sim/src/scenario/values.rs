@@ -364,7 +364,7 @@ impl FromStr for Bandwidth {
             }
         };
         match bytes {
-            Size(0) => Err("the bandwidth is zero: use the fault `cut` instead".into()),
+            Size(0) => Err("the bandwidth is zero: use the fault `network_partition` instead".into()),
             Size(bytes) => Ok(Bandwidth(bytes)),
         }
     }

@@ -209,7 +209,7 @@ impl JsonSchema for Acks {
             "oneOf": [
                 { "const": "all", "description": "All in-sync replicas." },
                 { "const": "1", "description": "The leader." },
-                { "const": "0", "description": "None: the producer does not wait for an answer." },
+                { "const": "0", "description": "None: the producer does not wait for a response." },
                 { "enum": ["-1", -1, 1, 0], "description": "Kafka's other spellings. -1 is `all`." }
             ]
         })

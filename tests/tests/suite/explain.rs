@@ -503,7 +503,7 @@ fn a_long_run_keeps_the_refusal_that_a_producer_is_stuck_with() {
     assert_eq!(case.wrong.as_ref().map(|wrong| wrong.mistake), Some(Mistake::RefusedRecords));
     let (decision, _) = case.decision().expect("there is one");
     assert!(
-        decision.ends_with("refused the PRODUCE request of late for t-0 with INVALID_TIMESTAMP"),
+        decision.ends_with("rejected the PRODUCE request of late for t-0 with INVALID_TIMESTAMP"),
         "{decision}"
     );
 }

@@ -49,7 +49,7 @@ fn a_run_that_cannot_be_played_is_not_staged() {
     let (code, text) = trial("confirm kafka/failover --set topology.coordination=zookeeper");
     assert_eq!(
         (code, text.trim()),
-        (3, "not staged: Kafka's servers cannot have ZooKeeper: Trial runs Kafka with KRaft")
+        (3, "not reproduced: Kafka's servers cannot have ZooKeeper: Trial runs Kafka with KRaft")
     );
 }
 
@@ -57,11 +57,13 @@ fn a_run_that_cannot_be_played_is_not_staged() {
 fn a_report_says_whether_kafka_was_seen_to_need_an_excuse() {
     let (_, seen) = trial("run excuses/restart-forgets-all-but-one-batch");
     assert!(
-        seen.contains("excused by forgotten_batches: producers_fail_for_a_reason (seen on Kafka 4.3.1)"),
+        seen.contains(
+            "expected in Kafka (forgotten_batches): producers_fail_for_a_reason (seen on Kafka 4.3.1)"
+        ),
         "{seen}"
     );
     let (_, other) = trial("run regressions/follower-names-an-unknown-epoch");
-    assert!(other.contains("excused by misread_epochs: isr_is_full (not confirmed)"), "{other}");
+    assert!(other.contains("expected in Kafka (misread_epochs): isr_is_full (not confirmed)"), "{other}");
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn the_clients_the_requirement_the_explanation_and_the_story_agree_on_the_queue(
     let (run, story) = told(&scenario);
     const PART: &str = "2.5 s: 2.5 s in the request queue of broker-1";
     let lines = clients::lines(&run.clients).join("\n");
-    assert!(lines.contains(&format!("longest {PART}\nclerk")), "{lines}");
+    assert!(lines.contains(&format!("max {PART}\nclerk")), "{lines}");
     assert!(lines.contains("at the request handlers of broker-1"), "the clerks wait for their disk: {lines}");
     assert!(run.violations[0].lines.contains(&("queued", PART.into())), "{:?}", run.violations);
     assert!(because(&scenario).ends_with(PART), "{}", because(&scenario));

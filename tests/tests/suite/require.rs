@@ -45,7 +45,7 @@ fn a_loss_stands_against_a_pass_or_fails_the_run() {
     assert!(said.contains("To make this a failure: --require no_loss\n"), "{said}");
     assert!(
         junit.contains("failures=\"0\" errors=\"0\" skipped=\"6\"")
-            && junit.contains("excused by lost_replicas")
+            && junit.contains("expected in Kafka (lost_replicas)")
             && junit.contains("are lost; the scenario"),
         "{junit}"
     );
@@ -115,7 +115,7 @@ fn a_passing_run_that_cost_records_is_explained() {
     let gone = gone.replace("\"10s\"", "\"160s\"");
     fs::write(dir.join("gone.scenario.json"), gone).expect("the scenario can be written");
     let (code, said) = trial(&dir, &[&["explain", "gone.scenario.json"], &quick[..]].concat());
-    assert!(code == 0 && said.contains("the first record that is refused"), "{code} {said}");
+    assert!(code == 0 && said.contains("the first failed send"), "{code} {said}");
     for (requirement, mark) in [("no_gaps", "was unread"), ("no_repeats", "◀ here: read again (see ")] {
         let witness = root().join("scenarios/gate").join(format!("{requirement}.scenario.json"));
         let (code, said) = trial(&dir, &[&["explain", &witness.to_string_lossy()], &quick[..]].concat());

@@ -95,7 +95,7 @@ fn presets_of_costs_are_checked() {
 fn requirements_that_mean_nothing_are_reported() {
     for (require, expected) in [
         (r#""no_los""#, "did you mean `no_loss`"),
-        (r#"{ "wait": {} }"#, "needs `median`, `p99` or `longest`"),
+        (r#"{ "wait": {} }"#, "needs `p50`, `p99` or `max`"),
         (r#"{ "wait": { "client": "p2", "p99": "1s" } }"#, "there is no producer `p2`"),
         (r#"{ "wait": { "p99": 500 } }"#, "ms"),
         (r#"{ "lag": { "group": "bill", "at_most": 0 } }"#, "there is no consumer group `bill`"),
@@ -148,7 +148,7 @@ fn transactions_that_kafka_refuses_are_reported() {
     assert!(without.contains("needs `transactions`"), "{without}");
     let long = spoiled(linger, r#""transaction.timeout.ms": 1000000"#);
     let long = long.replace(acks, r#""transactions": { "records": 5 }"#);
-    assert!(problems_of(&long).contains("brokers refuse the transaction timeout"), "{}", problems_of(&long));
+    assert!(problems_of(&long).contains("brokers reject the transaction timeout"), "{}", problems_of(&long));
     let valid = spoiled(acks, r#""transactions": { "records": 5, "for": "1s", "abort": 0.1 }"#);
     assert_eq!(problems_of(&valid), "no problem");
 }

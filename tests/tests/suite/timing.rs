@@ -313,9 +313,7 @@ fn a_run_is_drawn_in_three_formats_on_its_page_and_in_its_report() {
     }
     let svg = read("a.svg");
     assert!(
-        [">nap<", "limit for the longest: 2s", "without a full ISR", ">10 ms<"]
-            .iter()
-            .all(|it| svg.contains(it)),
+        [">nap<", "limit for max: 2s", "without a full ISR", ">10 ms<"].iter().all(|it| svg.contains(it)),
         "{svg}"
     );
     assert!(
@@ -331,7 +329,7 @@ fn a_run_is_drawn_in_three_formats_on_its_page_and_in_its_report() {
     };
     assert_eq!((longest("A"), longest("B")), (3.0, 1.0));
     let (_, compared) = trial(&dir, "diff it.scenario.json it.scenario.json --set faults.0.for=1s");
-    assert!(compared.contains("shop wait, longest"), "{compared}");
+    assert!(compared.contains("shop produce latency, max"), "{compared}");
     let (code, said) = trial(&dir, "plot -o a.jpg");
     assert!(code == 2 && said.contains(".svg, .png or .csv"), "{said}");
 }

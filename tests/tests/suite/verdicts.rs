@@ -75,10 +75,7 @@ fn a_failing_run_tells_the_lost_records_and_those_that_were_given_up() {
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("FAIL  clients_recover"), "{said}");
     assert!(said.contains("acknowledged records lost: t-0 @0.."), "{said}");
-    assert!(
-        said.contains("records given up by producers: ") && said.contains(" INVALID_TIMESTAMP"),
-        "{said}"
-    );
+    assert!(said.contains("records failed in producers: ") && said.contains(" INVALID_TIMESTAMP"), "{said}");
     let (code, said) = run("lost-expected", &scenario(r#"{ "violates": "clients_recover" }"#), &[]);
     assert_eq!(code, 0, "{said}");
     assert!(said.contains("the fault `idle` (at group.rebalance) never began"), "{said}");

@@ -188,7 +188,7 @@ fn excuses() -> Vec<Row> {
     let row = |it: &Excuse| {
         vec![
             ("name", it.name.into()),
-            ("about", format!("If {}, then {}.", it.happens, it.then)),
+            ("about", format!("Cause: {}. Effect: {}.", it.happens, it.then)),
             ("on_kafka", it.on_kafka.to_string()),
         ]
     };

@@ -112,7 +112,7 @@ fn tested(found: &Found, told: String) -> TestCase {
             (Outcome::Passed, format!("holds with {}", set.join(" ")))
         }
         None if found.is_cut_short => (Outcome::Undecided, "not all settings were tried".into()),
-        None => (Outcome::Failed, "no setting keeps it in every run".to_string()),
+        None => (Outcome::Failed, "no config change meets it in every run".to_string()),
     };
     TestCase { details: told, ..TestCase::of(found.requirement.info().name, outcome, message) }
 }
@@ -123,7 +123,7 @@ fn nothing_to_do(subject: &Subject, runs: usize, required: &[&str], failed: Opti
     let runs = if runs == 1 { "the only run".into() } else { format!("all {runs} runs") };
     let head = match required {
         [] => format!(
-            "nothing to remedy: {what} loses, repeats and skips no records in {runs}, and nothing waits for long"
+            "nothing to remedy: {what} loses, duplicates and skips no records in {runs}, and latency is low"
         ),
         names => format!("nothing to remedy: {} holds in {runs} of {what}", names.join(", ")),
     };
@@ -131,7 +131,9 @@ fn nothing_to_do(subject: &Subject, runs: usize, required: &[&str], failed: Opti
     let program = program();
     match failed {
         Some(check) => {
-            format!("{head}\nBut {check} fails, which is no matter of settings: {program} explain {file}")
+            format!(
+                "{head}\nBut {check} fails, for which no config change is known: {program} explain {file}"
+            )
         }
         None => format!(
             "{head}\nIf something else went wrong, too, search for it: {program} fuzz {file} --nemesis default --stop-after 1"

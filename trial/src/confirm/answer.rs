@@ -155,7 +155,7 @@ impl Played {
         let says = match (self.answer, self.differences.first()) {
             (Answer::Parts, Some(first)) => format!("differs in {}", first.what),
             (Answer::Agrees, _) => "agrees".into(),
-            _ => format!("not staged: {}", self.because.as_deref().unwrap_or_default()),
+            _ => format!("not reproduced: {}", self.because.as_deref().unwrap_or_default()),
         };
         format!(
             "  seed {nth}   {says}\n{}",
@@ -193,11 +193,11 @@ impl Confirmation {
                     .checked_sub(TOLD + 1)
                     .map(|rest| format!("  … and {} more: --format json has all\n", rest + 1));
                 format!(
-                    "they part here:\n{}",
+                    "Kafka differs:\n{}",
                     all.iter().take(TOLD).map(Difference::lines).chain(more).collect::<String>()
                 )
             }
-            Answer::NotStaged => format!("not staged: {}\n", self.because.as_deref().unwrap_or_default()),
+            Answer::NotStaged => format!("not reproduced: {}\n", self.because.as_deref().unwrap_or_default()),
         };
         if !self.runs.is_empty() {
             text.extend(self.not_judged.iter().map(|it| note(format!("not judged on Kafka: {it}"))));

@@ -19,7 +19,7 @@ prints this page.
 
 /// The text above the figures.
 const LEGEND: &str = "\
-A star marks a bug with a scenario in `scenarios/museum/`. The figures are [processor seconds until the bug is
+A star marks a bug with a scenario in `scenarios/museum/`. The figures are [CPU seconds until the bug is
 found](docs/search.md#how-soon-is-a-bug-found). A dash means not measured or not found. The machines differed by a factor of three.
 
 - *With its area* is the median of the best strategy, which is told the bug's area. `scenarios/museum/results.json` has every strategy.

@@ -36,7 +36,7 @@ struct Sums {
     processed: u64,
     again: u64,
     missed: u64,
-    /// For each run the median wait for acknowledgements without a fault, then the longest one during faults.
+    /// For each run the p50 produce latency for acknowledgements without a fault, then the longest one during faults.
     waits: [Vec<u64>; 2],
     /// For each run the median and the longest time until a record was processed.
     delays: [Vec<u64>; 2],
@@ -112,7 +112,7 @@ pub fn compare<'a>(
     for (before, after, what) in [
         (before.lost, after.lost, "lost"),
         (before.missed, after.missed, "never processed"),
-        (before.again + kept, after.again, "processed again"),
+        (before.again + kept, after.again, "reprocessed"),
     ] {
         if after > before {
             add(Weight::Harm, format!("{} more records are {what}", grouped(after - before)));
@@ -122,10 +122,10 @@ pub fn compare<'a>(
         add(Weight::Harm, format!("{name} fails in {runs} runs"));
     }
     for (before, after, least, what) in [
-        (&before.waits[0], &after.waits[0], MILLISECOND, "median wait"),
-        (&before.waits[1], &after.waits[1], SECOND, "longest wait"),
-        (&before.delays[0], &after.delays[0], MILLISECOND, "median delay"),
-        (&before.delays[1], &after.delays[1], SECOND, "longest delay"),
+        (&before.waits[0], &after.waits[0], MILLISECOND, "p50 produce latency"),
+        (&before.waits[1], &after.waits[1], SECOND, "max produce latency"),
+        (&before.delays[0], &after.delays[0], MILLISECOND, "p50 end-to-end latency"),
+        (&before.delays[1], &after.delays[1], SECOND, "max end-to-end latency"),
     ] {
         let (before, after) = (middle(before), middle(after));
         // A fifth more can be chance.
@@ -159,11 +159,11 @@ mod tests {
         let slower = cost(run(1_000, 0, 9_000_000, 3));
         assert_eq!(
             (slower.weight, &slower.told[..]),
-            (Weight::Slower, &["median wait 4.0 ms → 9.0 ms".into()][..])
+            (Weight::Slower, &["p50 produce latency 4.0 ms → 9.0 ms".into()][..])
         );
         let refusing = cost(run(900, 100, 4_000_000, 5));
         assert_eq!(refusing.weight, Weight::Harm);
-        assert_eq!(refusing.told, ["200 of 2,000 writes fail", "4 more records are processed again"]);
+        assert_eq!(refusing.told, ["200 of 2,000 writes fail", "4 more records are reprocessed"]);
     }
 
     /// Nothing is lost where nothing is written.

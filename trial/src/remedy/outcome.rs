@@ -78,6 +78,17 @@ enum Figure {
 }
 
 impl Gauge {
+    /// The heading of its column. JSON output has its `name`.
+    pub fn heading(&self) -> &'static str {
+        match self.name {
+            "median" => "p50",
+            "99 %" => "p99",
+            "longest" => "max",
+            "refused" => "failed",
+            name => name,
+        }
+    }
+
     /// The gauge for a requirement that `broken` breaks. `None` if it is about no figure.
     pub fn of(requirement: &Requirement, broken: &ClientTotals) -> Option<Gauge> {
         let gauge = |name, client: &Option<String>, figure| Gauge { name, client: client.clone(), figure };

@@ -93,7 +93,7 @@ fn table(found: &Found) -> String {
         let figure = if gauge.is_some() { format!("{figure:>7}  ") } else { String::new() };
         format!("  {name:<width$}  {holds:<8}  {figure}{cost}").trim_end().to_string() + "\n"
     };
-    let mut out = row("setting", "holds in", gauge.map_or("", |it| it.name), "costs");
+    let mut out = row("setting", "holds in", gauge.map_or("", |it| it.heading()), "costs");
     out += &row("as it is", &format!("{} of {}", found.runs - found.broken, found.runs), &figure(before), "");
     let first_risk = tried.iter().position(|it| it.weakens_durability());
     for (nth, it) in tried.into_iter().enumerate() {
@@ -132,7 +132,7 @@ fn others_of(found: &Found) -> String {
             pairs => format!(", nor does one of {}", counted(pairs, "pair")),
         };
         let name = found.requirement.info().name;
-        out += &paragraph("  ", &format!("No setting keeps {name} in every run{pairs}."));
+        out += &paragraph("  ", &format!("No config change meets {name} in every run{pairs}."));
     } else if found.tried.iter().filter(|it| it.is_remedy()).all(Tried::weakens_durability) {
         let name = found.requirement.info().name;
         let text = format!(

@@ -133,11 +133,7 @@ pub(super) fn write(out: &mut String, security: &ExistingSecurity, brokers: u32,
             let prefixed = (pattern == PatternType::Prefixed).then_some(("prefixed", Value::Bool(true)));
             line(out, 4, &format!("{{ {} }},", fields(all.into_iter().chain([resource]).chain(prefixed))));
         }
-        line(
-            out,
-            4,
-            "// For the small workload. Give its entries one of your users to try that one's rights.",
-        );
+        line(out, 4, "// For the small workload. Give its entries one of your users to try its ACLs.");
         let user = sample_user(security).unwrap_or("ANONYMOUS");
         line(
             out,

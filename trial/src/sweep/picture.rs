@@ -16,7 +16,9 @@ pub fn picture(sweep: &Sweep) -> Drawing {
     match sweep.plan.varied.first() {
         Some((path, values)) => {
             by_value(sweep, values, &mut drawing);
-            drawing.caption(&format!("From left to right: {path}. The median is that of the middle run, the worst wait that of all runs."));
+            drawing.caption(&format!(
+                "From left to right: {path}. p50 is that of the median run, max that of all runs."
+            ));
         }
         None => by_run(sweep, &mut drawing),
     }
@@ -34,19 +36,19 @@ fn by_value(sweep: &Sweep, values: &[String], drawing: &mut Drawing) {
     let panels: [(&str, Scale, &[Figure]); 4] = [
         ("Runs that pass", Scale::Percent, &[("", |it| (it.passed * 100).checked_div(it.runs))]),
         (
-            "Wait for an acknowledgement",
+            "Produce latency",
             Scale::Time,
-            &[("median", |it| Some(it.waits?.median)), ("worst", |it| Some(it.waits?.worst))],
+            &[("p50", |it| Some(it.waits?.median)), ("max", |it| Some(it.waits?.worst))],
         ),
         (
-            "Lag: time until a record is processed",
+            "End-to-end latency",
             Scale::Time,
-            &[("median", |it| Some(it.delays?.median)), ("worst", |it| Some(it.delays?.worst))],
+            &[("p50", |it| Some(it.delays?.median)), ("max", |it| Some(it.delays?.worst))],
         ),
         (
             "Records, the most in one run",
             Scale::Count,
-            &[("lost", |it| Some(it.records[0])), ("refused", |it| Some(it.records[1]))],
+            &[("lost", |it| Some(it.records[0])), ("failed", |it| Some(it.records[1]))],
         ),
     ];
     for (title, scale, figures) in panels {
@@ -94,8 +96,8 @@ fn by_run(sweep: &Sweep, drawing: &mut Drawing) {
     window.iter().for_each(|it| drawing.caption(&format!("Runs fail {}.", it.sentence(point))));
     type OfRun = (&'static str, Scale, fn(&SweptRun) -> Option<u64>);
     let panels: [OfRun; 3] = [
-        ("Longest wait for an acknowledgement", Scale::Time, |it| Some(it.waits?.longest)),
-        ("Longest time until a record is processed", Scale::Time, |it| Some(it.delays?.longest)),
+        ("Max produce latency", Scale::Time, |it| Some(it.waits?.longest)),
+        ("Max end-to-end latency", Scale::Time, |it| Some(it.delays?.longest)),
         ("Records that are lost", Scale::Count, |it| Some(it.lost)),
     ];
     for (title, scale, figure) in panels.into_iter().filter(|it| runs.iter().any(|run| it.2(run) > Some(0))) {

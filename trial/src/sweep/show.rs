@@ -77,16 +77,19 @@ fn table(sweep: &Sweep) -> String {
     }
     column(["", "pass"], sums.iter().map(|it| format!("{} of {}", it.passed, it.runs)).collect());
     type Times = (&'static str, fn(&Sums) -> Option<Spread>);
-    let times: [Times; 2] = [("wait", |it| it.waits), ("lag", |it| it.delays)];
+    let times: [Times; 2] = [("produce", |it| it.waits), ("e2e", |it| it.delays)];
     for (name, spread) in times.into_iter().filter(|(_, of)| sums.iter().any(|it| of(it).is_some())) {
-        for (nth, head) in [[name, "median"], [name, "99 %"], [name, "worst"]].into_iter().enumerate() {
+        for (nth, head) in [[name, "p50"], [name, "p99"], [name, "max"]].into_iter().enumerate() {
             let figure =
                 |it: &Sums| spread(it).map_or(String::new(), |it| brief([it.median, it.p99, it.worst][nth]));
             column(head, sums.iter().map(figure).collect());
         }
     }
     for nth in (0..RECORDS.len()).filter(|nth| *nth == 0 || sums.iter().any(|it| it.records[*nth] > 0)) {
-        column(["most", RECORDS[nth]], sums.iter().map(|it| grouped(it.records[nth])).collect());
+        column(
+            ["max", ["lost", "failed", "lag"][nth]],
+            sums.iter().map(|it| grouped(it.records[nth])).collect(),
+        );
     }
     let line = |row: usize| {
         let cell = |column: &Vec<String>| {
@@ -122,7 +125,7 @@ fn likelihood(sweep: &Sweep, nth: usize) -> Option<String> {
         let Some((check, _)) = &run.broken else { continue };
         let kind = match run.verdict {
             Verdict::Fail => format!("{check} fails"),
-            Verdict::Pass => format!("{check}, which is not required, is broken"),
+            Verdict::Pass => format!("{check} would fail if it were required"),
             Verdict::Inconclusive => "the result is inconclusive".into(),
         };
         *kinds.entry(kind).or_default() += 1;
@@ -135,7 +138,7 @@ fn likelihood(sweep: &Sweep, nth: usize) -> Option<String> {
         Some(window) if often.len() > 1 => format!(". Runs go wrong {}", window.sentence(point)),
         Some(window) => format!(", {}", window.sentence(point)),
         None if point.ranges.is_empty() || runs.iter().all(|it| it.is_bad()) => String::new(),
-        None => "; no one stretch of the drawn times explains that".into(),
+        None => "; no single window of the random times explains that".into(),
     };
     let with =
         Some(label(sweep, point)).filter(|it| !it.is_empty()).map_or(String::new(), |it| format!("{it}: "));

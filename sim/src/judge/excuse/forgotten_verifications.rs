@@ -14,8 +14,8 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_verifications",
     is_bug: true,
     lasts: false,
-    happens: "a leader asks the coordinator whether its partition belongs to a transaction. Before the answer comes, the replica is moved away and back, and leads again",
-    then: "the new log has no verification state, so the leader refuses the batch with `INVALID_TXN_STATE`. The transaction fails",
+    happens: "a leader asks the coordinator whether its partition belongs to a transaction. Before the response comes, the replica is moved away and back, and leads again",
+    then: "the new log has no verification state, so the leader rejects the batch with `INVALID_TXN_STATE`. The transaction fails",
     ticket: "KIP-890",
     on_kafka: OnKafka::Seen("excuses/replica-moves-during-a-verification"),
 };

@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "with `transaction.version` 0 or 1, a batch was sent twice, and the first one comes after its transaction",
-    then: "batches of the next transaction are refused with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and the producer aborts",
+    then: "batches of the next transaction are rejected with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and the producer aborts",
     ticket: "",
     on_kafka: OnKafka::Seen("regressions/batch-arrives-again-before-the-next-transaction"),
 };

@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_identities",
     is_bug: true,
     lasts: false,
-    happens: "a producer asks twice for an epoch, and the first request comes when it already writes with the second answer",
+    happens: "a producer asks twice for an epoch, and the first request comes when it already writes with the second response",
     then: "the coordinator takes it for another producer and aborts the transaction, if it knows of one. The producer gets `PRODUCER_FENCED`, and stays silent",
     ticket: "",
     on_kafka: OnKafka::NotConfirmed("its scenario depends on chance, and did not come about there"),

@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "the marker of a transaction is written twice, and the second one comes when the producer begins its next transaction in that partition",
-    then: "the first batch is refused with `INVALID_TXN_STATE`, and the producer aborts",
+    then: "the first batch is rejected with `INVALID_TXN_STATE`, and the producer aborts",
     ticket: "",
     on_kafka: OnKafka::Seen("regressions/marker-arrives-again-before-the-next-transaction"),
 };

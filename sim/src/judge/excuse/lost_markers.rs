@@ -8,7 +8,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: true,
     happens: "a partition loses the marker of a transaction, or its leader was away while compaction removed it",
-    then: "the transaction stays open there, and consumers with `isolation.level=read_committed` wait for ever, or its records belong to the next transaction of the producer",
+    then: "the transaction stays open there, and consumers with `isolation.level=read_committed` wait forever, or its records belong to the next transaction of the producer",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/unclean-election-loses-a-marker"),
 };

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: true,
     happens: "with `transaction.version` 0 or 1, a producer writes to a partition that has lost records, of which a replica may have forgotten the producers of deleted records, or whose topic was created again",
-    then: "the partition may refuse the producer for ever",
+    then: "the partition may reject the producer forever",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/empty-log-knows-only-a-marker"),
 };

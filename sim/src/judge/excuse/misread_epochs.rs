@@ -11,7 +11,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: false,
     happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
-    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again. A follower that believes in a later epoch than its leader's is refused with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
+    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again. A follower that believes in a later epoch than its leader's is rejected with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
     ticket: "",
     on_kafka: OnKafka::NotConfirmed(
         "the flipped bit made the file unreadable there, and the broker ended itself",

@@ -19,7 +19,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "overtaken_batches",
     is_bug: true,
     lasts: false,
-    happens: "a leader refuses the first batch of an idempotent producer, because the batch is too large or the leader lacks in-sync replicas or does not know yet that it leads, and accepts the second one a moment later",
+    happens: "a leader rejects the first batch of an idempotent producer, because the batch is too large or the leader lacks in-sync replicas or does not know yet that it leads, and accepts the second one a moment later",
     then: "the first batch is out of order: it waits for `delivery.timeout.ms`, and a transaction fails",
     ticket: "KAFKA-15591",
     on_kafka: OnKafka::NotConfirmed("its scenario depends on chance, and did not come about there"),

@@ -8,7 +8,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: true,
     happens: "the log of a group coordinator loses the marker of a transaction",
-    then: "the offsets of the transaction stay pending, and members wait for them for ever, until an operator ends it with `kafka-transactions`",
+    then: "the offsets of the transaction stay pending, and members wait for them forever, until an operator ends it with `kafka-transactions`",
     ticket: "",
     on_kafka: OnKafka::NotConfirmed("no scenario shows it"),
 };

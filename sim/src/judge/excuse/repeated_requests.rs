@@ -9,7 +9,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_requests",
     is_bug: true,
     lasts: false,
-    happens: "a producer raises its epoch, loses the answer, and asks again when another broker coordinates it",
+    happens: "a producer raises its epoch, loses the response, and asks again when another broker coordinates it",
     then: "the new coordinator takes it for replaced. It gets `PRODUCER_FENCED`, although no other producer has its id, and stays silent",
     ticket: "KAFKA-20357",
     on_kafka: OnKafka::Seen("excuses/next-coordinator-gets-a-repeated-request"),

@@ -14,7 +14,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: true,
     happens: "a topic is deleted, or created again with the same name, while clients use it",
-    then: "clients know it by its name, and take answers about one topic for the other: positions, ends and committed offsets",
+    then: "clients know it by its name, and take responses about one topic for the other: positions, ends and committed offsets",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/commit-has-the-epoch-of-a-deleted-topic"),
 };

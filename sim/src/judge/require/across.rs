@@ -68,7 +68,7 @@ fn repeats(total: &MirrorTotal, config: &MirrorConfig) -> Option<Violation> {
             "{} processed by {by}, although their transactions were aborted",
             are(first.aborted, "record")
         ),
-        again => format!("{} processed again by {by} in the cluster {}", are(again, "record"), total.target),
+        again => format!("{} reprocessed by {by} in the cluster {}", are(again, "record"), total.target),
     };
     let mut violation = Violation::new(Finding::RecordsProcessedInBothClusters, headline);
     if first.aborted > 0 {

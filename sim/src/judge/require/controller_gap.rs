@@ -31,6 +31,7 @@ const LONG: Duration = Duration::from_secs(30);
 #[serde(deny_unknown_fields)]
 pub struct GapLimit {
     /// The longest time without a controller, such as `"30s"`. The first election does not count.
+    #[serde(alias = "max")]
     pub longest: Span,
 }
 
@@ -40,7 +41,7 @@ pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
 
 pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let Requirement::ControllerGap(GapLimit { longest }) = it else { return None };
-    longer_than(longest.0, run, &format!(", at most {longest} is allowed"))
+    longer_than(longest.0, run, &format!(" {}", super::limit_note(*longest)))
 }
 
 fn longer_than(limit: Duration, run: Outcome<'_>, allowed: &str) -> Option<Violation> {

@@ -18,7 +18,7 @@ use crate::{
 
 declare! {
     requirement(lag);
-    about "Groups keep up with the producers: at the end of the run few records are left, and no record had to wait for longer than the scenario allows.";
+    about "Groups keep up with the producers: consumer lag at the end of the run and end-to-end latency stay within the scenario's limits.";
     leads_to [];
     finds GroupLags "a group is behind";
     finds NoGroupForLag "a required group never reads";
@@ -32,16 +32,16 @@ pub struct LagLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// How many records may be left at the end of the run, such as `0`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max_records")]
     pub at_most: Option<u64>,
     /// Half of the records are processed within this time after they were sent, such as `"100ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "p50")]
     pub median: Option<Span>,
-    /// 99 of a hundred records are processed within this time, such as `"5s"`.
+    /// 99 % of the records are processed within this time, such as `"5s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p99: Option<Span>,
     /// Every record is processed within this time, such as `"30s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
     pub longest: Option<Span>,
 }
 
@@ -55,7 +55,7 @@ pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
         let groups = run.clients.groups.iter().zip(run.examples).filter(|it| is_meant(it.0, it.1));
         let groups = groups.filter_map(|(it, _)| Some((it, it.waits?.median)));
         let (it, median) = groups.max_by_key(|(_, median)| *median)?;
-        let headline = format!("records reach {} only after {}", it.group, brief(median));
+        let headline = format!("p50 end-to-end latency of {} is {}", it.group, brief(median));
         let is_slow = u128::from(median) >= SLOW.as_nanos();
         is_slow.then(|| Violation::new(Finding::GroupLags, headline))
     };
@@ -82,9 +82,9 @@ fn compare(
             let left = limits.at_most.filter(|most| total.lag > *most);
             let late = total.waits.and_then(|waits| {
                 let compared = [
-                    ("the median", waits.median, limits.median),
-                    ("99 %", waits.p99, limits.p99),
-                    ("the longest", waits.longest, limits.longest),
+                    ("p50", waits.median, limits.median),
+                    ("p99", waits.p99, limits.p99),
+                    ("max", waits.longest, limits.longest),
                 ];
                 compared.into_iter().find_map(|(what, took, limit)| {
                     limit.filter(|limit| took > limit.nanos()).map(|limit| (what, took, limit))
@@ -97,10 +97,14 @@ fn compare(
                 }
                 (Some(0), _) => format!("{group} is {} behind", records(*lag)),
                 (Some(most), _) => {
-                    format!("{group} is {} behind, at most {} are allowed", records(*lag), grouped(most))
+                    format!("{group} is {} behind (limit {})", records(*lag), grouped(most))
                 }
                 (None, Some((what, took, limit))) => {
-                    format!("{group} processes records too late: {what} {}, at most {limit}", brief(took))
+                    format!(
+                        "end-to-end latency of {group}: {what} {} {}",
+                        brief(took),
+                        super::limit_note(limit)
+                    )
                 }
                 (None, None) => return None,
             };
@@ -109,8 +113,7 @@ fn compare(
                 .of_group(known.map(|known| &known.id))
                 .line(Label::Group, format!("{} processed, {} left", grouped(*processed), grouped(*lag)));
             if let (Some(waits), Some(part), None) = (total.waits, &total.queued, left) {
-                violation =
-                    violation.line(Label::Queued, format!("longest {}: {part}", brief(waits.longest)));
+                violation = violation.line(Label::Queued, format!("max {}: {part}", brief(waits.longest)));
             }
             // What is left has no event to show.
             Some(if left.is_some() { violation } else { about(violation, run, examples.slowest) })

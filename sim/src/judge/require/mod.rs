@@ -37,7 +37,10 @@ use crate::judge::{
     totals::{Accounts, ClientTotals, Examples},
 };
 use crate::{
-    scenario::{Scenario, values::ExcuseName},
+    scenario::{
+        Scenario,
+        values::{ExcuseName, Span},
+    },
     trace::world_event::Phase,
 };
 
@@ -95,17 +98,19 @@ macro_rules! requirements {
 requirements! {
     /// No acknowledged record is lost.
     no_loss NoLoss;
-    /// No known bug of Kafka 4.3.1 repeats records, leaves a partition without a leader, or spoils a move.
+    /// No known bug of Kafka 4.3.1 duplicates records, leaves a partition without a leader, or spoils a move.
     no_kafka_bugs NoKafkaBugs;
     /// No group processes a record twice, or one of an aborted transaction.
+    #[serde(alias = "no_duplicate_processing")]
     no_repeats NoRepeats;
     /// Every group processes each record: none is deleted unread.
     no_gaps NoGaps;
-    /// Acknowledgements come in time, such as `{ "client": "shop", "p99": "500ms" }`.
+    /// Limits for produce latency, such as `{ "client": "shop", "p99": "500ms" }`.
+    #[serde(alias = "produce_latency")]
     wait Wait(WaitLimits);
-    /// Groups keep up with the producers, such as `{ "group": "billing", "at_most": 0 }`.
+    /// Groups keep up with the producers, such as `{ "group": "billing", "max_records": 0 }`.
     lag Lag(LagLimits);
-    /// The cluster is not without a controller for long, such as `{ "longest": "30s" }`.
+    /// The cluster is not without a controller for long, such as `{ "max": "30s" }`.
     controller_gap ControllerGap(GapLimit);
     /// Every step of an operator succeeds.
     no_failed_steps NoFailedSteps;
@@ -154,6 +159,15 @@ fn absent(finding: Finding, group: Option<&str>, run: Outcome<'_>) -> Option<Vio
     } else {
         violation.line(Label::Group, format!("the run has {}", listed(&begun)))
     })
+}
+
+/// `(limit 15 s)`. The limit is not rounded.
+fn limit_note(limit: Span) -> String {
+    match limit.nanos() {
+        nanos if nanos.is_multiple_of(1_000_000_000) => format!("(limit {} s)", nanos / 1_000_000_000),
+        nanos if nanos.is_multiple_of(1_000_000) => format!("(limit {} ms)", nanos / 1_000_000),
+        _ => format!("(limit {limit})"),
+    }
 }
 
 /// `billing`, `billing and mail`, or `billing, mail and 2 more`.

@@ -15,7 +15,7 @@ use crate::{
 
 declare! {
     requirement(no_failed_steps);
-    about "Every step of an operator succeeds: the cluster refuses none, and none is given up without an answer.";
+    about "Every step of an operator succeeds: the cluster rejects none, and none times out.";
     leads_to [];
     finds OperatorStepFails "a step of {node} fails";
 }

@@ -14,7 +14,7 @@ use crate::{
 
 declare! {
     requirement(no_repeats);
-    about "No group processes a record twice, or one of an aborted transaction. Two results of the same record are the same.";
+    about "No group processes a record twice, or one of an aborted transaction. Two results of the same record are the same. Its key in scenarios is `no_duplicate_processing`.";
     leads_to [];
     finds RecordsProcessedAgain "records are processed again";
     finds RecordsProcessedInBothClusters "records are processed again in a second cluster";
@@ -35,7 +35,7 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
         0 => {
             format!("{} processed by {by}, although their transactions were aborted", are(aborted, "record"))
         }
-        again => format!("{} processed again by {by}", are(again, "record")),
+        again => format!("{} reprocessed by {by}", are(again, "record")),
     };
     let group = GroupId::from(group.group.as_str());
     let mut violation = Violation::new(Finding::RecordsProcessedAgain, headline).of_group(&group);

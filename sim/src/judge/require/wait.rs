@@ -18,7 +18,7 @@ use crate::{
 
 declare! {
     requirement(wait);
-    about "Acknowledgements take no longer than the scenario allows. A record that is refused is never acknowledged, so it breaks every limit. One without a response counts with its time so far.";
+    about "Produce latency stays within the limits of `produce_latency`. A failed send is never acknowledged, so it exceeds every limit. One without a response counts with its time so far.";
     leads_to [];
     finds AcknowledgementsTooLate "acknowledgements come too late";
     finds NoAcknowledgementAwaited "a required producer awaits no acknowledgement";
@@ -32,13 +32,13 @@ pub struct WaitLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
     /// Half of the records are acknowledged within this time, such as `"20ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "p50")]
     pub median: Option<Span>,
-    /// 99 of a hundred records are acknowledged within this time, such as `"500ms"`.
+    /// 99 % of the records are acknowledged within this time, such as `"500ms"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p99: Option<Span>,
     /// Every record is acknowledged within this time, such as `"5s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
     pub longest: Option<Span>,
 }
 
@@ -77,8 +77,7 @@ fn refused(run: Outcome<'_>) -> Option<Violation> {
 /// How many records of a producer are refused.
 fn refusals(it: &ProducerTotal) -> String {
     let all = it.acknowledged + it.refused + it.unanswered;
-    let verb = if it.refused == 1 { "is" } else { "are" };
-    format!("{} of {} records of {} {verb} refused", grouped(it.refused), grouped(all), it.client)
+    format!("{} of {} sends of {} failed", grouped(it.refused), grouped(all), it.client)
 }
 
 fn late(run: Outcome<'_>) -> Option<Violation> {
@@ -92,10 +91,10 @@ fn late(run: Outcome<'_>) -> Option<Violation> {
         Some((took, when)) if median < u64::MAX && u128::from(took) >= SLOW.as_nanos() => {
             let part = run.accounts.queued(run.ledger, &it.client, took);
             let part = part.map_or(String::new(), |part| format!(": {part}"));
-            format!("acknowledgements for {} took {}{when}{part}", it.client, brief(took))
+            format!("p50 produce latency of {} is {}{when}{part}", it.client, brief(took))
         }
         _ if median < u64::MAX => unanswered(run, it, &OPEN, 0)?,
-        _ => format!("most records of {} were refused", it.client),
+        _ => format!("most sends of {} failed", it.client),
     };
     Some(Violation::new(Finding::AcknowledgementsTooLate, headline))
 }
@@ -133,24 +132,28 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
 /// In which way a producer's waits break the limits.
 fn compare(limits: &WaitLimits, run: Outcome<'_>, it: &ProducerTotal, waits: Waits) -> Option<Violation> {
     let compared = [
-        ("the median", waits.median, limits.median),
-        ("99 %", waits.p99, limits.p99),
-        ("the longest", waits.longest, limits.longest),
+        ("p50", waits.median, limits.median),
+        ("p99", waits.p99, limits.p99),
+        ("max", waits.longest, limits.longest),
     ];
     let is_broken =
         |(_, took, limit): &&(&str, u64, Option<Span>)| limit.is_some_and(|it| *took > it.nanos());
     let (what, took, limit) = compared.iter().find(is_broken)?;
-    let time = |nanos: u64| if nanos == u64::MAX { "for ever".into() } else { brief(nanos) };
+    let time = |nanos: u64| if nanos == u64::MAX { "never acknowledged".into() } else { brief(nanos) };
     let open = unanswered(run, it, &OPEN, limit.map_or(0, |it| it.nanos()));
-    let limit = limit.map_or(String::new(), |limit| limit.to_string());
+    let limit = limit.map_or(String::new(), super::limit_note);
     let headline = match *took {
         u64::MAX => refusals(it),
         took => {
             let client = &it.client;
-            format!("{client} waits too long for acknowledgements: {what} {}, at most {limit}", brief(took))
+            format!("produce latency of {client}: {what} {} {limit}", brief(took))
         }
     };
-    let figures = compared.map(|(what, took, _)| format!("{what} {}", time(took))).join(", ");
+    let figures = if it.acknowledged == 0 && waits.median == u64::MAX {
+        "no record was acknowledged".into()
+    } else {
+        compared.map(|(what, took, _)| format!("{what} {}", time(took))).join(", ")
+    };
     let mut violation =
         Violation::new(Finding::AcknowledgementsTooLate, headline).line(Label::Waited, figures);
     if let Some(open) = open {

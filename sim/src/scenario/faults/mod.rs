@@ -162,11 +162,11 @@ pub trait Disturbance {
 }
 
 macro_rules! faults {
-    ($($(#[$($doc:tt)*])* $name:ident = $number:literal $written:tt,)*) => {
+    ($($(#[$($doc:tt)*])* $name:ident = $number:literal $written:tt $(| $alias:tt)?,)*) => {
         /// What goes wrong.
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
         pub enum Action {
-            $($(#[$($doc)*])* #[serde(rename = $written)] $name(<kind::$name as Disturbance>::Fields),)*
+            $($(#[$($doc)*])* #[serde(rename = $written $(, alias = $alias)?)] $name(<kind::$name as Disturbance>::Fields),)*
         }
 
         /// One type for each kind of fault, without values: it only has the name.
@@ -209,7 +209,7 @@ faults! {
     LoseDisk = 3 "lose_disk",
     /// Starts a process that is down.
     Restart = 4 "restart",
-    /// Shuts a process down in an orderly way (SIGTERM). Once it has ended, it starts again after the fault's `for`.
+    /// A controlled shutdown of a process (SIGTERM). Once it has ended, it starts again after the fault's `for`.
     Shutdown = 5 "shutdown",
     /// Shuts nodes down, one after the other, and starts each again after the fault's `for`.
     Roll = 30 "roll",
@@ -221,8 +221,8 @@ faults! {
     SlowNode = 7 "slow_node",
     /// Stops the background thread of a client, while its application goes on.
     StallThread = 29 "stall_thread",
-    /// Cuts the network between groups of nodes.
-    Cut = 8 "cut",
+    /// A network partition between groups of nodes.
+    Cut = 8 "cut" | "network_partition",
     /// Ends network faults early.
     Heal = 9 "heal",
     /// Loses messages of one kind.

@@ -31,7 +31,7 @@ pub struct Nemesis {
     /// How many nodes must stay unharmed at any time.
     #[serde(default)]
     pub keep: Keep,
-    /// Relative frequency of each kind of fault: `{ "crash": 2, "cut": 1 }` draws twice as many crashes as cuts.
+    /// Relative frequency of each kind of fault: `{ "crash": 2, "network_partition": 1 }` makes crashes twice as likely.
     pub weights: BTreeMap<NemesisKind, u32>,
 }
 
@@ -43,13 +43,15 @@ pub enum NemesisKind {
     Crash,
     /// Cuts the power of a broker or controller, which then starts again. Data that was not flushed may be lost.
     PowerLoss,
-    /// Shuts a broker or controller down in an orderly way and starts it again.
+    /// A controlled shutdown of a broker or controller, which then starts again.
     Shutdown,
     /// Pauses a broker or controller.
     Pause,
-    /// Cuts the network in two.
+    /// A network partition with two sides.
+    #[serde(alias = "network_partition")]
     Cut,
     /// Loses everything that one server sends to another.
+    #[serde(alias = "one_way_partition")]
     OneWayCut,
     /// Delays the messages between two servers.
     SlowLink,

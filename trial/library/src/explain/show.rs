@@ -142,7 +142,7 @@ pub fn show_chain(case: &Case, lines: &[Line]) -> String {
         out.push_str(&chain_line(&head, &line.what, &mark, line.wrong || line.broken));
     }
     if let Some(stuck) = &case.stuck {
-        let peer = stuck.peer().map_or("an answer".into(), |it| case.names.node_name(it));
+        let peer = stuck.peer().map_or("a response".into(), |it| case.names.node_name(it));
         out += &format!(
             "\n{}",
             labelled("WAITS", &format!("{} for {peer}", case.names.node_name(stuck.node())), "")

@@ -118,10 +118,10 @@ impl Stuck {
             format!("its last {} was lost on the way to {}", self.request(it.api, names), time(it))
         });
         let asked = lost.or(asked);
-        let answer = self.answer.map(|it| format!("the last answer came from {}: {}", time(it), said(it)));
+        let answer = self.answer.map(|it| format!("the last response came from {}: {}", time(it), said(it)));
         [
             asked.unwrap_or("no request of it has arrived".into()),
-            answer.unwrap_or("it has got no answer".into()),
+            answer.unwrap_or("it has got no response".into()),
         ]
     }
 
@@ -153,7 +153,12 @@ impl Stuck {
                 let what = format!("sent its last {}, which was lost", self.request(it.api, names));
                 (wait.silent, it.step, what, "it never asked again".into())
             }
-            (None, _) => (wait.silent, own, format!("sent no {request}"), "it needs the answer".into()),
+            (None, _) => (
+                wait.silent,
+                own,
+                format!("sent no {request}"),
+                "it cannot continue without the response".into(),
+            ),
             (Some(it), _)
                 if (self.still_asks || self.is_open)
                     && wait.apis.first() == Some(&it.api)
@@ -166,12 +171,12 @@ impl Stuck {
                 (None, it.step, format!("did not answer the {its}"), format!("{waiter} still waits"))
             }
             (_, Some(it)) if it.has_data && (self.still_asks || wait.unused.is_some()) => {
-                (wait.unused, own, format!("got the answer to its {request}"), "it did not use it".into())
+                (wait.unused, own, format!("got the response to its {request}"), "it did not use it".into())
             }
             (_, answer) if !self.still_asks => {
                 let last = answer.filter(|it| Some(it.step) > asked.map(|it| it.step));
-                let got = last.map_or("no answer".into(), |it| {
-                    it.error.map_or("the answer".into(), |it| format!("the answer {it}"))
+                let got = last.map_or("no response".into(), |it| {
+                    it.error.map_or("the response".into(), |it| format!("the response {it}"))
                 });
                 (wait.silent, own, format!("got {got} to its {request}"), "it never asked again".into())
             }
@@ -184,7 +189,7 @@ impl Stuck {
             (Some(it), Some(Message { error: Some(error), .. })) => {
                 let refuses =
                     (it.api == ApiKey::Produce && !error.is_retriable()).then_some(Mistake::RefusedRecords);
-                let what = format!("refused the {its} with {error}");
+                let what = format!("rejected the {its} with {error}");
                 (refuses.or(wait.withheld), it.step, what, violation.headline.clone())
             }
             (Some(it), _) => {

@@ -70,7 +70,7 @@ pub fn of_runs(runs: &[PlottedRun<'_>]) -> Drawing {
     let left_out =
         left_out.map_or(String::new(), |it| format!(" Not drawn: {}.", counted(it, "more client")));
     drawing.caption(&format!(
-        "Simulated time. A wait is drawn where it begins; a limit is about the whole run.{left_out}"
+        "Simulated time. Latency is plotted at send time; a limit is about the whole run.{left_out}"
     ));
     drawing.height += 8.0;
     drawing
@@ -158,10 +158,10 @@ impl Plot<'_> {
     fn waits_of(&self, client: &ClientSeries) -> Panel {
         type Figure = (&'static str, fn(Waits) -> u64);
         const FIGURES: [Figure; 3] =
-            [("median", |it| it.median), ("99 %", |it| it.p99), ("longest", |it| it.longest)];
+            [("p50", |it| it.median), ("p99", |it| it.p99), ("max", |it| it.longest)];
         let title = match client.is_reader {
-            true => format!("Time until {} has processed a record", client.name),
-            false => format!("Wait of {} for an acknowledgement", client.name),
+            true => format!("End-to-end latency of {}", client.name),
+            false => format!("Produce latency of {}", client.name),
         };
         let mut panel = Panel { title, scale: Scale::Time, limits: self.limits(client), ..Panel::default() };
         let is_it = |name: &str, is_reader| name == client.name && is_reader == client.is_reader;
@@ -200,10 +200,8 @@ impl Plot<'_> {
             limit.map(|it| (it.nanos() as f64, format!("limit for {name}: {it}")))
         };
         let all = self.runs.iter().flat_map(|it| &it.scenario.require);
-        let mut limits: Vec<(f64, String)> = all
-            .flat_map(|it| of(it).into_iter().zip(["the median", "99 %", "the longest"]))
-            .filter_map(named)
-            .collect();
+        let mut limits: Vec<(f64, String)> =
+            all.flat_map(|it| of(it).into_iter().zip(["p50", "p99", "max"])).filter_map(named).collect();
         limits.sort_by(|one, other| one.1.cmp(&other.1));
         limits.dedup();
         limits

@@ -25,7 +25,7 @@ pub fn lines(clients: &ClientTotals) -> Vec<String> {
     let refusals = clients.refusals.iter().take(TOLD).map(|it| (it.node.as_str(), vec![refusal(it)]));
     let mut lines = table(producers.chain(groups).chain(refusals).chain(throttles).chain(queues).collect());
     if clients.refusals.len() > TOLD {
-        lines.push(format!("… and {} more refusals in result.json", clients.refusals.len() - TOLD));
+        lines.push(format!("… and {} more rejections in result.json", clients.refusals.len() - TOLD));
     }
     let more = clients.producers.len().saturating_sub(TOLD) + clients.groups.len().saturating_sub(TOLD);
     let more = more + clients.throttles.len().saturating_sub(TOLD);
@@ -64,10 +64,10 @@ fn producer(it: &ProducerTotal) -> Vec<String> {
         (it.unconfirmed(), "sent with acks=0"),
         (it.lost, "lost"),
         (it.count(&[ProducedState::Aborted]), "aborted"),
-        (it.refused, "refused"),
+        (it.refused, "failed"),
         (it.unanswered, "unanswered"),
     ]);
-    let calm = it.waits.map_or(String::new(), |waits| format!("; median wait {}", times(waits)));
+    let calm = it.waits.map_or(String::new(), |waits| format!("; produce latency p50 {}", times(waits)));
     let mut lines = vec![format!(
         "{} acknowledged{more}{calm}",
         grouped(it.acknowledged.saturating_sub(it.unconfirmed()))
@@ -76,28 +76,28 @@ fn producer(it: &ProducerTotal) -> Vec<String> {
     // Most faults hinder only some producers.
     let is_worse = |waits: &Waits| it.waits.is_none_or(|calm| waits.longest > calm.longest);
     let in_faults = it.waits_in_faults.filter(is_worse);
-    lines.extend(in_faults.map(|waits| format!("during faults {}", times(waits))));
+    lines.extend(in_faults.map(|waits| format!("during faults p50 {}", times(waits))));
     lines.extend(queued(in_faults, it.queued_in_faults.as_ref()));
     lines
 }
 
-/// `longest 3.8 s: 3.6 s in the request queue of broker-2`.
+/// `max 3.8 s: 3.6 s in the request queue of broker-2`.
 fn queued(waits: Option<Waits>, part: Option<&QueuedPart>) -> Option<String> {
     let part = part.filter(|it| it.queue + it.handlers >= LONG)?;
-    Some(format!("longest {}: {part}", brief(waits?.longest)))
+    Some(format!("max {}: {part}", brief(waits?.longest)))
 }
 
 fn group(it: &GroupTotal) -> Vec<String> {
     let more = counts(&[
-        (it.again, "processed again"),
-        (it.redelivered, "delivered again"),
-        (it.given_up, "given up"),
+        (it.again, "reprocessed"),
+        (it.redelivered, "redelivered"),
+        (it.given_up, "archived"),
         (it.aborted, "of aborted transactions"),
         (it.deleted, "deleted unread"),
         (it.skipped, "skipped"),
         (it.lag, "left"),
     ]);
-    let waits = it.waits.map_or(String::new(), |waits| format!("; median delay {}", times(waits)));
+    let waits = it.waits.map_or(String::new(), |waits| format!("; end-to-end latency p50 {}", times(waits)));
     let processed = format!("{} processed{more}{waits}", grouped(it.processed));
     std::iter::once(processed).chain(queued(it.waits, it.queued.as_ref())).collect()
 }
@@ -105,15 +105,15 @@ fn group(it: &GroupTotal) -> Vec<String> {
 fn queue(it: &QueueTotal) -> String {
     let QueueTotal { waits, api, of, at, .. } = it;
     let at = moment(*at);
-    format!("requests waited in its queue: median {}; the longest was {api} of {of} at {at}", times(*waits))
+    format!("request queue time p50 {}; the slowest was {api} of {of} at {at}", times(*waits))
 }
 
 fn refusal(it: &RefusalTotal) -> String {
     let RefusalTotal { why, times, first, last, .. } = it;
     match times {
-        1 => format!("is refused at {}: {why}", moment(*first)),
+        1 => format!("is rejected at {}: {why}", moment(*first)),
         _ => format!(
-            "is refused {} times from {} to {}: {why}",
+            "is rejected {} times from {} to {}: {why}",
             grouped(*times),
             moment(*first),
             moment(*last)
@@ -130,15 +130,15 @@ fn throttle(it: &ThrottleTotal) -> String {
     let ThrottleTotal { quota, shared_by, times, total, longest, .. } = it;
     let often = match times {
         1 => "once".into(),
-        _ => format!("{} times, longest {}", grouped(*times), brief(*longest)),
+        _ => format!("{} times, max {}", grouped(*times), brief(*longest)),
     };
     format!("throttled for {} by {quota} of {shared_by}: {often}", brief(*total))
 }
 
-/// `4.1 ms, 99 % 9.0 ms, longest 21 ms`.
+/// `4.1 ms, p99 9.0 ms, max 21 ms`.
 pub(super) fn times(waits: Waits) -> String {
     let Waits { median, p99, longest, .. } = waits;
-    format!("{}, 99 % {}, longest {}", brief(median), brief(p99), brief(longest))
+    format!("{}, p99 {}, max {}", brief(median), brief(p99), brief(longest))
 }
 
 #[cfg(test)]
@@ -163,10 +163,10 @@ mod tests {
         assert_eq!(
             lines(&clients),
             [
-                "shop     12,001 acknowledged; median wait 4.1 ms, 99 % 9.0 ms, longest 21 ms",
-                "shop     12,001 acknowledged, 2,202 lost; median wait 4.1 ms, 99 % 9.0 ms, longest 21 ms",
-                "         during faults 4.1 ms, 99 % 9.0 ms, longest 8.4 s",
-                "billing  12,001 processed, 2 processed again",
+                "shop     12,001 acknowledged; produce latency p50 4.1 ms, p99 9.0 ms, max 21 ms",
+                "shop     12,001 acknowledged, 2,202 lost; produce latency p50 4.1 ms, p99 9.0 ms, max 21 ms",
+                "         during faults p50 4.1 ms, p99 9.0 ms, max 8.4 s",
+                "billing  12,001 processed, 2 reprocessed",
             ]
         );
     }

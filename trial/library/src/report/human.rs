@@ -222,7 +222,7 @@ fn unconfirmed(summary: &Summary) -> String {
             format!("{} with {error}", counted(*times as usize, "request"))
         };
         let refused = errors.iter().map(refused).collect::<Vec<_>>().join(", ");
-        let why = if refused.is_empty() { String::new() } else { format!("; its leader refused {refused}") };
+        let why = if refused.is_empty() { String::new() } else { format!("; its leader rejected {refused}") };
         remark(&format!("{records} sent with acks=0 missing in {partition}{why}"))
     };
     summary.unconfirmed.iter().map(told).collect()
@@ -236,7 +236,7 @@ fn given_up(summary: &Summary) -> String {
     let all = counted(summary.given_up.values().sum::<u64>() as usize, "record");
     let errors = summary.given_up.iter().map(|(error, records)| format!("{} {error}", grouped(*records)));
     let errors = errors.collect::<Vec<_>>().join(", ");
-    remark(&format!("{all} given up by producers: {errors}"))
+    remark(&format!("{all} failed in producers: {errors}"))
 }
 
 /// What the state stores of processors have counted. With at least once the counts may be too high.
@@ -295,14 +295,16 @@ fn objections(summary: &Summary, objection: &str, next: &NextSteps) -> String {
 /// The argument of `--require` that makes a run fail in which this stands against a pass. `clients` is what they got.
 pub fn demand<'a>(name: &'a str, clients: &ClientTotals) -> &'a str {
     match name {
-        "wait" if clients.producers.iter().any(is_refused) => r#"'{"wait": {"p99": "1s"}}'"#,
-        "wait" if clients.producers.iter().any(|it| it.unanswered > 0) => r#"'{"wait": {"longest": "1s"}}'"#,
-        "wait" => r#"'{"wait": {"median": "1s"}}'"#,
-        "lag" if clients.groups.iter().any(|it| it.lag > 0) => r#"'{"lag": {"at_most": 0}}'"#,
-        "lag" => r#"'{"lag": {"median": "1s"}}'"#,
+        "wait" if clients.producers.iter().any(is_refused) => r#"'{"produce_latency": {"p99": "1s"}}'"#,
+        "wait" if clients.producers.iter().any(|it| it.unanswered > 0) => {
+            r#"'{"produce_latency": {"max": "1s"}}'"#
+        }
+        "wait" => r#"'{"produce_latency": {"p50": "1s"}}'"#,
+        "lag" if clients.groups.iter().any(|it| it.lag > 0) => r#"'{"lag": {"max_records": 0}}'"#,
+        "lag" => r#"'{"lag": {"p50": "1s"}}'"#,
         "no_excuse" => r#"'{"no_excuse": "all"}'"#,
-        "controller_gap" => r#"'{"controller_gap": {"longest": "30s"}}'"#,
-        name => name,
+        "controller_gap" => r#"'{"controller_gap": {"max": "30s"}}'"#,
+        name => crate::scenario::aliases::standard_name(name),
     }
 }
 

@@ -12,7 +12,7 @@ pub fn lines(it: &MirrorTotal) -> Vec<String> {
     let missing = it.missing.iter().map(|it| it.records).sum();
     let more =
         counts(&[(missing, "missing"), (it.again, "copied again"), (it.aborted, "of aborted transactions")]);
-    let waits = it.waits.map_or(String::new(), |waits| format!("; median delay {}", times(waits)));
+    let waits = it.waits.map_or(String::new(), |waits| format!("; replication latency p50 {}", times(waits)));
     let mut mirror = vec![format!("{} copied{more}{waits}", grouped(it.copied))];
     mirror.extend(it.failed.map(|error| format!("its task failed with {error}")));
     let groups = it.groups.iter().take(clients::TOLD).map(|it| (it.group.as_str(), vec![group(it)]));
@@ -29,7 +29,7 @@ pub fn lines(it: &MirrorTotal) -> Vec<String> {
 
 fn group(it: &MovedGroup) -> String {
     let more = counts(&[
-        (it.again, "processed again"),
+        (it.again, "reprocessed"),
         (it.aborted, "of aborted transactions"),
         (it.missing, "never copied"),
         (it.skipped, "skipped"),

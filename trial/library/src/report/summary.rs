@@ -405,7 +405,7 @@ impl Summary {
 fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
     let programs = &run.programs;
     let restless =
-        "the programs never came to rest, so they were judged at work; `until` ends one that has no end";
+        "the programs never became idle, so they were judged while busy; `until` ends one that has no end";
     let unkept = programs.unkept.iter().map(|why| format!("the files of the programs are not kept: {why}"));
     let verified = programs.verified.filter(|_| run.violations.iter().any(|it| it.check == "verify_passes"));
     let verified = verified.map(|(at, idle)| {

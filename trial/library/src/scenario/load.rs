@@ -13,6 +13,7 @@ use trial_model::config::{
 
 use super::json;
 use super::{
+    aliases::{other_name, stored_name},
     diagnostic::{OF_OPTION, Problem},
     file::{Scenario, VERSION},
     meaning, ranges,
@@ -237,7 +238,9 @@ fn lists_for_objects(given: &Value, written: &Value, at: JsonLocation<'_>, probl
             problems.push(Problem::new("expected an object", at.bytes(), "not a list"));
         }
         (Value::Object(given), Value::Object(written)) => {
-            let both = given.iter().filter_map(|(key, value)| Some((key, value, written.get(key)?)));
+            let both = given.iter().filter_map(|(key, value)| {
+                Some((key, value, written.get(key).or_else(|| written.get(stored_name(key)))?))
+            });
             both.for_each(|(key, given, written)| lists_for_objects(given, written, at.key(key), problems));
         }
         (Value::Array(given), Value::Array(written)) => {
@@ -278,10 +281,11 @@ fn put(root: &mut Value, change: &Change) -> Result<(), String> {
     let Some((last, parents)) = change.path.split_last() else { return Err("--set needs a path".into()) };
     let mut at = root;
     let mut before = String::new();
-    for step in parents {
+    for (depth, step) in parents.iter().enumerate() {
         at = match at {
             Value::Object(map) => {
-                map.entry(step.clone()).or_insert_with(|| Value::Object(Default::default()))
+                let key = key_in(map, &parents[..depth], step);
+                map.entry(key).or_insert_with(|| Value::Object(Default::default()))
             }
             Value::Array(list) => {
                 let len = list.len();
@@ -295,7 +299,8 @@ fn put(root: &mut Value, change: &Change) -> Result<(), String> {
     }
     match at {
         Value::Object(map) => {
-            map.insert(last.clone(), change.value.clone());
+            let key = key_in(map, parents, last);
+            map.insert(key, change.value.clone());
             Ok(())
         }
         Value::Array(list) => {
@@ -308,6 +313,11 @@ fn put(root: &mut Value, change: &Change) -> Result<(), String> {
         }
         _ => Err(format!("--set {shown}: `{before}` is neither an object nor a list")),
     }
+}
+
+/// The name that `key` has in `object`, which is at `path`.
+fn key_in(object: &serde_json::Map<String, Value>, path: &[String], key: &str) -> String {
+    other_name(path, key).filter(|other| object.contains_key(*other)).unwrap_or(key).to_owned()
 }
 
 fn position(step: &str, len: usize) -> Option<usize> {

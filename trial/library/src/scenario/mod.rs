@@ -22,4 +22,4 @@ pub use open::{UnusableScenario, open};
 pub use schema::schema;
 pub use shipped::{Shipped, shipped};
 pub use text::JsonLocation;
-pub use trial_sim::scenario::{Scenario, file, min_insync, values};
+pub use trial_sim::scenario::{Scenario, aliases, file, min_insync, values};

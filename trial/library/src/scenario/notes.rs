@@ -44,7 +44,7 @@ fn slow_network(topology: &Topology) -> Option<String> {
     let interval = |node| broker_config(topology, node).broker_heartbeat_interval_ms;
     let node = (1..=topology.brokers).map(NodeId::broker).find(|node| interval(*node) <= way * 2)?;
     Some(format!(
-        "{node} cannot register in the simulated network: it waits {} ms for an answer (`broker.heartbeat.interval.ms`), \
+        "{node} cannot register in the simulated network: it waits {} ms for a response (`broker.heartbeat.interval.ms`), \
          and a message takes {} ms to the controller and as long back",
         interval(node).as_millis(),
         way.as_millis()

@@ -5,7 +5,7 @@ use trial_model::config::{
     BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, TopicConfig,
 };
 
-use super::Scenario;
+use super::{Scenario, aliases::standard_name};
 
 /// The keys of each configuration, by the name of its type in the schema.
 const SETTINGS: [(&str, &[ConfigKey]); 6] = [
@@ -35,6 +35,7 @@ pub fn schema() -> String {
     let mut schema = of_types();
     make_strict(&mut schema);
     let types = &mut schema["$defs"];
+    add_standard_names(types);
     for (name, keys) in SETTINGS {
         types[name] = settings(keys, &json!({ "$ref": "#/$defs/Setting" }));
     }
@@ -53,6 +54,41 @@ pub fn schema() -> String {
         json!({ "^broker-[0-9]+$": of("BrokerSettings"), "^controller-[0-9]+$": of("ControllerSettings") });
     nodes["additionalProperties"] = false.into();
     format!("{schema:#}\n")
+}
+
+/// Adds the standard names of keys. Serde has them as aliases, which schemars leaves out.
+fn add_standard_names(types: &mut Value) {
+    let older = |stored: &str| json!(format!("An older name of `{}`.", standard_name(stored)));
+    for name in ["WaitLimits", "LagLimits", "GapLimit"] {
+        let fields = &mut types[name]["properties"];
+        for stored in ["median", "longest", "at_most"] {
+            if let Some(field) = fields.get(stored).cloned() {
+                fields[standard_name(stored)] = field;
+                fields[stored]["description"] = older(stored);
+            }
+        }
+    }
+    // Its only field is required, under one of its names.
+    let gap = types["GapLimit"].as_object_mut().expect("the type is an object");
+    gap.remove("required");
+    gap.insert("minProperties".into(), json!(1));
+    gap.insert("maxProperties".into(), json!(1));
+    for (name, stored) in [("Action", "cut"), ("Requirement", "wait"), ("Requirement", "no_repeats")] {
+        let variants = types[name]["oneOf"].as_array_mut().expect("the type is an enum");
+        let variant = variants.iter_mut().find(|it| it["const"] == stored || it["required"][0] == stored);
+        let variant = variant.expect("the enum has this variant");
+        let (mut old, standard) = (variant.clone(), standard_name(stored));
+        if old["const"] == stored {
+            variant["const"] = json!(standard);
+        } else {
+            variant["properties"] = json!({ standard: old["properties"][stored] });
+            variant["required"] = json!([standard]);
+        }
+        old["description"] = older(stored);
+        variants.push(old);
+    }
+    let checks = types["CheckName"]["enum"].as_array_mut().expect("the type is a list of names");
+    checks.extend(["wait", "no_repeats"].map(|stored| json!(standard_name(stored))));
 }
 
 /// The schema as the types have it: a configuration may have any keys there.

@@ -8,7 +8,10 @@ use std::{collections::HashMap, ops::Range};
 use jsonc_parser::{CollectOptions, ParseOptions, ast, common::Ranged};
 use serde_json::{Map, Value};
 
-use super::diagnostic::Problem;
+use super::{
+    aliases::{standard_name, stored_name},
+    diagnostic::Problem,
+};
 
 /// The deepest allowed nesting. The scenario format needs far less, and the parser survives more.
 const DEPTH: usize = 64;
@@ -140,7 +143,9 @@ pub fn to_json(value: &ast::Value<'_>, problems: &mut Vec<Problem>) -> Value {
             for property in &it.properties {
                 let key = property.name.as_str();
                 let here = bytes(&property.name);
-                if let Some(before) = seen.insert(key, here.clone()) {
+                // Serde reports a field that has both of its names, but keeps only one of two such weights.
+                let name = if key.ends_with("_partition") { stored_name(key) } else { key };
+                if let Some(before) = seen.insert(name, here.clone()) {
                     let problem = Problem::new(format!("`{key}` is given twice"), here, "second time here");
                     let problem = problem.with_context(before, "first time here");
                     problems.push(problem.with_help(
@@ -173,10 +178,11 @@ impl<'a> JsonLocation<'a> {
         JsonLocation { value: Some(value), nearest: value, name: None }
     }
 
-    /// The value of `key`.
+    /// The value of `key`, which the file may have under its standard name.
     pub fn key(self, key: &str) -> JsonLocation<'a> {
         let Some(ast::Value::Object(object)) = self.value else { return self.missing() };
-        match object.properties.iter().find(|property| property.name.as_str() == key) {
+        let position = |name: &str| object.properties.iter().position(|it| it.name.as_str() == name);
+        match position(key).or_else(|| position(standard_name(key))).map(|nth| &object.properties[nth]) {
             Some(it) => JsonLocation { value: Some(&it.value), nearest: &it.value, name: Some(&it.name) },
             None => self.missing(),
         }

@@ -275,7 +275,7 @@ mod tests {
     fn what_operators_ask_for_is_told_with_the_answer() {
         let scenario = include_str!("../../../../scenarios/groups/deleted-group-starts-again.scenario.json");
         let (_, text) = told(scenario, 1);
-        let refused = text.find("refuses what ops asks: delete group billing (NON_EMPTY_GROUP)");
+        let refused = text.find("rejects a request of ops: delete group billing (NON_EMPTY_GROUP)");
         let done = text.find("does what ops asks: delete group billing.");
         assert!(refused.is_some() && refused < done, "{text}");
     }

@@ -68,7 +68,7 @@ impl Words<'_> {
             }
             (_, Some((client, why))) => {
                 format!(
-                    "{} refuses {}: {why}.",
+                    "{} rejects {}: {why}.",
                     self.me(),
                     client.map_or("a request".into(), |it| self.name(it))
                 )
@@ -127,7 +127,7 @@ impl Words<'_> {
             }
             Event::BrokerLeaving { broker, active: true, .. } => {
                 let text = format!(
-                    "{} shuts down in an orderly way: others take over its partitions.",
+                    "{} begins a controlled shutdown: others take over its partitions.",
                     self.name(*broker)
                 );
                 self.sentence(70, text)
@@ -193,7 +193,7 @@ impl Words<'_> {
                 if from > to && !partition.is_metadata() =>
             {
                 let before = format!(
-                    "{} cuts the records {to} to {} off its log, to follow the leader of ",
+                    "{} truncates offsets {to} to {} of its log, to follow the leader of ",
                     self.me(),
                     from.0 - 1
                 );
@@ -356,7 +356,7 @@ impl Words<'_> {
                         format!("{} must stop: another process has its group.instance.id.", self.me())
                     }
                     MembershipEnd::Refused => {
-                        format!("{} is refused by the coordinator of {group}.", self.me())
+                        format!("{} is rejected by the coordinator of {group}.", self.me())
                     }
                     MembershipEnd::Rebalance | MembershipEnd::Left => return None,
                 };
@@ -391,26 +391,26 @@ impl Words<'_> {
             ),
             Event::MirrorFailed { topic, nth, error } => {
                 let text = format!(
-                    "A copy of {topic}-{nth} is refused: {}. The mirror copies no more.",
+                    "A copy of {topic}-{nth} is rejected: {}. The mirror copies no more.",
                     error.name()
                 );
                 self.sentence(83, text)
             }
             Event::CommitFailed { error, retried: false, .. } => {
-                let text = format!("A commit of {} is refused: {}.", self.me(), error.name());
+                let text = format!("A commit of {} is rejected: {}.", self.me(), error.name());
                 self.sentence(83, text).map(Moment::repeated)
             }
             Event::ClientThrottled { of, .. } => {
                 let (client, quota) = (self.name(of.client), of.quota.with(of.limit));
                 let text =
-                    format!("{} makes {client} wait: {} is above its {quota}.", self.me(), of.shared_by);
+                    format!("{} throttles {client}: {} is above its {quota}.", self.me(), of.shared_by);
                 self.sentence(72, text).map(Moment::repeated)
             }
             Event::AdminDone { what, error } if !BuiltInClients::include(self.node) => {
                 let text = match error {
                     None => format!("The cluster does what {} asks: {what}.", self.me()),
                     Some(error) => {
-                        format!("The cluster refuses what {} asks: {what} ({}).", self.me(), error.name())
+                        format!("The cluster rejects a request of {}: {what} ({}).", self.me(), error.name())
                     }
                 };
                 self.sentence(66, text).map(Moment::repeated)

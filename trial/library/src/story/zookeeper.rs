@@ -102,7 +102,7 @@ impl ZooKeeper {
             } => (
                 77,
                 format!(
-                    "{} refuses a request of {}: it knows a newer controller.",
+                    "{} rejects a request of {}: it knows a newer controller.",
                     me(),
                     names.node_name(*controller)
                 ),

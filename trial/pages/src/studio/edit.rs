@@ -5,8 +5,13 @@ use jsonc_parser::{
     cst::{CstArray, CstInputValue, CstNode, CstObject, CstRootNode},
 };
 use serde::Deserialize;
+use serde_json::Value;
 
-use crate::scenario::{diagnostic::Problem, plain};
+use crate::scenario::{
+    aliases::{other_name, stored_name},
+    diagnostic::Problem,
+    plain,
+};
 
 /// The longest line that is written, as long as a value can be divided.
 const COLUMNS: usize = 120;
@@ -42,7 +47,8 @@ pub fn edited(text: &str, edits: &[Edit]) -> Result<String, EditError> {
 
 fn changed(text: &str, edit: &Edit) -> Result<String, String> {
     let shown = edit.path.join(".");
-    let (last, parents) = edit.path.split_last().ok_or("the path of a change is empty")?;
+    let path = path_in(text, &edit.path);
+    let (last, parents) = path.split_last().ok_or("the path of a change is empty")?;
     // The tree must live as long as its parts are used.
     let root = CstRootNode::parse(text, &ParseOptions::default()).map_err(|error| error.to_string())?;
     let mut at = root.value().ok_or("the file is empty")?;
@@ -74,6 +80,41 @@ fn changed(text: &str, edit: &Edit) -> Result<String, String> {
         }
     }
     Ok(root.to_string())
+}
+
+/// The content of a file for the forms, which know only the stored names of keys. `None` if it is not JSON.
+pub fn content(text: &str) -> Option<Value> {
+    plain(text).ok().map(|value| with_stored_names(value, &[]))
+}
+
+fn with_stored_names(value: Value, parent: &[String]) -> Value {
+    let stored =
+        |name: &str| if other_name(parent, name).is_some() { stored_name(name) } else { name }.to_owned();
+    match value {
+        Value::String(name) => Value::String(stored(&name)),
+        Value::Array(list) => {
+            Value::Array(list.into_iter().map(|it| with_stored_names(it, parent)).collect())
+        }
+        Value::Object(map) => Value::Object(
+            map.into_iter().map(|(key, it)| (stored(&key), with_stored_names(it, &[key]))).collect(),
+        ),
+        other => other,
+    }
+}
+
+/// The path with the names that its keys have in the text.
+fn path_in(text: &str, path: &[String]) -> Vec<String> {
+    let root = plain(text).unwrap_or_default();
+    let (mut at, mut found) = (&root, Vec::<String>::new());
+    for step in path {
+        let key = other_name(&found, step).filter(|other| at.get(*other).is_some()).unwrap_or(step.as_str());
+        at = match key.parse::<usize>() {
+            Ok(nth) => &at[nth],
+            Err(_) => &at[key],
+        };
+        found.push(key.to_owned());
+    }
+    found
 }
 
 fn child(at: &CstNode, step: &str) -> Option<CstNode> {
@@ -109,7 +150,7 @@ fn as_written(value: &str) -> CstInputValue {
 }
 
 fn add_to_object(object: CstObject, key: &str, value: &str) {
-    let key_text = serde_json::Value::from(key).to_string();
+    let key_text = Value::from(key).to_string();
     match with_entry(&object.to_string(), ['{', '}'], &format!("{key_text}: {value}")) {
         Some(text) => replace(CstNode::from(object), &text),
         None => {
@@ -172,7 +213,7 @@ fn write(value: &ast::Value<'_>, depth: usize, before: usize, out: &mut String) 
     let is_small = 2 * depth + before + line.len() <= COLUMNS;
     let entries: Vec<(String, &ast::Value<'_>)> = match value {
         ast::Value::Object(it) => {
-            let key = |name: &str| format!("{}: ", serde_json::Value::from(name));
+            let key = |name: &str| format!("{}: ", Value::from(name));
             it.properties.iter().map(|property| (key(property.name.as_str()), &property.value)).collect()
         }
         ast::Value::Array(it) => it.elements.iter().map(|element| (String::new(), element)).collect(),
@@ -197,7 +238,7 @@ fn write(value: &ast::Value<'_>, depth: usize, before: usize, out: &mut String) 
 fn one_line(value: &ast::Value<'_>) -> String {
     let joined = |parts: Vec<String>| parts.join(", ");
     match value {
-        ast::Value::StringLit(it) => serde_json::Value::from(it.value.as_ref()).to_string(),
+        ast::Value::StringLit(it) => Value::from(it.value.as_ref()).to_string(),
         ast::Value::NumberLit(it) => it.value.into(),
         ast::Value::BooleanLit(it) => it.value.to_string(),
         ast::Value::NullKeyword(_) => "null".into(),
@@ -205,7 +246,7 @@ fn one_line(value: &ast::Value<'_>) -> String {
         ast::Value::Object(it) if it.properties.is_empty() => "{}".into(),
         ast::Value::Object(it) => {
             let entry = |property: &ast::ObjectProp<'_>| {
-                format!("{}: {}", serde_json::Value::from(property.name.as_str()), one_line(&property.value))
+                format!("{}: {}", Value::from(property.name.as_str()), one_line(&property.value))
             };
             format!("{{ {} }}", joined(it.properties.iter().map(entry).collect()))
         }
@@ -231,6 +272,16 @@ mod tests {
     fn with(path: &str, value: Option<&str>) -> String {
         let path = path.split('/').map(Into::into).collect();
         edited(TEXT, &[Edit { path, value: value.map(Into::into) }]).expect(TEXT)
+    }
+
+    #[test]
+    fn the_forms_reach_keys_with_standard_names() {
+        let text = r#"{ "require": [{ "produce_latency": { "max": "1s" } }], "every": { "max": "2s" } }"#;
+        let stored =
+            serde_json::json!({ "require": [{ "wait": { "longest": "1s" } }], "every": { "max": "2s" } });
+        assert_eq!(content(text), Some(stored));
+        let path = ["require", "0", "wait", "longest"].map(String::from);
+        assert_eq!(path_in(text, &path), ["require", "0", "produce_latency", "max"]);
     }
 
     #[test]

@@ -126,7 +126,7 @@ pub fn run(request: &RunRequest, limits: Limits) -> Result<RunAnswer, String> {
     };
     limits.check(&scenario)?;
     Ok(RunAnswer {
-        content: scenario::plain(&text).ok(),
+        content: edit::content(&text),
         text,
         plan: running::planned(&scenario),
         note: scenario::min_insync::note(&scenario.topology),
@@ -142,7 +142,7 @@ fn unusable(text: String, problems: &[diagnostic::Problem]) -> RunAnswer {
         format!("line {}, column {}: {}: {}\n", it["line"], it["column"], words("title"), words("label"))
     };
     RunAnswer {
-        content: scenario::plain(&text).ok(),
+        content: edit::content(&text),
         // A browser would have to load the code that draws the lines of the file.
         explained: match cfg!(target_family = "wasm") {
             true => listed.iter().map(place).collect(),

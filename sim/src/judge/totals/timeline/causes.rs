@@ -95,7 +95,7 @@ impl Past<'_> {
             .filter(|it| it.0 < during.end)?;
         Some((
             Some(Hindrance::Refused),
-            format!("{} was refused at {}: {why}", self.name(node), moment(at.0)),
+            format!("{} was rejected at {}: {why}", self.name(node), moment(at.0)),
         ))
     }
 

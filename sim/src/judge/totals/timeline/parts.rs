@@ -24,9 +24,9 @@ enum Part {
 impl Part {
     const fn words(self) -> &'static str {
         match self {
-            Part::Sending => "to reach its leader",
+            Part::Sending => "to be appended",
             Part::Replicating => "to be replicated",
-            Part::Answering => "for the answer",
+            Part::Answering => "for the response",
             Part::Reading => "to be read",
             Part::Processing => "to be processed",
         }

@@ -100,7 +100,7 @@ impl Past<'_> {
     fn refused(&self, node: NodeId, at: Instant) -> Option<Waiting> {
         let (_, why) =
             self.chronicle.nodes.get(&node)?.refusal.until(at).last().filter(|it| at < it.0 + BACK_OFF)?;
-        Some(Waiting::new(Hindrance::Refused, format!("{} was refused: {why}", self.name(node))))
+        Some(Waiting::new(Hindrance::Refused, format!("{} was rejected: {why}", self.name(node))))
     }
 
     /// What keeps a client from the leader of a partition. `Ok` has the leader.

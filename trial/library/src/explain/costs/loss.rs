@@ -101,7 +101,7 @@ impl LostRecord<'_> {
             Some((_, when, ..)) => {
                 format!("{by} had lost them by {}s: its log ended at @{end}", seconds(when.0, 3))
             }
-            None => format!("{by} had not copied them: its log ended at @{end}"),
+            None => format!("{by} did not have them: its log ended at @{end}"),
         };
         Some(Wrong {
             mistake: Mistake::LostRecords,

@@ -96,9 +96,9 @@ fn refused(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Opt
                 at: entry.at,
                 node,
                 partition: *partition,
-                what: format!("{} gave up a record", names.node_name(node)),
-                but: format!("it was refused with {error}"),
-                mark: "the first record that is refused".into(),
+                what: format!("{} failed to send a record", names.node_name(node)),
+                but: format!("the send failed with {error}"),
+                mark: "the first failed send".into(),
                 against: None,
             })
         }

@@ -12,9 +12,8 @@ pub fn clients_apart(runs: [&ClientTotals; 2]) -> Sheet {
     let mut rows: Vec<(String, Vec<Option<String>>)> = Vec::new();
     for (nth, run) in runs.into_iter().enumerate() {
         let mut put = |client: &str, counts: &[(&str, u64)], (name, waits): (&str, Option<Waits>)| {
-            let times = waits
-                .into_iter()
-                .flat_map(|it| [("median", it.median), ("99 %", it.p99), ("longest", it.longest)]);
+            let times =
+                waits.into_iter().flat_map(|it| [("p50", it.median), ("p99", it.p99), ("max", it.longest)]);
             let times = times.map(|(what, nanos)| (format!("{client} {name}, {what}"), brief(nanos)));
             for (key, value) in
                 counts.iter().map(|(what, count)| (format!("{client} {what}"), grouped(*count))).chain(times)
@@ -30,19 +29,19 @@ pub fn clients_apart(runs: [&ClientTotals; 2]) -> Sheet {
             let counts = [
                 ("acknowledged", it.acknowledged),
                 ("lost", it.lost),
-                ("refused", it.refused),
+                ("failed", it.refused),
                 ("unanswered", it.unanswered),
             ];
-            put(&it.client, &counts, ("wait", it.overall()));
+            put(&it.client, &counts, ("produce latency", it.overall()));
         }
         for it in &run.groups {
             let counts = [
                 ("processed", it.processed),
-                ("processed again", it.again),
+                ("reprocessed", it.again),
                 ("never processed", it.deleted + it.skipped),
                 ("left", it.lag),
             ];
-            put(&it.group, &counts, ("delay", it.waits));
+            put(&it.group, &counts, ("end-to-end latency", it.waits));
         }
     }
     rows.retain(|(_, values)| values[0] != values[1]);

@@ -79,8 +79,10 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
             Part::Sides(sides, one_way) => {
                 check_sides(it, fault, sides, here);
                 if *one_way && sides.len() > 2 {
-                    let (title, many) =
-                        ("a one-way cut has exactly two sides", format!("{} given", sides.len()));
+                    let (title, many) = (
+                        "a one-way network partition has exactly two sides",
+                        format!("{} given", sides.len()),
+                    );
                     let problem = Problem::new(title, here.bytes(), many);
                     it.report(problem.with_context(at.key("one_way").bytes(), "set here"));
                 }
@@ -94,7 +96,7 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
             Part::Loss(chance) if *chance == Chance::ALWAYS => {
                 let title = "this link would lose every message";
                 let problem = Problem::new(title, here.bytes(), "must be less than 1");
-                it.report(problem.with_help("use `cut` to lose every message".to_string()));
+                it.report(problem.with_help("use `network_partition` to lose every message".to_string()));
             }
             Part::Shift(by) if by.nanos() == 0 => {
                 it.report_at(here, format!("`{}` does nothing", fault.id), "not 0s");
@@ -146,9 +148,11 @@ fn check_damage(it: &mut Checker<'_>, fault: &Fault, damage: &DamageFile, at: Js
 fn node(it: &mut Checker<'_>, fault: &Fault, selector: &Selector, at: JsonLocation<'_>) {
     let title = format!("`{}` hits no node: ", fault.id);
     match selector {
-        Selector::Rest => {
-            it.report_at(at, format!("{title}`rest` has a meaning only in a cut"), "selects no node")
-        }
+        Selector::Rest => it.report_at(
+            at,
+            format!("{title}`rest` has a meaning only in a network partition"),
+            "selects no node",
+        ),
         Selector::Victim(id) if *id == fault.id => {
             it.report_at(at, format!("{title}a fault has no victim before it fires"), "names itself");
         }
@@ -211,7 +215,8 @@ fn link(it: &mut Checker<'_>, fault: &Fault, from: &Selector, to: &Selector, at:
 
 fn check_sides(it: &mut Checker<'_>, fault: &Fault, all: &[Vec<Selector>], sides: JsonLocation<'_>) {
     if all.len() < 2 {
-        let title = format!("`{}` cuts nothing: a cut needs at least two sides", fault.id);
+        let title =
+            format!("`{}` separates no nodes: a network partition needs at least two sides", fault.id);
         it.report_at(sides, title, format!("{} given", all.len()));
     }
     let mut seen: Vec<(&Selector, JsonLocation<'_>)> = Vec::new();
@@ -219,7 +224,7 @@ fn check_sides(it: &mut Checker<'_>, fault: &Fault, all: &[Vec<Selector>], sides
         if side.is_empty() {
             it.report_at(
                 sides.nth(i),
-                format!("`{}` cuts nothing: this side is empty", fault.id),
+                format!("`{}` separates no nodes: this side is empty", fault.id),
                 "at least one node",
             );
         }

@@ -176,7 +176,7 @@ fn sessions(it: &mut Checker<'_>, consumer: &Consumer, at: JsonLocation<'_>) {
     let (least, most) = (broker.group_min_session_timeout_ms, broker.group_max_session_timeout_ms);
     if !(least..=most).contains(&session) {
         let problem = Problem::new(
-            format!("brokers refuse the session timeout of `{}`", consumer.name),
+            format!("brokers reject the session timeout of `{}`", consumer.name),
             if here.exists() { here.bytes() } else { at.own_key("name") },
             format!("session.timeout.ms is {} ms", session.as_millis()),
         );

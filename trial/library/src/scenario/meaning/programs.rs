@@ -74,7 +74,7 @@ pub fn check_whole(it: &mut Checker<'_>) {
     if scenario.starts_commands() && scenario.phases.settle.0.is_zero() {
         it.report_at(
             root.key("phases").key("settle"),
-            "programs have no time to come to rest",
+            "programs have no time to become idle",
             "more than 0s",
         );
     }

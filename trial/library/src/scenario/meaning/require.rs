@@ -2,6 +2,7 @@
 
 use super::{Checker, Problem};
 use crate::scenario::{
+    aliases::standard_name,
     file::{Acks, Actor, LagLimits, Requirement, Scenario, WaitLimits},
     text::JsonLocation,
 };
@@ -23,7 +24,7 @@ pub fn check(it: &mut Checker<'_>) {
         let at = it.root.key("require").nth(nth);
         check_one(it, requirement, at);
         if required[..nth].contains(requirement) {
-            let title = format!("`{}` is required twice", requirement.info().name);
+            let title = format!("`{}` is required twice", standard_name(requirement.info().name));
             it.report_at(at, title, "second time");
         }
     }
@@ -32,8 +33,10 @@ pub fn check(it: &mut Checker<'_>) {
 /// Reports the mistakes of one requirement.
 pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: JsonLocation<'_>) {
     if it.scenario.phases.settle.0.is_zero() {
-        let title =
-            format!("`{}` can never be judged: the settle phase has no length", requirement.info().name);
+        let title = format!(
+            "`{}` can never be judged: the settle phase has no length",
+            standard_name(requirement.info().name)
+        );
         it.report_at(at, title, "is judged at the end, when everything is read again");
     }
     match requirement {
@@ -42,7 +45,10 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
         Requirement::NoRepeats | Requirement::NoGaps
             if readers(it).next().is_none() && it.scenario.programs().next().is_none() =>
         {
-            let title = format!("`{}` always holds: nothing reads in this scenario", requirement.info().name);
+            let title = format!(
+                "`{}` always holds: nothing reads in this scenario",
+                standard_name(requirement.info().name)
+            );
             it.report_at(at, title, "needs a consumer");
         }
         Requirement::NoFailedSteps if !actors(it.scenario).any(|actor| matches!(actor, Actor::Admin(_))) => {
@@ -53,7 +59,10 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
             );
         }
         Requirement::NoRefusals | Requirement::NoRewinds if !it.scenario.starts_commands() => {
-            let title = format!("`{}` always holds: this scenario has no program", requirement.info().name);
+            let title = format!(
+                "`{}` always holds: this scenario has no program",
+                standard_name(requirement.info().name)
+            );
             it.report_at(at, title, "needs a `program`");
         }
         Requirement::NoLoss
@@ -71,8 +80,8 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
 fn wait(it: &mut Checker<'_>, limits: &WaitLimits, at: JsonLocation<'_>) {
     let WaitLimits { client, median, p99, longest } = limits;
     if median.or(*p99).or(*longest).is_none() {
-        let title = "`wait` has no limit";
-        it.report(Problem::new(title, at.name(), "needs `median`, `p99` or `longest`"));
+        let title = "`produce_latency` has no limit";
+        it.report(Problem::new(title, at.name(), "needs `p50`, `p99` or `max`"));
     }
     let Some(name) = client else { return };
     let at = at.key("client");
@@ -97,7 +106,7 @@ fn wait(it: &mut Checker<'_>, limits: &WaitLimits, at: JsonLocation<'_>) {
 fn lag(it: &mut Checker<'_>, limits: &LagLimits, at: JsonLocation<'_>) {
     let LagLimits { group, at_most, median, p99, longest } = limits;
     if at_most.is_none() && median.or(*p99).or(*longest).is_none() {
-        let label = "needs `at_most`, `median`, `p99` or `longest`";
+        let label = "needs `max_records`, `p50`, `p99` or `max`";
         it.report(Problem::new("`lag` has no limit", at.name(), label));
     }
     let Some(name) = group else { return };

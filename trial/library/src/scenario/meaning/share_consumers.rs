@@ -84,6 +84,6 @@ pub fn check(it: &mut Checker<'_>, member: &ShareConsumer, at: JsonLocation<'_>)
         it.report_at(at.key("group"), title, format!("set it to at most {brokers} in `broker_config`"));
     } else if !broker.keeps_share_limits() {
         let label = "the count of deliveries and the record locks must lie between their `min` and `max`, and the reset cannot be `none`";
-        it.report_at(at.key("group"), "the brokers refuse their settings for share groups", label);
+        it.report_at(at.key("group"), "the brokers reject their settings for share groups", label);
     }
 }

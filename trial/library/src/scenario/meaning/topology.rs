@@ -314,7 +314,7 @@ fn replicas(it: &mut Checker<'_>, topic: &Topic, at: JsonLocation<'_>) {
         let first = assignment[0].len();
         if replicas.len() != first && !replicas.is_empty() && !at.key("replication").exists() {
             let title = format!(
-                "{name}-{i} has {}, but {name}-0 has {first}: Kafka refuses that",
+                "{name}-{i} has {}, but {name}-0 has {first}: Kafka rejects that",
                 counted(replicas.len(), "replica"),
                 name = topic.name
             );
@@ -381,7 +381,7 @@ pub fn drift(it: &mut Checker<'_>, ppm: i32, at: JsonLocation<'_>) {
 fn check_loss(it: &mut Checker<'_>, loss: Ratio, at: JsonLocation<'_>) {
     if loss.0 >= loss.1 {
         let problem = Problem::new("this link would lose every message", at.bytes(), "must be less than 1");
-        it.report(problem.with_help("use a fault `cut` to lose every message".to_string()));
+        it.report(problem.with_help("use a `network_partition` to lose every message".to_string()));
     }
 }
 

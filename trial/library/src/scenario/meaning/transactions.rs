@@ -82,7 +82,7 @@ fn timeout(it: &mut Checker<'_>, producer: &Producer, timeout: Duration, at: Jso
         return;
     }
     let key = at.key("config").key("transaction.timeout.ms");
-    let title = format!("brokers refuse the transaction timeout of `{}`", producer.name);
+    let title = format!("brokers reject the transaction timeout of `{}`", producer.name);
     let place = if key.exists() { key.bytes() } else { at.own_key("name") };
     let problem = Problem::new(title, place, format!("transaction.timeout.ms is {}", Span(timeout)));
     let help = format!("brokers allow 1 to {} ms (transaction.max.timeout.ms)", most.as_millis());

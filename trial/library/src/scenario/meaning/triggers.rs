@@ -68,7 +68,7 @@ fn pattern(it: &mut Checker<'_>, fault: &Fault, event: &EventPattern, at: JsonLo
         if *node == Selector::Rest {
             it.report_at(
                 at.key("node"),
-                format!("{title}`rest` has a meaning only in a cut"),
+                format!("{title}`rest` has a meaning only in a network partition"),
                 "selects no node",
             );
         } else {

@@ -58,7 +58,7 @@ function drawClients({ sheet, brush, layout, reel, state, time }) {
     const notes = [];
     if (down) notes.push([down.how, colours.bad]);
     if (lost) notes.push([`${grouped(lost)} lost`, colours.bad]);
-    if (failed) notes.push([`${grouped(failed)} given up`, colours.bad]);
+    if (failed) notes.push([`${grouped(failed)} failed`, colours.bad]);
     if (lately(reel, 'produce.retry', node, time)) notes.push(['sends again', colours.warn]);
     if (waiting > 2) notes.push([`${grouped(waiting)} waiting`, colours.ink]);
     notes.slice(0, 2).forEach(([text, colour], nth) => brush.write(text, { x: spot.x, y: unit * (5.6 + 1.15 * nth) }, unit, colour, { bold: true, edge: true, most: face - 4 }));

@@ -30,10 +30,10 @@ function tapActions(versions, picture, name, apply) {
   });
 }
 
-/** `3 lost, longest wait 1.8 s`. @param {ShownRun} run */
+/** `3 lost, max latency 1.8 s`. @param {ShownRun} run */
 function outcomeOf(run) {
   const lost = lostRecords(run);
-  const parts = [lost ? `${grouped(lost)} lost` : 'none lost', `longest wait ${(run.longest_wait / 1e6).toFixed(1)} s`];
+  const parts = [lost ? `${grouped(lost)} lost` : 'none lost', `max latency ${(run.longest_wait / 1e6).toFixed(1)} s`];
   if (run.violations.length) parts.push('a check fails');
   return parts.join(', ');
 }

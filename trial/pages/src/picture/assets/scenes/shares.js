@@ -48,7 +48,7 @@ class SharesScene {
     const { unit, width, height, time } = sheet;
     const now = this.model.replay.at(time);
     const waiting = this.lanes.reduce((sum, lane) => sum + this.waiting(now, lane, time), 0);
-    const counts = [`${grouped(now.accepted)} done`, `${grouped(waiting)} waiting`, now.again ? `${grouped(now.again)} delivered again` : '', now.givenUp ? `${grouped(now.givenUp)} given up` : ''];
+    const counts = [`${grouped(now.accepted)} done`, `${grouped(waiting)} waiting`, now.again ? `${grouped(now.again)} redelivered` : '', now.givenUp ? `${grouped(now.givenUp)} archived` : ''];
     this.drawHead(sheet, 0, `share group ${this.group}`, counts);
     const bottom = height - (this.other ? unit * 6.4 : 0);
     const row = Math.min(unit * 7, (bottom * 0.46) / this.lanes.length);
@@ -106,7 +106,7 @@ class SharesScene {
     else if (state === 'acquired') brush.paint(colours.back, colour, 3);
     else brush.paint(colour);
     pen.globalAlpha = 1;
-    brush.note({ available: 'waiting', acquired: `locked for ${reel.nameOf(record?.holder ?? -1)}`, acknowledged: 'done', archived: 'given up' }[state]);
+    brush.note({ available: 'waiting', acquired: `locked for ${reel.nameOf(record?.holder ?? -1)}`, acknowledged: 'done', archived: 'archived' }[state]);
     const ink = { available: RECORD_INK, acquired: colours.ink, acknowledged: colours.ink, archived: colours.bad }[state];
     const [{ x, y }, isTall] = [middleOf(box), box.height > unit * 2.2];
     brush.write(String(offset), { x, y: isTall ? y - unit * 0.55 : y }, unit * 0.92, ink, { bold: true, most: box.width - 4 });
@@ -161,7 +161,7 @@ SCENES.push({
   title: 'Share groups',
   signs: [
     ['Lane', 'A partition, around the first record that is not done.'],
-    ['Record', 'A solid one waits, a hollow one is locked for a member, a pale one is done. One with red dashes is given up.'],
+    ['Record', 'A solid one waits, a hollow one is locked for a member, a pale one is done. One with red dashes is archived.'],
     ['3×', 'The record was delivered three times.'],
     ['Card', 'A member, with the record that it works on. The bar is the rest of its lock.'],
     ['Below the line', 'A consumer group that reads the same topic. A member without a partition is idle.'],
