@@ -1,5 +1,5 @@
 # Copy to .github/workflows/trial.yml of a repository that holds scenarios, and set the first two values below.
-# docs/own-repository.md describes the layout of such a repository.
+# docs/guides/fuzzing.md describes the layout of such a repository.
 #
 # Cost: 1 machine × 30 min + 2 min for the rest = 32 min a night, × 30 = 960 min a month. Each push takes about 2 min.
 name: trial

@@ -1,5 +1,5 @@
 # Copy to .gitlab-ci.yml of a repository that holds scenarios, and set TRIAL_IMAGE. For the nights, add a pipeline schedule
-# (Build > Pipeline schedules). docs/own-repository.md describes the layout of such a repository.
+# (Build > Pipeline schedules). docs/guides/fuzzing.md describes the layout of such a repository.
 #
 # Cost: 4 jobs × 15 min + 2 min to join = 62 min a night, × 30 = 1,860 min a month. Each push takes about 2 min.
 variables:

@@ -8,7 +8,7 @@
 //!
 //! A bug that Kafka 4.3.1 still has keeps its name, but has no branch: every run has it. Its comment is `UNFIXED(slug, ticket)`.
 //!
-//! To plant another bug, add it at the end of the list below. "Planting a bug" in `docs/museum.md` has all steps.
+//! To plant another bug, add it at the end of the list below. "Planting a bug" in `docs/internals/extending.md` has all steps.
 
 macro_rules! museum {
     ($($(#[$doc:meta])* $name:ident = $slug:literal, $ticket:literal, $check:literal, $breaks:literal;)*) => {

@@ -5,7 +5,7 @@
 //! nodes come in a fixed order, `(at, node, nth)`, so that a verdict does not depend on the order in which nodes ran.
 //!
 //! To add a check, write its file in this folder, declare it, and add its name to the list below. "Adding a check" in
-//! `ARCHITECTURE.md` has all steps; `epochs_increase.rs` is a small example.
+//! `docs/internals/extending.md` has all steps; `epochs_increase.rs` is a small example.
 
 mod acked_offset_holds_the_record;
 mod acked_records_are_read;
@@ -223,7 +223,7 @@ pub fn not_judged_on_kafka(topology: &Topology) -> Vec<&'static str> {
         // It compares a hash of each node's memory.
         Some(metadata_images_agree::INFO.name),
         // Kafka 4.3.1: `KafkaRaftClient.flushLeaderLog` counts the leader's own copy before the flush. So a single voter
-        // would fail this with every record. `docs/kafka-bugs.md` has it.
+        // would fail this with every record. `docs/reference/kafka-bugs.md` has it.
         (topology.controllers == 1).then_some(committed_metadata_is_durable::INFO.name),
         // A leader shows neither its locks nor the deliveries to a member that is gone.
         Some(shared_records_have_one_owner::INFO.name),

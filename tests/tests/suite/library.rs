@@ -1,4 +1,4 @@
-//! Trial as a library: the first example of `docs/library.md`, and what the page promises of its functions.
+//! Trial as a library: the first example of `docs/guides/library.md`, and what the page promises of its functions.
 
 use std::time::Duration;
 
@@ -15,11 +15,11 @@ fn a_crash_of_the_leader_loses_no_record() {
 
 #[test]
 fn the_page_shows_the_test_above() {
-    let page = std::fs::read_to_string(trial_tests::root().join("docs/library.md")).expect("is there");
+    let page = std::fs::read_to_string(trial_tests::root().join("docs/guides/library.md")).expect("is there");
     let shown = page.split("```rust\n").nth(1).and_then(|rest| rest.split("```").next()).expect("has code");
     assert!(
         shown.contains("#[test]") && include_str!("library.rs").contains(shown),
-        "docs/library.md:\n{shown}"
+        "docs/guides/library.md:\n{shown}"
     );
 }
 

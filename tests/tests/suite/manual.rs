@@ -48,11 +48,11 @@ fn the_newest_format_of_data_directories_is_the_one_that_is_written() {
     let marks = fs::read_to_string(data.join("broker-1/trial.properties")).expect("the directory is marked");
     let format =
         marks.lines().find_map(|line| line.strip_prefix("version=")?.parse().ok()).expect("it has a format");
-    let changelog = with_number(&page("CHANGELOG.md"), "; older builds then refuse them", format);
+    let changelog = with_number(&page("CHANGELOG.md"), "; older builds then reject them", format);
     assert_committed(&root().join("CHANGELOG.md"), &changelog);
     assert!(
-        page("docs/clients.md").contains(&format!("\n| {format} | ")),
-        "docs/clients.md must describe format {format}"
+        page("docs/guides/clients.md").contains(&format!("\n| {format} | ")),
+        "docs/guides/clients.md must describe format {format}"
     );
 }
 
@@ -99,8 +99,8 @@ fn the_tables_of_keys_are_those_of_the_program() {
     let dynamic =
         BrokerConfig::KEYS.iter().filter(|key| BrokerConfig::is_dynamic(key.name) && !is_of_topics(key.name));
     let dynamic = dynamic.map(|key| format!("`{}` | {}", key.name, key.about));
-    let text = with_table(&page("docs/configuration.md"), "| key | in Kafka |\n|---|---|\n", idle);
+    let text = with_table(&page("docs/reference/configuration.md"), "| key | in Kafka |\n|---|---|\n", idle);
     let text = with_table(&text, "| own key | for | default | meaning |\n|---|---|--:|---|\n", own_keys());
     let text = with_table(&text, "| key of a running broker | meaning |\n|---|---|\n", dynamic);
-    assert_committed(&root().join("docs/configuration.md"), &text);
+    assert_committed(&root().join("docs/reference/configuration.md"), &text);
 }

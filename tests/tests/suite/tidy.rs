@@ -161,11 +161,11 @@ fn the_page_of_the_museum_is_up_to_date() {
     assert!(Bug::ALL.len() >= 56);
 }
 
-/// The sections of `docs/excuses.md` are made from the list of excuses, and from the scenarios that expect them.
+/// The sections of `docs/reference/excuses.md` are made from the list of excuses, and from the scenarios that expect them.
 #[test]
 fn the_page_of_excuses_has_every_excuse_with_its_scenario() {
-    let path = root().join("docs/excuses.md");
-    let page = std::fs::read_to_string(&path).expect("docs/excuses.md can be read");
+    let path = root().join("docs/reference/excuses.md");
+    let page = std::fs::read_to_string(&path).expect("docs/reference/excuses.md can be read");
     let (mut text, files) =
         (page.split("\n### ").next().unwrap().to_string(), trial_tests::scenario_files(""));
     let expected: Vec<_> =
@@ -219,9 +219,9 @@ fn a_new_excuse_is_seen_on_kafka_if_its_scenario_can_be_played() {
 #[test]
 fn the_page_of_scenarios_has_every_folder() {
     const HEAD: &str = "| folder | shows |\n|---|---|\n";
-    let page =
-        std::fs::read_to_string(root().join("docs/scenarios.md")).expect("docs/scenarios.md can be read");
-    let (_, table) = page.split_once(HEAD).expect("docs/scenarios.md has the table");
+    let page = std::fs::read_to_string(root().join("docs/reference/scenarios.md"))
+        .expect("docs/reference/scenarios.md can be read");
+    let (_, table) = page.split_once(HEAD).expect("docs/reference/scenarios.md has the table");
     let mut listed: Vec<&str> =
         table.lines().map_while(|row| row.strip_prefix("| `scenarios/")?.split('/').next()).collect();
     listed.sort_unstable();
@@ -257,7 +257,7 @@ fn is_host_using_tokio(path: &Path, word: &str) -> bool {
 }
 
 /// The Markdown files of the repository with their text, in order of path. Leaves out hidden folders and build output.
-fn pages() -> Vec<(PathBuf, String)> {
+pub(crate) fn pages() -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
     let mut folders = vec![root().to_path_buf()];
     while let Some(folder) = folders.pop() {
@@ -288,7 +288,7 @@ fn prose(page: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The targets of a page's links: `docs/museum.md#the-gate`.
+/// The targets of a page's links: `docs/reference/museum.md#the-gate`.
 fn links(page: &str) -> Vec<&str> {
     let begun = prose(page).flat_map(|line| line.split("](").skip(1));
     begun.filter_map(|rest| rest.split(')').next()).collect()
@@ -329,7 +329,7 @@ fn the_first_page_of_the_manual_lists_all_others() {
     let (docs, first) = (root().join("docs"), root().join("docs/README.md"));
     let text = std::fs::read_to_string(&first).expect("docs/README.md can be read");
     for (page, _) in pages().into_iter().filter(|(page, _)| page.starts_with(&docs) && *page != first) {
-        let name = page.file_name().expect("a page has a name").to_string_lossy();
+        let name = page.strip_prefix(&docs).expect("the page is in the manual").to_string_lossy();
         assert!(links(&text).contains(&&*name), "docs/README.md lacks {name}");
     }
 }

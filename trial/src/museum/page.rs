@@ -12,7 +12,7 @@ use super::{
 const HEAD: &str = "\
 # The museum
 
-[Historical bugs](docs/museum.md) that `--plant` switches on. `trial museum show` tells the story of each, and `trial museum page`
+[Historical bugs](docs/reference/museum.md) that `--plant` switches on. `trial museum show` tells the story of each, and `trial museum page`
 prints this page.
 
 ";
@@ -20,13 +20,13 @@ prints this page.
 /// The text above the figures.
 const LEGEND: &str = "\
 A star marks a bug with a scenario in `scenarios/museum/`. The figures are [CPU seconds until the bug is
-found](docs/search.md#how-soon-is-a-bug-found). A dash means not measured or not found. The machines differed by a factor of three.
+found](docs/internals/search.md#how-soon-is-a-bug-found). A dash means not measured or not found. The machines differed by a factor of three.
 
 - *With its area* is the median of the best strategy, which is told the bug's area. `scenarios/museum/results.json` has every strategy.
 - *Without a hint* is plain `trial fuzz` from one base, for at most 30 s: `scenarios/museum/no-hint.json`.
 - A *drill* has the outline of this bug's trigger, so the bug's figures flatter the search. The column is model-labelled.
 
-The search was built with these bugs. [Mutants](docs/search.md#mutants) tell better what it does with a new one.
+The search was built with these bugs. [Mutants](docs/internals/search.md#mutants) tell better what it does with a new one.
 
 ";
 

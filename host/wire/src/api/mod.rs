@@ -1,6 +1,6 @@
 //! Kafka's APIs: one file each, and the list of them all.
 //!
-//! To add an API, write its file, declare it, and add it to the list below. "Adding an API" in `ARCHITECTURE.md` has all
+//! To add an API, write its file, declare it, and add it to the list below. "Adding an API" in `docs/internals/extending.md` has all
 //! steps. `elect_leaders.rs` is an example of an API that nodes answer, `describe_delegation_token.rs` of one that they never see.
 
 mod produce;

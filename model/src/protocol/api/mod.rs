@@ -1,6 +1,6 @@
 //! Kafka's APIs: one file each, with the request and the response, and the list of them all.
 //!
-//! To add an API, write its file, declare it, and add it to the list at the end. "Adding an API" in `ARCHITECTURE.md`
+//! To add an API, write its file, declare it, and add it to the list at the end. "Adding an API" in `docs/internals/extending.md`
 //! has all steps.
 
 pub mod produce;

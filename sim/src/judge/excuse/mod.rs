@@ -5,7 +5,7 @@
 //! to fail.
 //!
 //! `questions` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
-//! that reports describe. "Adding an excuse" in `ARCHITECTURE.md` has all steps; `wall_clocks.rs` is a small example.
+//! that reports describe. "Adding an excuse" in `docs/internals/extending.md` has all steps; `wall_clocks.rs` is a small example.
 
 mod added_partitions;
 mod cancelled_moves;
@@ -167,7 +167,7 @@ pub struct Excused {
 
 macro_rules! excuses {
     ($($module:ident)*) => {
-        /// Every excuse, in the order in which `docs/excuses.md` lists them.
+        /// Every excuse, in the order in which `docs/reference/excuses.md` lists them.
         pub const EXCUSES: &[Excuse] = &[$($module::EXCUSE,)*];
     };
 }

@@ -1,6 +1,6 @@
 //! The faults of a scenario: one file each, and the list of them all.
 //!
-//! To add a fault, write its file, declare it, and add it to the list at the end. "Adding a fault" in `ARCHITECTURE.md`
+//! To add a fault, write its file, declare it, and add it to the list at the end. "Adding a fault" in `docs/internals/extending.md`
 //! has all steps.
 //!
 //! - `when`: when a fault begins, and how long it lasts.

@@ -1,7 +1,7 @@
 //! The actions of operators: one file each, and the list of them all.
 //!
 //! To add an action, write its file, declare it, and add it to the list at the end. "Adding an operator's action" in
-//! `ARCHITECTURE.md` has all steps.
+//! `docs/internals/extending.md` has all steps.
 //!
 //! - `fields`: fields that several actions share.
 

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import trial.junit.Cluster;
 import trial.junit.TrialKafka;
 
-/** Is every order stored once, although the leader of its partition dies? docs/tests.md says how to run it. */
+/** Is every order stored once, although the leader of its partition dies? docs/getting-started/tests.md says how to run it. */
 @TrialKafka(topics = "orders")
 class OrdersTest {
     @Test

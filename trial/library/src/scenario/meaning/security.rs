@@ -183,7 +183,7 @@ fn needs(it: &mut Checker<'_>, what: &str, (with, has): Feature, at: JsonLocatio
     if !is_there {
         let problem =
             Problem::new(format!("{what} needs `topology.security`{with}"), at.bytes(), "has no effect");
-        it.report(problem.with_help("docs/security.md has examples".to_string()));
+        it.report(problem.with_help("docs/guides/security.md has examples".to_string()));
     }
     is_there
 }
