@@ -154,3 +154,10 @@ def test_a_loss_by_a_reused_sequence_number_is_not_blamed_on_a_leader(trial):
 
 def test_the_first_request_of_a_program_can_create_a_topic(trial):
     trial("services.py asks_once", feed=False).expect("PASS")
+
+
+def test_a_group_without_a_coordinator_is_inconclusive(trial):
+    config = {"offsets.topic.replication.factor": 3}
+    topology = {"controllers": 1, "brokers": 1, "broker_config": config, "topics": [{"name": "orders"}]}
+    result = trial(BOOKS, "services.py writes all", feed=False, topology=topology)
+    result.expect("INCONCLUSIVE", "never found the coordinator of ledger: COORDINATOR_NOT_AVAILABLE")

@@ -471,6 +471,7 @@ mod museum {
         seeds
             .find_map(|seed| Some((seed, run_with_faults(seed, planted).err()?)))
             .map(|(seed, why)| {
+                std::println!("seed {seed} finds {}", bug.slug());
                 assert!(run_with_faults(seed, Museum::CLOSED).is_ok(), "seed {seed} fails by itself");
                 why
             })

@@ -55,7 +55,7 @@ pub enum Unshown {
 impl fmt::Display for Unshown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Unshown::Program(why) => f.write_str(why),
+            Unshown::Program(why) => f.write_str(&trial_model::printable::printable(why)),
             Unshown::Topic { topic, error: Some(error) } => {
                 write!(f, "topic {topic} was never created: {}", error.name())
             }

@@ -53,6 +53,7 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
             .or_else(|| {
                 (it.any(|it| it.dials_kafka) && !it.any(|it| it.has_response)).then(|| it.unconnected())
             })
+            .or_else(|| it.without_coordinator())
             .or_else(|| it.got_nothing(&topics, unread))
             .or_else(|| it.stored_nothing())
             .or_else(|| it.committed_nothing(ledger))
@@ -205,6 +206,13 @@ impl Application<'_> {
         (failed.len() > 1 && !has_lasted && !has_committed && !self.has_stored()).then(|| {
             format!("{} only crashed, {} times: it {last}", self.program.name, grouped(failed.len() as u64))
         })
+    }
+
+    fn without_coordinator(&self) -> Option<String> {
+        let lookups = || self.traffic().flat_map(|it| &it.coordinators);
+        let (key, error) =
+            lookups().next().filter(|_| !self.reads() && lookups().all(|it| it.1.is_some()))?;
+        Some(format!("{} never found the coordinator of {key}: {}", self.program.name, (*error)?))
     }
 
     fn got_nothing(&self, topics: &[TopicRecords<'_>], unread: Option<&TopicRecords<'_>>) -> Option<String> {

@@ -21,6 +21,8 @@ pub(crate) enum WireFact {
     CannotConnect(NodeId),
     /// A broker has responded to a request.
     HasResponse,
+    /// The response to a lookup of the coordinator of a group or a transactional id.
+    Coordinator(GroupId, Option<ErrorCode>),
     /// It has a connection with another program.
     HasPeer,
     /// It sends a new batch. `records` has the hashes of each record's key and value.
@@ -81,6 +83,8 @@ pub(crate) struct Traffic {
     pub(crate) dials_kafka: bool,
     pub(crate) has_response: bool,
     pub(crate) has_peer: bool,
+    /// The last error for each coordinator that it has looked up. `None` once it has found it.
+    pub(crate) coordinators: BTreeMap<GroupId, Option<ErrorCode>>,
     pub(crate) failed_connections: Vec<(Instant, NodeId)>,
     /// By their tags.
     pub(crate) records: Vec<WireRecord>,
@@ -133,6 +137,9 @@ impl Wire {
             WireFact::DialsKafka => traffic.dials_kafka = true,
             WireFact::CannotConnect(broker) => traffic.failed_connections.push((at, broker)),
             WireFact::HasResponse => traffic.has_response = true,
+            WireFact::Coordinator(key, error) => {
+                traffic.coordinators.entry(key).and_modify(|it| *it = it.and(error)).or_insert(error);
+            }
             WireFact::HasPeer => traffic.has_peer = true,
             WireFact::Sends { topic, first, acks, records } => {
                 assert_eq!(first.0, traffic.records.len() as u64, "tags count the records of a node");

@@ -30,6 +30,10 @@ use crate::{
     },
     trace::names::{MIRROR, VERIFY},
 };
+use crate::{
+    judge::failure::ProgramContext,
+    scenario::{program::repository_of, variables},
+};
 
 /// What the checks need to know of a scenario, for judging a recorded run.
 pub fn setup_of(scenario: &Scenario) -> JudgeSetup {
@@ -88,7 +92,7 @@ pub(super) fn judge_setup(
         hiccups: super::calm::hiccups(scenario),
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
         may_fail: programs(scenario, |it| it.may_fail).collect(),
-        program_context: crate::judge::failure::ProgramContext::of(scenario),
+        program_context: program_context(scenario),
         mirror: scenario.second_cluster.as_ref().map(|it| it.mirror.settings()),
         except,
         patience: patience(scenario, &broker, &controller),
@@ -425,4 +429,16 @@ fn clock_shifts(scenario: &Scenario) -> Duration {
         shifts.collect::<Vec<_>>()
     });
     from_the_start.chain(by_faults).fold(Duration::ZERO, Duration::saturating_add)
+}
+
+fn program_context(scenario: &Scenario) -> ProgramContext {
+    let commands = scenario.programs().map(|it| &it.run).chain(scenario.verify.iter().map(|it| &it.run));
+    let folder = scenario.starts_commands().then(|| scenario.real_folder());
+    let with_value = |name: &str| Some((name.into(), variables::value(name)?));
+    ProgramContext {
+        repository: folder.as_deref().and_then(repository_of),
+        folder,
+        commands: commands.flatten().cloned().collect(),
+        variables: scenario.passed_variables().into_iter().filter_map(with_value).collect(),
+    }
 }

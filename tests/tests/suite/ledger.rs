@@ -77,7 +77,7 @@ impl Reader for Collector {
                     drop(it.sent.insert(tag.0, value.0.to_vec()))
                 }
                 ("api", Event::RecordAcked { tag, .. }) => {
-                    drop(it.acknowledged.insert(it.sent[&tag.0].clone()))
+                    it.acknowledged.insert(it.sent[&tag.0].clone());
                 }
                 (_, Event::Delivered { value, .. }) if !value.0.starts_with(b"api") => {}
                 ("store", Event::Delivered { partition, offset, value, .. }) => {

@@ -35,7 +35,9 @@ fn every_outage_has_a_remedy() {
         ("expired-certificates", "wait", "renew the certificates in time"),
         ("session-ends", "wait", "a client library that authenticates again"),
     ];
-    for (name, requirement, remedy) in outages {
+    for (name, requirement, remedy) in
+        outages.into_iter().skip(searched(5, 0) as usize).step_by(searched(3, 1) as usize)
+    {
         let found = found(&scenario(&format!("outages/{name}")), searched(1, 20));
         assert_eq!((found.requirement.info().name, found.broken), (requirement, found.runs), "{name}");
         let best = found.best().unwrap_or_else(|| panic!("{name} has no remedy: {found:?}"));

@@ -119,7 +119,8 @@ fn failed() -> Summary {
 #[test]
 fn the_report_of_each_planted_bug() {
     let (mut kinds, mut unnamed) = (std::collections::BTreeSet::new(), Vec::new());
-    for path in trial_tests::scenario_files("museum") {
+    let step = if trial_tests::accepts_new_texts() { 1 } else { trial_tests::searched(4, 1) };
+    for path in trial_tests::scenario_files("museum").into_iter().step_by(step as usize) {
         let mut scenario = trial_tests::load(&path);
         let bug = trial_model::museum::Bug::from_slug(&scenario.name).expect("the scenario of a bug");
         scenario.plant.push(trial::scenario::values::BugName(bug));

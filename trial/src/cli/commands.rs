@@ -39,6 +39,7 @@ pub const TASKS: &[(&str, &[Row])] = &[
         ("failures check", "", Reports),
         ("failures fixed", "truncated-committed", FAILURES),
         ("failures reopen", "truncated-committed", FAILURES),
+        ("failures update", "", FAILURES),
     ]),
     ("Understand a run", &[
         ("story", "leader-crash-mid-produce", Reports),

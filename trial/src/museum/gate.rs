@@ -120,6 +120,8 @@ pub fn without_witness(seen: &BTreeSet<&'static str>) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::museum::Bug;
+
     use super::*;
 
     #[test]

@@ -8,10 +8,7 @@ use std::{
 };
 
 use super::message;
-use crate::{
-    judge::Violation,
-    scenario::{Scenario, program::repository_of, variables},
-};
+use crate::judge::Violation;
 
 const EXTENSIONS: [&str; 17] = [
     "awk", "bash", "c", "cc", "cjs", "cpp", "go", "java", "js", "kt", "mjs", "pl", "py", "rs", "scala", "sh",
@@ -29,23 +26,16 @@ const SHORTEST_SECRET: usize = 6;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProgramContext {
     /// The scenario's folder. `None` without programs.
-    folder: Option<PathBuf>,
+    pub(crate) folder: Option<PathBuf>,
+    /// The git repository around that folder.
+    pub(crate) repository: Option<PathBuf>,
     /// The words of all commands. A word may be a script, or the name of one.
-    commands: Vec<String>,
-    /// The names in `pass_env`.
-    variables: Vec<String>,
+    pub(crate) commands: Vec<String>,
+    /// The names in `pass_env`, with their values.
+    pub(crate) variables: Vec<(String, String)>,
 }
 
 impl ProgramContext {
-    pub(crate) fn of(scenario: &Scenario) -> ProgramContext {
-        let commands = scenario.programs().map(|it| &it.run).chain(scenario.verify.iter().map(|it| &it.run));
-        ProgramContext {
-            folder: scenario.starts_commands().then(|| scenario.real_folder()),
-            commands: commands.flatten().cloned().collect(),
-            variables: scenario.passed_variables().into_iter().map(String::from).collect(),
-        }
-    }
-
     /// The violation without the values of passed variables.
     pub(crate) fn redact(&self, mut violation: Violation) -> Violation {
         let texts = violation.lines.iter_mut().map(|(_, text)| text).chain([&mut violation.headline]);
@@ -55,12 +45,8 @@ impl ProgramContext {
 
     /// A text with `$NAME` for the value of each passed variable. Repros contain the headline and the name of a failure.
     pub(super) fn redacted(&self, text: &str) -> String {
-        self.variables.iter().fold(text.into(), |text, name| {
-            match variables::value(name).filter(|it| it.len() >= SHORTEST_SECRET) {
-                Some(value) => text.replace(&value, &format!("${name}")),
-                None => text,
-            }
-        })
+        let secrets = self.variables.iter().filter(|(_, value)| value.len() >= SHORTEST_SECRET);
+        secrets.fold(text.into(), |text, (name, value)| text.replace(value, &format!("${name}")))
     }
 }
 
@@ -95,7 +81,7 @@ impl SourceFiles {
         self.lists.iter().zip([false, true]).map(|(list, is_of_repository)| {
             list.get_or_init(|| {
                 let folder = self.context.folder.clone();
-                let root = if is_of_repository { folder.and_then(|it| repository_of(&it)) } else { folder };
+                let root = if is_of_repository { self.context.repository.clone() } else { folder };
                 root.map_or(Vec::new(), |root| files_below(root, &self.context.commands))
             })
         })

@@ -283,6 +283,11 @@ impl Observer {
             (Asked::Heartbeat(group), Response::ConsumerGroupHeartbeat(it)) if it.assignment.is_some() => {
                 (None, vec![Event::ProgramRebalances { group }])
             }
+            (_, Response::FindCoordinator(it)) => {
+                let found =
+                    it.coordinators.iter().map(|(key, it)| WireFact::Coordinator(key.clone(), it.err()));
+                return self.facts.extend(found);
+            }
             (Asked::Fetch(isolation, offsets), Response::Fetch(it)) => {
                 self.fetches(isolation, &offsets, it, names);
                 let event = |it: &trial_model::protocol::fetch::PartitionFetched| {
