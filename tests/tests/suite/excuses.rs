@@ -74,12 +74,12 @@ fn reports_name_the_excuse_and_an_option_refuses_it() {
     assert!(
         code == 0
             && text.contains(", 1 excused")
-            && text.contains("expected in Kafka (replaced_moves): reassignments_end"),
+            && text.contains("violation expected in Kafka (replaced_moves): reassignments_end"),
         "{text}"
     );
     let junit = fs::read_to_string(out.join("junit.xml")).unwrap();
     assert!(
-        junit.contains("<skipped message=\"expected in Kafka (replaced_moves): the reassignment"),
+        junit.contains("<skipped message=\"violation expected in Kafka (replaced_moves): the reassignment"),
         "{junit}"
     );
     let result: Value = serde_json::from_str(&run("--format json").1).unwrap();

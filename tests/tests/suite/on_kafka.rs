@@ -58,12 +58,15 @@ fn a_report_says_whether_kafka_was_seen_to_need_an_excuse() {
     let (_, seen) = trial("run excuses/restart-forgets-all-but-one-batch");
     assert!(
         seen.contains(
-            "expected in Kafka (forgotten_batches): producers_fail_for_a_reason (seen on Kafka 4.3.1)"
+            "violation expected in Kafka (forgotten_batches): producers_fail_for_a_reason (seen on Kafka\n       4.3.1)"
         ),
         "{seen}"
     );
     let (_, other) = trial("run regressions/follower-names-an-unknown-epoch");
-    assert!(other.contains("expected in Kafka (misread_epochs): isr_is_full (not confirmed)"), "{other}");
+    assert!(
+        other.contains("violation expected in Kafka (misread_epochs): isr_is_full (not confirmed)"),
+        "{other}"
+    );
 }
 
 #[test]

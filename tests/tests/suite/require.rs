@@ -45,7 +45,7 @@ fn a_loss_stands_against_a_pass_or_fails_the_run() {
     assert!(said.contains("To make this a failure: --require no_loss\n"), "{said}");
     assert!(
         junit.contains("failures=\"0\" errors=\"0\" skipped=\"6\"")
-            && junit.contains("expected in Kafka (lost_replicas)")
+            && junit.contains("violation expected in Kafka (lost_replicas)")
             && junit.contains("are lost; the scenario"),
         "{junit}"
     );

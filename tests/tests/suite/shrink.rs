@@ -239,10 +239,13 @@ fn the_command_writes_a_repro_that_replays() {
         lines[0].starts_with("shrink  no_truncation_below_high_watermark/"),
         "unexpected output:\n{text}"
     );
-    assert!(lines[1].starts_with("  faults  5 → 1     nodes  3+3 → "), "unexpected output:\n{text}");
+    assert!(
+        lines[1].starts_with("  faults  5 → 1     controllers+brokers  3+3 → "),
+        "unexpected output:\n{text}"
+    );
     assert!(lines[2].starts_with("  n4           at 3700ms"), "unexpected output:\n{text}");
     assert!(
-        text.contains("\n  strength     ") && text.contains(" of 50 seeds\n"),
+        text.contains("\n  failure rate ") && text.contains(" of 50 seeds\n"),
         "unexpected output:\n{text}"
     );
     assert!(lines.iter().all(|line| line.chars().count() <= 100), "{text}");

@@ -144,8 +144,8 @@ fn check_files(
 fn valid(scenario: &Scenario) -> String {
     let checks = match scenario.properties.len() {
         0 => "all checks".into(),
-        1 => "1 check or goal".into(),
-        many => format!("{many} checks or goals"),
+        1 => "1 entry in `properties`".into(),
+        many => format!("{many} entries in `properties`"),
     };
     let verify = scenario.verify.as_ref().map(Verify::program);
     let command = |it: &Program| {

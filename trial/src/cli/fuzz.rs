@@ -555,7 +555,7 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
         all => format!("  (regressions: {} of {all} FAILED)", all - passed),
     };
     format!(
-        "base {}  {what}{runs}  {}  shard {}{planted}{without}{known}{regressions}\n",
+        "base seed {}  {what}{runs}  {}  shard {}{planted}{without}{known}{regressions}\n",
         base_text(Seed(campaign.base)),
         counted(campaign.jobs, "job"),
         campaign.shard

@@ -151,7 +151,7 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
         output.say(&format!("wrote {shown}\n{has}  check   trial check {shown}\n  run     {next}\n"));
         if schema.is_none() {
             output.say(
-                "  schema  trial schema -o scenarios/schema/scenario-v1.json   (new files then name it, for your editor)\n",
+                "  schema  trial schema -o scenarios/schema/scenario-v1.json   (for completion in your editor)\n",
             );
         }
     }

@@ -265,7 +265,7 @@ fn human(shrunk: &Shrunk, path: Option<&Path>) -> String {
         |it: &Scenario| format!("{} s", seconds(Span(it.ends().1).nanos(), 1).trim_end_matches(".0"));
     let figures = [
         ("faults", change(before.faults.len().to_string(), after.faults.len().to_string())),
-        ("nodes", change(nodes(before), nodes(after))),
+        ("controllers+brokers", change(nodes(before), nodes(after))),
         ("clients", change(before.clients().len().to_string(), after.clients().len().to_string())),
         ("length", change(length(before), length(after))),
     ];
@@ -286,9 +286,9 @@ fn human(shrunk: &Shrunk, path: Option<&Path>) -> String {
     };
     let before = strength(shrunk.strength_before, shrunk.tried_before);
     let after = strength(shrunk.strength_after, shrunk.tried_after);
-    out.push_str(&format!("  strength     {}\n", change(before, after)));
+    out.push_str(&format!("  failure rate {}\n", change(before, after)));
     if shrunk.rest == Rest::Keep {
-        out.push_str("  kept         the cluster and the settings of its clients (--system reduce)\n");
+        out.push_str("  kept         the cluster and the settings of its clients (--system reduce shrinks them, too)\n");
     }
     if shrunk.cut_short {
         out.push_str("  stopped early by a limit or ctrl-c; more --time may reduce it further\n");

@@ -46,7 +46,7 @@ pub fn text(found: &Found, scenario: &Scenario, run: &str) -> String {
         let required = serde_json::to_string(&found.requirement).unwrap_or_default();
         let keep = match found.is_guessed {
             true => format!("put the setting into the scenario, and \"require\": [{required}]"),
-            false => "put the setting into the scenario: a run then fails if it is no longer enough".into(),
+            false => "put the setting into the scenario, and run that as a regression test".into(),
         };
         if best.holds > 0 {
             out += &format!("  keep it   {keep}\n");

@@ -46,8 +46,9 @@ pub fn text(sweep: &Sweep, program: &str) -> String {
             worst.broken.as_ref().map_or(String::new(), |(check, headline)| format!("  {check}: {headline}"));
         let but = if worst.verdict == Verdict::Pass && worst.is_bad() { ", but" } else { "" };
         let what = format!("{}{but}{what}", worst.verdict.name());
-        let lines =
-            [("worst", &what)].into_iter().chain(sweep.explanation.iter().map(|it| (it.0.as_str(), &it.1)));
+        let lines = [("worst run", &what)]
+            .into_iter()
+            .chain(sweep.explanation.iter().map(|it| (it.0.as_str(), &it.1)));
         lines
             .flat_map(|(label, text)| paragraph(label, text, 3))
             .for_each(|line| out += &format!("{line}\n"));

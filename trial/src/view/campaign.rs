@@ -72,7 +72,7 @@ pub fn page(summary: &CampaignSummary, buckets: &[ViewedBucket<'_>]) -> String {
 /// How the campaign was made, in a line.
 fn about(summary: &CampaignSummary) -> String {
     let mut parts = vec![
-        format!("base {}", base_text(summary.what.base)),
+        format!("base seed {}", base_text(summary.what.base)),
         format!("{} simulated in {}", long(summary.simulated_ms), clock(summary.took_ms)),
     ];
     if summary.of > 1 {

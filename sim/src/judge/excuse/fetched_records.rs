@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: false,
     happens: "a consumer has fetched records that an unclean election then loses",
-    then: "it still returns them, and goes on behind them: it skips what the new leader has written there",
+    then: "it still returns them, and continues after them: it skips what the new leader has written there",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/slow-consumer-holds-lost-records"),
 };

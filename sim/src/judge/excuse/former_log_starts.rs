@@ -18,7 +18,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: false,
     happens: "a replica truncates its log below its start, and dies before it has saved the new start. Or a bit flips in `log-start-offset-checkpoint`, which has no checksum",
-    then: "it finds a start behind its end in the checkpoint, deletes its segments, and begins there with an empty log",
+    then: "it finds a log start offset above its log end offset in the checkpoint, deletes its segments, and begins there with an empty log",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/replica-dies-below-its-saved-start"),
 };

@@ -27,7 +27,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "a batch of an idempotent producer fails, or is rejected as out of order, while batches of the same partition are in the log without its knowledge. A controlled restart of the leader is enough: it then knows only the last batch",
-    then: "the producer gives new sequence numbers to all its open batches of the partition. They are in the log twice, or behind later ones",
+    then: "the producer gives new sequence numbers to all its unacknowledged batches of the partition. They are in the log twice, or out of order",
     ticket: "KAFKA-14034",
     on_kafka: OnKafka::Seen("producers/idempotent-retry-meets-a-restart"),
 };

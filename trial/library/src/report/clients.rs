@@ -76,7 +76,7 @@ fn producer(it: &ProducerTotal) -> Vec<String> {
     // Most faults hinder only some producers.
     let is_worse = |waits: &Waits| it.waits.is_none_or(|calm| waits.longest > calm.longest);
     let in_faults = it.waits_in_faults.filter(is_worse);
-    lines.extend(in_faults.map(|waits| format!("during faults p50 {}", times(waits))));
+    lines.extend(in_faults.map(|waits| format!("but during faults p50 {}", times(waits))));
     lines.extend(queued(in_faults, it.queued_in_faults.as_ref()));
     lines
 }
@@ -165,7 +165,7 @@ mod tests {
             [
                 "shop     12,001 acknowledged; produce latency p50 4.1 ms, p99 9.0 ms, max 21 ms",
                 "shop     12,001 acknowledged, 2,202 lost; produce latency p50 4.1 ms, p99 9.0 ms, max 21 ms",
-                "         during faults p50 4.1 ms, p99 9.0 ms, max 8.4 s",
+                "         but during faults p50 4.1 ms, p99 9.0 ms, max 8.4 s",
                 "billing  12,001 processed, 2 reprocessed",
             ]
         );

@@ -67,7 +67,7 @@ impl ExcusedCheck {
     fn opening(&self) -> String {
         let at = seconds(self.first.at, 1);
         match self.outcome {
-            Leniency::Excused => format!("expected in Kafka ({})", self.excuse),
+            Leniency::Excused => format!("violation expected in Kafka ({})", self.excuse),
             Leniency::NotJudged => format!("not judged from {at} s on, by {}", self.excuse),
         }
     }
@@ -97,7 +97,7 @@ impl Summary {
     }
 
     /// A line for each excuse, with its checks:
-    /// `expected in Kafka (unclean_elections): no_duplicates (seen on Kafka 4.3.1)`.
+    /// `violation expected in Kafka (unclean_elections): no_duplicates (seen on Kafka 4.3.1)`.
     pub fn excuse_lines(&self) -> Vec<String> {
         let mut all: Vec<(&ExcusedCheck, Vec<&str>)> = Vec::new();
         for it in &self.excused {

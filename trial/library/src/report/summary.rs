@@ -441,7 +441,8 @@ fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Op
         return match (missing, unexpected, &around.cut_short) {
             (None, None, _) => (Verdict::Pass, None),
             (None, Some(other), _) => {
-                let why = format!("{other} was violated unexpectedly; only {expected} was expected to be");
+                let why =
+                    format!("{other} was violated, but the scenario expects only a violation of {expected}");
                 (Verdict::Fail, Some(why))
             }
             (Some(_), None, Some(why)) => (Verdict::Inconclusive, Some(why.clone())),

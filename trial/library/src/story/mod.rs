@@ -238,12 +238,8 @@ mod tests {
         let (moments, text) = told(scenario, 1);
         assert!(moments.len() <= LINES && moments.windows(2).all(|pair| pair[0].at <= pair[1].at));
         let at = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part:?} is missing:\n{text}"));
-        let order = [
-            at("Fault: power loss"),
-            at("fences"),
-            at("becomes the leader of orders-"),
-            at("back in the ISR"),
-        ];
+        let order =
+            [at("Fault: power loss"), at("fences"), at("becomes the leader of orders-"), at("joins the ISR")];
         assert!(order.is_sorted(), "{text}");
         let wide = text.lines().find(|line| line.chars().count() > COLUMNS);
         assert_eq!(wide, None);

@@ -142,7 +142,7 @@ impl Words<'_> {
                     (_, Some(to)) => {
                         let before = format!("{} becomes the leader of ", self.name(to));
                         let after = match unclean {
-                            true => ", although it may lack committed records: no replica in sync can lead.",
+                            true => ", although it may lack committed records: no in-sync replica can lead.",
                             false => ".",
                         };
                         self.partition(90, &before, *partition, after)
@@ -155,9 +155,9 @@ impl Words<'_> {
                 self.partition(72, &format!("{} {leave} the ISR of ", self.all(gone)), *partition, ".")
             }
             Event::IsrExpanded { partition, from, state, active: true, .. } => {
-                let back = left(&state.isr, from);
-                let are = if back.len() == 1 { "has caught up and is" } else { "have caught up and are" };
-                self.partition(65, &format!("{} {are} back in the ISR of ", self.all(back)), *partition, ".")
+                let added = left(&state.isr, from);
+                let join = if added.len() == 1 { "joins" } else { "join" };
+                self.partition(65, &format!("{} {join} the ISR of ", self.all(added)), *partition, ".")
             }
             Event::ReplicasMoved { partition, moved, active: true, .. } => {
                 let after = match (self.all(moved.adding.iter()), self.all(moved.removing.iter())) {
@@ -285,16 +285,16 @@ impl Words<'_> {
     fn of_client(&self, event: &Event) -> Option<Moment> {
         match event {
             Event::BatchRetried { partition, error, .. } => {
-                let before = format!("{} sends a batch again after {}, to ", self.me(), error.name());
+                let before = format!("{} retries a batch after {}, to ", self.me(), error.name());
                 self.partition(58, &before, *partition, ".").map(Moment::repeated)
             }
             Event::RecordsRenumbered { partition, error, .. } => {
                 let before = format!(
-                    "After {}, {} gives new sequence numbers to its open batches for ",
+                    "After {}, {} gives new sequence numbers to its unacknowledged batches for ",
                     error.name(),
                     self.me()
                 );
-                self.partition(78, &before, *partition, ": brokers cannot recognise them any more.")
+                self.partition(78, &before, *partition, ": brokers cannot deduplicate them any more.")
                     .map(Moment::repeated)
             }
             Event::RecordFailed { error, .. } => {
