@@ -714,7 +714,7 @@ fn report(
     };
     if let Some(judge) = judge.as_ref().filter(|_| scenario.starts_commands()) {
         programs.is_unchecked = scenario.verify.is_none() && !judge.history().programs.has_assertions;
-        programs.notes.extend(crate::judge::programs::notes(&judge.ledger(), &names.get()));
+        programs.notes.extend(crate::judge::notes::notes(&judge.ledger(), &names.get()));
     }
     let timeline = judge.as_ref().map(|it| {
         it.timeline(Surroundings {

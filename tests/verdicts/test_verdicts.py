@@ -161,3 +161,53 @@ def test_a_group_without_a_coordinator_is_inconclusive(trial):
     topology = {"controllers": 1, "brokers": 1, "broker_config": config, "topics": [{"name": "orders"}]}
     result = trial(BOOKS, "services.py writes all", feed=False, topology=topology)
     result.expect("INCONCLUSIVE", "never found the coordinator of ledger: COORDINATOR_NOT_AVAILABLE")
+
+
+def test_a_second_verify_cannot_clear_a_failure_whose_records_the_first_has_consumed(trial):
+    result = trial("services.py beats", feed=False, verify="services.py finds_a_record_once")
+    result.expect("INCONCLUSIVE", "it is there")
+
+
+def test_updates_of_one_key_are_no_heartbeats(trial):
+    trial("services.py updates_one_key", feed=False).expect("PASS", "app 50 acknowledged")
+
+
+def test_equal_batches_in_flight_are_different_records(trial):
+    result = trial("services.py repeats_itself", BOOKS, feed=False, require=["no_repeats"])
+    result.expect("PASS", "app 50 acknowledged")
+
+
+def test_a_later_record_with_the_same_value_is_no_retry(trial):
+    faults = fault("8s", shutdown={"node": "followers:orders-0"})
+    result = trial("services.py never_retries", feed=False, faults=faults, require=[{"wait": {"longest": "30s"}}])
+    result.expect("FAIL", "FAIL wait")
+
+
+def test_the_wire_cannot_decide_the_latency_of_records_that_never_left_the_library(trial):
+    faults = fault("8s", "5350ms", crash={"node": "all:brokers"})
+    trial("services.py never_retries", feed=False, faults=faults, require=[WAIT]).expect("INCONCLUSIVE", "undecided")
+
+
+def test_a_consumer_of_the_wrong_topic_is_inconclusive_beside_a_producing_program(trial):
+    trial("services.py writes all", f"{BOOKS} invoices", feed=False).expect("INCONCLUSIVE", "it reads invoices")
+
+
+def test_no_gaps_fails_for_a_consumer_that_has_exited(trial):
+    trial("broken.py stops_after_50", require=["no_gaps"]).expect("FAIL", "150 records are never processed")
+
+
+def test_the_wire_cannot_decide_no_gaps_for_what_a_dead_process_had_fetched(trial):
+    feed = {"producer": {"name": "feed", "topic": "orders", "rate": "10/s", "from": "5s", "until": "7s"}}
+    faults = fault("1s", "9s", crash={"node": "app"})
+    result = trial("broken.py restarts_at_the_end", feed=False, clients=[feed], faults=faults, require=["no_gaps"])
+    result.expect("INCONCLUSIVE", "no_gaps is undecided")
+
+
+@pytest.mark.parametrize("programs", [["books_a_shard 0 1", "books_a_shard 2"], ["has_a_new_group_at_each_start"]])
+def test_a_group_does_not_lag_in_what_another_has_taken_over(trial, programs):
+    faults, required = fault("1s", "9s", crash={"node": "app"}), [{"lag": {"at_most": 0}}]
+    trial(*(f"services.py {it}" for it in programs), faults=faults, verify=BOOKED, require=required).expect("PASS")
+
+
+def test_an_admin_job_needs_no_record(trial):
+    trial("services.py adds_a_partition").expect("PASS")

@@ -465,6 +465,7 @@ mod museum {
 
     /// The promise that `bug` breaks with the first of `seeds` that finds it. The same seed must pass without the
     /// bug. A range that begins near a seed that finds the bug saves time.
+    // A range begins at or near a known seed. `--nocapture` prints the one that finds the bug now.
     fn broken_by(bug: Bug, seeds: Range<u64>) -> String {
         let (planted, most) = (Museum::CLOSED.with(bug), seeds.end);
         let mut seeds = seeds;
@@ -485,7 +486,7 @@ mod museum {
 
     #[test]
     fn restarted_leader_votes_in_own_epoch() {
-        broken_by(Bug::RestartedLeaderVotesInOwnEpoch, 2_100..5_000);
+        broken_by(Bug::RestartedLeaderVotesInOwnEpoch, 2_273..5_000);
     }
 
     #[test]

@@ -180,7 +180,7 @@ impl Judge {
         if self.history.programs.has(node) {
             self.history.programs.event(at, node, event);
             self.history.wire.event(at, node, event);
-            if node == VERIFY && self.history.wire.withholds(event) {
+            if node == VERIFY && self.history.wire.withholds(at, event) {
                 return;
             }
         }

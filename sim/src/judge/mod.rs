@@ -11,6 +11,7 @@
 //! - `consequences`: which checks fail because of another one.
 //! - `replayed`: compares a transaction coordinator with its log.
 //! - `wire`: what the requests of programs show. `untested`: whether a program has done its work.
+//! - `undecided`: what the wire leaves open. `notes`: what a report adds about programs.
 //! - `ledger`: the state of every record, for its producer and for each reader.
 //! - `totals`: what the clients got. `require`: what a scenario requires of it.
 //! - `losses`, `counts`, `group_lag`, `unshown`: results that are no violation but that users want to know.
@@ -44,6 +45,8 @@ pub(crate) mod unread;
 pub mod unshown;
 pub(crate) mod wire;
 pub(crate) mod untested;
+mod undecided;
+pub(crate) mod notes;
 pub mod ledger;
 pub mod totals;
 pub mod require;

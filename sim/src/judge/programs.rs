@@ -11,12 +11,10 @@ use trial_model::{
 use super::{
     failure::output::ProgramOutput,
     found::{Label, Violation},
-    ledger::{ConsumedState, Ledger},
 };
-use crate::{trace::names::RunNames, words::moment};
 
 /// A report shows so many of a program's last lines, and of its refusals.
-const SHOWN: usize = 3;
+pub(super) const SHOWN: usize = 3;
 
 /// What the programs of a run have done.
 #[derive(Default)]
@@ -122,27 +120,4 @@ pub fn how_it_ends(status: i32) -> String {
 /// Whether a refusal is that of a system call.
 pub(crate) fn is_of_system_call(refusal: &str) -> bool {
     refusal.starts_with("makes system call")
-}
-
-/// What a report notes about programs: refused system calls, and consumers that exited with records left.
-pub(crate) fn notes(ledger: &Ledger<'_>, names: &RunNames) -> Vec<String> {
-    let history = ledger.scene.history;
-    let calls = history.programs.refusals.iter().filter(|it| is_of_system_call(&it.1));
-    let calls = calls.map(|(node, what)| format!("{} {what}", names.node_name(*node)));
-    let behind =
-        ledger.readers().filter(|it| ledger.consumed(it).any(|it| it.state == ConsumedState::Pending));
-    let exits = behind.flat_map(|it| it.nodes).filter_map(|node| {
-        let at = history.wire.nodes.get(&node)?.lives.last().filter(|it| it.status == Some(0))?.ended?;
-        let error = history
-            .programs
-            .output
-            .last_error(node)
-            .map_or(String::new(), |it| format!(". It printed: {it:.300}"));
-        Some(format!(
-            "{} exited with code 0 at {}, and is not restarted{error}",
-            names.node_name(node),
-            moment(at.0)
-        ))
-    });
-    calls.take(SHOWN).chain(exits.take(SHOWN)).collect()
 }

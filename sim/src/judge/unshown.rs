@@ -9,11 +9,7 @@ use trial_model::{
     units::{NodeId, NodeSet},
 };
 
-use super::{
-    Judge,
-    history::SendOutcome,
-    untested::{undecided, untested},
-};
+use super::{Judge, history::SendOutcome, undecided::undecided, untested::untested};
 use crate::{
     scenario::{
         Scenario,

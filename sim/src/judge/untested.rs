@@ -3,7 +3,7 @@
 use trial_model::{protocol::produce::Acks, units::NodeId};
 
 use super::{
-    ledger::{Ledger, ReaderKind},
+    ledger::Ledger,
     programs::how_it_ends,
     require::Requirement,
     scene::Scene,
@@ -29,7 +29,7 @@ struct Application<'a> {
 struct TopicRecords<'a> {
     name: &'a str,
     records: u64,
-    /// Whether a built-in client has written them.
+    /// Whether they are input: their writer is a built-in client, or a program that reads nothing.
     is_fed: bool,
     is_read: bool,
 }
@@ -59,7 +59,12 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
             .or_else(|| it.committed_nothing(ledger))
             .or_else(|| (unread.is_some() && !is_checked && it.is_idle()).then(|| it.unconnected()))
     });
-    if own.is_some() || all.iter().any(|it| it.has_records() || it.any(|it| !it.records.is_empty())) {
+    let is_admin_job =
+        |it: &Traffic| it.administers && it.exited_at().is_some() && it.coordinators.is_empty();
+    if own.is_some()
+        || (input.is_some() && all.iter().all(|it| it.any(is_admin_job)))
+        || all.iter().any(|it| it.has_records() || it.any(|it| !it.records.is_empty()))
+    {
         return own;
     }
     // No program has got or sent a record.
@@ -87,28 +92,6 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
     }
 }
 
-/// Why the wire cannot decide `no_repeats`. A library drops what it has fetched ahead, so a record that is fetched twice may
-/// be processed once. With offsets in transactions, only one attempt counts.
-pub(crate) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<String> {
-    if !scenario.require.contains(&Requirement::NoRepeats) {
-        return None;
-    }
-    let wire = &ledger.scene.history.wire;
-    ledger.readers().filter(|it| it.kind != ReaderKind::BuiltIn).find_map(|reader| {
-        let mut transactional = wire.nodes.values().flat_map(|it| &it.transactional_groups);
-        let is_open = reader.nodes.iter().any(|node| wire.nodes.contains_key(node))
-            && !transactional.any(|it| reader.group.as_ref() == Some(it));
-        let again = reader.handled.iter().filter(|it| is_open && it.deliveries > 1).count() as u64;
-        (again > 0).then(|| {
-            format!(
-                "no_repeats is undecided: {} got {} again. Only `verify` can tell whether it processed them twice",
-                reader.name,
-                records(again)
-            )
-        })
-    })
-}
-
 fn topics<'a>(ledger: &Ledger<'a>) -> Vec<TopicRecords<'a>> {
     let (scene, history) = (ledger.scene, ledger.scene.history);
     let of = |it: &super::history::Partition| TopicRecords {
@@ -121,7 +104,9 @@ fn topics<'a>(ledger: &Ledger<'a>) -> Vec<TopicRecords<'a>> {
     for (sent, entry) in history.records.iter().zip(&ledger.produced) {
         if entry.is_committed && !entry.is_of_audit && sent.node != VERIFY {
             all[sent.place as usize].records += 1;
-            all[sent.place as usize].is_fed |= !history.programs.has(sent.node);
+            all[sent.place as usize].is_fed |= history.wire.nodes.get(&sent.node).is_none_or(|it| {
+                it.fetches.is_empty() && it.subscriptions.is_empty() && it.share_subscriptions.is_empty()
+            });
         }
     }
     for reader in ledger.readers() {

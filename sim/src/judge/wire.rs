@@ -7,9 +7,11 @@ use std::{collections::BTreeMap, ops::Range};
 use trial_model::{
     event::{Event, RecordTag},
     protocol::{ErrorCode, TopicName, produce::Acks},
-    time::Instant,
+    time::{Instant, Timestamp},
     units::{GroupId, NodeId, Offset, Sequence, TopicId, TopicPartition},
 };
+
+use super::{failure::output::failure_in, programs::how_it_ends};
 
 /// One thing that a program has done on the network.
 #[derive(Clone, Debug)]
@@ -25,8 +27,10 @@ pub(crate) enum WireFact {
     Coordinator(GroupId, Option<ErrorCode>),
     /// It has a connection with another program.
     HasPeer,
-    /// It sends a new batch. `records` has the hashes of each record's key and value.
-    Sends { topic: TopicId, first: RecordTag, acks: Acks, records: Vec<RecordHash> },
+    /// It changes topics, configs or leaders.
+    Administers,
+    /// It sends a new batch.
+    Sends { topic: TopicId, first: RecordTag, acks: Acks, records: Vec<(RecordHash, Timestamp)> },
     /// It sends a batch with the sequence number of an earlier batch that had other records.
     ReusesSequence { tags: Range<u64>, sequence: Sequence },
     /// The response to a batch: its base offset, or the error.
@@ -38,7 +42,7 @@ pub(crate) enum WireFact {
     /// It commits the offsets of a group in a transaction.
     CommitsInTransaction(GroupId),
     /// A fetch has returned these offsets. An empty range is a new position.
-    Fetched { partition: TopicPartition, offsets: Range<Offset>, read_committed: bool },
+    Fetched { partition: TopicPartition, offsets: Range<Offset>, read_committed: bool, is_first: bool },
     /// `verify` starts. Readers need not have the records that were sent after `due_until`. The failure of a
     /// `provisional` run does not count: it runs again.
     Verifies { due_until: Instant, provisional: bool },
@@ -55,6 +59,7 @@ pub(crate) struct RecordHash {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WireRecord {
     pub(crate) hash: RecordHash,
+    pub(crate) timestamp: Timestamp,
     pub(crate) acks: Acks,
     /// The first acknowledgement, or else the last error.
     pub(crate) response: Option<(Instant, Result<Offset, ErrorCode>)>,
@@ -66,6 +71,8 @@ pub(crate) struct WireFetch {
     pub(crate) at: Instant,
     pub(crate) offsets: Range<Offset>,
     pub(crate) read_committed: bool,
+    /// Whether it is the first of its process in this partition.
+    pub(crate) is_first: bool,
 }
 
 /// One process of a program, from its start to its end.
@@ -83,6 +90,9 @@ pub(crate) struct Traffic {
     pub(crate) dials_kafka: bool,
     pub(crate) has_response: bool,
     pub(crate) has_peer: bool,
+    pub(crate) administers: bool,
+    /// When it first and last joined each group.
+    pub(crate) joins: BTreeMap<GroupId, (Instant, Instant)>,
     /// The last error for each coordinator that it has looked up. `None` once it has found it.
     pub(crate) coordinators: BTreeMap<GroupId, Option<ErrorCode>>,
     pub(crate) failed_connections: Vec<(Instant, NodeId)>,
@@ -105,8 +115,11 @@ pub(crate) struct Wire {
     /// When `verify` last started, or would have.
     pub(crate) verified_at: Option<Instant>,
     pub(crate) due_until: Option<Instant>,
-    /// While `verify` is provisional: whether it has failed.
-    pub(crate) provisional_failure: Option<bool>,
+    pub(crate) is_provisional: bool,
+    /// When and how a provisional `verify` has failed.
+    pub(crate) provisional_failure: Option<(Instant, String)>,
+    /// Whether it has committed, sent or synced anything. That may change what its second run finds.
+    pub(crate) provisional_has_written: bool,
 }
 
 fn add<T: PartialEq>(set: &mut Vec<T>, new: T) {
@@ -125,6 +138,21 @@ impl Traffic {
         self.lives.iter().rfind(|life| life.started <= at)?.ended
     }
 
+    /// When it has exited with code 0, after which it is not restarted.
+    pub(crate) fn exited_at(&self) -> Option<Instant> {
+        self.lives.last().filter(|it| it.status == Some(0))?.ended
+    }
+
+    /// Whether a later process reads the topics of this group with a new group id.
+    pub(crate) fn has_replaced(&self, group: &GroupId) -> bool {
+        let Some(ended) = self.joins.get(group).and_then(|it| self.end_of_process(it.1)) else {
+            return false;
+        };
+        self.subscriptions.iter().any(|(other, topic)| {
+            self.joins[other].0 > ended && self.subscriptions.contains(&(group.clone(), topic.clone()))
+        })
+    }
+
     pub(crate) fn has_fetched(&self) -> bool {
         self.fetches.values().flatten().any(|fetch| !fetch.offsets.is_empty())
     }
@@ -140,10 +168,17 @@ impl Wire {
             WireFact::Coordinator(key, error) => {
                 traffic.coordinators.entry(key).and_modify(|it| *it = it.and(error)).or_insert(error);
             }
+            WireFact::Administers => traffic.administers = true,
             WireFact::HasPeer => traffic.has_peer = true,
             WireFact::Sends { topic, first, acks, records } => {
                 assert_eq!(first.0, traffic.records.len() as u64, "tags count the records of a node");
-                let record = |hash| WireRecord { hash, acks, response: None, reused_sequence: None };
+                let record = |(hash, timestamp)| WireRecord {
+                    hash,
+                    timestamp,
+                    acks,
+                    response: None,
+                    reused_sequence: None,
+                };
                 traffic.records.extend(records.into_iter().map(record));
                 add(&mut traffic.written_topics, topic);
             }
@@ -158,18 +193,24 @@ impl Wire {
                 }
             }
             WireFact::Subscribes { group, topics } => {
+                traffic.joins.entry(group.clone()).or_insert((at, at)).1 = at;
                 topics.into_iter().for_each(|it| add(&mut traffic.subscriptions, (group.clone(), it)));
             }
             WireFact::Shares { group, topics } => {
                 topics.into_iter().for_each(|it| add(&mut traffic.share_subscriptions, (group.clone(), it)));
             }
             WireFact::CommitsInTransaction(group) => add(&mut traffic.transactional_groups, group),
-            WireFact::Fetched { partition, offsets, read_committed } => {
-                traffic.fetches.entry(partition).or_default().push(WireFetch { at, offsets, read_committed });
+            WireFact::Fetched { partition, offsets, read_committed, is_first } => {
+                traffic.fetches.entry(partition).or_default().push(WireFetch {
+                    at,
+                    offsets,
+                    read_committed,
+                    is_first,
+                });
             }
             WireFact::Verifies { due_until, provisional } => {
                 (self.verified_at, self.due_until) = (Some(at), Some(due_until));
-                self.provisional_failure = provisional.then_some(false);
+                self.is_provisional = provisional;
             }
         }
     }
@@ -194,14 +235,23 @@ impl Wire {
     }
 
     /// Whether the checks must not hear this event of `verify`, because it runs again if it fails.
-    pub(super) fn withholds(&mut self, event: &Event) -> bool {
-        let Some(has_failed) = &mut self.provisional_failure else { return false };
-        *has_failed |= match event {
-            Event::ProgramPrinted { line } => super::failure::output::failure_in(line).is_some(),
-            Event::ProgramAsserted { is_goal, holds, .. } => !is_goal && !holds,
-            Event::ProgramEnded { status, asked } => *status != 0 || *asked,
+    pub(super) fn withholds(&mut self, at: Instant, event: &Event) -> bool {
+        let failure = match event {
+            _ if !self.is_provisional => return false,
+            Event::ProgramPrinted { line } => failure_in(line).map(String::from),
+            Event::ProgramAsserted { message, is_goal, holds, .. } => {
+                (!is_goal && !holds).then(|| message.clone())
+            }
+            Event::ProgramEnded { status, asked } => {
+                (*status != 0 || *asked).then(|| format!("it {}", how_it_ends(*status)))
+            }
+            Event::ProgramCommitted { .. } | Event::RecordSent { .. } | Event::ProgramSynced { .. } => {
+                self.provisional_has_written = true;
+                return false;
+            }
             _ => return false,
         };
+        self.provisional_failure = self.provisional_failure.take().or(failure.map(|it| (at, it)));
         true
     }
 

@@ -215,8 +215,8 @@ fn every_command_has_a_manual_page() {
     }
     assert_eq!(seen, fs::read_dir(dir.join("man1")).expect("the pages are there").count());
     assert!(read("trial-run").is_ok_and(|page| page.contains("\\-\\-without\\-check")));
-    let (_, one, _) = trial(&dir, &["man", "museum", "bench"]);
-    assert_eq!(Some(one), read("trial-museum-bench").ok());
+    let (_, one, _) = trial(&dir, &["man", "museum", "show"]);
+    assert_eq!(Some(one), read("trial-museum-show").ok());
     let (code, _, stderr) = trial(&dir, &["man", "musem"]);
     assert!(code == 2 && stderr.contains("did you mean `museum`?"), "{stderr}");
 }

@@ -150,7 +150,7 @@ fn a_missing_controller_and_failed_steps_stand_against_a_pass() {
         let (code, said) = run(&[]);
         assert!(code == 0 && said.contains("PASS  but the cluster has no controller for 7"), "{said}");
         assert!(said.contains("a step of op fails") && said.contains("create topic late: "), "{said}");
-        let limit = r#"{"controller_gap": {"longest": "30s"}}"#;
+        let limit = r#"{"controller_gap": {"max": "30s"}}"#;
         assert!(said.contains(&format!("--require '{limit}'")), "{said}");
         for (requirement, name) in [(limit, "controller_gap"), ("no_failed_steps", "no_failed_steps")] {
             let (code, said) = run(&["--require", requirement]);

@@ -65,7 +65,10 @@ fn every_command_applies_every_option() {
 #[test]
 fn options_name_the_same_run_in_all_commands() {
     let project = with_scenario(project!("options-same-run"));
-    let export = |run: &str| project.trial(&format!("trace export {run} --as csv -o -"));
+    let export = |run: &str| {
+        expect(&project, &format!("trace export {run} --as csv -o events.csv"), 0, "events");
+        project.read("events.csv")
+    };
     for run in ["s@2", "s --seed 3", "s@1 --set topology.brokers=2", "s@1 --properties server.properties"] {
         let (exit, _) = project.trial(&format!("run {run}"));
         let result = latest(&project, "result.json");

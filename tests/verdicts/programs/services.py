@@ -5,7 +5,8 @@ import os
 import time
 
 from confluent_kafka import TopicPartition
-from parts import book, consumer, main, producer, read_all, records, send
+from confluent_kafka.admin import AdminClient, NewPartitions
+from parts import book, config, consumer, main, producer, read_all, records, send
 
 
 def writes(acks, value=None):
@@ -76,7 +77,46 @@ def asks_once():
 
 
 def beats():
-    send(producer(), itertools.count(), "invoices", pause=2, key="alive")
+    send(producer(), itertools.repeat("alive"), "invoices", pause=2, partition=0)
+
+
+def updates_one_key():
+    send(producer(), range(50), pause=1, key="account")
+
+
+def finds_a_record_once():
+    reader = consumer("invoices", group_id="verify")
+    found = [it.offset() for it in reader.consume(1000, 6)]
+    reader.close()
+    if 0 in found:
+        print("FAIL it is there")
+
+
+def repeats_itself():
+    writer = producer(linger_ms=0, batch_num_messages=1)
+    for _ in range(10):
+        send(writer, ["click"] * 5, pause=0, partition=0)
+
+
+def never_retries():
+    send(producer(retries=0, message_timeout_ms=1000), ["tick"] * 40, pause=0.5, partition=0)
+
+
+def books_a_shard(*partitions):
+    reader = consumer(None, group_id=f"shard-{partitions[0]}")
+    reader.assign([TopicPartition("orders", int(it)) for it in partitions])
+    for order in records(reader):
+        book(order)
+
+
+def has_a_new_group_at_each_start():
+    for order in records(consumer(group_id=f"cache-{time.time()}")):
+        book(order)
+
+
+def adds_a_partition():
+    admin = AdminClient(config({}))
+    admin.create_partitions([NewPartitions("orders", 4)])["orders"].result()
 
 
 def syncs(times):

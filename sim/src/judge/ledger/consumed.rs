@@ -69,6 +69,8 @@ pub(crate) struct Handling {
     /// How often a program or a share group has got the record.
     pub(crate) deliveries: u16,
     pub(crate) is_archived: bool,
+    /// A program fetched it without a commit, and the next process began after it. It may not have been processed.
+    pub(crate) is_in_doubt: bool,
 }
 
 /// How far a reader has come.

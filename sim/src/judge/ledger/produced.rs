@@ -158,14 +158,26 @@ impl Ledger<'_> {
         self.enter_losses();
     }
 
-    /// A library may put a record into a new batch when it retries, and an application may send it again.
+    /// A library may put a record into a new batch when it retries, and an application may send it again. If a program
+    /// repeats a key and value on purpose, only the timestamp tells a retry.
     fn enter_retries(&mut self) {
         let history = self.scene.history;
+        let content_of = |sent: &SentRecord| {
+            let it = history.wire.record(sent.node, sent.nth)?;
+            let process = history.wire.nodes[&sent.node].end_of_process(sent.at);
+            Some((it, (sent.node, process, history.partitions[sent.place as usize].id.topic, it.hash)))
+        };
+        let mut stored: Lookup<_, u32> = Lookup::default();
+        for (sent, _) in history.records.iter().zip(&self.produced).filter(|it| it.1.state.is_acknowledged())
+        {
+            if let Some((_, content)) = content_of(sent) {
+                *stored.entry(content).or_default() += 1;
+            }
+        }
         let mut open: Lookup<_, VecDeque<usize>> = Lookup::default();
         for (record, sent) in history.records.iter().enumerate() {
-            let Some(it) = history.wire.record(sent.node, sent.nth) else { continue };
-            let process = history.wire.nodes[&sent.node].end_of_process(sent.at);
-            let content = (sent.node, process, history.partitions[sent.place as usize].id.topic, it.hash);
+            let Some((it, content)) = content_of(sent) else { continue };
+            let content = (content, (stored.get(&content) > Some(&1)).then_some(it.timestamp));
             let is_earlier = |first: &mut usize| history.records[*first].at < sent.at;
             if let Some(first) = open.get_mut(&content).and_then(|all| all.pop_front_if(is_earlier)) {
                 self.produced[first].state = ProducedState::Retried;

@@ -15,7 +15,11 @@ use super::{
     consumed::{Handling, ReadPosition, due_from},
 };
 use crate::{
-    judge::wire::{Traffic, WireFetch},
+    judge::{
+        require::Requirement,
+        setup::ClientKind,
+        wire::{Traffic, WireFetch},
+    },
     trace::names::VERIFY,
 };
 
@@ -66,21 +70,45 @@ impl Ledger<'_> {
         groups.map(|(id, _)| id)
     }
 
-    /// `None` for a group that only coordinates its members, as those of Kafka Connect do.
+    /// `None` for a group that only coordinates its members, as those of Kafka Connect do, or that a restart has replaced.
     pub(super) fn program_group(&self, id: &GroupId) -> Option<Reader> {
         let group = self.scene.history.programs.groups.get(id)?;
         let nodes: Vec<NodeId> = group.members.iter().copied().filter(|it| *it != VERIFY).collect();
         let subscribes = self.traffic(&nodes).flat_map(|it| &it.subscriptions).any(|it| it.0 == *id);
-        let reads = |partition: TopicPartition| self.groups_of(&nodes, partition.topic).any(|it| it == id);
-        (subscribes || !(nodes.is_empty() || group.committed.is_empty()))
+        if self.traffic(&nodes).all(|it| it.has_replaced(id)) {
+            return None;
+        }
+        // Programs that assign partitions themselves may share a topic out among their groups.
+        let is_of_others = |partition| {
+            let all = self.scene.history.wire.nodes.iter();
+            let mut fetchers =
+                all.filter(|it| *it.0 != VERIFY && it.1.fetches.contains_key(&partition)).peekable();
+            !subscribes && fetchers.peek().is_some() && fetchers.all(|it| !nodes.contains(it.0))
+        };
+        let reads = |partition: TopicPartition| {
+            self.groups_of(&nodes, partition.topic).any(|it| it == id) && !is_of_others(partition)
+        };
+        (subscribes || !group.committed.is_empty())
             .then(|| self.reader(id.as_str(), Some(id), &nodes, &reads))
     }
 
-    /// A program also reads topics that it writes, such as a changelog. It need not follow them to their end.
+    /// A program also reads topics that it writes, such as a changelog. It need not follow them to their end, unless a
+    /// requirement can mean no other reader.
     fn without_group(&self, name: &str, nodes: Vec<NodeId>) -> Option<Reader> {
+        let (history, required) = (self.scene.history, &self.scene.setup.required);
+        let reads_input = |it: &Traffic| it.fetches.keys().any(|id| !it.written_topics.contains(&id.topic));
+        let is_meant = required
+            .iter()
+            .any(|it| matches!(it, Requirement::NoGaps | Requirement::NoRepeats | Requirement::Lag(_)))
+            && self.scene.setup.clients.iter().all(|it| it.auditor || it.kind != ClientKind::Consumer)
+            && history
+                .wire
+                .nodes
+                .iter()
+                .all(|(node, it)| *node == VERIFY || (it.subscriptions.is_empty() && !reads_input(it)));
         let reads = |partition: TopicPartition| {
             self.traffic(&nodes).any(|it| it.fetches.contains_key(&partition))
-                && self.traffic(&nodes).all(|it| !it.written_topics.contains(&partition.topic))
+                && (is_meant || self.traffic(&nodes).all(|it| !it.written_topics.contains(&partition.topic)))
                 && self.groups_of(&nodes, partition.topic).next().is_none()
         };
         self.scene
@@ -123,6 +151,7 @@ impl Ledger<'_> {
             for LogEntry { record, handling, .. } in log.into_iter().filter(|it| it.handling.deliveries > 0) {
                 let sum = &mut reader.handled[record];
                 sum.at = if sum.deliveries == 0 { handling.at } else { sum.at.min(handling.at) };
+                sum.is_in_doubt |= handling.is_in_doubt;
                 sum.times = sum.times.saturating_add(handling.times);
                 sum.deliveries = sum.deliveries.saturating_add(handling.deliveries.div_ceil(groups));
             }
@@ -181,13 +210,18 @@ impl Ledger<'_> {
         let has_group = commits.is_some();
         for commit in commits.into_iter().flatten().map(Some).chain([None]) {
             while let Some(fetch) = fetches.next_if(|it| commit.is_none_or(|(at, _)| it.at <= at)) {
+                if fetch.is_first {
+                    within(log, &(committed..fetch.offsets.start))
+                        .for_each(|it| it.handling.is_in_doubt = it.is_fetched);
+                }
                 let is_returned = |it: &&mut LogEntry| {
                     // After a loss, another record gets the offset.
                     self.produced[it.record].from.min(self.scene.history.records[it.record].at) <= fetch.at
                         && (!fetch.read_committed || self.produced[it.record].is_committed)
                 };
                 for it in within(log, &fetch.offsets).filter(is_returned) {
-                    let Handling { at, times, deliveries, .. } = &mut it.handling;
+                    let Handling { at, times, deliveries, is_in_doubt, .. } = &mut it.handling;
+                    *is_in_doubt = false;
                     *at = if *deliveries == 0 { fetch.at } else { *at };
                     *deliveries = if has_group { deliveries.saturating_add(1) } else { 1 };
                     it.is_fetched = true;

@@ -21,7 +21,16 @@ declare! {
 }
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
-    usual(run, names).or_else(|| absent(Finding::NoGroupForGaps, None, run))
+    usual(run, names).or_else(|| absent(Finding::NoGroupForGaps, None, run)).or_else(|| {
+        let (it, _) = run
+            .clients
+            .groups
+            .iter()
+            .zip(run.examples)
+            .find(|it| it.1.has_exited && it.0.lag > it.1.fetched)?;
+        let headline = format!("{} never processed by {}: it has exited", are(it.lag, "record"), it.group);
+        Some(Violation::new(Finding::RecordsNeverProcessed, headline))
+    })
 }
 
 pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {

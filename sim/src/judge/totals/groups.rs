@@ -69,6 +69,8 @@ pub(crate) struct Examples {
     pub(crate) slowest_at: Instant,
     /// Whether it has begun to read.
     pub(crate) has_begun: bool,
+    /// Whether all its members are programs that have exited for good.
+    pub(crate) has_exited: bool,
     /// How many pending records a program has fetched and not committed.
     pub(crate) fetched: u64,
     /// How many skipped records lie before its first position in their partition.
@@ -117,7 +119,9 @@ impl From<Reader> for Processing {
 /// The total of a reader, with examples.
 pub(super) fn total_of(ledger: &Ledger<'_>, reader: &Reader) -> (GroupTotal, Examples) {
     let mut total = GroupTotal { group: reader.name.clone(), ..GroupTotal::default() };
-    let mut examples = Examples { has_begun: reader.since.is_some(), ..Examples::default() };
+    let exited_at = |node| ledger.scene.history.wire.nodes.get(node)?.exited_at();
+    let has_exited = reader.nodes.iter().all(|node| exited_at(node).is_some());
+    let mut examples = Examples { has_exited, has_begun: reader.since.is_some(), ..Examples::default() };
     let (mut waits, mut longest, mut states) = (Vec::new(), None, Vec::new());
     // How often each record was processed, by its origin. Without processors a record is its own origin.
     let mut processed: Lookup<u32, u64> = Lookup::default();

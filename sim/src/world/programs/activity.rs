@@ -73,14 +73,13 @@ impl Activity {
         for fact in facts {
             let WireFact::Sends { topic, records, .. } = fact else { continue };
             let (rhythm, last) = self.records.entry((*topic, node)).or_default();
-            let repeats = |it: &RecordHash| {
-                last.is_some_and(|last| last == *it || (it.key.is_some() && last.key == it.key))
-            };
             rhythm.beats(now);
             let is_named = names.topic(*topic).is_some_and(|name| name.as_str().contains("heartbeat"));
-            self.has_heartbeat
-                .insert(*topic, is_named || (rhythm.is_steady() && records.iter().all(repeats)));
-            *last = records.last().copied();
+            self.has_heartbeat.insert(
+                *topic,
+                is_named || (rhythm.is_steady() && records.iter().all(|it| Some(it.0) == *last)),
+            );
+            *last = records.last().map(|it| it.0);
         }
         for event in events {
             let is_periodic = match event {

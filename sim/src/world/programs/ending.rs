@@ -13,7 +13,6 @@ use crate::{
     judge::{Judge, untested::untested, wire::WireFact},
     scenario::Scenario,
     trace::names::VERIFY,
-    words::moment,
     world::{Life, World, director::Control},
 };
 
@@ -83,12 +82,10 @@ impl World {
                 }
             }
             Step::Verifying if verify.is_none_or(|place| programs.guests[place].is_done()) => {
-                if self.ask_judge(|it| it.history().wire.provisional_failure == Some(true)) {
+                if !programs.ending.has_failed_early
+                    && self.ask_judge(|it| it.history().wire.provisional_failure.is_some())
+                {
                     (programs.ending.step, programs.ending.has_failed_early) = (Step::Waiting, true);
-                    let at = moment(self.now.0);
-                    self.of_programs.notes.push(format!(
-                        "verify ran twice: it failed at {at}, while the programs still did periodic work"
-                    ));
                 } else {
                     programs.ending.step = Step::Retiring;
                     programs.guests.iter_mut().for_each(Guest::retire);
@@ -134,7 +131,9 @@ impl World {
             }
         }
         let provisional = !is_late && now.since(stirred) < ending.quiet;
-        let due_until = Instant(now.0.saturating_sub(ending.quiet.as_nanos() as u64));
+        // A consumer of an endless stream may commit seldom.
+        let grace = if is_quiet { ending.quiet } else { OVERTIME };
+        let due_until = Instant(now.0.saturating_sub(grace.as_nanos() as u64)).max(ending.chaos_ends);
         self.batch.wire.push((now, VERIFY, WireFact::Verifies { due_until, provisional }));
         self.of_programs.never_rested = !is_quiet && !ending.has_failed_early;
         self.of_programs.verified = (is_running && !is_late).then(|| (now, now.since(busy)));

@@ -5,6 +5,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     hash::BuildHasher,
+    sync::Arc,
     time::Duration,
 };
 
@@ -34,12 +35,15 @@ use crate::{
 /// `group.consumer.session.timeout.ms`, which a member of KIP-848 is not told.
 const MODERN_SESSION: Duration = Duration::from_secs(45);
 
+/// The names of the APIs that change a cluster have one of these.
+const ADMIN_VERBS: [&str; 4] = ["CREATE_", "DELETE_", "ALTER_", "ELECT_"];
+
 #[derive(Default)]
 pub struct Observer {
     /// How many records the program has sent.
     sent: u64,
-    /// The first tag of each batch without an acknowledgement. A library sends the same records again.
-    unacknowledged: BTreeMap<BatchName, u64>,
+    /// The batches without an acknowledgement. A library sends the same records again.
+    unacknowledged: BTreeMap<BatchName, Vec<Arc<SentBatch>>>,
     /// The batches of idempotent producers with an acknowledgement. franz-go ignores one that follows an error, and sends
     /// the batch again.
     acknowledged: BTreeSet<(BatchName, Numbering)>,
@@ -67,7 +71,8 @@ type BatchName = (TopicPartition, i64, [u8; 32]);
 /// The producer, its epoch and the first sequence number of a batch.
 type Numbering = (ProducerId, ProducerEpoch, Sequence);
 
-/// A batch in a request that waits for its response.
+/// A batch in a request that waits for its response. The request holds a reference, until its response comes or its
+/// connection ends.
 pub struct SentBatch {
     name: BatchName,
     numbering: Option<Numbering>,
@@ -78,7 +83,7 @@ pub struct SentBatch {
 /// What a response does not repeat of its request.
 pub enum Asked {
     Nothing,
-    Produce(Option<TransactionalId>, Vec<SentBatch>),
+    Produce(Option<TransactionalId>, Vec<Arc<SentBatch>>),
     Commit(Option<TransactionalId>, GroupId, Vec<(NamedPartition, Offset)>),
     End(TransactionalId, TransactionResult),
     Heartbeat(GroupId),
@@ -168,6 +173,9 @@ impl Observer {
                 );
                 return Asked::Heartbeat(it.group.clone());
             }
+            _ if ADMIN_VERBS.iter().any(|verb| request.api().name().contains(verb)) => {
+                self.facts.push(WireFact::Administers)
+            }
             _ => {}
         }
         Asked::Nothing
@@ -180,20 +188,26 @@ impl Observer {
         it: &PartitionProduce,
         names: &RunNames,
         effects: &mut Effects,
-    ) -> Option<SentBatch> {
+    ) -> Option<Arc<SentBatch>> {
         let (partition, header) = (known(&it.partition, names)?, it.batch.header());
         let name = (partition, header.base_timestamp.0, *blake3::hash(it.batch.records()).as_bytes());
         let numbering = header.producer.map(|it| (it.id, it.epoch, it.base_sequence));
         if numbering.is_some_and(|numbering| self.acknowledged.contains(&(name, numbering))) {
             return None;
         }
-        // Without idempotence, equal batches may be meant. They count as one only while the first has no answer.
-        let records: Vec<_> = it.batch.decode_records().map_while(Result::ok).collect();
-        let mut batch = SentBatch { name, numbering, first_tag: self.sent, records: records.len() as u64 };
-        if let Some(first) = self.unacknowledged.get(&name) {
-            batch.first_tag = *first;
-            return Some(batch);
+        // Equal batches may be meant. While the first is in flight, only its sequence number makes the second a retry.
+        let is_retried = |it: &&mut Arc<SentBatch>| {
+            Arc::strong_count(it) == 1 || (numbering.is_some() && it.numbering == numbering)
+        };
+        if let Some(first) =
+            self.unacknowledged.get_mut(&name).and_then(|all| all.iter_mut().find(is_retried))
+        {
+            *first = Arc::new(SentBatch { numbering, ..**first });
+            return Some(first.clone());
         }
+        let records: Vec<_> = it.batch.decode_records().map_while(Result::ok).collect();
+        let batch =
+            Arc::new(SentBatch { name, numbering, first_tag: self.sent, records: records.len() as u64 });
         let hash = |bytes: &[u8]| FxBuildHasher.hash_one(bytes);
         let hashes = records.iter().map(|it| RecordHash {
             key: it.key.as_deref().map(hash),
@@ -207,7 +221,7 @@ impl Observer {
             topic: partition.topic,
             first,
             acks: request.acks,
-            records: hashes,
+            records: hashes.into_iter().zip(records.iter().map(|it| it.timestamp)).collect(),
         });
         self.facts.extend(reused.map(|(.., sequence)| WireFact::ReusesSequence { tags, sequence }));
         for record in records {
@@ -222,7 +236,7 @@ impl Observer {
             }
         }
         if request.acks != Acks::None {
-            self.unacknowledged.insert(name, batch.first_tag);
+            self.unacknowledged.entry(name).or_default().push(batch.clone());
         }
         Some(batch)
     }
@@ -236,7 +250,8 @@ impl Observer {
         let (transaction, events): (_, Vec<Event>) = match (asked, response) {
             (Asked::Produce(transaction, batches), Response::Produce(it)) => {
                 let mut events = Vec::new();
-                for SentBatch { name: name @ (partition, ..), numbering, first_tag, records } in batches {
+                for batch in batches {
+                    let SentBatch { name: name @ (partition, ..), numbering, first_tag, records } = *batch;
                     let result =
                         it.partitions.iter().find(|it| known(&it.partition, names) == Some(partition));
                     self.facts.extend(result.map(|it| WireFact::Produced {
@@ -245,7 +260,9 @@ impl Observer {
                     }));
                     let Some(Ok(produced)) = result.map(|it| &it.result) else { continue };
                     self.acknowledged.extend(numbering.map(|numbering| (name, numbering)));
-                    let count = if self.unacknowledged.remove(&name).is_some() { records } else { 0 };
+                    let mut open = self.unacknowledged.remove(&name).unwrap_or_default();
+                    let count = records * open.extract_if(.., |it| it.first_tag == first_tag).count() as u64;
+                    self.unacknowledged.extend((!open.is_empty()).then_some((name, open)));
                     let offset = |nth| Some(Offset(produced.base_offset.0 + nth));
                     events.extend((0..count).map(|nth| Event::RecordAcked {
                         tag: RecordTag(first_tag + nth),
@@ -320,9 +337,15 @@ impl Observer {
                 asked.iter().find(|it| it.0 == partition).map(|it| &it.1).or(self.positions.get(&partition));
             let Some(&from) = from else { continue };
             let end = it.batches.last().map_or(from, |batch| batch.end_offset());
-            if self.fetched.insert(partition, end) != Some(end) || from < end {
+            let before = self.fetched.insert(partition, end);
+            if before != Some(end) || from < end {
                 let read_committed = isolation == IsolationLevel::ReadCommitted;
-                self.facts.push(WireFact::Fetched { partition, offsets: from..end, read_committed });
+                self.facts.push(WireFact::Fetched {
+                    partition,
+                    offsets: from..end,
+                    read_committed,
+                    is_first: before.is_none(),
+                });
             }
         }
     }

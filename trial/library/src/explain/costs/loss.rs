@@ -260,7 +260,9 @@ impl LostRecord<'_> {
             {
                 groups.insert(node, group);
             }
-            if let Event::Delivered { partition, offset, value, .. } = event {
+            if let Event::Delivered { partition, offset, value, .. } = event
+                && self.names.node_name(node) != "auditor"
+            {
                 let group = groups.get(&node);
                 let by = group.map_or_else(|| self.names.node_name(node), |group| group.to_string());
                 let (partition, offset, origin) = (*partition, *offset, origin(value));

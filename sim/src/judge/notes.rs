@@ -1,0 +1,39 @@
+//! What a report notes about programs, apart from its verdict.
+
+use super::{
+    ledger::{ConsumedState, Ledger},
+    programs::{SHOWN, is_of_system_call},
+};
+use crate::{trace::names::RunNames, words::moment};
+
+/// A sentence each for refused system calls, consumers that exited with records left, and heartbeats.
+pub(crate) fn notes(ledger: &Ledger<'_>, names: &RunNames) -> Vec<String> {
+    let history = ledger.scene.history;
+    let calls = history.programs.refusals.iter().filter(|it| is_of_system_call(&it.1));
+    let calls = calls.map(|(node, what)| format!("{} {what}", names.node_name(*node)));
+    let behind =
+        ledger.readers().filter(|it| ledger.consumed(it).any(|it| it.state == ConsumedState::Pending));
+    let exits = behind.flat_map(|it| it.nodes).filter_map(|node| {
+        let at = history.wire.nodes.get(&node)?.exited_at()?;
+        let error = history
+            .programs
+            .output
+            .last_error(node)
+            .map_or(String::new(), |it| format!(". It printed: {it:.300}"));
+        Some(format!(
+            "{} exited with code 0 at {}, and is not restarted{error}",
+            names.node_name(node),
+            moment(at.0)
+        ))
+    });
+    let periodic = match &history.wire.provisional_failure {
+        Some((at, why)) => {
+            Some(format!("verify ran twice. At {}, during periodic work, it failed: {why}", moment(at.0)))
+        }
+        None => history
+            .wire
+            .is_provisional
+            .then(|| "periodic syncs or records were taken for heartbeats, and not awaited".into()),
+    };
+    calls.take(SHOWN).chain(exits.take(SHOWN)).chain(periodic).collect()
+}

@@ -1,0 +1,79 @@
+//! What a run leaves open about a program, because the wire does not show the inside of its process.
+
+use trial_model::time::Instant;
+
+use super::{
+    ledger::Ledger,
+    require::{Requirement, WaitLimits},
+};
+use crate::{
+    scenario::Scenario,
+    trace::names::VERIFY,
+    words::{moment, records},
+};
+
+/// Why a run in which nothing has failed is no pass.
+pub(super) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<String> {
+    let wire = &ledger.scene.history.wire;
+    if wire.provisional_failure.is_some() && wire.provisional_has_written {
+        return Some(
+            "the first run of verify failed, and what it committed or wrote may have changed the second"
+                .into(),
+        );
+    }
+    scenario.require.iter().find_map(|it| {
+        let why = match it {
+            Requirement::NoRepeats => redelivered(ledger),
+            Requirement::NoGaps if scenario.verify.is_none() => left_behind(ledger),
+            Requirement::Wait(limits) => held_back(ledger, limits),
+            _ => None,
+        };
+        Some(format!("{} is undecided: {}", it.info().name, why?))
+    })
+}
+
+/// A library drops what it has fetched ahead, so a record that is fetched twice may be processed once. With offsets in
+/// transactions, only one attempt counts.
+fn redelivered(ledger: &Ledger<'_>) -> Option<String> {
+    let wire = &ledger.scene.history.wire;
+    ledger.readers().find_map(|reader| {
+        let mut transactional = wire.nodes.values().flat_map(|it| &it.transactional_groups);
+        let is_open = reader.nodes.iter().any(|node| wire.nodes.contains_key(node))
+            && !transactional.any(|it| reader.group.as_ref() == Some(it));
+        let again = reader.handled.iter().filter(|it| is_open && it.deliveries > 1).count() as u64;
+        let advice = "Check in `verify` instead whether it processed them twice";
+        (again > 0).then(|| format!("{} got {} again. {advice}", reader.name, records(again)))
+    })
+}
+
+/// A program that keeps its offsets in a database looks like one that restarts at the log end.
+fn left_behind(ledger: &Ledger<'_>) -> Option<String> {
+    ledger.readers().find_map(|reader| {
+        let open = reader.handled.iter().filter(|it| it.is_in_doubt).count() as u64;
+        let advice = "Only `verify` can tell whether it processed them";
+        (open > 0).then(|| {
+            format!("{} restarted after {} without their commit. {advice}", reader.name, records(open))
+        })
+    })
+}
+
+/// Without a connection, records wait or expire in the library.
+fn held_back(ledger: &Ledger<'_>, limits: &WaitLimits) -> Option<String> {
+    let (history, limit) = (ledger.scene.history, limits.longest.or(limits.p99)?.0);
+    history.wire.nodes.iter().filter(|it| *it.0 != VERIFY).find_map(|(node, traffic)| {
+        let client = ledger.scene.setup.client(*node)?;
+        if limits.client.as_ref().is_some_and(|name| *name != client.application) {
+            return None;
+        }
+        let sends: Vec<Instant> =
+            history.records.iter().filter(|it| it.node == *node).map(|it| it.at).collect();
+        let gap = sends.windows(2).filter(|it| it[1].since(it[0]) > limit).find(|gap| {
+            let mut failed =
+                traffic.failed_connections.iter().map(|it| it.0).filter(|at| (gap[0]..gap[1]).contains(at));
+            failed.next().zip(failed.next_back()).is_some_and(|(first, last)| last.since(first) > limit)
+        })?;
+        let (from, to) = (moment(gap[0].0), moment(gap[1].0));
+        let silence = format!("from {from} to {to} {} could not connect, and sent nothing", client.name);
+        Some(format!("{silence}. Records may have waited in its library"))
+    })
+}
