@@ -1,4 +1,4 @@
-"""Does every order arrive, although the leader of its partition dies? docs/getting-started/tests.md says how to run it."""
+"""Does every order arrive, although the leader of its partition dies? See docs/getting-started/tests.md."""
 
 from confluent_kafka import Consumer, Producer
 from kafka_trial import Cluster

@@ -297,10 +297,12 @@ fn of_program(scene: Scene<'_>, sent: &SentRecord) -> Option<Outcome> {
     let ended = wire.nodes[&sent.node].end_of_process(sent.at);
     // The end of the run ends every process. That does not excuse a record which waited until then.
     let has_died = ended.is_some_and(|ended| wire.verified_at.is_none_or(|at| ended < at || at < sent.at));
+    // A process that was killed might have retried.
+    let may_retry = has_died && ended != wire.nodes[&sent.node].exited_at();
     Some(match it.response {
         _ if it.acks == Acks::None => (ProducedState::Unconfirmed, None, sent.at),
         Some((at, Ok(offset))) => (ProducedState::Acknowledged, Some(offset), at),
-        Some((at, Err(error))) if !(has_died && error.is_retriable()) => (ProducedState::Rejected, None, at),
+        Some((at, Err(error))) if !(may_retry && error.is_retriable()) => (ProducedState::Rejected, None, at),
         _ if has_died => (ProducedState::Abandoned, None, ended?),
         _ => (ProducedState::Pending, None, ended.unwrap_or(scene.at)),
     })

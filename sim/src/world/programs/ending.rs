@@ -115,6 +115,8 @@ impl World {
         let busy = waiting.fold(active, Instant::max).min(now);
         let (is_quiet, is_late) = (now.since(busy) >= ending.quiet, now >= ending.deadline);
         let is_running = guests.iter().any(|it| it.machine.is_running());
+        // A producer's last record may be sent just after the chaos phase.
+        let input_ends = ending.chaos_ends + Duration::from_secs(1);
         if !is_late {
             if !is_quiet || !self.director.was_at_rest() || now < ending.asks_at {
                 return false;
@@ -123,7 +125,7 @@ impl World {
             // A program that has done nothing may be slow to start.
             let has_work = move |judge: &Judge| {
                 let ledger = judge.ledger();
-                ledger.has_work_for_programs(busy) || untested(&scenario, &ledger).is_some()
+                ledger.has_work_for_programs(busy.max(input_ends)) || untested(&scenario, &ledger).is_some()
             };
             if is_running && self.ask_judge(has_work) {
                 ending.asks_at = now + ASK_EVERY;
@@ -133,7 +135,7 @@ impl World {
         let provisional = !is_late && now.since(stirred) < ending.quiet;
         // A consumer of an endless stream may commit seldom.
         let grace = if is_quiet { ending.quiet } else { OVERTIME };
-        let due_until = Instant(now.0.saturating_sub(grace.as_nanos() as u64)).max(ending.chaos_ends);
+        let due_until = Instant(now.0.saturating_sub(grace.as_nanos() as u64)).max(input_ends);
         self.batch.wire.push((now, VERIFY, WireFact::Verifies { due_until, provisional }));
         self.of_programs.never_rested = !is_quiet && !ending.has_failed_early;
         self.of_programs.verified = (is_running && !is_late).then(|| (now, now.since(busy)));
