@@ -47,7 +47,7 @@ fn more_partitions() -> Value {
 }
 
 fn run(scenario: &Scenario) -> Run {
-    trial::simulate(scenario, 1, Options::default())
+    trial::simulate(scenario, 1, Options { timeline: true, ..Options::default() })
 }
 
 fn broken(run: &Run) -> Vec<&str> {
@@ -176,6 +176,10 @@ fn records_without_a_response_count_with_their_latency_so_far() {
     let api = &run.clients.producers[0];
     assert!(api.refused == 0 && api.count(&[Produced::Pending]) > 200, "{api:?}");
     assert!(broken(&run).contains(&"wait"), "{:?}", run.violations);
+    assert!(
+        run.timeline.clients[0].waits.iter().flatten().any(|it| it.longest > 15_000_000_000),
+        "plots show them"
+    );
 }
 
 /// `scenarios/gate/` has a run in which each of them fails.

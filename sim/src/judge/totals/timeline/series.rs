@@ -3,7 +3,10 @@
 use trial_model::{event::GroupState, time::Instant};
 
 use super::{ClientRecords, Past, Timeline, chronicle::Life};
-use crate::{judge::totals::Waits, trace::names::is_internal};
+use crate::{
+    judge::{ledger::ProducedState, totals::Waits},
+    trace::names::is_internal,
+};
 
 /// A series has at most so many steps.
 const STEPS: u64 = 320;
@@ -70,8 +73,10 @@ impl Past<'_> {
                     growth[nth(it.until)] -= 1;
                     done[nth(it.until)] += 1;
                 }
-                // A record that a reader has left counts with its wait so far.
-                if it.has_arrived || client.readers.is_some() {
+                // A record without a response, or that a reader has left, counts with its wait so far.
+                if client.readers.is_some()
+                    || self.ledger.produced[it.record as usize].state != ProducedState::Rejected
+                {
                     waits[nth(it.from)].push(it.took());
                 }
             }
