@@ -8,6 +8,8 @@
 
 extern crate alloc;
 
+#[cfg_attr(loader, allow(dead_code, reason = "the simulator uses the rest"))]
+pub mod abi;
 pub mod line;
 #[cfg(loader)]
 mod program;

@@ -150,6 +150,7 @@ impl Launch {
             began: stage.began,
             memory_limit: self.memory_limit,
             patience: self.patience.as_secs(),
+            ..Setup::default()
         })
     }
 

@@ -9,6 +9,7 @@
 //! - `machine`, `process`: the turns of a machine's processes, and the line to each.
 //! - `sockets`, `name_server`: the simulator's ends of the sockets.
 //! - `changes`, `unsynced`: which files may change, and what a loss of power takes back.
+//! - `strace`: system calls as text.
 //! - `disk`: the faults of a machine's disk.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -23,6 +24,7 @@ mod name_server;
 mod changes;
 mod unsynced;
 mod disk;
+mod strace;
 
 use std::net::SocketAddrV4;
 
@@ -31,6 +33,7 @@ pub use launch::{Launch, ServerLaunch};
 pub use machine::Machine;
 pub use sockets::{Ending, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};
+pub use strace::{TracedCall, call_name};
 
 /// What a machine tells its caller.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +71,8 @@ pub enum Refusal {
     Write(String),
     /// This system call.
     Call(u64),
+    /// A flag, option, request or file of Linux, by its name.
+    Feature(String),
 }
 
 /// How a process has ended.

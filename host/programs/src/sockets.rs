@@ -356,6 +356,7 @@ impl Sockets {
             status,
             local: socket.local.clone(),
             peer,
+            ..Reply::default()
         })
     }
 

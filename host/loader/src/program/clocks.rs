@@ -92,26 +92,26 @@ pub fn absolute(clock: &Clock, is_wall: bool, address: u64) -> u64 {
 }
 
 impl Process {
-    pub(super) fn clock_gettime(&mut self, clock: u64, to: u64) -> Answer {
+    pub fn clock_gettime(&mut self, clock: u64, to: u64) -> Answer {
         let shown = self.clock.read(is_wall(clock));
         let is_processor_time = matches!(clock as i32, ..0 | 2 | 3);
         put(to, to_timespec(if is_processor_time { self.clock.spent } else { shown }));
         Ok(0)
     }
 
-    pub(super) fn gettimeofday(&mut self, to: u64, zone: u64) -> Answer {
+    pub fn gettimeofday(&mut self, to: u64, zone: u64) -> Answer {
         put(to, to_timeval(self.clock.read(true)));
         put(zone, 0_u64);
         Ok(0)
     }
 
-    pub(super) fn time(&mut self, to: u64) -> Answer {
+    pub fn time(&mut self, to: u64) -> Answer {
         let seconds = self.clock.read(true) / SECOND;
         put(to, seconds);
         Ok(seconds)
     }
 
-    pub(super) fn sleep(&mut self, clock: u64, is_absolute: bool, time: u64) -> Answer {
+    pub fn sleep(&mut self, clock: u64, is_absolute: bool, time: u64) -> Answer {
         /// Linux lets a sleep last this much longer.
         const SLACK: u64 = 50_000;
         let deadline = match is_absolute {

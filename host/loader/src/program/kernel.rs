@@ -4,29 +4,15 @@
 
 use alloc::vec::Vec;
 
-use super::x86_64::{Stat, system_call};
+use super::{
+    user::Pod,
+    x86_64::{Stat, system_call},
+};
 
-/// Why a system call has no result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
-    /// It fails with this error.
-    Error(i32),
-    /// The thread waits. The call is attempted again when something has changed.
-    Waits,
-}
+pub use crate::abi::errno::*;
 
 /// The result of a system call.
 pub type Answer = Result<u64, Stop>;
-
-macro_rules! errors {
-    ($($name:ident $number:literal)*) => { $(pub const $name: Stop = Stop::Error($number);)* };
-}
-errors! {
-    EPERM 1 ENOENT 2 ESRCH 3 E2BIG 7 ENOEXEC 8 EBADF 9 EAGAIN 11 ENOMEM 12 EACCES 13 EFAULT 14 EEXIST 17
-    ENODEV 19 EINVAL 22 ENOTTY 25 EPIPE 32 ERANGE 34 ENOSYS 38 ELOOP 40 ENOPROTOOPT 92 EPROTONOSUPPORT 93
-    EOPNOTSUPP 95 EAFNOSUPPORT 97 ECONNRESET 104 ENOTCONN 107 ETIMEDOUT 110 ECONNREFUSED 111 EALREADY 114
-    EINPROGRESS 115
-}
 
 /// Reads a result in the kernel's form: an error is a small negative number.
 pub fn answer(result: i64) -> Answer {
@@ -45,6 +31,60 @@ macro_rules! real {
     };
 }
 pub(super) use real;
+
+/// An argument of a real system call: a number, the program's memory, or a borrowed value of the loader.
+pub trait Argument {
+    fn register(self) -> u64;
+}
+
+macro_rules! number_arguments {
+    ($($type:ty),*) => {$(
+        impl Argument for $type {
+            fn register(self) -> u64 {
+                self as u64
+            }
+        }
+    )*};
+}
+number_arguments!(u16, i32, u32, i64, u64, usize);
+
+impl<T: Pod> Argument for &T {
+    fn register(self) -> u64 {
+        core::ptr::from_ref(self).expose_provenance() as u64
+    }
+}
+
+impl<T: Pod> Argument for &[T] {
+    fn register(self) -> u64 {
+        self.as_ptr().expose_provenance() as u64
+    }
+}
+
+impl Argument for &core::ffi::CStr {
+    fn register(self) -> u64 {
+        self.to_bytes_with_nul().register()
+    }
+}
+
+impl<T: Pod> Argument for &mut T {
+    fn register(self) -> u64 {
+        core::ptr::from_mut(self).expose_provenance() as u64
+    }
+}
+
+impl<T: Pod> Argument for &mut [T] {
+    fn register(self) -> u64 {
+        self.as_mut_ptr().expose_provenance() as u64
+    }
+}
+
+/// Makes a system call of the real kernel, by its name. Each pointer is a reference or a `UserPtr`, never a number.
+macro_rules! syscall {
+    ($name:ident $(, $argument:expr)*) => {
+        $crate::program::kernel::pass($crate::abi::nr::$name, &[$($crate::program::kernel::Argument::register($argument)),*])
+    };
+}
+pub(super) use syscall;
 
 pub fn get<T: Copy>(address: u64) -> T {
     // SAFETY: see the first lines of this file. All types that are read have no invalid values.

@@ -15,31 +15,27 @@
 //! - `descriptors`, `transfer`, `polling`, `sockets`, `paths`, `files`: its files and sockets.
 //! - `image`, `vdso`: `execve`.
 
+#[macro_use]
+mod user;
 mod x86_64;
 mod runtime;
 mod kernel;
 mod simulator;
 mod calls;
 mod threads;
-mod signals;
 mod clocks;
-mod timers;
-mod memory;
-mod processes;
-mod identity;
-mod descriptors;
-mod transfer;
-mod polling;
-mod sockets;
-mod paths;
-mod files;
-mod image;
 mod vdso;
+mod files;
+mod io;
+mod process;
 
 use alloc::{boxed::Box, vec::Vec};
 
 use self::{
+    files::paths,
+    io::{descriptors, transfer},
     kernel::{get, real},
+    process::{identity, image, memory, signals, timers},
     x86_64::Frame,
 };
 use crate::line::{Setup, Trouble};
@@ -161,6 +157,9 @@ extern "C" fn on_system_call(_: i32, _: u64, frame: &mut Frame) {
 
 /// A fault is the program's own, unless it has read the time stamp counter. A JVM has faults all the time.
 extern "C" fn on_fault(signal: i32, info: u64, frame: &mut Frame) {
+    if frame.recover_from_copy() {
+        return;
+    }
     let process = process();
     // The program has given the loader a bad pointer.
     if frame.address() >= memory::LOADER {

@@ -22,11 +22,18 @@ pub struct Line {
 
 impl Line {
     /// Sends a message that has no reply.
-    pub fn tell(&mut self, message: &Message) {
-        message.write_frame(&mut self.unsent);
+    pub fn tell(&mut self, message: impl Into<Message>) {
+        message.into().write_frame(&mut self.unsent);
         if self.unsent.len() > 1 << 16 {
             self.flush(None);
         }
+    }
+
+    /// Sends a message at once, before those that wait. So it does not change the run.
+    pub fn trace(&mut self, message: Message) {
+        let mut line = Line::default();
+        line.tell(message);
+        line.flush(None);
     }
 
     /// Whether the simulator has heard everything.
@@ -35,13 +42,13 @@ impl Line {
     }
 
     /// Sends a message, and returns the result of its reply.
-    pub fn ask(&mut self, message: &Message) -> Answer {
+    pub fn ask(&mut self, message: impl Into<Message>) -> Answer {
         answer(self.reply_to(message, None)?.result)
     }
 
     /// Sends a message, perhaps with a descriptor, and returns its reply.
-    pub fn reply_to(&mut self, message: &Message, descriptor: Option<i32>) -> Result<Reply, Stop> {
-        message.write_frame(&mut self.unsent);
+    pub fn reply_to(&mut self, message: impl Into<Message>, descriptor: Option<i32>) -> Result<Reply, Stop> {
+        message.into().write_frame(&mut self.unsent);
         self.flush(descriptor);
         let reply: Reply = self.receive();
         answer(reply.result).map(|_| reply)
@@ -80,7 +87,7 @@ impl Line {
 
 impl Process {
     /// The line comes as standard input.
-    pub(super) fn open_line(&mut self) {
+    pub fn open_line(&mut self) {
         super::identity::allow_descriptors();
         if real!(dup3, 0, LINE, 0).is_err() {
             end();
@@ -89,7 +96,7 @@ impl Process {
     }
 
     /// Waits for the turn that gives a new process its id and its seed.
-    pub(super) fn take_first_turn(&mut self) {
+    pub fn take_first_turn(&mut self) {
         let turn: Turn = self.line.receive();
         let mut seeds = Random(turn.seed);
         self.id = turn.process;
@@ -100,9 +107,9 @@ impl Process {
     }
 
     /// Gives the turn to the simulator until `until`, or until it has news.
-    pub(super) fn rest(&mut self, until: u64) {
+    pub fn rest(&mut self, until: u64) {
         let touched = core::mem::take(&mut self.line.touched);
-        self.line.tell(&Message::Rest { now: self.clock.now, until, touched });
+        self.line.tell(Message::Rest { now: self.clock.now, until, touched });
         self.line.flush(None);
         let turn = self.line.receive();
         self.begin_turn(turn);
@@ -116,14 +123,14 @@ impl Process {
     }
 
     /// Ends the process. `status` is that of `wait4`: a signal, or an exit code times 256.
-    pub(super) fn exit(&mut self, status: i32) -> ! {
-        self.line.tell(&Message::Exit { now: self.clock.now, status });
+    pub fn exit(&mut self, status: i32) -> ! {
+        self.line.tell(Message::Exit { now: self.clock.now, status });
         self.line.flush(None);
         end()
     }
 
-    pub(super) fn give_up(&mut self, trouble: Trouble) -> ! {
-        self.line.tell(&Message::Trouble { trouble });
+    pub fn give_up(&mut self, trouble: Trouble) -> ! {
+        self.line.tell(Message::Trouble { trouble });
         self.line.flush(None);
         end()
     }

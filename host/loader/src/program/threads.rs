@@ -88,16 +88,16 @@ impl Scheduler {
 }
 
 impl Process {
-    pub(super) fn thread(&mut self) -> &mut Thread {
+    pub fn thread(&mut self) -> &mut Thread {
         &mut self.threads[self.current]
     }
 
-    pub(super) fn call(&mut self) -> &mut Call {
+    pub fn call(&mut self) -> &mut Call {
         self.thread().call.as_mut().expect("the thread is in a system call")
     }
 
     /// Carries out the call of the current thread. Afterwards the current thread, perhaps another one, can go on.
-    pub(super) fn carry_out_call(&mut self) {
+    pub fn carry_out_call(&mut self) {
         let (number, arguments) = self.thread().context.call();
         self.thread().call = Some(Call { deadline: NEVER, ..Call::default() });
         let mut gives_way = false;
@@ -125,7 +125,11 @@ impl Process {
 
     fn attempt(&mut self) {
         let (number, arguments) = self.thread().context.call();
+        let traced = self.setup.traces_calls.then(|| super::calls::first_path(number, arguments));
         let answer = self.dispatch(number, arguments);
+        if let Some(path) = traced {
+            self.trace_call(number, arguments, path, answer);
+        }
         let news = self.scheduler.news;
         let thread = self.thread();
         // `execve` and `rt_sigreturn` have no result.
@@ -184,7 +188,7 @@ impl Process {
     }
 
     /// Lets the call wait until `deadline`, and then gives it `answer`. Only the deadline of the first attempt counts.
-    pub(super) fn wait_until(&mut self, deadline: u64, answer: Answer) -> Answer {
+    pub fn wait_until(&mut self, deadline: u64, answer: Answer) -> Answer {
         let now = self.clock.now;
         let call = self.call();
         if !call.is_repeated {
@@ -194,12 +198,12 @@ impl Process {
     }
 
     /// The same for a wait of `timeout` nanoseconds, which news may end.
-    pub(super) fn wait_for_news(&mut self, timeout: u64, answer: Answer) -> Answer {
+    pub fn wait_for_news(&mut self, timeout: u64, answer: Answer) -> Answer {
         self.call().waits_for_news = true;
         self.wait_until(self.clock.now.saturating_add(timeout), answer)
     }
 
-    pub(super) fn futex(&mut self, [address, operation, value, timeout, _, bits]: [u64; 6]) -> Answer {
+    pub fn futex(&mut self, [address, operation, value, timeout, _, bits]: [u64; 6]) -> Answer {
         const WAIT: u64 = 0;
         const WAKE: u64 = 1;
         const REQUEUE: u64 = 3;
@@ -241,7 +245,7 @@ impl Process {
         woken
     }
 
-    pub(super) fn clone_call(&mut self) -> Answer {
+    pub fn clone_call(&mut self) -> Answer {
         const THREAD: u64 = 0x10000;
         const SET_THREAD_POINTER: u64 = 0x80000;
         const PARENT_GETS_ID: u64 = 0x100000;
@@ -291,7 +295,7 @@ impl Process {
         Ok(id as u64)
     }
 
-    pub(super) fn end_thread(&mut self, code: u64) -> Answer {
+    pub fn end_thread(&mut self, code: u64) -> Answer {
         if self.threads.len() == 1 {
             self.exit((code as i32 & 0xff) << 8);
         }
@@ -303,7 +307,7 @@ impl Process {
     }
 
     /// Only the current thread lives on after `fork` and `execve`.
-    pub(super) fn keep_only_this_thread(&mut self) {
+    pub fn keep_only_this_thread(&mut self) {
         self.threads.swap(0, self.current);
         self.threads.truncate(1);
         self.current = 0;

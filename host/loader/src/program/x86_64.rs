@@ -13,44 +13,7 @@ pub const ELF_MACHINE: u16 = 62;
 /// The processor's name in `uname`.
 pub const NAME: &[u8] = b"x86_64";
 
-macro_rules! numbers {
-    ($($name:ident $number:literal)*) => { $(pub const $name: u64 = $number;)* };
-}
-
-/// The numbers of system calls.
-#[allow(non_upper_case_globals, reason = "these are the names of the manual")]
-pub mod nr {
-    numbers! {
-        read 0 write 1 open 2 close 3 stat 4 fstat 5 lstat 6 poll 7 lseek 8 mmap 9 mprotect 10 munmap 11 brk 12
-        rt_sigaction 13 rt_sigprocmask 14 rt_sigreturn 15 ioctl 16 pread64 17 pwrite64 18 readv 19 writev 20 access 21
-        pipe 22 select 23 sched_yield 24 mremap 25 msync 26 mincore 27 madvise 28 shmget 29 shmat 30 shmctl 31 dup 32
-        dup2 33 pause 34 nanosleep 35 getitimer 36 alarm 37 setitimer 38 getpid 39 sendfile 40 socket 41 connect 42
-        accept 43 sendto 44 recvfrom 45 sendmsg 46 recvmsg 47 shutdown 48 bind 49 listen 50 getsockname 51
-        getpeername 52 socketpair 53 setsockopt 54 getsockopt 55 clone 56 fork 57 vfork 58 execve 59 exit 60 wait4 61
-        kill 62 uname 63 shmdt 67 fcntl 72 flock 73 fsync 74 fdatasync 75 truncate 76 ftruncate 77 getcwd 79 chdir 80
-        fchdir 81 rename 82 mkdir 83 rmdir 84 creat 85 link 86 unlink 87 symlink 88 readlink 89 chmod 90 fchmod 91
-        chown 92 fchown 93 lchown 94 umask 95 gettimeofday 96 getrlimit 97 getrusage 98 sysinfo 99 times 100 getuid 102
-        getgid 104 setuid 105 setgid 106 geteuid 107 getegid 108 setpgid 109 getppid 110 getpgrp 111 setsid 112
-        setreuid 113 setregid 114 getgroups 115 setgroups 116 setresuid 117 getresuid 118 setresgid 119 getresgid 120
-        getpgid 121 getsid 124 capget 125 rt_sigpending 127 rt_sigtimedwait 128 rt_sigsuspend 130 sigaltstack 131
-        utime 132 mknod 133 personality 135 statfs 137 fstatfs 138 getpriority 140 setpriority 141 sched_setparam 142
-        sched_getparam 143 sched_setscheduler 144 sched_getscheduler 145 sched_get_priority_max 146
-        sched_get_priority_min 147 mlock 149 munlock 150 mlockall 151 munlockall 152 prctl 157 arch_prctl 158
-        setrlimit 160 sync 162 gettid 186 readahead 187 setxattr 188 lsetxattr 189 fsetxattr 190 getxattr 191
-        lgetxattr 192 fgetxattr 193 listxattr 194 llistxattr 195 flistxattr 196 tkill 200 time 201 futex 202
-        sched_setaffinity 203 sched_getaffinity 204 epoll_create 213 getdents64 217 set_tid_address 218 fadvise64 221
-        timer_create 222 timer_settime 223 timer_gettime 224 timer_getoverrun 225 timer_delete 226 clock_gettime 228
-        clock_getres 229 clock_nanosleep 230 exit_group 231 epoll_wait 232 epoll_ctl 233 tgkill 234 utimes 235 mbind 237
-        set_mempolicy 238 get_mempolicy 239 waitid 247 openat 257 mkdirat 258 mknodat 259 fchownat 260 newfstatat 262
-        unlinkat 263 renameat 264 linkat 265 symlinkat 266 readlinkat 267 fchmodat 268 faccessat 269 pselect6 270
-        ppoll 271 set_robust_list 273 splice 275 sync_file_range 277 utimensat 280 epoll_pwait 281 signalfd 282
-        timerfd_create 283 eventfd 284 fallocate 285 timerfd_settime 286 timerfd_gettime 287 accept4 288 signalfd4 289
-        eventfd2 290 epoll_create1 291 dup3 292 pipe2 293 preadv 295 pwritev 296 perf_event_open 298 prlimit64 302
-        syncfs 306 sendmmsg 307 getcpu 309 renameat2 316 getrandom 318 memfd_create 319 membarrier 324
-        copy_file_range 326 preadv2 327 pwritev2 328 pkey_alloc 330 statx 332 rseq 334 io_uring_setup 425 pidfd_open 434
-        clone3 435 close_range 436 openat2 437 faccessat2 439 epoll_pwait2 441 fchmodat2 452 mseal 462
-    }
-}
+pub use crate::abi::nr;
 
 /// Flags of `open` whose values differ between processors.
 pub const O_DIRECT: u64 = 0o40000;
@@ -84,6 +47,11 @@ global_asm!(
     "call {begin}",
     "leave_handler: mov eax, {sigreturn}",
     "syscall",
+    ".globl copy_user, copy_user_access, copy_user_end",
+    "copy_user: mov rcx, rdx",
+    "copy_user_access: rep movsb",
+    "copy_user_end: mov rax, rcx",
+    "ret",
     ".globl memcpy, memmove, memset",
     "memmove: mov rax, rdi",
     "sub rax, rsi",
@@ -110,6 +78,13 @@ global_asm!(
     begin = sym super::begin,
     sigreturn = const nr::rt_sigreturn,
 );
+
+unsafe extern "C" {
+    /// Copies until a page fault stops it. Returns how many bytes are left.
+    pub fn copy_user(to: *mut u8, from: *const u8, length: usize) -> usize;
+    fn copy_user_access();
+    fn copy_user_end();
+}
 
 /// A system call of the real kernel.
 pub fn system_call(number: u64, [a, b, c, d, e, f]: [u64; 6]) -> i64 {
@@ -184,6 +159,15 @@ const RIP: usize = 16;
 const FLAGS: usize = 17;
 
 impl Frame {
+    /// If the fault is that of `copy_user`, makes it return.
+    pub fn recover_from_copy(&mut self) -> bool {
+        let is_copy = self.address() == copy_user_access as *const () as u64;
+        if is_copy {
+            self.registers[RIP] = copy_user_end as *const () as u64;
+        }
+        is_copy
+    }
+
     /// The address of the next instruction.
     pub fn address(&self) -> u64 {
         self.registers[RIP]

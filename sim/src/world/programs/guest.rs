@@ -349,7 +349,8 @@ fn told(refusal: Refusal) -> Option<String> {
             format!("may not change {path}, which is outside its working directory and /tmp")
         }
         Refusal::Call(number) => {
-            format!("makes system call {number}, which is not simulated; `trial serve` has no such limit")
+            format!("makes system call {}, which is not simulated", trial_programs::call_name(number))
         }
+        Refusal::Feature(name) => format!("uses {name}, which is not simulated"),
     })
 }

@@ -1,17 +1,17 @@
 //! Child processes. The simulator gives them their ids, their turns and each other's signals.
 
-use super::{
+use crate::line::{Message, NEVER};
+use crate::program::{
     Process,
     descriptors::{LINE, socket_pair},
     kernel::{Answer, EINVAL, Stop, put, real},
 };
-use crate::line::{Message, NEVER};
 
 const NO_WAITING: u64 = 1;
 
 impl Process {
     /// Also stands for `vfork`: the child has a copy of the memory, and the parent goes on.
-    pub(super) fn fork(&mut self) -> Answer {
+    pub fn fork(&mut self) -> Answer {
         /// CLONE_PARENT and SIGCHLD. Every process is a real child of the simulator, which can so wait for its end.
         const AS_SIBLING: u64 = 0x8000 | 17;
         self.end_if_too_large();
@@ -28,19 +28,21 @@ impl Process {
             self.take_first_turn();
             return Ok(0);
         }
-        let reply =
-            forked.and_then(|id| self.line.reply_to(&Message::Fork { real_id: id as i32 }, Some(theirs)));
+        let reply = forked.and_then(|id| {
+            self.line.reply_to(crate::line::ProcessMessage::Fork { real_id: id as i32 }, Some(theirs))
+        });
         let _ = (real!(close, ours), real!(close, theirs));
         Ok(reply?.result as u64)
     }
 
-    pub(super) fn kill(&mut self, process: i32, number: i32) -> Answer {
+    pub fn kill(&mut self, process: i32, number: i32) -> Answer {
         if !(0..=64).contains(&number) {
             return Err(EINVAL);
         }
         let signal = crate::line::Signal { number, sender: self.id, ..Default::default() };
         // The simulator sends it to the others, and says whether this process is meant, too.
-        let is_meant = process == self.id || self.line.ask(&Message::Kill { process, signal: number })? == 1;
+        let is_meant = process == self.id
+            || self.line.ask(crate::line::ProcessMessage::Kill { process, signal: number })? == 1;
         if is_meant && number != 0 {
             self.post(None, signal);
         }
@@ -50,14 +52,16 @@ impl Process {
     /// The id and the status of a child that has ended. The id is 0 if none has, and `options` say not to wait.
     fn ended_child(&mut self, process: i32, options: u64) -> Result<(u64, i32), Stop> {
         const KEEPS: u64 = 0x100_0000;
-        let reply = self.line.reply_to(&Message::Wait { process, keeps: options & KEEPS != 0 }, None)?;
+        let reply = self
+            .line
+            .reply_to(crate::line::ProcessMessage::Wait { process, keeps: options & KEEPS != 0 }, None)?;
         if reply.result == 0 && options & NO_WAITING == 0 {
             self.wait_for_news(NEVER, Ok(0))?;
         }
         Ok((reply.result as u64, reply.status))
     }
 
-    pub(super) fn wait4(&mut self, process: i32, status: u64, options: u64, usage: u64) -> Answer {
+    pub fn wait4(&mut self, process: i32, status: u64, options: u64, usage: u64) -> Answer {
         let (child, ended) = self.ended_child(process, options)?;
         if child != 0 {
             put(status, ended);
@@ -66,7 +70,7 @@ impl Process {
         Ok(child)
     }
 
-    pub(super) fn waitid(&mut self, [by, id, info, options, usage, _]: [u64; 6]) -> Answer {
+    pub fn waitid(&mut self, [by, id, info, options, usage, _]: [u64; 6]) -> Answer {
         const SIGCHLD: i32 = 17;
         let process = match by {
             0 => -1,

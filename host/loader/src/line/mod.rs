@@ -15,13 +15,6 @@ pub const USER: u32 = 1000;
 /// The lowest and the highest address of the first thread's stack.
 pub const STACK: (u64, u64) = (0x5000_0000_0000, 0x5000_0080_0000);
 
-/// How many bytes a socket has sent that is not connected yet. They keep it from being writable until the simulator
-/// reads them.
-pub const FILLING: usize = 1 << 16;
-
-/// The send buffer of both ends of every socket, so that the machine's own settings do not count.
-pub const SOCKET_BUFFER: usize = 100_000;
-
 /// A value that can be sent on the line.
 pub trait Field: Sized {
     /// Appends the value.
@@ -130,6 +123,12 @@ macro_rules! enums {
     )*};
 }
 
+mod files;
+mod sockets;
+mod processes;
+
+pub use self::{files::*, processes::*, sockets::*};
+
 structs! {
     /// What the first process of a machine runs, and what it sees.
     Setup {
@@ -165,14 +164,10 @@ structs! {
         memory_limit: u64,
         /// How many processor seconds a process may use without giving up its turn.
         patience: u64,
-    }
-
-    /// A path that the program sees in place of a real one.
-    Mount {
-        /// The path that the program uses.
-        seen: Vec<u8>,
-        /// The real path.
-        real: Vec<u8>,
+        /// How many CPUs the machine shows.
+        cpus: u32,
+        /// Whether the process sends `Traced`.
+        traces_calls: bool,
     }
 
     /// Lets a process run.
@@ -191,26 +186,6 @@ structs! {
         seed: u64,
     }
 
-    /// A signal with its origin.
-    Signal {
-        /// The signal.
-        number: i32,
-        /// `si_code`.
-        code: i32,
-        /// The process that has sent it, or has ended.
-        sender: i32,
-        /// `si_status` or `si_value`.
-        value: i64,
-    }
-
-    /// An IPv4 address with a port.
-    Address {
-        /// The address, with its first number in the highest byte.
-        host: u32,
-        /// The port.
-        port: u16,
-    }
-
     /// The simulator's answer to a message.
     Reply {
         /// The result, or the negated number of an error.
@@ -221,11 +196,13 @@ structs! {
         local: Address,
         /// The address of its peer. The port is 0 unless the socket is connected.
         peer: Address,
+        /// A larger result, as an encoded [`Field`].
+        data: Vec<u8>,
     }
 }
 
 enums! {
-    /// What a process tells or asks the simulator. A socket is named by the inode of the process's end.
+    /// What a process tells or asks the simulator.
     Message {
         /// All threads wait. `touched` says that another process of the machine may have news. No reply.
         0 Rest { now: u64, until: u64, touched: bool },
@@ -238,64 +215,17 @@ enums! {
         /// The process cannot have what it wants. No reply.
         4 Trouble { trouble: Trouble },
 
-        /// A new socket. Its other end comes with the message.
-        10 Socket { socket: u64, is_datagram: bool },
-        /// `bind`.
-        11 Bind { socket: u64, address: Address },
-        /// `listen`. The simulator writes one byte to the socket for each connection that waits.
-        12 Listen { socket: u64 },
-        /// `connect`. A stream sends its `FILLING` after the reply.
-        13 Connect { socket: u64, address: Address },
-        /// `socket` takes the next connection of `listener`. Its other end comes with the message.
-        14 Accept { listener: u64, socket: u64 },
-        /// Asks for the addresses and the error of a socket. The result is 1 for datagrams, and 0 for a stream.
-        15 Describe { socket: u64, takes_error: bool },
-        /// The process has written to a socket, or has closed it. No reply.
-        16 Sent { socket: u64 },
-        /// The process has closed its last descriptor of a socket. No reply.
-        17 Released { socket: u64 },
-        /// Sends a datagram. Port 0 stands for the socket's peer.
-        18 Datagram { socket: u64, to: Address, bytes: Vec<u8> },
+        /// The process was refused something that Linux has, such as a flag or an `ioctl`. No reply.
+        5 Refused { name: Vec<u8> },
+        /// A system call has ended, if `Setup::traces_calls` is set. `path` is its first path. No reply.
+        6 Traced { now: u64, thread: i32, number: u64, arguments: Vec<u64>, path: Vec<u8>, result: i64 },
 
-        /// The process has a child. The child's line comes with the message. The result is its id.
-        20 Fork { real_id: i32 },
-        /// `kill`.
-        21 Kill { process: i32, signal: i32 },
-        /// `wait4`, without waiting. `keeps` leaves the child to be waited for again.
-        22 Wait { process: i32, keeps: bool },
-        /// `getppid`.
-        23 Parent,
-        /// `getpgid`.
-        24 Group { process: i32 },
-        /// `setpgid`.
-        25 SetGroup { process: i32, group: i32 },
-
-        /// The process reads or executes a file that is not the run's own. No reply.
-        30 Read { path: Vec<u8> },
-        /// The process asks whether it may change a real path.
-        31 Change { change: Change, path: Vec<u8> },
-        /// The process is about to change these bytes of an open file.
-        32 WillWrite { descriptor: i32, offset: u64, length: u64 },
-        /// `fsync` is done.
-        33 Synced { descriptor: i32 },
-        /// The process is about to write to a file, or to sync it. The result is how much longer that takes.
-        34 Access { descriptor: i32, is_sync: bool },
-        /// The process has mapped a file to its memory, to write there.
-        35 Mapped { descriptor: i32 },
-    }
-
-    /// What happens to a path.
-    Change {
-        /// It is opened for writing. It may be created, and emptied.
-        0 Open { creates: bool, empties: bool },
-        /// A directory, a link or a socket is created.
-        1 Create,
-        /// It is removed.
-        2 Remove,
-        /// This other path is renamed to it.
-        3 Rename { from: Vec<u8> },
-        /// Its times or permissions change.
-        4 Attributes,
+        /// About files.
+        10 OfFiles { message: FileMessage },
+        /// About sockets.
+        11 OfSockets { message: SocketMessage },
+        /// About processes.
+        12 OfProcesses { message: ProcessMessage },
     }
 
     /// Why a process cannot have what it wants. It goes on only after `MissingCall`.
@@ -323,7 +253,7 @@ mod tests {
 
     #[test]
     fn a_message_is_read_only_when_its_frame_is_whole() {
-        let message = Message::Change { change: Change::Rename { from: vec![1, 2] }, path: vec![3] };
+        let message = Message::Trouble { trouble: Trouble::Panic { text: vec![1, 2] } };
         let mut bytes = Vec::new();
         message.write_frame(&mut bytes);
         assert_eq!(first_frame(&bytes[..bytes.len() - 1]), None);

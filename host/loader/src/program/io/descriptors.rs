@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{
+use crate::line::{Message, SOCKET_BUFFER};
+use crate::program::{
     Process,
     kernel::{
         Answer, EACCES, EAGAIN, EBADF, EINVAL, ENOTTY, Stop, TYPE_BITS, TYPE_PIPE, TYPE_SOCKET, pass, put,
@@ -10,7 +11,6 @@ use super::{
     },
     x86_64::nr,
 };
-use crate::line::{Message, SOCKET_BUFFER};
 
 /// The line to the simulator. The program's descriptors are below it.
 pub const LINE: i32 = 4095;
@@ -114,7 +114,7 @@ pub fn is_blocking(descriptor: i32) -> bool {
 
 impl Process {
     /// All three are really `/dev/null`. What the program writes goes over the line.
-    pub(super) fn open_standard_streams(&mut self) {
+    pub fn open_standard_streams(&mut self) {
         let _ = real!(close_range, 0, LINE - 1, 0);
         for kind in [Kind::Plain, Kind::Output, Kind::Output] {
             let descriptor = real!(openat, 0, c"/dev/null".as_ptr(), 2).expect("there is /dev/null");
@@ -123,10 +123,10 @@ impl Process {
     }
 
     /// Notes that a pipe or a socket has changed, so that threads and processes which wait for it look again.
-    pub(super) fn touch(&mut self, descriptor: i32) {
+    pub fn touch(&mut self, descriptor: i32) {
         match self.descriptors.entry(descriptor) {
             Entry { kind: Kind::Stream(socket) | Kind::Datagrams(socket), .. } => {
-                self.line.tell(&Message::Sent { socket });
+                self.line.tell(crate::line::SocketMessage::Sent { socket });
             }
             Entry { kind: Kind::Pipe | Kind::Local, is_shared } => {
                 self.scheduler.news += 1;
@@ -137,10 +137,13 @@ impl Process {
     }
 
     /// Finds out what a descriptor is that another process has sent, or that was opened by a path.
-    pub(super) fn classify(&mut self, descriptor: i32) {
+    pub fn classify(&mut self, descriptor: i32) {
         let Ok(it) = status(descriptor) else { return };
         let kind = match it.mode & TYPE_BITS {
-            TYPE_SOCKET => match self.line.ask(&Message::Describe { socket: it.inode, takes_error: false }) {
+            TYPE_SOCKET => match self
+                .line
+                .ask(crate::line::SocketMessage::Describe { socket: it.inode, takes_error: false })
+            {
                 Ok(0) => Kind::Stream(it.inode),
                 Ok(_) => Kind::Datagrams(it.inode),
                 Err(_) => Kind::Local,
@@ -151,7 +154,7 @@ impl Process {
         self.descriptors.put(descriptor as u64, Entry { kind, is_shared: true });
     }
 
-    pub(super) fn pipe(&mut self, to: u64, flags: u64) -> Answer {
+    pub fn pipe(&mut self, to: u64, flags: u64) -> Answer {
         let mut pair = [0_i32; 2];
         real!(pipe2, &raw mut pair, flags)?;
         put(to, pair.map(|end| self.descriptors.set(end as u64, Kind::Pipe) as i32));
@@ -166,11 +169,11 @@ impl Process {
         if let Kind::Stream(socket) | Kind::Datagrams(socket) = kind
             && self.descriptors.all().all(|(_, other)| other != kind)
         {
-            self.line.tell(&Message::Released { socket });
+            self.line.tell(crate::line::SocketMessage::Released { socket });
         }
     }
 
-    pub(super) fn close(&mut self, descriptor: i32) -> Answer {
+    pub fn close(&mut self, descriptor: i32) -> Answer {
         if descriptor == LINE {
             return Err(EBADF);
         }
@@ -179,7 +182,7 @@ impl Process {
         closed
     }
 
-    pub(super) fn close_range(&mut self, first: u32, last: u32, flags: u64) -> Answer {
+    pub fn close_range(&mut self, first: u32, last: u32, flags: u64) -> Answer {
         const ONLY_AT_EXEC: u64 = 4;
         for descriptor in first..last.saturating_add(1).min(self.descriptors.0.len() as u32) {
             let _ = match flags & ONLY_AT_EXEC {
@@ -190,7 +193,7 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn close_for_exec(&mut self) {
+    pub fn close_for_exec(&mut self) {
         for descriptor in 0..self.descriptors.0.len() as i32 {
             if real!(fcntl, descriptor, GET_DESCRIPTOR_FLAGS) == Ok(1) {
                 let _ = self.close(descriptor);
@@ -199,12 +202,12 @@ impl Process {
     }
 
     /// A copy of a descriptor, at the first free place from `lowest` on.
-    pub(super) fn duplicate(&mut self, descriptor: i32, lowest: u64, closes_on_exec: bool) -> Answer {
+    pub fn duplicate(&mut self, descriptor: i32, lowest: u64, closes_on_exec: bool) -> Answer {
         let copy = real!(fcntl, descriptor, if closes_on_exec { 1030 } else { DUPLICATE }, lowest)?;
         Ok(self.descriptors.put(copy, self.descriptors.entry(descriptor)))
     }
 
-    pub(super) fn dup3(&mut self, descriptor: i32, place: i32, flags: u64) -> Answer {
+    pub fn dup3(&mut self, descriptor: i32, place: i32, flags: u64) -> Answer {
         if place == LINE {
             return Err(EBADF);
         }
@@ -213,7 +216,7 @@ impl Process {
         Ok(self.descriptors.put(copy, self.descriptors.entry(descriptor)))
     }
 
-    pub(super) fn fcntl(&mut self, descriptor: i32, command: u64, value: u64) -> Answer {
+    pub fn fcntl(&mut self, descriptor: i32, command: u64, value: u64) -> Answer {
         const GET_LOCK: u64 = 5;
         const WAIT_FOR_LOCK: u64 = 7;
         const SET_OWNER: u64 = 8;
@@ -238,7 +241,7 @@ impl Process {
         }
     }
 
-    pub(super) fn flock(&mut self, descriptor: i32, operation: u64) -> Answer {
+    pub fn flock(&mut self, descriptor: i32, operation: u64) -> Answer {
         const NO_WAITING: u64 = 4;
         let locked = real!(flock, descriptor, operation | NO_WAITING);
         if operation & NO_WAITING != 0 { locked } else { self.lock(locked) }
@@ -253,7 +256,7 @@ impl Process {
         Err(Stop::Waits)
     }
 
-    pub(super) fn ioctl(&mut self, descriptor: i32, request: u64, value: u64) -> Answer {
+    pub fn ioctl(&mut self, descriptor: i32, request: u64, value: u64) -> Answer {
         const BYTES_TO_READ: u64 = 0x541b;
         const SET_NON_BLOCKING: u64 = 0x5421;
         const KEEP_ON_EXEC: u64 = 0x5450;

@@ -2,14 +2,14 @@
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use super::{
+use crate::line::{NEVER, Signal};
+use crate::program::{
     Process,
     clocks::{span, to_timespec},
     descriptors::Kind,
     kernel::{Answer, EAGAIN, EINVAL, ESRCH, Stop, get, optional, put, real},
     x86_64::nr,
 };
-use crate::line::{NEVER, Signal};
 
 pub const IGNORE: u64 = 1;
 pub const SET_MASK: u64 = 2;
@@ -85,7 +85,7 @@ fn info_of(signal: &Signal) -> [u64; 16] {
 
 impl Process {
     /// Makes a signal pending, for one thread or for the process.
-    pub(super) fn post(&mut self, thread: Option<i32>, signal: Signal) {
+    pub fn post(&mut self, thread: Option<i32>, signal: Signal) {
         let is_pending = self.signals.pending.iter().any(|it| it.0 == thread && it.1.number == signal.number);
         if !is_pending || signal.number > 31 {
             self.signals.pending.push((thread, signal));
@@ -94,16 +94,16 @@ impl Process {
     }
 
     /// Sends the current thread a signal of the kernel.
-    pub(super) fn raise(&mut self, number: i32) {
+    pub fn raise(&mut self, number: i32) {
         let thread = self.thread().id;
         self.post(Some(thread), Signal { number, sender: self.id, ..Signal::default() });
     }
 
     /// The place among the pending signals of the next one that a thread takes. As on Linux, a signal for the process goes
     /// to its first thread unless that blocks it.
-    pub(super) fn signal_for(&self, index: usize) -> Option<usize> {
+    pub fn signal_for(&self, index: usize) -> Option<usize> {
         self.signals.pending.iter().position(|(target, signal)| {
-            let takes = |thread: &super::threads::Thread| {
+            let takes = |thread: &crate::program::threads::Thread| {
                 let open = !thread.mask | thread.call.as_ref().map_or(0, |call| call.awaited);
                 target.is_none_or(|id| id == thread.id) && open & bit(signal.number) != 0
             };
@@ -112,7 +112,7 @@ impl Process {
     }
 
     /// Drops the signals that are ignored, and ends the process at one that has no handler. Blocked signals wait.
-    pub(super) fn apply_default_actions(&mut self) {
+    pub fn apply_default_actions(&mut self) {
         let mut at = 0;
         while let Some((target, signal)) = self.signals.pending.get(at) {
             let (number, handler) = (signal.number, self.signals.action(signal.number).handler);
@@ -135,7 +135,7 @@ impl Process {
 
     /// Lets the current thread enter the handler of a pending signal. `former_mask` is its mask after the handler, if that
     /// is not the present one.
-    pub(super) fn run_handler(&mut self, former_mask: Option<u64>) {
+    pub fn run_handler(&mut self, former_mask: Option<u64>) {
         self.apply_default_actions();
         if let Some(at) = self.signal_for(self.current) {
             let signal = self.take_signal(at);
@@ -160,7 +160,7 @@ impl Process {
     }
 
     /// A fault of the current thread: a real signal.
-    pub(super) fn handle_fault(&mut self, signal: i32, info: [u64; 16]) {
+    pub fn handle_fault(&mut self, signal: i32, info: [u64; 16]) {
         if self.signals.action(signal).handler <= IGNORE || self.thread().mask & bit(signal) != 0 {
             self.exit(signal);
         }
@@ -168,7 +168,7 @@ impl Process {
     }
 
     /// Ends the wait of the current thread if a handler has to run.
-    pub(super) fn interrupt_if_signalled(&mut self, number: u64, arguments: [u64; 6]) {
+    pub fn interrupt_if_signalled(&mut self, number: u64, arguments: [u64; 6]) {
         const EINTR: u64 = -4_i64 as u64;
         self.apply_default_actions();
         let Some(at) = self.signal_for(self.current) else { return };
@@ -193,14 +193,14 @@ impl Process {
     }
 
     /// Gives the thread the mask at `address` until its call ends, unless that is null.
-    pub(super) fn mask_during_call(&mut self, address: u64) {
+    pub fn mask_during_call(&mut self, address: u64) {
         if let Some(mask) = optional(address).filter(|_| !self.call().is_repeated) {
             let former = core::mem::replace(&mut self.thread().mask, blockable(mask));
             self.call().former_mask = Some(former);
         }
     }
 
-    pub(super) fn sigaction(&mut self, signal: i32, new: u64, old: u64) -> Answer {
+    pub fn sigaction(&mut self, signal: i32, new: u64, old: u64) -> Answer {
         let new: Option<Action> = optional(new);
         if !(1..=64).contains(&signal) || new.is_some() && matches!(signal, SIGKILL | SIGSTOP) {
             return Err(EINVAL);
@@ -210,7 +210,7 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn sigprocmask(&mut self, how: u64, new: u64, old: u64) -> Answer {
+    pub fn sigprocmask(&mut self, how: u64, new: u64, old: u64) -> Answer {
         let former = self.thread().mask;
         self.thread().mask = blockable(match (how, optional::<u64>(new)) {
             (_, None) => former,
@@ -223,7 +223,7 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn sigaltstack(&mut self, new: u64, old: u64) -> Answer {
+    pub fn sigaltstack(&mut self, new: u64, old: u64) -> Answer {
         const IN_USE: u64 = 1;
         const DISABLED: u64 = 2;
         let thread = self.thread();
@@ -236,19 +236,19 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn sigreturn(&mut self) -> Answer {
+    pub fn sigreturn(&mut self) -> Answer {
         let thread = self.thread();
         thread.mask = blockable(thread.context.leave_handler());
         thread.call = None;
         Ok(0)
     }
 
-    pub(super) fn sigpending(&mut self, set: u64) -> Answer {
+    pub fn sigpending(&mut self, set: u64) -> Answer {
         put(set, self.signals.pending_set());
         Ok(0)
     }
 
-    pub(super) fn sigtimedwait(&mut self, set: u64, info: u64, timeout: u64) -> Answer {
+    pub fn sigtimedwait(&mut self, set: u64, info: u64, timeout: u64) -> Answer {
         self.call().awaited = get(set);
         match self.take_signal_of(get(set)) {
             Some(signal) => {
@@ -267,7 +267,7 @@ impl Process {
         Some(self.take_signal(at))
     }
 
-    pub(super) fn kill_thread(&mut self, id: i32, number: i32) -> Answer {
+    pub fn kill_thread(&mut self, id: i32, number: i32) -> Answer {
         const BY_TKILL: i32 = -6;
         if !(0..=64).contains(&number) {
             return Err(EINVAL);
@@ -283,14 +283,14 @@ impl Process {
     }
 
     /// `signalfd`. It is a real eventfd, which is readable while one of its signals is pending.
-    pub(super) fn signalfd(&mut self, descriptor: i32, set: u64, flags: u64) -> Answer {
+    pub fn signalfd(&mut self, descriptor: i32, set: u64, flags: u64) -> Answer {
         let descriptor = if descriptor < 0 { real!(eventfd2, 0, flags)? } else { descriptor as u64 };
         self.descriptors.set(descriptor, Kind::Signals(get(set)));
         self.update_signal_descriptors();
         Ok(descriptor)
     }
 
-    pub(super) fn read_signal(&mut self, descriptor: i32, set: u64, [to, room]: [u64; 2]) -> Answer {
+    pub fn read_signal(&mut self, descriptor: i32, set: u64, [to, room]: [u64; 2]) -> Answer {
         const SIZE: u64 = 128;
         if room < SIZE {
             return Err(EINVAL);
@@ -307,9 +307,9 @@ impl Process {
         let pending = self.signals.pending_set();
         for (descriptor, kind) in self.descriptors.all() {
             if let Kind::Signals(set) = kind {
-                super::timers::clear_counter(descriptor);
+                crate::program::timers::clear_counter(descriptor);
                 if pending & set != 0 {
-                    super::timers::add_to_counter(descriptor, 1);
+                    crate::program::timers::add_to_counter(descriptor, 1);
                     self.scheduler.news += 1;
                 }
             }
@@ -317,7 +317,7 @@ impl Process {
     }
 
     /// `pause` and `rt_sigsuspend`.
-    pub(super) fn suspend(&mut self, mask: u64) -> Answer {
+    pub fn suspend(&mut self, mask: u64) -> Answer {
         self.mask_during_call(mask);
         Err(Stop::Waits)
     }

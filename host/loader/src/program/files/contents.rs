@@ -5,7 +5,8 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{
+use crate::line::{Change, Message, USER};
+use crate::program::{
     Process,
     clocks::{SECOND, to_timespec},
     descriptors::{CLOSE_ON_EXEC, GET_FLAGS, Kind, NON_BLOCKING, SET_FLAGS},
@@ -17,7 +18,6 @@ use super::{
     transfer::Transfer,
     x86_64::{O_DIRECT, O_DIRECTORY, O_NOFOLLOW, Stat},
 };
-use crate::line::{Change, Message, USER};
 
 pub const NO_FOLLOWING: u64 = 0x100;
 const EMPTY_PATH: u64 = 0x1000;
@@ -49,7 +49,7 @@ impl Files {
 }
 
 impl Process {
-    pub(super) fn open(&mut self, directory: u64, path: u64, flags: u64, mode: u64) -> Answer {
+    pub fn open(&mut self, directory: u64, path: u64, flags: u64, mode: u64) -> Answer {
         let seen = self.seen_path(directory, text(path)?)?;
         if let Some(descriptor) = descriptor_named(&seen) {
             return self.duplicate(descriptor, 0, flags & CLOSE_ON_EXEC != 0);
@@ -88,7 +88,7 @@ impl Process {
             TYPE_PIPE => Kind::Pipe,
             TYPE_FILE if changes => Kind::Written { syncs: flags & SYNCS != 0 },
             TYPE_FILE => {
-                self.line.tell(&Message::Read { path });
+                self.line.tell(crate::line::FileMessage::Read { path });
                 Kind::Plain
             }
             _ => Kind::Plain,
@@ -99,7 +99,7 @@ impl Process {
     }
 
     /// Writes at `offset`, or at the file's position.
-    pub(super) fn write_file(&mut self, descriptor: i32, it: &Transfer, offset: Option<u64>) -> Answer {
+    pub fn write_file(&mut self, descriptor: i32, it: &Transfer, offset: Option<u64>) -> Answer {
         let syncs = self.descriptors.kind(descriptor) == Kind::Written { syncs: true };
         if matches!(self.descriptors.kind(descriptor), Kind::Written { .. }) {
             self.wait_for_disk(descriptor, syncs)?;
@@ -119,7 +119,7 @@ impl Process {
         };
         self.stamp(descriptor);
         if syncs {
-            self.line.ask(&Message::Synced { descriptor })?;
+            self.line.ask(crate::line::FileMessage::Synced { descriptor })?;
         }
         Ok(written)
     }
@@ -127,7 +127,7 @@ impl Process {
     fn announce_write(&mut self, descriptor: i32, offset: u64, length: u64) -> Answer {
         match self.descriptors.kind(descriptor) {
             Kind::Written { .. } if self.setup.announces_writes => {
-                self.line.ask(&Message::WillWrite { descriptor, offset, length })
+                self.line.ask(crate::line::FileMessage::WillWrite { descriptor, offset, length })
             }
             _ => Ok(0),
         }
@@ -141,19 +141,19 @@ impl Process {
         }
     }
 
-    pub(super) fn ftruncate(&mut self, descriptor: i32, length: u64) -> Answer {
+    pub fn ftruncate(&mut self, descriptor: i32, length: u64) -> Answer {
         self.announce_write(descriptor, length, u64::MAX - length)?;
         real!(ftruncate, descriptor, length).inspect(|_| self.stamp(descriptor))
     }
 
-    pub(super) fn truncate(&mut self, path: u64, length: u64) -> Answer {
+    pub fn truncate(&mut self, path: u64, length: u64) -> Answer {
         let descriptor = self.open(HERE, path, 1, 0)? as i32;
         let truncated = self.ftruncate(descriptor, length);
         self.close(descriptor).and(truncated)
     }
 
     /// Only the size of the file changes, whatever the real file system can do.
-    pub(super) fn fallocate(&mut self, descriptor: i32, mode: u64, offset: u64, length: u64) -> Answer {
+    pub fn fallocate(&mut self, descriptor: i32, mode: u64, offset: u64, length: u64) -> Answer {
         const KEEPS_SIZE: u64 = 1;
         match mode {
             0 if status(descriptor)?.size < offset + length => self.ftruncate(descriptor, offset + length),
@@ -169,13 +169,13 @@ impl Process {
             takes += 500_000 + self.scheduler.draw(3_000_000);
         }
         if !self.call().is_repeated && self.setup.asks_disk && descriptor >= 0 {
-            takes += self.line.ask(&Message::Access { descriptor, is_sync })?;
+            takes += self.line.ask(crate::line::FileMessage::Access { descriptor, is_sync })?;
         }
         self.wait_until(self.clock.now + takes, Ok(0))
     }
 
     /// `mmap`. Writes to the memory of a file cannot be seen, so a loss of power spares the file.
-    pub(super) fn map(&mut self, arguments @ [_, _, protection, flags, descriptor, _]: [u64; 6]) -> Answer {
+    pub fn map(&mut self, arguments @ [_, _, protection, flags, descriptor, _]: [u64; 6]) -> Answer {
         const WRITABLE: u64 = 2;
         const SHARED: u64 = 1;
         let descriptor = descriptor as i32;
@@ -185,21 +185,21 @@ impl Process {
             && descriptor >= 0
             && matches!(self.descriptors.kind(descriptor), Kind::Written { .. })
         {
-            self.line.ask(&Message::Mapped { descriptor })?;
+            self.line.ask(crate::line::FileMessage::Mapped { descriptor })?;
         }
         self.memory.map(arguments)
     }
 
     /// `fsync`. A descriptor of -1 stands for all files.
-    pub(super) fn sync(&mut self, descriptor: i32) -> Answer {
+    pub fn sync(&mut self, descriptor: i32) -> Answer {
         if descriptor != -1 && !matches!(status(descriptor)?.mode & TYPE_BITS, TYPE_FILE | TYPE_DIRECTORY) {
             return Err(EINVAL);
         }
         self.wait_for_disk(descriptor, true)?;
-        self.line.ask(&Message::Synced { descriptor })
+        self.line.ask(crate::line::FileMessage::Synced { descriptor })
     }
 
-    pub(super) fn stat(&mut self, directory: u64, path: u64, to: u64, flags: u64) -> Answer {
+    pub fn stat(&mut self, directory: u64, path: u64, to: u64, flags: u64) -> Answer {
         if flags & EMPTY_PATH != 0 && optional::<u8>(path).is_none_or(|first| first == 0) {
             return self.fstat(directory as i32, to);
         }
@@ -215,7 +215,7 @@ impl Process {
         self.put_status(it, real_path.ends_with(b".py"), to)
     }
 
-    pub(super) fn fstat(&mut self, descriptor: i32, to: u64) -> Answer {
+    pub fn fstat(&mut self, descriptor: i32, to: u64) -> Answer {
         self.put_status(status(descriptor)?, false, to)
     }
 
@@ -248,7 +248,7 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn access(&mut self, directory: u64, path: u64, mode: u64) -> Answer {
+    pub fn access(&mut self, directory: u64, path: u64, mode: u64) -> Answer {
         const WRITING: u64 = 2;
         const EROFS: Stop = Stop::Error(30);
         let path = self.resolve(directory, path)?;
@@ -258,7 +258,7 @@ impl Process {
     }
 
     /// Every file system is an ext4 of 64 GiB that is half full.
-    pub(super) fn statfs(&mut self, to: u64) -> Answer {
+    pub fn statfs(&mut self, to: u64) -> Answer {
         put(
             to,
             [0xef53_u64, 4096, 1 << 24, 1 << 23, 1 << 23, 1 << 22, 1 << 21, 0, 255, 4096, 0x20, 0, 0, 0, 0],
@@ -267,7 +267,7 @@ impl Process {
     }
 
     /// Lists a directory in the order of the names.
-    pub(super) fn getdents(&mut self, descriptor: i32, to: u64, room: u64) -> Answer {
+    pub fn getdents(&mut self, descriptor: i32, to: u64, room: u64) -> Answer {
         let left = match self.files.listings.entry(descriptor) {
             btree_map::Entry::Occupied(listing) => listing.into_mut(),
             btree_map::Entry::Vacant(place) => place.insert(entries_of(descriptor)?),
@@ -279,7 +279,7 @@ impl Process {
         if written == 0 && !left.is_empty() { Err(EINVAL) } else { Ok(written) }
     }
 
-    pub(super) fn lseek(&mut self, descriptor: i32, offset: u64, whence: u64) -> Answer {
+    pub fn lseek(&mut self, descriptor: i32, offset: u64, whence: u64) -> Answer {
         const TO_DATA: u64 = 3;
         // Where a file has holes depends on the real file system.
         if whence as u32 >= TO_DATA as u32 {
@@ -292,7 +292,7 @@ impl Process {
     }
 
     /// Makes a call of the form `call(directory, path, ..rest)` that changes the path.
-    pub(super) fn change_at(
+    pub fn change_at(
         &mut self,
         change: Change,
         call: u64,
@@ -316,28 +316,28 @@ impl Process {
         }
     }
 
-    pub(super) fn rename(&mut self, from: [u64; 2], to: [u64; 2], flags: u64) -> Answer {
+    pub fn rename(&mut self, from: [u64; 2], to: [u64; 2], flags: u64) -> Answer {
         const NO_REPLACING: u64 = 1;
         if flags & !NO_REPLACING != 0 {
             return Err(EINVAL);
         }
         let (from, to) = (self.resolve(from[0], from[1])?, self.resolve(to[0], to[1])?);
         if flags == NO_REPLACING && real!(faccessat, HERE, with_zero(&to).as_ptr(), 0).is_ok() {
-            return Err(super::kernel::EEXIST);
+            return Err(crate::program::kernel::EEXIST);
         }
         self.forget_inode(&to);
         self.change(Change::Rename { from: from.clone() }, &to)?;
         real!(renameat2, HERE, with_zero(&from).as_ptr(), HERE, with_zero(&to).as_ptr(), 0)
     }
 
-    pub(super) fn link(&mut self, from: [u64; 2], to: [u64; 2], flags: u64) -> Answer {
+    pub fn link(&mut self, from: [u64; 2], to: [u64; 2], flags: u64) -> Answer {
         let (from, to) = (self.resolve(from[0], from[1])?, self.resolve(to[0], to[1])?);
         self.change(Change::Attributes, &from)?;
         self.change(Change::Create, &to)?;
         real!(linkat, HERE, with_zero(&from).as_ptr(), HERE, with_zero(&to).as_ptr(), flags)
     }
 
-    pub(super) fn symlink(&mut self, target: u64, [directory, path]: [u64; 2]) -> Answer {
+    pub fn symlink(&mut self, target: u64, [directory, path]: [u64; 2]) -> Answer {
         let target =
             if get::<u8>(target) == b'/' { self.resolve(HERE, target)? } else { text(target)?.to_vec() };
         let path = self.resolve(directory, path)?;
@@ -346,7 +346,7 @@ impl Process {
     }
 
     /// `utimensat`. `times` are the two `timespec`, or none for the present time.
-    pub(super) fn set_times(
+    pub fn set_times(
         &mut self,
         directory: u64,
         path: u64,
@@ -359,19 +359,24 @@ impl Process {
         match path {
             0 => self.change_open_file(
                 directory,
-                super::x86_64::nr::utimensat,
+                crate::program::x86_64::nr::utimensat,
                 &[0, &raw const times as u64, 0],
             ),
             _ => {
                 let rest = [&raw const times as u64, flags];
-                self.change_at(Change::Attributes, super::x86_64::nr::utimensat, [directory, path], &rest)
+                self.change_at(
+                    Change::Attributes,
+                    crate::program::x86_64::nr::utimensat,
+                    [directory, path],
+                    &rest,
+                )
             }
         }
     }
 
     /// Makes a call of the form `call(descriptor, ..rest)`. It has no effect unless the file is one of the run's.
-    pub(super) fn change_open_file(&mut self, descriptor: u64, call: u64, rest: &[u64]) -> Answer {
-        let is_own = below(&super::paths::path_of(descriptor)?, &self.setup.own_files).is_some();
+    pub fn change_open_file(&mut self, descriptor: u64, call: u64, rest: &[u64]) -> Answer {
+        let is_own = below(&crate::program::paths::path_of(descriptor)?, &self.setup.own_files).is_some();
         if is_own { pass(call, &[&[descriptor], rest].concat()) } else { Ok(0) }
     }
 }

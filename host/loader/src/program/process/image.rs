@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{
+use crate::line::{Message, STACK, Trouble, USER};
+use crate::program::{
     Process,
     kernel::{
         Answer, E2BIG, EACCES, ELOOP, ENOEXEC, Stop, TYPE_BITS, TYPE_FILE, bytes_mut, copy_out, get,
@@ -12,7 +13,6 @@ use super::{
     paths::{HERE, path_of},
     x86_64,
 };
-use crate::line::{Message, STACK, Trouble, USER};
 
 /// The most bytes that arguments and environment may have.
 const MOST_TEXT: usize = 2 << 20;
@@ -111,7 +111,7 @@ fn texts(list: u64) -> Result<Vec<Vec<u8>>, Stop> {
 
 impl Process {
     /// Starts the first program of the machine.
-    pub(super) fn start(&mut self) -> Answer {
+    pub fn start(&mut self) -> Answer {
         let setup = &self.setup;
         match self.execute(setup.program.clone(), setup.arguments.clone(), setup.environment.clone()) {
             Err(Stop::Error(error)) => self.give_up(Trouble::CannotExecute { error }),
@@ -119,7 +119,7 @@ impl Process {
         }
     }
 
-    pub(super) fn execve(&mut self, path: u64, arguments: u64, environment: u64) -> Answer {
+    pub fn execve(&mut self, path: u64, arguments: u64, environment: u64) -> Answer {
         self.execute(text(path)?.to_vec(), texts(arguments)?, texts(environment)?)
     }
 
@@ -154,15 +154,17 @@ impl Process {
 
     fn open_executable(&mut self, path: &[u8]) -> Result<Executable, Stop> {
         let path = self.real_path(&self.seen_path(HERE, path)?);
-        let file =
-            Executable(
-                real!(openat, HERE, with_zero(&path).as_ptr(), super::descriptors::NON_BLOCKING)? as i32
-            );
+        let file = Executable(real!(
+            openat,
+            HERE,
+            with_zero(&path).as_ptr(),
+            crate::program::descriptors::NON_BLOCKING
+        )? as i32);
         let mode = status(file.0)?.mode;
         if mode & TYPE_BITS != TYPE_FILE || mode & 0o111 == 0 {
             return Err(EACCES);
         }
-        self.line.tell(&Message::Read { path });
+        self.line.tell(crate::line::FileMessage::Read { path });
         Ok(file)
     }
 

@@ -4,7 +4,8 @@
 
 use alloc::{format, vec::Vec};
 
-use super::{
+use crate::line::{Address, Change, FILLING, Message, NEVER, Reply, USER};
+use crate::program::{
     Process,
     descriptors::{GET_FLAGS, Kind, NON_BLOCKING, SET_FLAGS, fix_send_buffer, is_blocking, socket_pair},
     kernel::{
@@ -16,7 +17,6 @@ use super::{
     transfer::Transfer,
     x86_64::nr,
 };
-use crate::line::{Address, Change, FILLING, Message, NEVER, Reply, USER};
 
 const UNIX: u16 = 1;
 const INTERNET: u16 = 2;
@@ -49,15 +49,17 @@ fn put_address(it: &Address, to: [u64; 2]) -> Answer {
 }
 
 impl Process {
-    pub(super) fn socket(&mut self, family: u64, kind: u64) -> Answer {
+    pub fn socket(&mut self, family: u64, kind: u64) -> Answer {
         match (family as u16, kind & 0xf) {
             (UNIX, _) => real!(socket, UNIX, kind, 0).map(|socket| self.adopt_local(socket)),
-            (INTERNET, 1) => {
-                self.new_socket(false, kind, |socket| Message::Socket { socket, is_datagram: false })
-            }
-            (INTERNET, 2) => {
-                self.new_socket(true, kind, |socket| Message::Socket { socket, is_datagram: true })
-            }
+            (INTERNET, 1) => self.new_socket(false, kind, |socket| crate::line::SocketMessage::Socket {
+                socket,
+                is_datagram: false,
+            }),
+            (INTERNET, 2) => self.new_socket(true, kind, |socket| crate::line::SocketMessage::Socket {
+                socket,
+                is_datagram: true,
+            }),
             (INTERNET, _) => Err(EPROTONOSUPPORT),
             _ => Err(EAFNOSUPPORT),
         }
@@ -69,10 +71,15 @@ impl Process {
     }
 
     /// Makes a socket, and gives the simulator its other end with a message.
-    fn new_socket(&mut self, is_datagram: bool, flags: u64, message: impl Fn(u64) -> Message) -> Answer {
+    fn new_socket(
+        &mut self,
+        is_datagram: bool,
+        flags: u64,
+        message: impl Fn(u64) -> crate::line::SocketMessage,
+    ) -> Answer {
         let [ours, theirs] = socket_pair(is_datagram, flags)?;
         let socket = status(ours)?.inode;
-        let reply = self.line.reply_to(&message(socket), Some(theirs));
+        let reply = self.line.reply_to(message(socket), Some(theirs));
         let _ = real!(close, theirs);
         reply.inspect_err(|_| real!(close, ours).map(drop).unwrap_or_default())?;
         Ok(self
@@ -80,7 +87,7 @@ impl Process {
             .set(ours as u64, if is_datagram { Kind::Datagrams(socket) } else { Kind::Stream(socket) }))
     }
 
-    pub(super) fn socketpair(&mut self, family: u64, kind: u64, to: u64) -> Answer {
+    pub fn socketpair(&mut self, family: u64, kind: u64, to: u64) -> Answer {
         let mut pair = [0_i32; 2];
         real!(socketpair, family, kind, 0, &raw mut pair)?;
         put(to, pair.map(|end| self.adopt_local(end as u64) as i32));
@@ -96,20 +103,22 @@ impl Process {
     }
 
     fn describe(&mut self, socket: u64, takes_error: bool) -> Result<Reply, Stop> {
-        self.line.reply_to(&Message::Describe { socket, takes_error }, None)
+        self.line.reply_to(crate::line::SocketMessage::Describe { socket, takes_error }, None)
     }
 
     /// Fails with the error that has ended a connection, once.
-    pub(super) fn error_of(&mut self, socket: u64) -> Result<(), Stop> {
+    pub fn error_of(&mut self, socket: u64) -> Result<(), Stop> {
         match self.describe(socket, true)?.status {
             0 => Ok(()),
             error => Err(Stop::Error(error)),
         }
     }
 
-    pub(super) fn bind(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
+    pub fn bind(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
         match self.simulated(descriptor) {
-            Some(socket) => self.line.ask(&Message::Bind { socket, address: address_at(name)? }),
+            Some(socket) => {
+                self.line.ask(crate::line::SocketMessage::Bind { socket, address: address_at(name)? })
+            }
             None => {
                 self.name_local(nr::bind, descriptor, bytes(name, length))?;
                 self.files.socket_names.insert(descriptor, bytes(name, length).to_vec());
@@ -150,21 +159,23 @@ impl Process {
         result
     }
 
-    pub(super) fn listen(&mut self, descriptor: i32) -> Answer {
+    pub fn listen(&mut self, descriptor: i32) -> Answer {
         match self.simulated(descriptor) {
-            Some(socket) => self.line.ask(&Message::Listen { socket }),
+            Some(socket) => self.line.ask(crate::line::SocketMessage::Listen { socket }),
             None => real!(listen, descriptor, 128),
         }
     }
 
-    pub(super) fn connect(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
+    pub fn connect(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
         static ZEROS: [u8; FILLING] = [0; FILLING];
         let Some(socket) = self.simulated(descriptor) else {
             return self.connect_local(descriptor, name, length);
         };
         let asked = match self.call().is_repeated {
             true => Err(EALREADY),
-            false => self.line.ask(&Message::Connect { socket, address: address_at(name)? }),
+            false => {
+                self.line.ask(crate::line::SocketMessage::Connect { socket, address: address_at(name)? })
+            }
         };
         match asked {
             Err(EINPROGRESS) => {
@@ -193,7 +204,7 @@ impl Process {
         }
     }
 
-    pub(super) fn accept(&mut self, descriptor: i32, name: [u64; 2], flags: u64) -> Answer {
+    pub fn accept(&mut self, descriptor: i32, name: [u64; 2], flags: u64) -> Answer {
         match events_of(descriptor, READABLE) {
             0 => return self.would_wait_to_read(descriptor, 0),
             events if events & HUNG_UP != 0 => return Err(EINVAL),
@@ -204,28 +215,29 @@ impl Process {
             self.touch(descriptor);
             return put_name(&UNIX.to_ne_bytes(), name).map(|_| self.adopt_local(socket));
         };
-        let socket = self.new_socket(false, flags, |socket| Message::Accept { listener, socket })?;
+        let socket =
+            self.new_socket(false, flags, |socket| crate::line::SocketMessage::Accept { listener, socket })?;
         let mut knock = 0_u8;
         real!(recvfrom, descriptor, &raw mut knock, 1, NO_WAITING, 0, 0)?;
         let peer = self.describe(status(socket as i32)?.inode, false)?.peer;
         put_address(&peer, name).and(Ok(socket))
     }
 
-    pub(super) fn shutdown(&mut self, descriptor: i32, how: u64) -> Answer {
+    pub fn shutdown(&mut self, descriptor: i32, how: u64) -> Answer {
         real!(shutdown, descriptor, how)?;
         self.scheduler.news += 1;
         self.touch(descriptor);
         Ok(0)
     }
 
-    pub(super) fn send_datagram(&mut self, socket: u64, it: &Transfer) -> Result<(), Stop> {
+    pub fn send_datagram(&mut self, socket: u64, it: &Transfer) -> Result<(), Stop> {
         let to = if it.name[0] == 0 { Address::default() } else { address_at(it.name[0])? };
         // The answer of a name server is there at once.
         self.scheduler.news += 1;
-        self.line.ask(&Message::Datagram { socket, to, bytes: it.gathered() }).map(drop)
+        self.line.ask(crate::line::SocketMessage::Datagram { socket, to, bytes: it.gathered() }).map(drop)
     }
 
-    pub(super) fn peer_name(&mut self, socket: u64, to: [u64; 2]) -> Answer {
+    pub fn peer_name(&mut self, socket: u64, to: [u64; 2]) -> Answer {
         match self.describe(socket, false)?.peer {
             Address { port: 0, .. } => Err(ENOTCONN),
             peer => put_address(&peer, to),
@@ -233,7 +245,7 @@ impl Process {
     }
 
     /// `getpeername` or `getsockname`.
-    pub(super) fn name_of(&mut self, call: u64, descriptor: i32, to: [u64; 2]) -> Answer {
+    pub fn name_of(&mut self, call: u64, descriptor: i32, to: [u64; 2]) -> Answer {
         match self.simulated(descriptor) {
             Some(socket) if call == nr::getpeername => self.peer_name(socket, to),
             Some(socket) => put_address(&self.describe(socket, false)?.local, to),
@@ -247,14 +259,14 @@ impl Process {
     }
 
     /// Only timeouts have an effect.
-    pub(super) fn setsockopt(&mut self, arguments: [u64; 6]) -> Answer {
+    pub fn setsockopt(&mut self, arguments: [u64; 6]) -> Answer {
         match arguments {
             [_, SOCKET_LEVEL, 20 | 21, ..] => pass(nr::setsockopt, &arguments),
             [descriptor, ..] => status(descriptor as i32).and(Ok(0)),
         }
     }
 
-    pub(super) fn getsockopt(&mut self, arguments: [u64; 6]) -> Answer {
+    pub fn getsockopt(&mut self, arguments: [u64; 6]) -> Answer {
         const ERROR: u64 = 4;
         const RECEIVE_BUFFER: u64 = 8;
         const PEER_CREDENTIALS: u64 = 17;

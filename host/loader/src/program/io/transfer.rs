@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{
+use crate::line::{Message, NEVER};
+use crate::program::{
     Process,
     clocks::from_timeval,
     descriptors::{Kind, is_blocking},
@@ -11,7 +12,6 @@ use super::{
         events_of, get, optional, put, real,
     },
 };
-use crate::line::{Message, NEVER};
 
 const PEEK: u64 = 2;
 const NO_WAITING: u64 = 0x40;
@@ -87,7 +87,7 @@ fn timeout_of(descriptor: i32, option: u64) -> u64 {
 
 impl Process {
     /// The answer of a call that cannot go on now.
-    pub(super) fn would_wait(&mut self, descriptor: i32, flags: u64, timeout: u64) -> Answer {
+    pub fn would_wait(&mut self, descriptor: i32, flags: u64, timeout: u64) -> Answer {
         let done = self.call().done;
         let gives_up = if done > 0 { Ok(done) } else { Err(EAGAIN) };
         if flags & NO_WAITING != 0 || !is_blocking(descriptor) {
@@ -98,14 +98,14 @@ impl Process {
     }
 
     /// The same for a socket that has nothing to read.
-    pub(super) fn would_wait_to_read(&mut self, descriptor: i32, flags: u64) -> Answer {
+    pub fn would_wait_to_read(&mut self, descriptor: i32, flags: u64) -> Answer {
         if flags & NO_WAITING != 0 || !is_blocking(descriptor) {
             return self.would_wait(descriptor, NO_WAITING, 0);
         }
         self.would_wait(descriptor, flags, timeout_of(descriptor, RECEIVE_TIMEOUT))
     }
 
-    pub(super) fn read(&mut self, descriptor: i32, it: &Transfer) -> Answer {
+    pub fn read(&mut self, descriptor: i32, it: &Transfer) -> Answer {
         let read_now = || real!(readv, descriptor, it.parts.as_ptr(), it.parts.len());
         match self.descriptors.kind(descriptor) {
             Kind::Stream(_) | Kind::Datagrams(_) | Kind::Local => self.receive(descriptor, it),
@@ -165,10 +165,10 @@ impl Process {
         }
     }
 
-    pub(super) fn write(&mut self, descriptor: i32, it: &Transfer) -> Answer {
+    pub fn write(&mut self, descriptor: i32, it: &Transfer) -> Answer {
         match self.descriptors.kind(descriptor) {
-            Kind::Output => self.line.tell(&Message::Print { bytes: it.gathered() }),
-            Kind::Assertions => self.line.tell(&Message::Assert { bytes: it.gathered() }),
+            Kind::Output => self.line.tell(Message::Print { bytes: it.gathered() }),
+            Kind::Assertions => self.line.tell(Message::Assert { bytes: it.gathered() }),
             Kind::Random => {}
             Kind::Datagrams(socket) => self.send_datagram(socket, it)?,
             // A Unix socket could reach a server of the real machine by its name.
@@ -221,7 +221,7 @@ impl Process {
     }
 
     /// As a copy: what the real call takes at once depends on the page cache.
-    pub(super) fn sendfile(&mut self, to: i32, from: i32, offset: u64, length: u64) -> Answer {
+    pub fn sendfile(&mut self, to: i32, from: i32, offset: u64, length: u64) -> Answer {
         let start = optional(offset).map_or_else(|| real!(lseek, from, 0, 1), Ok)?;
         let mut part = alloc::vec![0_u8; length.min(1 << 16) as usize];
         let read = real!(pread64, from, part.as_mut_ptr(), part.len(), start)?;
@@ -233,7 +233,7 @@ impl Process {
         Ok(written)
     }
 
-    pub(super) fn sendmmsg(&mut self, descriptor: i32, list: u64, count: u64, flags: u64) -> Answer {
+    pub fn sendmmsg(&mut self, descriptor: i32, list: u64, count: u64, flags: u64) -> Answer {
         // Only datagrams never wait. Of other messages one is sent, as the call allows.
         let count =
             if let Kind::Datagrams(_) = self.descriptors.kind(descriptor) { count } else { count.min(1) };

@@ -1,13 +1,13 @@
 //! What the program learns of its machine: one processor, 4 GiB, and the same user and limits everywhere.
 
-use super::{
+use crate::line::{STACK, USER};
+use crate::program::{
     Process,
     clocks::{SECOND, to_timeval},
     descriptors::LINE,
     kernel::{Answer, EINVAL, ENODEV, bytes_mut, copy_out, get, put, real, text},
     x86_64,
 };
-use crate::line::{STACK, USER};
 
 const LIMIT_OF_DATA: u64 = 2;
 const LIMIT_OF_STACK: u64 = 3;
@@ -81,7 +81,7 @@ pub fn control(request: u64, to: u64) -> Answer {
 }
 
 impl Process {
-    pub(super) fn uname(&self, to: u64) -> Answer {
+    pub fn uname(&self, to: u64) -> Answer {
         const FIELD: u64 = 65;
         bytes_mut(to, 6 * FIELD).fill(0);
         let fields: [&[u8]; 5] = [b"Linux", &self.setup.host_name, b"5.15.0", b"#1 SMP", x86_64::NAME];
@@ -92,7 +92,7 @@ impl Process {
     }
 
     /// The requests of `ioctl` about the two network interfaces.
-    pub(super) fn describe_interfaces(&self, request: u64, at: u64) -> Answer {
+    pub fn describe_interfaces(&self, request: u64, at: u64) -> Answer {
         const LIST: u64 = 0x8912;
         const FLAGS: u64 = 0x8913;
         const ADDRESS: u64 = 0x8915;
@@ -130,7 +130,7 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn sysinfo(&mut self, to: u64) -> Answer {
+    pub fn sysinfo(&mut self, to: u64) -> Answer {
         let mut info = [0_u64; 14];
         (info[0], info[4], info[5], info[10], info[13]) =
             (self.clock.read(false) / SECOND, 4 << 30, 2 << 30, 1, 1);
@@ -138,13 +138,13 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn getrusage(&self, to: u64) -> Answer {
+    pub fn getrusage(&self, to: u64) -> Answer {
         put(to, [0_u64; 18]);
         put(to, to_timeval(self.clock.spent));
         Ok(0)
     }
 
-    pub(super) fn times(&mut self, to: u64) -> Answer {
+    pub fn times(&mut self, to: u64) -> Answer {
         const TICK: u64 = SECOND / 100;
         put(to, [self.clock.spent / TICK, 0, 0, 0]);
         Ok(self.clock.read(false) / TICK)

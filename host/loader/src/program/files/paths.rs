@@ -4,11 +4,11 @@
 
 use alloc::{format, vec::Vec};
 
-use super::{
+use crate::line::{Change, Message};
+use crate::program::{
     Process,
     kernel::{Answer, EBADF, ENOENT, ERANGE, Stop, copy_out, real, text, with_zero},
 };
-use crate::line::{Change, Message};
 
 /// AT_FDCWD.
 pub const HERE: u64 = -100_i64 as u64;
@@ -36,7 +36,7 @@ impl Process {
     ///
     /// In a mount, `..` is the directory above as the program sees it. Elsewhere the real kernel decides, because a link
     /// may lead there.
-    pub(super) fn seen_path(&self, directory: u64, path: &[u8]) -> Result<Vec<u8>, Stop> {
+    pub fn seen_path(&self, directory: u64, path: &[u8]) -> Result<Vec<u8>, Stop> {
         let mut seen = match path.first().ok_or(ENOENT)? {
             b'/' => Vec::new(),
             _ if directory as i32 == HERE as i32 => self.files.directory.clone(),
@@ -64,7 +64,7 @@ impl Process {
         }
     }
 
-    pub(super) fn real_path(&self, seen: &[u8]) -> Vec<u8> {
+    pub fn real_path(&self, seen: &[u8]) -> Vec<u8> {
         if seen == b"/proc/self/exe" {
             return self.real_path(&self.executable);
         }
@@ -77,7 +77,7 @@ impl Process {
     }
 
     /// How the program sees a real path.
-    pub(super) fn seen_of(&self, real: &[u8]) -> Vec<u8> {
+    pub fn seen_of(&self, real: &[u8]) -> Vec<u8> {
         let mounts = self.setup.mounts.iter().filter_map(|it| Some((&it.seen, below(real, &it.real)?)));
         mounts
             .min_by_key(|(_, rest)| rest.len())
@@ -85,23 +85,23 @@ impl Process {
     }
 
     /// The real path for the C string at `path`.
-    pub(super) fn resolve(&self, directory: u64, path: u64) -> Result<Vec<u8>, Stop> {
+    pub fn resolve(&self, directory: u64, path: u64) -> Result<Vec<u8>, Stop> {
         Ok(self.real_path(&self.seen_path(directory, text(path)?)?))
     }
 
     /// For calls that do not follow a link: the target of a hidden link, or else the path itself.
-    pub(super) fn past_hidden_link(&self, real: Vec<u8>) -> Vec<u8> {
+    pub fn past_hidden_link(&self, real: Vec<u8>) -> Vec<u8> {
         let target = below(&real, &self.setup.own_files).and_then(|_| target_of(&real).ok());
         target.filter(|target| target.starts_with(&self.setup.hidden_links)).unwrap_or(real)
     }
 
     /// Whether a real path leads to a file of the run, after all links.
-    pub(super) fn is_own_file(&self, real: &[u8]) -> bool {
+    pub fn is_own_file(&self, real: &[u8]) -> bool {
         self.final_path(real).is_ok_and(|path| below(&path, &self.setup.own_files).is_some())
     }
 
     /// The real path without links.
-    pub(super) fn final_path(&self, real: &[u8]) -> Result<Vec<u8>, Stop> {
+    pub fn final_path(&self, real: &[u8]) -> Result<Vec<u8>, Stop> {
         const ONLY_PATH: u64 = 0o10000000;
         let file = real!(openat, HERE, with_zero(real).as_ptr(), ONLY_PATH)?;
         let path = path_of(file);
@@ -110,27 +110,27 @@ impl Process {
     }
 
     /// Asks the simulator before a real path is changed.
-    pub(super) fn change(&mut self, change: Change, real: &[u8]) -> Answer {
-        self.line.ask(&Message::Change { change, path: real.to_vec() })
+    pub fn change(&mut self, change: Change, real: &[u8]) -> Answer {
+        self.line.ask(crate::line::FileMessage::Change { change, path: real.to_vec() })
     }
 
-    pub(super) fn enter_first_directory(&mut self) {
+    pub fn enter_first_directory(&mut self) {
         self.enter(self.setup.directory.clone()).expect("the simulator has made the working directory");
     }
 
     /// `chdir`. The real process need not go there, because the loader makes every path absolute.
-    pub(super) fn enter(&mut self, seen: Vec<u8>) -> Answer {
+    pub fn enter(&mut self, seen: Vec<u8>) -> Answer {
         let path = self.final_path(&[&self.real_path(&seen), &b"/."[..]].concat())?;
         self.files.directory = self.seen_of(&path);
         Ok(0)
     }
 
-    pub(super) fn getcwd(&self, to: u64, room: u64) -> Answer {
+    pub fn getcwd(&self, to: u64, room: u64) -> Answer {
         let path = with_zero(&self.files.directory);
         if room < path.len() as u64 { Err(ERANGE) } else { Ok(copy_out(&path, to, room)) }
     }
 
-    pub(super) fn readlink(&self, directory: u64, path: u64, to: u64, room: u64) -> Answer {
+    pub fn readlink(&self, directory: u64, path: u64, to: u64, room: u64) -> Answer {
         let target = match &self.seen_path(directory, text(path)?)?[..] {
             b"/proc/self/exe" => self.executable.clone(),
             b"/proc/self/cwd" => self.files.directory.clone(),
@@ -148,7 +148,11 @@ pub fn descriptor_named(seen: &[u8]) -> Option<i32> {
         b"/dev/stderr" => Some(2),
         _ => {
             let number = seen.strip_prefix(b"/dev/fd/").or_else(|| seen.strip_prefix(b"/proc/self/fd/"))?;
-            core::str::from_utf8(number).ok()?.parse().ok().filter(|it| *it != super::descriptors::LINE)
+            core::str::from_utf8(number)
+                .ok()?
+                .parse()
+                .ok()
+                .filter(|it| *it != crate::program::descriptors::LINE)
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use alloc::collections::BTreeMap;
 
-use super::{
+use crate::line::{NEVER, Signal};
+use crate::program::{
     Process,
     clocks::{SECOND, absolute, from_timespec, from_timeval, is_wall, to_timespec, to_timeval},
     descriptors::Kind,
     kernel::{Answer, EINVAL, READABLE, Stop, events_of, get, optional, put, real},
 };
-use crate::line::{NEVER, Signal};
 
 /// The timer of `alarm` and `setitimer`.
 const ALARM: u64 = u64::MAX;
@@ -70,7 +70,7 @@ pub fn clear_counter(descriptor: i32) {
 
 impl Process {
     /// Fires the timers that are due. Returns when the next one is.
-    pub(super) fn fire_timers(&mut self) -> u64 {
+    pub fn fire_timers(&mut self) -> u64 {
         let now = self.clock.now;
         while let Some((&id, timer)) = self.timers.all.iter_mut().find(|(_, timer)| timer.due <= now) {
             let count = (now - timer.due).checked_div(timer.interval).unwrap_or(0) + 1;
@@ -109,12 +109,12 @@ impl Process {
         former
     }
 
-    pub(super) fn alarm(&mut self, seconds: u32) -> Answer {
+    pub fn alarm(&mut self, seconds: u32) -> Answer {
         Ok(self.set_alarm([0, u64::from(seconds) * SECOND])[1].div_ceil(SECOND))
     }
 
     /// `setitimer`, or `getitimer` if `new` is null. The timers of processor time never fire.
-    pub(super) fn interval_timer(&mut self, which: u64, new: u64, old: u64) -> Answer {
+    pub fn interval_timer(&mut self, which: u64, new: u64, old: u64) -> Answer {
         let former = match optional::<[[u64; 2]; 2]>(new) {
             _ if which != 0 => [0, 0],
             Some(setting) => self.set_alarm(setting.map(from_timeval)),
@@ -124,7 +124,7 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn timer_create(&mut self, clock: u64, event: u64, id: u64) -> Answer {
+    pub fn timer_create(&mut self, clock: u64, event: u64, id: u64) -> Answer {
         const BY_TIMER: i32 = -2;
         let signal = |number: i32, value: i64| Signal { number, code: BY_TIMER, sender: 0, value };
         let effect = match optional::<[i32; 5]>(event) {
@@ -140,13 +140,13 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn timerfd_create(&mut self, clock: u64, flags: u64) -> Answer {
+    pub fn timerfd_create(&mut self, clock: u64, flags: u64) -> Answer {
         let descriptor = real!(eventfd2, 0, flags)?;
         Ok(self.descriptors.set(descriptor, Kind::Timer(self.timers.create(clock, Effect::Count))))
     }
 
     /// `timer_settime`, or `timer_gettime` if `new` is null.
-    pub(super) fn set_timer(&mut self, id: u64, flags: u64, new: u64, old: u64) -> Answer {
+    pub fn set_timer(&mut self, id: u64, flags: u64, new: u64, old: u64) -> Answer {
         let former = self.setting_of(id)?;
         if let (Some(setting), Some(timer)) = (optional::<[[u64; 2]; 2]>(new), self.timers.all.get_mut(&id)) {
             let [interval, value] = setting.map(from_timespec);
@@ -162,7 +162,7 @@ impl Process {
     }
 
     /// The same for a descriptor.
-    pub(super) fn set_timerfd(&mut self, descriptor: i32, flags: u64, new: u64, old: u64) -> Answer {
+    pub fn set_timerfd(&mut self, descriptor: i32, flags: u64, new: u64, old: u64) -> Answer {
         let Kind::Timer(id) = self.descriptors.kind(descriptor) else { return Err(EINVAL) };
         if new != 0 {
             clear_counter(descriptor);

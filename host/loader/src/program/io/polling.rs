@@ -1,10 +1,10 @@
 //! Calls that wait for several descriptors: `poll`, `select` and `epoll_wait`.
 
-use super::{
+use crate::line::NEVER;
+use crate::program::{
     Process,
     kernel::{Answer, EINVAL, bytes, copy_out, real},
 };
-use crate::line::NEVER;
 
 const NO_TIME: &[u64; 2] = &[0, 0];
 
@@ -19,17 +19,17 @@ impl Process {
         if ready > 0 { Ok(ready) } else { self.wait_for_news(timeout, Ok(0)) }
     }
 
-    pub(super) fn poll(&mut self, list: u64, count: u64, timeout: u64, mask: u64) -> Answer {
+    pub fn poll(&mut self, list: u64, count: u64, timeout: u64, mask: u64) -> Answer {
         let mut no_time = *NO_TIME;
         self.wait_unless_ready(real!(ppoll, list, count, &raw mut no_time, 0)?, timeout, mask)
     }
 
-    pub(super) fn epoll_wait(&mut self, [epoll, to, room]: [u64; 3], timeout: u64, mask: u64) -> Answer {
+    pub fn epoll_wait(&mut self, [epoll, to, room]: [u64; 3], timeout: u64, mask: u64) -> Answer {
         self.wait_unless_ready(real!(epoll_pwait, epoll, to, room, 0, 0)?, timeout, mask)
     }
 
     /// The real call works on copies of the sets, because it clears them.
-    pub(super) fn select(&mut self, count: u64, sets: [u64; 3], timeout: u64, mask: u64) -> Answer {
+    pub fn select(&mut self, count: u64, sets: [u64; 3], timeout: u64, mask: u64) -> Answer {
         let size = u64::try_from(count as i32).map_err(|_| EINVAL)?.div_ceil(64) * 8;
         let mut copies =
             sets.map(|set| if set == 0 { alloc::vec![0; size as usize] } else { bytes(set, size).to_vec() });

@@ -11,12 +11,12 @@
 
 use alloc::vec::Vec;
 
-use super::{
+use crate::line::Trouble;
+use crate::program::{
     Process,
     kernel::{Answer, EEXIST, EINVAL, ENOENT, ENOMEM, bytes_mut, put, real},
     simulator,
 };
-use crate::line::Trouble;
 
 pub const PAGE: u64 = 4096;
 const HEAP: u64 = 0x1000_0000_0000;
@@ -166,7 +166,7 @@ pub fn resident_pages(at: u64, size: u64, to: u64) -> Answer {
 
 impl Process {
     /// Looks at the present size, not at the peak: that begins with the size of the simulator.
-    pub(super) fn end_if_too_large(&self) {
+    pub fn end_if_too_large(&self) {
         let Ok(file) = real!(openat, 0, c"/proc/self/statm".as_ptr(), 0) else { return };
         let mut text = [0_u8; 128];
         let _ = (real!(read, file, text.as_mut_ptr(), text.len()), real!(close, file));

@@ -1,0 +1,5 @@
+//! Constants about descriptors, pipes and sockets.
+
+constants! {
+    net: i32 { SOL_SOCKET 1 SCM_RIGHTS 1 }
+}

@@ -1,0 +1,5 @@
+//! Constants about processes, signals, timers and memory.
+
+constants! {
+    general: i32 { SIGKILL 9 }
+}

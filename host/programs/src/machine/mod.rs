@@ -1,0 +1,291 @@
+//! A machine with one processor: which of its processes has the turn, and what they ask of each other.
+
+mod files;
+mod sockets;
+mod processes;
+
+use std::{collections::BTreeMap, io, path::PathBuf};
+
+use rustix::io::Errno;
+use trial_loader::line::{self, Message, NEVER, Reply, Signal, Turn};
+
+use crate::{Disk, Launch, Refusal, Report, Sockets, Stage, TracedCall, Trouble, process::Process};
+
+/// A longer line of output is broken.
+const LONGEST_LINE: usize = 1 << 16;
+/// The least that a turn takes, in nanoseconds.
+const SHORTEST_TURN: u64 = 1_000;
+
+type Tracer = Box<dyn FnMut(&TracedCall) + Send + Sync>;
+
+/// A simulated machine that runs one command. Times are nanoseconds on its monotonic clock.
+pub struct Machine {
+    launch: Launch,
+    /// The real place of its private directories.
+    own: PathBuf,
+    /// Its processes by their simulated ids, also those that have ended and were not waited for.
+    processes: BTreeMap<i32, Member>,
+    /// The process that runs the command. The machine stops when it ends.
+    first: i32,
+    last_id: i32,
+    chance: u64,
+    /// The processor works until then.
+    busy_until: u64,
+    /// Its sockets.
+    pub sockets: Sockets,
+    /// The faults of its disk.
+    pub disk: Disk,
+    /// The bytes after the last line of output, and of assertions.
+    unfinished: [Vec<u8>; 2],
+    printed: u64,
+    reports: Vec<Report>,
+    /// How many CPUs it shows from its next start on. Its threads still run one at a time.
+    pub cpus: u32,
+    tracer: Option<Tracer>,
+}
+
+struct Member {
+    /// `Err` has the status of a process that has ended.
+    process: Result<Process, i32>,
+    parent: i32,
+    group: i32,
+    due: u64,
+    has_news: bool,
+    signals: Vec<Signal>,
+}
+
+impl Member {
+    fn new(process: Process, parent: i32, group: i32) -> Member {
+        Member { process: Ok(process), parent, group, due: 0, has_news: false, signals: Vec::new() }
+    }
+}
+
+impl From<io::Error> for Trouble {
+    fn from(error: io::Error) -> Trouble {
+        Trouble::Failed(error.to_string())
+    }
+}
+
+impl Machine {
+    /// A machine on which nothing runs yet.
+    pub fn new(stage: &Stage, launch: Launch) -> Machine {
+        Machine {
+            own: stage.root.join(format!("machine-{}", launch.address)),
+            sockets: Sockets::new(launch.address),
+            disk: Disk::default(),
+            launch,
+            processes: BTreeMap::new(),
+            first: 0,
+            last_id: 100,
+            chance: 0,
+            busy_until: 0,
+            unfinished: Default::default(),
+            printed: 0,
+            reports: Vec::new(),
+            cpus: 1,
+            tracer: None,
+        }
+    }
+
+    /// What the machine runs from its next start on.
+    pub fn launch_mut(&mut self) -> &mut Launch {
+        &mut self.launch
+    }
+
+    /// Gives `tracer` every system call, from the next start on. The run stays the same.
+    pub fn trace_calls(&mut self, tracer: impl FnMut(&TracedCall) + Send + Sync + 'static) {
+        self.tracer = Some(Box::new(tracer));
+    }
+
+    /// Starts the command. The seed decides the order of its threads and processes, and its random bytes.
+    pub fn start(&mut self, stage: &mut Stage, seed: u64) {
+        self.stop(stage);
+        (self.chance, self.first) = (seed, self.last_id + 1);
+        let start = || -> Result<Process, Trouble> {
+            self.launch.prepare(&self.own)?;
+            let mut setup = self.launch.setup(stage, &self.own)?;
+            (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
+            let mut process = Process::start()?;
+            process.send(&setup)?;
+            Ok(process)
+        };
+        match start() {
+            Ok(process) => drop(self.add(Member::new(process, 1, self.first))),
+            Err(trouble) => self.reports.push(Report::Broken(trouble)),
+        }
+    }
+
+    fn add(&mut self, member: Member) -> i32 {
+        self.last_id += 1;
+        self.processes.insert(self.last_id, member);
+        self.last_id
+    }
+
+    /// Whether the command runs.
+    pub fn is_running(&self) -> bool {
+        !self.processes.is_empty()
+    }
+
+    /// Kills all processes. Their sockets are gone without a report.
+    pub fn stop(&mut self, stage: &mut Stage) {
+        let members = std::mem::take(&mut self.processes).into_values();
+        members
+            .flat_map(|it| it.process)
+            .for_each(|process| stage.processor_time += process.processor_time());
+        self.sockets.forget_all();
+        if !self.unfinished[0].is_empty() {
+            self.take_lines(0, b"\n");
+        }
+        self.unfinished[1].clear();
+    }
+
+    /// Sends a signal to the first process.
+    pub fn signal(&mut self, number: i32) {
+        if let Some(first) = self.processes.get_mut(&self.first) {
+            first.signals.push(Signal { number, ..Signal::default() });
+        }
+    }
+
+    /// What has happened since the last call.
+    pub fn take_reports(&mut self) -> Vec<Report> {
+        self.reports.append(&mut self.sockets.reports);
+        std::mem::take(&mut self.reports)
+    }
+
+    /// When each living process wants its next turn.
+    fn wishes(&self) -> impl Iterator<Item = (i32, u64)> {
+        self.processes.iter().filter(|(_, it)| it.process.is_ok()).map(|(id, it)| {
+            let is_called = it.has_news || !it.signals.is_empty() || self.sockets.woken.contains(id);
+            (*id, if is_called { 0 } else { it.due })
+        })
+    }
+
+    /// When [`run`](Machine::run) must be called next.
+    pub fn due(&self) -> Option<u64> {
+        let first = self.wishes().map(|(_, due)| due).min().filter(|due| *due != NEVER)?;
+        Some(first.max(self.busy_until))
+    }
+
+    /// Gives one process its turn, if one is due. `wall_offset` is the wall clock minus the monotonic one.
+    pub fn run(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) {
+        let due: Vec<i32> = self.wishes().filter(|(_, due)| *due <= now).map(|(id, _)| id).collect();
+        if due.is_empty() || now < self.busy_until {
+            return;
+        }
+        let id = due[(self.draw() % due.len() as u64) as usize];
+        self.busy_until = now + SHORTEST_TURN;
+        let (has_news, seed) = (self.sockets.woken.remove(&id), self.draw());
+        let member = self.member(id);
+        let has_news = std::mem::take(&mut member.has_news) || has_news;
+        let turn = Turn {
+            now,
+            wall_offset,
+            has_news,
+            signals: std::mem::take(&mut member.signals),
+            process: id,
+            seed,
+        };
+        if let Err(trouble) = self.give_turn(stage, &turn) {
+            self.stop(stage);
+            self.reports.push(Report::Broken(trouble));
+        }
+    }
+
+    /// SplitMix64.
+    fn draw(&mut self) -> u64 {
+        self.chance = self.chance.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.chance ^ self.chance >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        mixed ^ mixed >> 31
+    }
+
+    fn member(&mut self, id: i32) -> &mut Member {
+        self.processes.get_mut(&id).expect("the process has the turn")
+    }
+
+    fn process(&mut self, id: i32) -> &mut Process {
+        self.member(id).process.as_mut().expect("the process has the turn")
+    }
+
+    fn give_turn(&mut self, stage: &mut Stage, turn: &Turn) -> Result<(), Trouble> {
+        let id = turn.process;
+        self.process(id).send(turn)?;
+        loop {
+            match self.process(id).receive()? {
+                Message::Rest { now, until, touched } => {
+                    (self.busy_until, self.member(id).due) = (self.busy_until.max(now), until);
+                    self.processes
+                        .iter_mut()
+                        .filter(|it| *it.0 != id)
+                        .for_each(|(_, it)| it.has_news |= touched);
+                    self.sockets.collect();
+                    return Ok(());
+                }
+                Message::Exit { now, status } => {
+                    self.busy_until = self.busy_until.max(now);
+                    self.end(stage, id, status);
+                    return Ok(());
+                }
+                Message::Print { bytes } => self.print(0, &bytes)?,
+                Message::Assert { bytes } => self.print(1, &bytes)?,
+                Message::Trouble { trouble } => self.hear(trouble)?,
+                Message::Refused { name } => {
+                    self.reports
+                        .push(Report::Refused(Refusal::Feature(String::from_utf8_lossy(&name).into_owned())));
+                }
+                Message::Traced { now, thread, number, arguments, path, result } => {
+                    let path = String::from_utf8_lossy(&path).into_owned();
+                    let call = TracedCall { now, process: id, thread, number, arguments, path, result };
+                    self.tracer.iter_mut().for_each(|tracer| tracer(&call));
+                }
+                Message::OfFiles { message } => self.handle_files(stage, turn, message)?,
+                Message::OfSockets { message } => self.handle_sockets(turn, message)?,
+                Message::OfProcesses { message } => self.handle_processes(stage, turn, message)?,
+            }
+        }
+    }
+
+    fn reply(&mut self, id: i32, answer: Result<Reply, Errno>) -> io::Result<()> {
+        let failed = |error: Errno| Reply { result: -i64::from(error.raw_os_error()), ..Reply::default() };
+        self.process(id).send(&answer.unwrap_or_else(failed))
+    }
+
+    fn hear(&mut self, trouble: line::Trouble) -> Result<(), Trouble> {
+        Err(match trouble {
+            line::Trouble::MissingCall { number } => {
+                self.reports.push(Report::Refused(Refusal::Call(number)));
+                return Ok(());
+            }
+            line::Trouble::CannotExecute { error } => {
+                Trouble::CannotExecute(io::Error::from_raw_os_error(error).to_string())
+            }
+            line::Trouble::NeverRests => Trouble::NeverRests,
+            line::Trouble::TooMuchMemory => Trouble::TooMuchMemory,
+            line::Trouble::OldKernel => Trouble::OldKernel,
+            line::Trouble::Panic { text } => {
+                Trouble::Failed(format!("the loader {}", String::from_utf8_lossy(&text)))
+            }
+        })
+    }
+
+    fn print(&mut self, stream: usize, bytes: &[u8]) -> Result<(), Trouble> {
+        self.printed += bytes.len() as u64;
+        if self.printed > self.launch.output_limit {
+            return Err(Trouble::TooMuchOutput);
+        }
+        self.take_lines(stream, bytes);
+        Ok(())
+    }
+
+    fn take_lines(&mut self, stream: usize, bytes: &[u8]) {
+        let line = &mut self.unfinished[stream];
+        for part in bytes.split_inclusive(|byte| *byte == b'\n').flat_map(|part| part.chunks(LONGEST_LINE)) {
+            line.extend_from_slice(part);
+            if line.ends_with(b"\n") || line.len() >= LONGEST_LINE {
+                let text = String::from_utf8_lossy(line).trim_end().to_owned();
+                self.reports.push(if stream == 0 { Report::Printed(text) } else { Report::Asserted(text) });
+                line.clear();
+            }
+        }
+    }
+}

@@ -1,0 +1,3 @@
+#include "case.h"
+
+CASE(sleep_ends) { SHOW(usleep(1000)); }

@@ -1,0 +1,1 @@
+//! Seeds, faults and limits: io.
