@@ -6,6 +6,9 @@ pub mod signals;
 pub mod timers;
 pub mod memory;
 pub mod identity;
+pub mod procfs;
+
+pub use self::procfs::ProcEntry;
 
 use super::calls::answer_with;
 use super::{Process, kernel::*};
