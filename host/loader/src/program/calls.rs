@@ -25,10 +25,7 @@ impl Process {
             }
             read | readv | write | writev | sendto | sendmsg | recvfrom | recvmsg => {
                 let kind = self.descriptors.kind(descriptor as i32);
-                matches!(
-                    kind,
-                    Kind::Pipe | Kind::Local | Kind::Stream(_) | Kind::Datagrams(_) | Kind::Timer(_)
-                )
+                kind.is_channel()
             }
             _ => false,
         }

@@ -18,8 +18,8 @@ impl Process {
         match number {
             flock => self.flock(descriptor, b),
             pread64 | preadv => pass(number, &arguments),
-            pwrite64 => self.write_file(descriptor, &Transfer::of(b, c), Some(d)),
-            pwritev => self.write_file(descriptor, &Transfer::of_list(b, c), Some(d)),
+            pwrite64 => self.write_file(descriptor, &Transfer::of(b, c)?, Some(d)),
+            pwritev => self.write_file(descriptor, &Transfer::of_list(b, c)?, Some(d)),
             memfd_create => Ok(self.descriptors.set(pass(number, &arguments)?, Kind::Plain)),
             // Files that are read.
             open => self.open(HERE, a, b, c),

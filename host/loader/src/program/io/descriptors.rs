@@ -51,6 +51,18 @@ pub enum Kind {
     Timer(u64),
 }
 
+/// Outside `io`, use these in place of the variants for sockets.
+impl Kind {
+    pub fn is_socket(self) -> bool {
+        matches!(self, Kind::Local | Kind::Stream(_) | Kind::Datagrams(_))
+    }
+
+    /// Whether reading or writing it is a way to talk to another thread.
+    pub fn is_channel(self) -> bool {
+        self.is_socket() || matches!(self, Kind::Pipe | Kind::Timer(_))
+    }
+}
+
 #[derive(Clone, Copy, Default)]
 struct Entry {
     kind: Kind,

@@ -2,10 +2,11 @@
 
 pub mod descriptors;
 pub mod transfer;
+mod reading;
 pub mod polling;
 pub mod sockets;
 
-use self::{descriptors::Kind, polling::milliseconds, transfer::Transfer};
+use self::{descriptors::Kind, polling::milliseconds, reading::Transfer};
 use super::clocks::{from_timeval, span};
 use super::{Process, kernel::*};
 use crate::abi::nr::*;

@@ -5,6 +5,7 @@
 use alloc::{format, vec::Vec};
 
 use crate::line::{Address, Change, FILLING, Message, NEVER, Reply, USER};
+use super::reading::Transfer;
 use crate::program::{
     Process,
     descriptors::{GET_FLAGS, Kind, NON_BLOCKING, SET_FLAGS, fix_send_buffer, is_blocking, socket_pair},
@@ -14,7 +15,6 @@ use crate::program::{
         pass, put, real, status, with_zero,
     },
     paths::HERE,
-    transfer::Transfer,
     x86_64::nr,
 };
 
