@@ -2,6 +2,7 @@
 
 pub mod paths;
 pub mod contents;
+mod seams;
 
 pub use self::contents::*;
 use self::paths::{HERE, path_of};
