@@ -9,6 +9,7 @@
 //! - `campaign` runs a search in worker processes, and compares what it finds with the known failures.
 //! - `remedy` tries which setting would have prevented an outage.
 //! - `sweep` tries how often a scenario passes, and with which values.
+//! - `confirm` plays a run of the model on Apache Kafka, and compares the two.
 //! - `live` works with clusters on real sockets.
 //! - `report` has the reports about campaigns and for CI systems, `view` the page of a campaign, `studio` a web server.
 //! - `saved` keeps results on the disk, `inspect` looks into runs, and `starter` writes a first scenario.
