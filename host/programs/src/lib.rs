@@ -9,7 +9,7 @@
 //! - `machine`, `process`: the turns of a machine's processes, and the line to each.
 //! - `sockets`, `name_server`: the simulator's ends of the sockets.
 //! - `changes`, `unsynced`: which files may change, and what a loss of power takes back.
-//! - `strace`: system calls as text.
+//! - `strace`, `symbols`: the names of system calls, and of the functions in a process.
 //! - `disk`: the faults of a machine's disk.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -25,6 +25,7 @@ mod changes;
 mod unsynced;
 mod disk;
 mod strace;
+mod symbols;
 
 use std::net::SocketAddrV4;
 

@@ -32,6 +32,8 @@ pub struct Process {
     taken: usize,
     /// Descriptors that came with messages.
     descriptors: VecDeque<OwnedFd>,
+    /// Where the code of Go begins, if it has any.
+    pub go_text: u64,
 }
 
 /// A path of the loader. It is a file in memory, so no directory need allow executable files.
@@ -57,7 +59,14 @@ impl Process {
     /// Takes over a process that the loader has forked.
     pub fn adopt(id: i32, line: OwnedFd) -> io::Result<Process> {
         let id = Pid::from_raw(id.max(0)).ok_or(io::ErrorKind::InvalidData)?;
-        Ok(Process { id, line: line.into(), received: Vec::new(), taken: 0, descriptors: VecDeque::new() })
+        Ok(Process {
+            id,
+            line: line.into(),
+            received: Vec::new(),
+            taken: 0,
+            descriptors: VecDeque::new(),
+            go_text: 0,
+        })
     }
 
     pub fn send(&mut self, value: &impl Field) -> io::Result<()> {
@@ -107,6 +116,12 @@ impl Process {
     /// A path that leads to one of the process's open files.
     pub fn open_file(&self, descriptor: i32) -> PathBuf {
         format!("/proc/{}/fd/{descriptor}", self.id.as_raw_nonzero()).into()
+    }
+
+    /// The real `/proc/PID/maps`.
+    pub fn maps(&self) -> String {
+        let bytes = std::fs::read(format!("/proc/{}/maps", self.id.as_raw_nonzero()));
+        String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
     }
 
     pub fn processor_time(&self) -> Duration {

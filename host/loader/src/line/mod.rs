@@ -219,6 +219,8 @@ enums! {
         5 Refused { name: Vec<u8> },
         /// A system call has ended, if `Setup::traces_calls` is set. `path` is its first path. No reply.
         6 Traced { now: u64, thread: i32, number: u64, arguments: Vec<u64>, path: Vec<u8>, result: i64 },
+        /// Asks where these functions are, if `address` lies in a Go program. The reply's data are their addresses.
+        7 GoFunctions { address: u64, names: Vec<Vec<u8>> },
 
         /// About files.
         10 OfFiles { message: FileMessage },
@@ -234,8 +236,8 @@ enums! {
         0 MissingCall { number: u64 },
         /// The first program cannot be executed.
         1 CannotExecute { error: i32 },
-        /// It has computed for longer than its patience.
-        2 NeverRests,
+        /// It has computed for longer than its patience, lately at these addresses. It waits to be killed.
+        2 NeverRests { addresses: Vec<u64> },
         /// It uses more than its limit of memory.
         3 TooMuchMemory,
         /// The kernel has no syscall user dispatch.

@@ -4,7 +4,10 @@ use alloc::vec::Vec;
 
 use super::{Process, descriptors::Kind, kernel::*, user::UserPtr};
 use crate::{
-    abi::nr::*,
+    abi::{
+        nr::*,
+        threads::{CLOCK_MONOTONIC, SIGURG, TIMER_ABSTIME},
+    },
     line::{Message, Trouble},
 };
 
@@ -18,8 +21,8 @@ impl Process {
     /// Whether a call takes time, and another thread may run after it.
     pub fn is_turning_point(&self, number: u64, [descriptor, ..]: [u64; 6]) -> bool {
         match number {
-            futex | clone | fork | vfork | wait4 | waitid | kill | sched_yield | SPIN | connect | accept
-            | accept4 => true,
+            futex | clone | clone3 | fork | vfork | wait4 | waitid | kill | sched_yield | SPIN | connect
+            | accept | accept4 => true,
             poll | ppoll | select | pselect6 | epoll_wait | epoll_pwait | epoll_pwait2 | rt_sigtimedwait => {
                 true
             }
@@ -27,7 +30,7 @@ impl Process {
                 let kind = self.descriptors.kind(descriptor as i32);
                 kind.is_channel()
             }
-            _ => false,
+            _ => self.clock.is_polled(),
         }
     }
 
@@ -40,22 +43,29 @@ impl Process {
             // Threads and processes.
             futex => self.futex(arguments),
             clone => self.clone_call(),
+            clone3 => self.clone3(a.into(), b),
             exit => self.end_thread(a),
             set_tid_address => {
                 self.thread().id_address = a;
                 Ok(self.thread().id as u64)
             }
             gettid => Ok(self.thread().id as u64),
-            arch_prctl => self.thread().context.control(a, b).then_some(0).ok_or(EINVAL),
+            set_robust_list => self.set_robust_list(a.into(), b),
+            get_robust_list => self.get_robust_list(a as i32, b.into(), c.into()),
+            membarrier => self.membarrier(a as u32, b as u32),
+            arch_prctl => self.arch_prctl(a, b),
 
-            // Clocks and timers.
-            clock_gettime => self.clock_gettime(a, b),
-            clock_getres => answer_with(b, [0_u64, 1]),
-            gettimeofday => self.gettimeofday(a, b),
-            time => self.time(a),
-            nanosleep => self.sleep(1, false, a),
-            clock_nanosleep => self.sleep(a, b & 1 != 0, c),
-            set_robust_list | membarrier => Ok(0),
+            // Clocks.
+            clock_gettime => self.clock_gettime(a as i32, b.into()),
+            clock_getres => self.clock_getres(a as i32, b.into()),
+            gettimeofday => self.gettimeofday(a.into(), b.into()),
+            time => self.time(a.into()),
+            nanosleep => self.sleep(CLOCK_MONOTONIC, false, a.into()),
+            clock_nanosleep => self.sleep(a as i32, b & TIMER_ABSTIME != 0, c.into()),
+
+            rt_sigaction if a as i32 == SIGURG && b != 0 => {
+                self.process_call(number, arguments).inspect(|_| self.count_go_loops(b.into()))
+            }
             _ => self.io_call(number, arguments),
         }
     }
@@ -74,7 +84,10 @@ impl Process {
 
     /// The answer to a call that no table has.
     pub fn missing_call(&mut self, number: u64) -> Answer {
-        self.line.tell(Message::Trouble { trouble: Trouble::MissingCall { number } });
+        // `uname` says Linux 5.15, which has no later call. It is built without `rseq`, which glibc always tries.
+        if number <= process_mrelease && number != rseq {
+            self.line.tell(Message::Trouble { trouble: Trouble::MissingCall { number } });
+        }
         Err(ENOSYS)
     }
 

@@ -9,12 +9,13 @@ use core::{
     sync::atomic::{AtomicU64, Ordering::Relaxed},
 };
 
-use super::{
-    kernel::{get, put, real},
-    memory::{ANONYMOUS_PRIVATE, FIXED, LOADER_HEAP, PAGE, READ_WRITE},
-    simulator,
-};
-use crate::line::Trouble;
+use super::{kernel::syscall, simulator, user::PAGE};
+use crate::{abi::threads::*, line::Trouble};
+
+/// Where `build.rs` puts the loader's code, and how much room that has.
+pub const LOADER: u64 = 0x6000_0000_0000;
+pub const LOADER_SIZE: u64 = 1 << 24;
+const LOADER_HEAP: u64 = LOADER + (1 << 32);
 
 /// The end of what the loader has mapped for itself.
 static MAPPED: AtomicU64 = AtomicU64::new(LOADER_HEAP);
@@ -22,7 +23,13 @@ static MAPPED: AtomicU64 = AtomicU64::new(LOADER_HEAP);
 /// New memory for the loader. It is never given back.
 pub fn pages(size: u64) -> u64 {
     let at = MAPPED.fetch_add(size.next_multiple_of(PAGE), Relaxed);
-    real!(mmap, at, size, READ_WRITE, ANONYMOUS_PRIVATE | FIXED, -1_i64, 0).unwrap_or(0)
+    if map_at(at, size) { at } else { 0 }
+}
+
+/// Maps zeros at an address that is free.
+pub fn map_at(address: u64, size: u64) -> bool {
+    let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED_NOREPLACE;
+    syscall!(mmap, address, size, PROT_READ | PROT_WRITE, flags, -1, 0).is_ok()
 }
 
 /// A list of free blocks for each power of two.
@@ -38,8 +45,12 @@ impl Heap {
     }
 }
 
-fn push(list: &AtomicU64, block: u64) {
-    put(block, list.swap(block, Relaxed));
+/// # Safety
+///
+/// The block is unused, and has the size of the list's blocks.
+unsafe fn push(list: &AtomicU64, block: u64) {
+    // SAFETY: a block has at least 16 bytes.
+    unsafe { (block as *mut u64).write(list.swap(block, Relaxed)) }
 }
 
 // SAFETY: a block is aligned to its size or to a page, and is in no list while it is used. There is one real thread.
@@ -51,13 +62,18 @@ unsafe impl GlobalAlloc for Heap {
             if first == 0 {
                 return core::ptr::null_mut();
             }
-            (first..first + size.max(PAGE)).step_by(size as usize).for_each(|block| push(list, block));
+            // SAFETY: the pages are new.
+            (first..first + size.max(PAGE))
+                .step_by(size as usize)
+                .for_each(|block| unsafe { push(list, block) });
         }
-        list.swap(get(list.load(Relaxed)), Relaxed) as *mut u8
+        // SAFETY: a free block begins with the address of the next one.
+        list.swap(unsafe { (list.load(Relaxed) as *const u64).read() }, Relaxed) as *mut u8
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        push(self.list(layout).0, block as u64);
+        // SAFETY: the caller gives the block up.
+        unsafe { push(self.list(layout).0, block as u64) }
     }
 }
 
@@ -67,18 +83,20 @@ fn panic(info: &PanicInfo<'_>) -> ! {
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn memcmp(left: u64, right: u64, length: u64) -> i32 {
-    let difference = |at: u64| i32::from(get::<u8>(left + at)) - i32::from(get::<u8>(right + at));
+unsafe extern "C" fn memcmp(left: *const u8, right: *const u8, length: usize) -> i32 {
+    // SAFETY: the caller passes `length` bytes twice.
+    let difference = |at| unsafe { i32::from(*left.add(at)) - i32::from(*right.add(at)) };
     (0..length).map(difference).find(|it| *it != 0).unwrap_or(0)
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn bcmp(left: u64, right: u64, length: u64) -> i32 {
-    memcmp(left, right, length)
+unsafe extern "C" fn bcmp(left: *const u8, right: *const u8, length: usize) -> i32 {
+    // SAFETY: the contract is the same.
+    unsafe { memcmp(left, right, length) }
 }
 
 #[unsafe(no_mangle)]
-extern "C" fn strlen(text: u64) -> u64 {
+unsafe extern "C" fn strlen(text: u64) -> u64 {
     // SAFETY: the caller passes a C string. A volatile read keeps the compiler from calling `strlen` here.
     (0..).find(|at| unsafe { ((text + at) as *const u8).read_volatile() } == 0).unwrap_or(0)
 }

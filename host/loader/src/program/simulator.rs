@@ -5,9 +5,12 @@ use alloc::vec::Vec;
 use super::{
     Process, Random,
     descriptors::LINE,
-    kernel::{Answer, HUNG_UP, Stop, answer, events_of, real},
+    kernel::{Answer, Stop, answer, events_of, syscall},
 };
-use crate::line::{Field, Message, Reply, Trouble, Turn, first_frame};
+use crate::{
+    abi::threads::POLLHUP,
+    line::{Field, Message, NEVER, Reply, Trouble, Turn, first_frame},
+};
 
 #[derive(Default)]
 pub struct Line {
@@ -16,8 +19,8 @@ pub struct Line {
     received: Vec<u8>,
     /// Whether another process of the machine may have news from this turn.
     pub touched: bool,
-    /// The processor seconds since the turn began.
-    pub seconds_in_turn: u64,
+    /// The ticks of CPU time since the turn began.
+    pub ticks_in_turn: u64,
 }
 
 impl Line {
@@ -63,7 +66,7 @@ impl Line {
             let control = [20, RIGHTS, descriptor.unwrap_or(0) as u64];
             let length = if descriptor.take().is_some() { size_of_val(&control) as u64 } else { 0 };
             let header = [0, 0, &raw const part as u64, 1, &raw const control as u64, length, 0];
-            rest = &rest[real!(sendmsg, LINE, &raw const header, 0).unwrap_or_else(|_| end()) as usize..];
+            rest = &rest[syscall!(sendmsg, LINE, &header, 0).unwrap_or_else(|_| end()) as usize..];
         }
         self.unsent.clear();
     }
@@ -76,8 +79,8 @@ impl Line {
                 self.received.drain(..length);
                 return value;
             }
-            let mut part = [0_u8; 512];
-            match real!(read, LINE, part.as_mut_ptr(), part.len()) {
+            let mut part = [0_u8; 4096];
+            match syscall!(read, LINE, &mut part, 4096) {
                 Ok(length @ 1..) => self.received.extend_from_slice(&part[..length as usize]),
                 _ => end(),
             }
@@ -89,7 +92,7 @@ impl Process {
     /// The line comes as standard input.
     pub fn open_line(&mut self) {
         super::identity::allow_descriptors();
-        if real!(dup3, 0, LINE, 0).is_err() {
+        if syscall!(dup3, 0, LINE, 0).is_err() {
             end();
         }
         self.setup = self.line.receive();
@@ -116,22 +119,29 @@ impl Process {
     }
 
     fn begin_turn(&mut self, turn: Turn) {
-        self.line.seconds_in_turn = 0;
-        self.clock.begin_turn(turn.now, turn.wall_offset);
+        self.line.ticks_in_turn = 0;
+        let jump = self.clock.begin_turn(turn.now, turn.wall_offset);
+        if jump != 0 {
+            let calls = self.threads.iter_mut().filter_map(|thread| thread.call.as_mut());
+            for call in calls.filter(|call| call.follows_wall_clock && call.deadline != NEVER) {
+                call.deadline = call.deadline.saturating_sub_signed(jump);
+            }
+        }
         self.scheduler.news += u64::from(turn.has_news);
         turn.signals.into_iter().for_each(|signal| self.post(None, signal));
     }
 
     /// Ends the process. `status` is that of `wait4`: a signal, or an exit code times 256.
     pub fn exit(&mut self, status: i32) -> ! {
+        self.release_robust_futexes();
         self.line.tell(Message::Exit { now: self.clock.now, status });
         self.line.flush(None);
         end()
     }
 
     pub fn give_up(&mut self, trouble: Trouble) -> ! {
-        self.line.tell(Message::Trouble { trouble });
-        self.line.flush(None);
+        // No reply comes. The simulator looks at the process, and kills it.
+        let _ = self.line.ask(Message::Trouble { trouble });
         end()
     }
 }
@@ -140,19 +150,19 @@ impl Process {
 pub fn end_at_once(trouble: &Trouble) -> ! {
     let mut frame = Vec::new();
     Message::Trouble { trouble: trouble.clone() }.write_frame(&mut frame);
-    let _ = real!(write, LINE, frame.as_ptr(), frame.len());
+    let _ = syscall!(write, LINE, &frame[..], frame.len());
     end()
 }
 
 /// Ends the process if the simulator is gone.
 pub fn end_if_alone() {
-    if events_of(LINE, 0) & HUNG_UP != 0 {
+    if events_of(LINE, 0) & POLLHUP != 0 {
         end();
     }
 }
 
 fn end() -> ! {
     loop {
-        let _ = real!(exit_group, 0);
+        let _ = syscall!(exit_group, 0);
     }
 }

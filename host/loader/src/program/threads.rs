@@ -1,23 +1,27 @@
 //! Which thread runs, and what the others wait for.
 //!
-//! A thread gives way only at a system call. Calls about files and memory take no time and switch no thread, so a run
-//! stays the same when a library reads one file more.
+//! A thread gives way at a system call, or in a loop that waits (`spins`). Calls that only read files or map memory take
+//! no time and switch no thread, so a run stays the same when a library reads one file more.
 
 use alloc::vec::Vec;
 
 use super::{
     Process, Random,
-    clocks::{absolute, span},
-    kernel::{Answer, EAGAIN, EINVAL, ENOSYS, ETIMEDOUT, Stop, get, put},
-    x86_64::{Context, nr},
+    futexes::{RobustListHead, Waiter},
+    kernel::{Answer, Stop},
+    user::UserPtr,
+    x86_64::Context,
 };
-use crate::line::NEVER;
+use crate::{abi::nr, line::NEVER};
 
 /// A process gives up its turn after this many nanoseconds, even if its threads could go on.
-const SLICE: u64 = 1_000_000;
+pub const SLICE: u64 = 1_000_000;
 /// A process keeps its turn during a shorter sleep than this.
 const SHORT_SLEEP: u64 = 100_000;
-const MOST_THREADS: usize = 4096;
+/// So many calls in a row that take no time are a loop that polls, such as for a file.
+const FREE_CALLS: u64 = 50_000;
+/// From then on, so many of them take a slice.
+const CALLS_PER_SLICE: u64 = 100;
 
 #[derive(Default)]
 pub struct Thread {
@@ -31,7 +35,15 @@ pub struct Thread {
     pub signal_stack: [u64; 2],
     /// Where its id is cleared when it ends.
     pub id_address: u64,
-    has_ended: bool,
+    /// `comm`.
+    pub name: Vec<u8>,
+    /// Its CPU time.
+    pub spent: u64,
+    pub robust_list: UserPtr<RobustListHead>,
+    /// How long it has been spinning, and when it looks at its condition again.
+    pub spun: u64,
+    pub spins_until: u64,
+    pub has_ended: bool,
 }
 
 /// A system call that has no result yet.
@@ -50,9 +62,12 @@ pub struct Call {
     pub done: u64,
     /// `Scheduler::news` at the last attempt.
     news_seen: u64,
-    /// The address of the futex that it waits for, and the bits.
-    futex: Option<(u64, u32)>,
-    is_woken: bool,
+    /// Whether signal handlers wait for its end, as they do for a disk.
+    pub is_uninterruptible: bool,
+    /// Whether the deadline moves when the wall clock is set.
+    pub follows_wall_clock: bool,
+    pub futex: Option<Waiter>,
+    pub is_woken: bool,
 }
 
 #[derive(Default)]
@@ -64,7 +79,10 @@ pub struct Scheduler {
     pub news: u64,
     /// The turning points since all threads last waited.
     busy: u64,
-    threads_started: i32,
+    /// The calls since the last turning point.
+    free_calls: u64,
+    ends_turn: bool,
+    pub threads_started: i32,
     /// An empty list whose memory is used again.
     able: Vec<usize>,
 }
@@ -100,22 +118,50 @@ impl Process {
     pub fn carry_out_call(&mut self) {
         let (number, arguments) = self.thread().context.call();
         self.thread().call = Some(Call { deadline: NEVER, ..Call::default() });
+        self.thread().spun = 0;
+        self.scheduler.free_calls += 1;
         let mut gives_way = false;
         if self.is_turning_point(number, arguments) {
             // A thread wakes another with at most eight bytes.
             let writes_data = matches!(number, nr::write | nr::sendto) && arguments[2] > 8;
-            self.clock
-                .pass(self.scheduler.cost(writes_data || number == nr::futex && self.setup.has_busy_threads));
+            let cost = self.scheduler.cost(writes_data || number == nr::futex && self.setup.has_busy_threads);
+            self.spend(cost);
+            self.scheduler.free_calls = 0;
             let yields = matches!(number, nr::sched_yield | super::calls::SPIN);
             gives_way = yields || self.is_slice_over() || self.scheduler.draw(self.scheduler.patience) == 0;
+        } else if self.scheduler.free_calls >= FREE_CALLS + CALLS_PER_SLICE {
+            self.spend(SLICE);
+            (self.scheduler.free_calls, gives_way) = (FREE_CALLS, true);
         }
+        self.run_next(gives_way);
+    }
+
+    /// Lets the current thread compute for this long.
+    pub fn spend(&mut self, nanoseconds: u64) {
+        self.clock.pass(nanoseconds);
+        self.thread().spent += nanoseconds;
+    }
+
+    /// Takes the CPU from the current thread, which is in no call and has computed for this long.
+    pub fn preempt(&mut self, nanoseconds: u64) {
+        self.spend(nanoseconds);
+        self.run_next(true);
+    }
+
+    /// Ends the turn after this call, so that a fault or another process can come before the next one.
+    pub fn yield_to_simulator(&mut self) {
+        self.scheduler.ends_turn = true;
+    }
+
+    fn run_next(&mut self, mut gives_way: bool) {
         loop {
             if self.thread().call.is_some() {
                 self.attempt();
             }
             if self.thread().has_ended {
                 self.threads.remove(self.current);
-            } else if self.thread().call.is_none() && !gives_way {
+            } else if self.thread().call.is_none() && !gives_way && !self.scheduler.ends_turn {
+                self.thread().spins_until = 0;
                 return self.run_handler(None);
             }
             gives_way = false;
@@ -138,6 +184,7 @@ impl Process {
         let result = match answer {
             Ok(result) => result,
             Err(Stop::Error(error)) => -i64::from(error) as u64,
+            Err(Stop::Waits) if call.is_uninterruptible => return,
             Err(Stop::Waits) => return self.interrupt_if_signalled(number, arguments),
         };
         thread.mask = call.former_mask.unwrap_or(thread.mask);
@@ -151,7 +198,7 @@ impl Process {
 
     /// Draws one of the threads that can go on. Rests until there is one.
     fn choose(&mut self) -> usize {
-        if self.is_slice_over() {
+        if core::mem::take(&mut self.scheduler.ends_turn) || self.is_slice_over() {
             self.rest(self.clock.now);
         }
         let mut able = core::mem::take(&mut self.scheduler.able);
@@ -161,7 +208,13 @@ impl Process {
             able.clear();
             for (index, thread) in self.threads.iter().enumerate() {
                 match &thread.call {
-                    Some(call) if !self.is_due(call) && self.signal_for(index).is_none() => {
+                    None if thread.spins_until > self.clock.now && self.signal_for(index).is_none() => {
+                        until = until.min(thread.spins_until);
+                    }
+                    Some(call)
+                        if !self.is_due(call)
+                            && (call.is_uninterruptible || self.signal_for(index).is_none()) =>
+                    {
                         until = until.min(call.deadline);
                     }
                     _ => able.push(index),
@@ -172,7 +225,7 @@ impl Process {
                 self.scheduler.able = able;
                 return chosen;
             }
-            self.scheduler.busy = 0;
+            (self.scheduler.busy, self.scheduler.free_calls) = (0, 0);
             if until - self.clock.now < SHORT_SLEEP && self.line.is_quiet() && !self.is_slice_over() {
                 self.clock.now = until;
             } else {
@@ -201,116 +254,5 @@ impl Process {
     pub fn wait_for_news(&mut self, timeout: u64, answer: Answer) -> Answer {
         self.call().waits_for_news = true;
         self.wait_until(self.clock.now.saturating_add(timeout), answer)
-    }
-
-    pub fn futex(&mut self, [address, operation, value, timeout, _, bits]: [u64; 6]) -> Answer {
-        const WAIT: u64 = 0;
-        const WAKE: u64 = 1;
-        const REQUEUE: u64 = 3;
-        const COMPARE_AND_REQUEUE: u64 = 4;
-        const WAIT_FOR_BITS: u64 = 9;
-        const WAKE_BITS: u64 = 10;
-        let (is_shared, is_wall) = (operation & 128 == 0, operation & 256 != 0);
-        self.line.touched |= is_shared && matches!(operation & 127, WAKE | WAKE_BITS);
-        let (deadline, bits) = match operation & 127 {
-            WAIT => (self.clock.now.saturating_add(span(timeout)), u32::MAX),
-            WAIT_FOR_BITS => (absolute(&self.clock, is_wall, timeout), bits as u32),
-            WAKE => return Ok(self.wake(address, u32::MAX, value as i32)),
-            WAKE_BITS => return Ok(self.wake(address, bits as u32, value as i32)),
-            // A futex may wake a thread without a reason, so none need be moved.
-            REQUEUE | COMPARE_AND_REQUEUE => return Ok(self.wake(address, u32::MAX, i32::MAX)),
-            _ => return Err(ENOSYS),
-        };
-        let has_changed = get::<u32>(address) != value as u32;
-        let call = self.call();
-        // Another process cannot wake this thread by the address. Its wake is news, and the value tells the rest.
-        if call.is_woken || call.is_repeated && is_shared && has_changed {
-            return Ok(0);
-        }
-        if !call.is_repeated && has_changed {
-            return Err(EAGAIN);
-        }
-        (call.futex, call.waits_for_news) = (Some((address, bits)), is_shared);
-        self.wait_until(deadline, Err(ETIMEDOUT))
-    }
-
-    fn wake(&mut self, address: u64, bits: u32, most: i32) -> u64 {
-        let calls = self.threads.iter_mut().filter_map(|thread| thread.call.as_mut());
-        let waiting = calls.filter(|call| call.futex.is_some_and(|it| it.0 == address && it.1 & bits != 0));
-        let mut woken = 0;
-        for call in waiting.take(most.max(1) as usize) {
-            (call.futex, call.is_woken) = (None, true);
-            woken += 1;
-        }
-        woken
-    }
-
-    pub fn clone_call(&mut self) -> Answer {
-        const THREAD: u64 = 0x10000;
-        const SET_THREAD_POINTER: u64 = 0x80000;
-        const PARENT_GETS_ID: u64 = 0x100000;
-        const CLEARS_ID: u64 = 0x200000;
-        const CHILD_GETS_ID: u64 = 0x1000000;
-        const PIDFD_AND_NAMESPACES: u64 = 0x7e02_1000;
-        /// Ids of threads begin here, above those of processes.
-        const FIRST_ID: i32 = 1_000_000;
-        let [flags, stack, parent_id, child_id, thread_pointer] = self.thread().context.clone_arguments();
-        let when = |flag: u64, value: u64| if flags & flag != 0 { value } else { 0 };
-        if flags & PIDFD_AND_NAMESPACES != 0 {
-            return Err(EINVAL);
-        }
-        if flags & THREAD == 0 {
-            let child = self.fork()?;
-            if child == 0 {
-                put(when(CHILD_GETS_ID, child_id), self.id);
-                self.thread().id_address = when(CLEARS_ID, child_id);
-                if stack != 0 {
-                    self.thread().context.set_stack_pointer(stack);
-                }
-            } else {
-                put(when(PARENT_GETS_ID, parent_id), child as i32);
-            }
-            return Ok(child);
-        }
-        if self.threads.len() >= MOST_THREADS {
-            return Err(EAGAIN);
-        }
-        self.scheduler.threads_started += 1;
-        let id = FIRST_ID + self.scheduler.threads_started;
-        let (mut context, mask) = (self.thread().context.clone(), self.thread().mask);
-        context.set_result(0);
-        context.set_stack_pointer(stack);
-        if flags & SET_THREAD_POINTER != 0 {
-            context.thread_pointer = thread_pointer;
-        }
-        put(when(PARENT_GETS_ID, parent_id), id);
-        put(when(CHILD_GETS_ID, child_id), id);
-        self.threads.push(Thread {
-            id,
-            context,
-            mask,
-            id_address: when(CLEARS_ID, child_id),
-            ..Thread::default()
-        });
-        Ok(id as u64)
-    }
-
-    pub fn end_thread(&mut self, code: u64) -> Answer {
-        if self.threads.len() == 1 {
-            self.exit((code as i32 & 0xff) << 8);
-        }
-        let address = self.thread().id_address;
-        put(address, 0_i32);
-        self.wake(address, u32::MAX, 1);
-        self.thread().has_ended = true;
-        Ok(0)
-    }
-
-    /// Only the current thread lives on after `fork` and `execve`.
-    pub fn keep_only_this_thread(&mut self) {
-        self.threads.swap(0, self.current);
-        self.threads.truncate(1);
-        self.current = 0;
-        self.threads[0].id = self.id;
     }
 }

@@ -1,12 +1,16 @@
 //! The program's vDSO: a small shared library whose functions read the loader's clocks without a trap.
 
 use super::{
-    clocks, identity,
-    image::{Header, LOAD, Segment},
-    kernel::{copy_out, put, real},
-    memory::{ANONYMOUS_PRIVATE, FIXED, PAGE, READ_WRITE, VDSO},
+    clocks,
+    kernel::syscall,
+    runtime,
+    user::{PAGE, Pod, UserPtr},
     x86_64,
 };
+use crate::abi::threads::{PROT_EXEC, PROT_READ};
+
+/// Its address. `execve` keeps everything from here on.
+pub const VDSO: u64 = 0x5fff_ffff_0000;
 
 // Where its parts lie in its page.
 const DYNAMIC: u64 = 0x100;
@@ -19,32 +23,35 @@ const CODE: u64 = 0x600;
 /// The room for a name, and for the code of a function.
 const SLOT: u64 = 32;
 
+extern "C" fn getcpu(cpu: UserPtr<u32>, node: UserPtr<u32>) -> i64 {
+    clocks::result_of(cpu.write_optional(0).and(node.write_optional(0)).and(Ok(0)))
+}
+
+fn put_bytes(offset: u64, bytes: &[u8]) {
+    UserPtr::new(VDSO + offset).write_all(bytes).expect("the vDSO is mapped");
+}
+
+fn put(offset: u64, value: impl Pod) {
+    put_bytes(offset, value.as_bytes());
+}
+
 pub fn map() {
     let functions: [(&[u8], *const ()); 4] = [
         (b"__vdso_clock_gettime", clocks::quick_clock_gettime as *const ()),
         (b"__vdso_gettimeofday", clocks::quick_gettimeofday as *const ()),
         (b"__vdso_time", clocks::quick_time as *const ()),
-        (b"__vdso_getcpu", identity::processor as *const ()),
+        (b"__vdso_getcpu", getcpu as *const ()),
     ];
-    real!(mmap, VDSO, PAGE, READ_WRITE, ANONYMOUS_PRIVATE | FIXED, -1_i64, 0)
-        .expect("the vDSO's address is free");
-    let (size, segment_size) = (size_of::<Header>() as u16, size_of::<Segment>() as u16);
-    let identity = *b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0";
-    let header = Header { identity, kind: 3, machine: x86_64::ELF_MACHINE, version: 1, ..Header::default() };
-    put(VDSO, Header { segments_at: size.into(), size, segment_size, segments: 2, ..header });
-    let segment = |kind, flags, at, size| Segment {
-        kind,
-        flags,
-        offset: at,
-        address: at,
-        physical: at,
-        file_size: size,
-        size,
-        alignment: 8,
-    };
-    put(VDSO + u64::from(size), [segment(LOAD, 5, 0, PAGE), segment(2, 4, DYNAMIC, 0x80)]);
+    assert!(runtime::map_at(VDSO, PAGE), "the vDSO's address is free");
+    // `Elf64_Ehdr` of a shared library, and an `Elf64_Phdr` each for `PT_LOAD` and `PT_DYNAMIC`.
+    put_bytes(0, b"\x7fELF\x02\x01\x01");
+    put(16, [3, x86_64::ELF_MACHINE, 1]);
+    put(32, 64_u64);
+    put(52, [64_u16, 56, 2]);
+    let segment = |kind: u64, flags: u64, at, size| [kind | flags << 32, at, at, at, size, size, 8];
+    put(64, [segment(1, 5, 0, PAGE), segment(2, 4, DYNAMIC, 0x80)]);
     put(
-        VDSO + DYNAMIC,
+        DYNAMIC,
         [
             [4, HASH],
             [5, NAMES],
@@ -56,22 +63,22 @@ pub fn map() {
         ],
     );
     // Every symbol has the one version, whose number is 2. Its name takes the place of the empty first symbol's.
-    put(VDSO + VERSION, [1_u32, 0x0001_0002, 0x03ae_75f6, 20, 0, 1, 0]);
-    put(VDSO + VERSIONS, [0_u16, 2, 2, 2, 2]);
-    copy_out(b"LINUX_2.6", VDSO + NAMES + 1, SLOT);
+    put(VERSION, [1_u32, 0x0001_0002, 0x03ae_75f6, 20, 0, 1, 0]);
+    put(VERSIONS, [0_u16, 2, 2, 2, 2]);
+    put_bytes(NAMES + 1, b"LINUX_2.6");
     // The hash table has one bucket. Its chain leads from the last symbol to the first.
     let count = functions.len() as u32;
-    put(VDSO + HASH, [1, count + 1, count]);
-    copy_out(&x86_64::TRAP, VDSO + CODE, SLOT);
+    put(HASH, [1, count + 1, count]);
+    put_bytes(CODE, &x86_64::TRAP);
     for (nth, (name, function)) in (1..).zip(functions) {
         /// A global function in the first section.
         const KIND: u64 = 0x0001_0012 << 32;
-        put(VDSO + HASH + 12 + 4 * nth, nth as u32 - 1);
-        put(VDSO + SYMBOLS + 24 * nth, [KIND | (SLOT * nth), CODE + SLOT * nth, SLOT]);
-        copy_out(name, VDSO + NAMES + SLOT * nth, SLOT);
-        copy_out(&x86_64::jump(function as u64), VDSO + CODE + SLOT * nth, SLOT);
+        put(HASH + 12 + 4 * nth, nth as u32 - 1);
+        put(SYMBOLS + 24 * nth, [KIND | (SLOT * nth), CODE + SLOT * nth, SLOT]);
+        put_bytes(NAMES + SLOT * nth, name);
+        put_bytes(CODE + SLOT * nth, &x86_64::jump(function as u64));
     }
-    real!(mprotect, VDSO, PAGE, 5).expect("the vDSO can be executed");
+    syscall!(mprotect, VDSO, PAGE, PROT_READ | PROT_EXEC).expect("the vDSO can be executed");
 }
 
 /// Makes a system call as the program would, from outside the loader's code.

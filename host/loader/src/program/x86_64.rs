@@ -6,7 +6,12 @@ use core::{
     sync::atomic::{AtomicBool, Ordering::Relaxed},
 };
 
-use super::kernel::{bytes, bytes_mut, get, put, real};
+use super::{
+    Process,
+    kernel::{Answer, EINVAL, EPERM, Stop, syscall},
+    user::{USER_END, UserPtr, bytes_of},
+};
+use crate::abi::threads::*;
 
 /// `e_machine` of the programs that can run.
 pub const ELF_MACHINE: u16 = 62;
@@ -75,7 +80,7 @@ global_asm!(
     "rep stosb",
     "mov rax, r8",
     "ret",
-    begin = sym super::begin,
+    begin = sym super::entry::begin,
     sigreturn = const nr::rt_sigreturn,
 );
 
@@ -105,72 +110,146 @@ pub fn jump(target: u64) -> Vec<u8> {
     [&[0x48, 0xb8][..], &target.to_le_bytes(), &[0xff, 0xe0]].concat()
 }
 
-/// Gives the real kernel a handler for a signal.
-pub fn handle(signal: u64, handler: u64) {
-    // SA_SIGINFO, SA_RESTORER, SA_ONSTACK, SA_RESTART and SA_NODEFER.
-    const FLAGS: u64 = 0x5c00_0004;
+/// For a Go function with a large frame: its new first bytes, and the code at `stub` to which they jump. That counts
+/// `counter` down, traps below zero, and goes on with the function.
+pub fn counting_stub(start: [u8; 12], function: u64, stub: u32, counter: u32) -> Option<[Vec<u8>; 2]> {
+    // `lea r12, [rsp - N]` and `cmp r12, [r14 + 16]` move to the stub.
+    let moved = match start {
+        [0x4c, 0x8d, 0x64, 0x24, _, 0x4d, 0x3b, 0x66, 0x10, ..] => &start[..9],
+        [0x4c, 0x8d, 0xa4, 0x24, _, _, _, _, 0x4d, 0x3b, 0x66, 0x10] => &start[..],
+        _ => return None,
+    };
+    // `mov r12d, stub`, `jmp r12`.
+    let patch = [&[0x41, 0xbc][..], &stub.to_le_bytes(), &[0x41, 0xff, 0xe4]].concat();
+    // `dec dword ptr [counter]`, `jns` over `int3`, and at the end `jmp [rip]`.
+    let count = [&[0xff, 0x0c, 0x25][..], &counter.to_le_bytes(), &[0x79, 0x01, 0xcc]].concat();
+    let back = (function + moved.len() as u64).to_le_bytes();
+    Some([patch, [&count, moved, &[0xff, 0x25, 0, 0, 0, 0], &back].concat()])
+}
+
+/// A handler of a real signal. The second argument is its `siginfo_t`.
+pub type Handler = extern "C" fn(i32, &[u64; 16], &mut Frame);
+
+/// Gives the real kernel a handler for a signal, or lets it ignore the signal. The timer never interrupts a handler.
+pub fn handle(signal: i32, handler: Option<Handler>) {
+    const SIG_IGN: u64 = 1;
     let restorer: u64;
     // SAFETY: it only takes an address.
     unsafe { asm!("lea {}, [rip + leave_handler]", out(reg) restorer, options(nomem, nostack)) };
-    let action = [handler, FLAGS, restorer, 0];
-    let _ = real!(rt_sigaction, signal, &raw const action, 0, 8);
+    let flags = SA_SIGINFO | SA_RESTORER | SA_ONSTACK | SA_RESTART | SA_NODEFER;
+    let action = [handler.map_or(SIG_IGN, |it| it as *const () as u64), flags, restorer, 1 << (SIGPROF - 1)];
+    let _ = syscall!(rt_sigaction, signal, &action, 0, 8);
 }
 
-/// Makes `rdtsc` a fault.
-pub fn trap_time_stamp_counter() {
-    let _ = real!(prctl, 26, 2);
+// From <asm/prctl.h> and <asm/hwcap2.h>, which `linux-raw-sys` lacks.
+const ARCH_GET_FS: u64 = 0x1003;
+const ARCH_SET_CPUID: u64 = 0x1012;
+const HWCAP2_FSGSBASE: u64 = 2;
+
+/// Makes `rdtsc` a fault, and `cpuid` if the processor can.
+pub fn trap_instructions() {
+    let _ = syscall!(prctl, PR_SET_TSC, PR_TSC_SIGSEGV);
+    let _ = syscall!(arch_prctl, ARCH_SET_CPUID, 0);
 }
 
 /// Whether the thread pointer can be set without a system call.
 static WRITES_THREAD_POINTER: AtomicBool = AtomicBool::new(false);
 
-pub fn learn_processor(auxiliary: &[[u64; 2]]) {
-    const HWCAP2: u64 = 26;
-    WRITES_THREAD_POINTER.store(auxiliary.iter().any(|it| it[0] == HWCAP2 && it[1] & 2 != 0), Relaxed);
+/// Takes the real auxiliary vector. Returns what that of the program says about the processor.
+pub fn learn_processor(mut real: impl Iterator<Item = [u64; 2]>) -> Vec<[u64; 2]> {
+    WRITES_THREAD_POINTER.store(real.any(|it| it[0] == AT_HWCAP2 && it[1] & HWCAP2_FSGSBASE != 0), Relaxed);
+    [[AT_HWCAP, super::cpuid::LEAF_1_EDX.into()], [AT_HWCAP2, 0], [AT_MINSIGSTKSZ, XSAVE_ROOM + 752]].into()
 }
 
-const SET_FS: u64 = 0x1002;
-const GET_FS: u64 = 0x1003;
+/// The room for the vector registers in the program's signal frames. It is the same with and without AVX-512.
+const XSAVE_ROOM: u64 = 2880;
 
-/// `ucontext_t`, as the kernel has it.
-#[derive(Clone, Copy, Default)]
-#[repr(C)]
-pub struct Frame {
-    flags: u64,
-    link: u64,
-    stack: [u64; 3],
-    registers: [u64; 23],
-    /// The address of the other registers.
-    vectors: u64,
-    reserved: [u64; 8],
-    mask: u64,
+pod! {
+    /// `struct ucontext`.
+    struct UContext {
+        uc_flags: u64,
+        uc_link: u64,
+        uc_stack: [u64; 3],
+        registers: [u64; 23],
+        fpstate: u64,
+        reserved: [u64; 8],
+        uc_sigmask: u64,
+    }
 }
+
+/// The frame of a real signal. Only the real kernel makes one.
+#[repr(transparent)]
+pub struct Frame(UContext);
 
 const R8: usize = 0;
 const R9: usize = 1;
 const R10: usize = 2;
 const RDI: usize = 8;
 const RSI: usize = 9;
+const RBX: usize = 11;
 const RDX: usize = 12;
 const RAX: usize = 13;
 const RCX: usize = 14;
 const RSP: usize = 15;
 const RIP: usize = 16;
 const FLAGS: usize = 17;
+/// From here on, the registers describe the last fault.
+const ERR: usize = 19;
+
+const TRAP_FLAG: u64 = 1 << 8;
+const DIRECTION_FLAG: u64 = 1 << 10;
+const RESUME_FLAG: u64 = 1 << 16;
+
+/// The general registers with the flags.
+pub type Registers = [u64; FLAGS + 1];
 
 impl Frame {
     /// If the fault is that of `copy_user`, makes it return.
     pub fn recover_from_copy(&mut self) -> bool {
         let is_copy = self.address() == copy_user_access as *const () as u64;
         if is_copy {
-            self.registers[RIP] = copy_user_end as *const () as u64;
+            self.0.registers[RIP] = copy_user_end as *const () as u64;
         }
         is_copy
     }
 
     /// The address of the next instruction.
     pub fn address(&self) -> u64 {
-        self.registers[RIP]
+        self.0.registers[RIP]
+    }
+
+    /// What `xsave` has written.
+    fn vectors(&mut self) -> &mut [u8] {
+        const FP_XSTATE_MAGIC1: u32 = 0x4650_5853;
+        let area = self.0.fpstate as *mut u8;
+        // SAFETY: the kernel has put the area beside the frame. It has 512 bytes, or the size that it states.
+        unsafe {
+            let [magic, size] = area.add(464).cast::<[u32; 2]>().read();
+            core::slice::from_raw_parts_mut(area, if magic == FP_XSTATE_MAGIC1 { size as usize } else { 512 })
+        }
+    }
+
+    /// The values of the vector registers, without the bookkeeping between them.
+    pub fn vector_values(&mut self) -> [&[u8]; 2] {
+        let all = &*self.vectors();
+        [&all[32..416], all.get(576..832).unwrap_or_default()]
+    }
+
+    /// The registers, without the traces of single steps.
+    pub fn registers(&self) -> Registers {
+        let mut registers: Registers = core::array::from_fn(|nth| self.0.registers[nth]);
+        registers[FLAGS] &= !(TRAP_FLAG | RESUME_FLAG);
+        registers
+    }
+
+    /// Makes the processor raise SIGTRAP after each instruction, or ends that.
+    pub fn set_single_step(&mut self, is_on: bool) {
+        self.0.registers[FLAGS] = self.0.registers[FLAGS] & !TRAP_FLAG | if is_on { TRAP_FLAG } else { 0 };
+    }
+
+    /// Whether the next instruction would show the trap flag to the program: `syscall` or `pushf`.
+    pub fn would_show_single_step(&self) -> bool {
+        matches!(UserPtr::<[u8; 2]>::new(self.address()).read(), Ok([0x0f, 0x05] | [0x9c, _]) | Err(_))
     }
 }
 
@@ -184,23 +263,25 @@ pub struct Context {
 }
 
 impl Context {
-    pub fn save(&mut self, frame: &Frame) {
-        const HAS_SIZE: u32 = 0x4650_5853;
-        let [magic, size]: [u32; 2] = get(frame.vectors + 464);
-        self.registers = frame.registers;
+    /// `is_fault` says whether the program itself has caused a fault, and may see its details.
+    pub fn save(&mut self, frame: &mut Frame, is_fault: bool) {
+        self.registers = frame.0.registers;
+        if !is_fault {
+            self.registers[FLAGS] &= !RESUME_FLAG;
+            self.registers[ERR..].fill(0);
+        }
         self.vectors.clear();
-        self.vectors
-            .extend_from_slice(bytes(frame.vectors, if magic == HAS_SIZE { size.into() } else { 512 }));
+        self.vectors.extend_from_slice(frame.vectors());
     }
 
     pub fn restore(&self, frame: &mut Frame) {
-        frame.registers = self.registers;
-        bytes_mut(frame.vectors, self.vectors.len() as u64).copy_from_slice(&self.vectors);
+        frame.0.registers = self.registers;
+        frame.vectors().copy_from_slice(&self.vectors);
         if WRITES_THREAD_POINTER.load(Relaxed) {
             // SAFETY: the loader has no thread-local variables.
             unsafe { asm!("wrfsbase {}", in(reg) self.thread_pointer, options(nomem, nostack)) };
         } else {
-            let _ = real!(arch_prctl, SET_FS, self.thread_pointer);
+            let _ = syscall!(arch_prctl, ARCH_SET_FS, self.thread_pointer);
         }
     }
 
@@ -231,68 +312,97 @@ impl Context {
         self.registers[RSP] = address;
     }
 
+    /// Gives the x87, SSE and AVX registers their first values.
+    fn reset_vectors(&mut self) {
+        self.vectors[..24].fill(0);
+        self.vectors[32..416].fill(0);
+        self.vectors.get_mut(576..832).unwrap_or_default().fill(0);
+        self.vectors[..2].copy_from_slice(bytes_of(&[0x37f_u16]));
+        self.vectors[24..28].copy_from_slice(bytes_of(&[0x1f80_u32]));
+    }
+
     /// Begins a new program.
     pub fn begin_at(&mut self, entry: u64, stack: u64) {
         self.registers[..RSP].fill(0);
         (self.registers[RIP], self.registers[RSP], self.thread_pointer) = (entry, stack, 0);
-        // The control words of the x87 and of SSE get their first values.
-        self.vectors[..2].copy_from_slice(&0x37f_u16.to_le_bytes());
-        self.vectors[24..28].copy_from_slice(&0x1f80_u32.to_le_bytes());
+        self.reset_vectors();
     }
 
-    /// `arch_prctl`. Returns whether it knows the request.
-    pub fn control(&mut self, request: u64, value: u64) -> bool {
-        match request {
-            SET_FS => self.thread_pointer = value,
-            GET_FS => put(value, self.thread_pointer),
-            _ => return false,
-        }
-        true
-    }
-
-    /// Makes the thread call a signal handler on the stack below `top`. It returns through `restorer`.
-    pub fn enter_handler(&mut self, top: u64, [handler, restorer]: [u64; 2], info: [u64; 16], mask: u64) {
+    /// Makes the thread call a signal handler on the stack below `top`. It returns through `restorer`. `uc_stack` is its
+    /// `stack_t`.
+    pub fn enter_handler(
+        &mut self,
+        top: u64,
+        [handler, restorer]: [u64; 2],
+        info: [u64; 16],
+        uc_sigmask: u64,
+        uc_stack: [u64; 3],
+    ) -> Result<(), Stop> {
         const RED_ZONE: u64 = 128;
-        const DIRECTION: u64 = 1 << 10;
-        let size = self.vectors.len() as u64;
-        let vectors = (top - RED_ZONE - size) & !63;
-        bytes_mut(vectors, size).copy_from_slice(&self.vectors);
-        let info_at = vectors - size_of_val(&info) as u64;
-        let frame_at = (info_at - size_of::<Frame>() as u64) & !15;
-        put(info_at, info);
-        put(frame_at, Frame { registers: self.registers, vectors, mask, ..Frame::default() });
-        put(frame_at - 8, restorer);
+        let fpstate = top.wrapping_sub(RED_ZONE + XSAVE_ROOM.max(self.vectors.len() as u64)) & !63;
+        UserPtr::new(fpstate).write_all(&self.vectors)?;
+        let info_at = fpstate - size_of_val(&info) as u64;
+        let frame_at = (info_at - size_of::<UContext>() as u64) & !15;
+        let frame =
+            UContext { registers: self.registers, fpstate, uc_sigmask, uc_stack, ..UContext::default() };
+        UserPtr::new(info_at).write(info)?;
+        UserPtr::new(frame_at).write(frame)?;
+        UserPtr::new(frame_at - 8).write(restorer)?;
         let signal = info[0] & 0xff;
         let changed =
             [(RDI, signal), (RSI, info_at), (RDX, frame_at), (RAX, 0), (RSP, frame_at - 8), (RIP, handler)];
         changed.into_iter().for_each(|(register, value)| self.registers[register] = value);
-        self.registers[FLAGS] &= !DIRECTION;
+        self.registers[FLAGS] &= !(DIRECTION_FLAG | TRAP_FLAG);
+        self.reset_vectors();
+        Ok(())
     }
 
-    /// `rt_sigreturn`. Returns the mask of signals from before the handler.
-    pub fn leave_handler(&mut self) -> u64 {
-        let frame: Frame = get(self.registers[RSP]);
-        let size = self.vectors.len() as u64;
-        self.vectors.copy_from_slice(bytes(frame.vectors, size));
+    /// `rt_sigreturn`. Returns the mask of signals and the `stack_t` from before the handler.
+    pub fn leave_handler(&mut self) -> Result<(u64, [u64; 3]), Stop> {
+        let frame: UContext = UserPtr::new(self.registers[RSP]).read()?;
+        UserPtr::new(frame.fpstate).read_into(&mut self.vectors)?;
         self.registers = frame.registers;
-        frame.mask
+        Ok((frame.uc_sigmask, frame.uc_stack))
+    }
+}
+
+impl Process {
+    pub fn arch_prctl(&mut self, request: u64, value: u64) -> Answer {
+        match request {
+            ARCH_SET_FS if value >= USER_END => return Err(EPERM),
+            ARCH_SET_FS => self.thread().context.thread_pointer = value,
+            ARCH_GET_FS => UserPtr::new(value).write(self.thread().context.thread_pointer)?,
+            0x1001..=ARCH_SET_CPUID => return Err(self.refuse("arch_prctl for GS or cpuid", EINVAL)),
+            _ => return Err(EINVAL),
+        }
+        Ok(0)
     }
 
-    /// If the fault came from `rdtsc` or `rdtscp`, gives it `now` as its result and returns true.
-    pub fn answer_time_stamp_counter(&mut self, info: u64, now: u64) -> bool {
-        const SEGMENTATION_FAULT_BY_KERNEL: [i32; 3] = [11, 0, 0x80];
-        if get::<[i32; 3]>(info) != SEGMENTATION_FAULT_BY_KERNEL {
-            return false;
-        }
-        self.registers[RIP] += match get::<[u8; 3]>(self.registers[RIP]) {
-            [0x0f, 0x31, _] => 2,
-            [0x0f, 0x01, 0xf9] => {
-                self.registers[RCX] = 0;
+    /// Carries out the instruction at which the current thread has a fault, if it is `rdtsc`, `rdtscp` or `cpuid`.
+    pub fn emulate_instruction(&mut self) -> bool {
+        let at = UserPtr::<[u8; 2]>::new(self.thread().context.registers[RIP]);
+        let length = match at.read() {
+            Ok([0x0f, 0xa2]) => {
+                let registers = &mut self.threads[self.current].context.registers;
+                let answer = self.cpu.answer(registers[RAX] as u32, registers[RCX] as u32, self.setup.cpus);
+                [registers[RAX], registers[RBX], registers[RCX], registers[RDX]] = answer.map(u64::from);
+                registers[RIP] += 2;
+                return true;
+            }
+            Ok([0x0f, 0x31]) => 2,
+            Ok([0x0f, 0x01]) if at.offset::<u8>(2).read() == Ok(0xf9) => {
+                self.thread().context.registers[RCX] = 0;
                 3
             }
             _ => return false,
         };
-        (self.registers[RAX], self.registers[RDX]) = (now & 0xffff_ffff, now >> 32);
+        let now = self.read_clock(false);
+        let registers = &mut self.thread().context.registers;
+        (registers[RAX], registers[RDX]) = (now & 0xffff_ffff, now >> 32);
+        registers[RIP] += length;
+        if self.clock.is_polled() {
+            self.preempt(0);
+        }
         true
     }
 }

@@ -42,6 +42,8 @@ pub struct Machine {
     /// How many CPUs it shows from its next start on. Its threads still run one at a time.
     pub cpus: u32,
     tracer: Option<Tracer>,
+    /// The function and the library of the loop behind [`Trouble::NeverRests`].
+    pub stuck_in: String,
 }
 
 struct Member {
@@ -84,6 +86,7 @@ impl Machine {
             reports: Vec::new(),
             cpus: 1,
             tracer: None,
+            stuck_in: String::new(),
         }
     }
 
@@ -228,7 +231,12 @@ impl Machine {
                 }
                 Message::Print { bytes } => self.print(0, &bytes)?,
                 Message::Assert { bytes } => self.print(1, &bytes)?,
-                Message::Trouble { trouble } => self.hear(trouble)?,
+                Message::Trouble { trouble } => self.hear(id, trouble)?,
+                Message::GoFunctions { address, names } => {
+                    let mut data = Vec::new();
+                    line::Field::write(&self.process(id).go_functions(address, &names), &mut data);
+                    self.reply(id, Ok(Reply { data, ..Reply::default() }))?;
+                }
                 Message::Refused { name } => {
                     self.reports
                         .push(Report::Refused(Refusal::Feature(String::from_utf8_lossy(&name).into_owned())));
@@ -250,7 +258,7 @@ impl Machine {
         self.process(id).send(&answer.unwrap_or_else(failed))
     }
 
-    fn hear(&mut self, trouble: line::Trouble) -> Result<(), Trouble> {
+    fn hear(&mut self, id: i32, trouble: line::Trouble) -> Result<(), Trouble> {
         Err(match trouble {
             line::Trouble::MissingCall { number } => {
                 self.reports.push(Report::Refused(Refusal::Call(number)));
@@ -259,7 +267,10 @@ impl Machine {
             line::Trouble::CannotExecute { error } => {
                 Trouble::CannotExecute(io::Error::from_raw_os_error(error).to_string())
             }
-            line::Trouble::NeverRests => Trouble::NeverRests,
+            line::Trouble::NeverRests { addresses } => {
+                self.stuck_in = self.process(id).hottest_function(&addresses);
+                Trouble::NeverRests
+            }
             line::Trouble::TooMuchMemory => Trouble::TooMuchMemory,
             line::Trouble::OldKernel => Trouble::OldKernel,
             line::Trouble::Panic { text } => {

@@ -24,7 +24,12 @@ impl Process {
     }
 
     /// A real descriptor, which the caller closes, and the file's path without symlinks. `flags` are those of `execveat`.
-    pub fn open_executable_at(&mut self, directory: i32, path: &[u8], _flags: u64) -> Result<(i32, Vec<u8>), Stop> {
+    pub fn open_executable_at(
+        &mut self,
+        directory: i32,
+        path: &[u8],
+        _flags: u64,
+    ) -> Result<(i32, Vec<u8>), Stop> {
         let path = self.real_path(&self.seen_path(directory as u64, path)?);
         syscall!(faccessat, AT_FDCWD, &with_zero(&path)[..], X_OK)?;
         let file = syscall!(openat, AT_FDCWD, &with_zero(&path)[..], O_NONBLOCK)? as i32;

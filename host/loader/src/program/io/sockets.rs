@@ -4,8 +4,8 @@
 
 use alloc::{format, vec::Vec};
 
-use crate::line::{Address, Change, FILLING, Message, NEVER, Reply, USER};
 use super::reading::Transfer;
+use crate::line::{Address, Change, FILLING, Message, NEVER, Reply, USER};
 use crate::program::{
     Process,
     descriptors::{GET_FLAGS, Kind, NON_BLOCKING, SET_FLAGS, fix_send_buffer, is_blocking, socket_pair},

@@ -62,7 +62,9 @@ impl Transfer {
 
     /// Fills the buffers with as much of `bytes` as fits. Returns how much that is.
     pub fn scatter(&self, bytes: &[u8]) -> Result<u64, Stop> {
-        self.parts.iter().try_fold(0, |done, it| Ok(done + it.iov_base.write_up_to(it.iov_len, &bytes[done as usize..])?))
+        self.parts
+            .iter()
+            .try_fold(0, |done, it| Ok(done + it.iov_base.write_up_to(it.iov_len, &bytes[done as usize..])?))
     }
 
     /// The buffers for at most `most` bytes after the first `skipped`.

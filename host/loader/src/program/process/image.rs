@@ -178,6 +178,7 @@ impl Process {
     ) -> Answer {
         const SIGSEGV: i32 = 11;
         self.executable = self.seen_of(&path_of(image.file.0 as u64)?);
+        self.release_robust_futexes();
         self.keep_only_this_thread();
         self.signals.forget_handlers();
         self.timers.forget_created();

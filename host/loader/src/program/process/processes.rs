@@ -86,3 +86,20 @@ impl Process {
         Ok(0)
     }
 }
+
+impl Process {
+    pub fn clone_process(&mut self, it: &crate::program::clones::CloneArgs) -> Answer {
+        use crate::abi::threads::*;
+        if it.flags & CLONE_PIDFD != 0 {
+            return Err(EINVAL);
+        }
+        let child = self.fork()?;
+        if child == 0 && it.flags & CLONE_CHILD_SETTID != 0 {
+            let _ = it.child_tid.write(self.id);
+        }
+        if child == 0 && it.stack != 0 {
+            self.thread().context.set_stack_pointer(it.stack + it.stack_size);
+        }
+        Ok(child)
+    }
+}

@@ -154,7 +154,13 @@ impl Process {
             action.flags & ON_SIGNAL_STACK != 0 && size != 0 && pointer.wrapping_sub(stack) >= size;
         let top = if changes_stack { stack + size } else { pointer };
         let mask = former_mask.unwrap_or(thread.mask);
-        thread.context.enter_handler(top, [action.handler, action.restorer], info, mask);
+        if thread
+            .context
+            .enter_handler(top, [action.handler, action.restorer], info, mask, [stack, 0, size])
+            .is_err()
+        {
+            self.exit(11);
+        }
         thread.mask |=
             blockable(action.mask) | if action.flags & NOT_DEFERRED != 0 { 0 } else { bit(signal) };
     }
@@ -238,7 +244,7 @@ impl Process {
 
     pub fn sigreturn(&mut self) -> Answer {
         let thread = self.thread();
-        thread.mask = blockable(thread.context.leave_handler());
+        thread.mask = blockable(thread.context.leave_handler()?.0);
         thread.call = None;
         Ok(0)
     }

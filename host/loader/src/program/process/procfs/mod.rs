@@ -23,8 +23,12 @@ impl Process {
             ("/proc/self", _) => ProcEntry::Link(format!("{}", self.id).into()),
             ("/proc" | "/sys", _) | (_, Some("" | "/fd")) => ProcEntry::Directory(Vec::new()),
             (_, Some("/exe")) => ProcEntry::Link(self.executable.clone()),
-            (_, Some("/maps")) => ProcEntry::File(format!("{:x}-{:x} rw-p 00000000 00:00 0 [stack]\n", STACK.0, STACK.1).into()),
-            _ => ProcEntry::Descriptor(own.and_then(|it| it.strip_prefix("/fd/")?.parse().ok()).ok_or(ENOENT)?),
+            (_, Some("/maps")) => {
+                ProcEntry::File(format!("{:x}-{:x} rw-p 00000000 00:00 0 [stack]\n", STACK.0, STACK.1).into())
+            }
+            _ => {
+                ProcEntry::Descriptor(own.and_then(|it| it.strip_prefix("/fd/")?.parse().ok()).ok_or(ENOENT)?)
+            }
         })
     }
 

@@ -1,0 +1,136 @@
+//! The ways into the loader: its start, and the handlers of real signals. Each borrows the one [`Process`].
+
+use core::cell::RefCell;
+
+use super::{
+    Process, calls,
+    cpuid::Cpu,
+    identity,
+    kernel::syscall,
+    runtime::{self, LOADER, LOADER_SIZE},
+    simulator,
+    threads::Thread,
+    vdso::{self, VDSO},
+    x86_64::{self, Frame},
+};
+use crate::{abi::threads::*, line::Trouble};
+
+/// How often in a second of CPU time the real timer looks at the program.
+const TICKS_PER_SECOND: u64 = 100;
+
+struct Only(RefCell<Option<Process>>);
+
+// SAFETY: there is one real thread. A signal handler that has interrupted the loader's code does not touch the cell.
+unsafe impl Sync for Only {}
+
+static PROCESS: Only = Only(RefCell::new(None));
+
+pub fn with_process<T>(work: impl FnOnce(&mut Process) -> T) -> T {
+    work(PROCESS.0.borrow_mut().as_mut().expect("`begin` has made the process"))
+}
+
+/// The loader's `main`.
+///
+/// # Safety
+///
+/// `stack` is the first stack pointer, with the arguments, the environment and the auxiliary vector.
+pub unsafe extern "C" fn begin(stack: *const u64) -> ! {
+    // SAFETY: each of the three lists ends with a zero, and nothing is read beyond the last one.
+    let word = |nth: usize| unsafe { stack.add(nth).read() };
+    let after_lists = (1..).filter(|nth| word(*nth) == 0).nth(1).unwrap_or_default() + 1;
+    let pairs = (after_lists..).step_by(2).map(|nth| [word(nth), word(nth + 1)]);
+    let auxiliary = x86_64::learn_processor(pairs.take_while(|pair| pair[0] != 0));
+    PROCESS.0.replace(Some(Process { auxiliary, cpu: Cpu::real(), ..Process::default() }));
+    install_handlers();
+    with_process(|process| {
+        process.open_line();
+        process.open_standard_streams();
+        identity::lift_real_limits();
+        process.enter_first_directory();
+        process.threads.push(Thread::default());
+        process.take_first_turn();
+        vdso::map();
+        process.take_over();
+    });
+    // The handler of this call starts the program.
+    vdso::trap(calls::START);
+    unreachable!("the program has replaced this thread")
+}
+
+fn install_handlers() {
+    const STACK_SIZE: u64 = 1 << 20;
+    let _ = syscall!(sigaltstack, &[runtime::pages(STACK_SIZE), 0, STACK_SIZE], 0);
+    x86_64::handle(SIGSYS, Some(on_system_call));
+    x86_64::handle(SIGPROF, Some(on_tick));
+    for signal in [SIGPIPE, SIGXFSZ] {
+        x86_64::handle(signal, None);
+    }
+    for signal in [SIGILL, SIGTRAP, SIGBUS, SIGFPE, SIGSEGV] {
+        x86_64::handle(signal, Some(on_fault));
+    }
+    let _ = syscall!(rt_sigprocmask, SIG_SETMASK, &0_u64, 0, 8);
+}
+
+impl Process {
+    /// Makes the real kernel send the program's system calls here. A child of `fork` needs it again.
+    pub fn take_over(&mut self) {
+        if syscall!(prctl, PR_SET_SYSCALL_USER_DISPATCH, PR_SYS_DISPATCH_ON, LOADER, LOADER_SIZE, 0).is_err()
+        {
+            self.give_up(Trouble::OldKernel);
+        }
+        x86_64::trap_instructions();
+        let _ = syscall!(setitimer, ITIMER_PROF, &[[0, 1_000_000 / TICKS_PER_SECOND]; 2], 0);
+    }
+
+    /// Stops the current thread, does `work`, and goes on with the thread that is current then.
+    pub fn switch(&mut self, frame: &mut Frame, is_fault: bool, work: impl FnOnce(&mut Process)) {
+        self.spins.note_progress(frame);
+        self.thread().context.save(frame, is_fault);
+        work(self);
+        self.thread().context.restore(frame);
+        if self.thread().spun > 0 {
+            self.spins.look_again(frame);
+        }
+    }
+}
+
+extern "C" fn on_system_call(_: i32, _: &[u64; 16], frame: &mut Frame) {
+    with_process(|process| process.switch(frame, false, Process::carry_out_call));
+}
+
+/// Most faults are the program's own. A JVM has them all the time.
+extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
+    if frame.recover_from_copy() {
+        return;
+    }
+    let (at, code, address) = (frame.address(), info[1] as i32, info[2]);
+    assert!(!(LOADER..LOADER + LOADER_SIZE).contains(&at), "signal {signal} at {at:#x}, about {address:#x}");
+    with_process(|process| match signal {
+        SIGTRAP if code == TRAP_TRACE && process.spins.is_looking() => process.on_single_step(frame),
+        SIGSEGV if process.spins.note_write(address) => {}
+        SIGTRAP if super::go_loops::is_counter(at) => process.switch(frame, false, Process::preempt_go),
+        _ => process.switch(frame, true, |process| {
+            if (signal, code) != (SIGSEGV, SI_KERNEL) || !process.emulate_instruction() {
+                process.handle_fault(signal, *info);
+            }
+        }),
+    });
+}
+
+/// Looks for a loop that waits, and ends a process that takes too much or whose simulator is gone. When it comes differs
+/// between runs, so it changes nothing that the program can see.
+extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
+    if frame.address() >= VDSO {
+        return;
+    }
+    with_process(|process| {
+        process.line.ticks_in_turn += 1;
+        if process.spins.tick(frame).is_multiple_of(TICKS_PER_SECOND / 10) {
+            simulator::end_if_alone();
+            process.end_if_too_large();
+        }
+        if process.line.ticks_in_turn > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
+            process.give_up(Trouble::NeverRests { addresses: process.spins.samples.into() });
+        }
+    });
+}

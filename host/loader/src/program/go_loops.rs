@@ -1,0 +1,65 @@
+//! Lets time pass in Go's loops over `select`, channels and `Gosched`, so that its runtime preempts them as on Linux.
+//!
+//! `spins` cannot end these loops: Go draws a random number or counts in each round, so no state returns. Instead, two
+//! functions of its runtime get a counter in front of their stack check.
+
+use alloc::vec::Vec;
+
+use super::{
+    Process,
+    kernel::{EINVAL, Stop, syscall},
+    runtime,
+    threads::SLICE,
+    user::{PAGE, UserPtr},
+    x86_64,
+};
+use crate::{
+    abi::threads::{PROT_EXEC, PROT_READ, PROT_WRITE},
+    line::{Field, Message},
+};
+
+const COUNTED: [&str; 2] = ["runtime.selectgo", "runtime.findRunnable"];
+const CALLS_PER_SLICE: i32 = 2_000;
+/// A page of code, below the place of any program. The next page has the counter.
+const CODE: u64 = 0x1f_0000;
+const COUNTER: UserPtr<i32> = UserPtr::new(CODE + PAGE);
+
+/// Whether a trap at this address says that the counter has run out.
+pub fn is_counter(address: u64) -> bool {
+    (CODE..CODE + PAGE).contains(&address)
+}
+
+fn count_calls(function: u64, stub: u64) -> Result<(), Stop> {
+    let start = UserPtr::new(function).read()?;
+    let [patch, code] =
+        x86_64::counting_stub(start, function, stub as u32, COUNTER.address() as u32).ok_or(EINVAL)?;
+    UserPtr::new(stub).write_all(&code)?;
+    // Go aligns a function to 32 bytes, so the patch is within one page.
+    let page = function / PAGE * PAGE;
+    syscall!(mprotect, page, PAGE, PROT_READ | PROT_WRITE)?;
+    let written = UserPtr::new(function).write_all(&patch);
+    syscall!(mprotect, page, PAGE, PROT_READ | PROT_EXEC).and(written)
+}
+
+impl Process {
+    /// The program has a new handler for SIGURG, as Go has at its start.
+    pub fn count_go_loops(&mut self, handler: UserPtr<u64>) {
+        let Ok(address @ 2..) = handler.read() else { return };
+        let reply =
+            self.line.reply_to(Message::GoFunctions { address, names: COUNTED.map(Vec::from).into() }, None);
+        let functions: Vec<u64> =
+            reply.ok().and_then(|it| Field::read(&mut &it.data[..])).unwrap_or_default();
+        if !functions.is_empty() && runtime::map_at(CODE, 2 * PAGE) {
+            for (function, stub) in functions.into_iter().zip((CODE..).step_by(64)) {
+                // A function of another shape stays as it is. A loop over it is then reported as endless.
+                let _ = count_calls(function, stub);
+            }
+            let _ = (COUNTER.write(CALLS_PER_SLICE), syscall!(mprotect, CODE, PAGE, PROT_READ | PROT_EXEC));
+        }
+    }
+
+    pub fn preempt_go(&mut self) {
+        let _ = COUNTER.write(CALLS_PER_SLICE);
+        self.preempt(SLICE);
+    }
+}
