@@ -7,7 +7,7 @@
 //! - `stage`, `system_files`: the directory of a run, which all its machines share.
 //! - `launch`: what a machine runs, and what its first process is told.
 //! - `machine`, `process`: the turns of a machine's processes, and the line to each.
-//! - `sockets`, `name_server`: the simulator's ends of the sockets.
+//! - `sockets`: TCP, UDP, Unix and netlink sockets.
 //! - `changes`, `unsynced`: which files may change, and what a loss of power takes back.
 //! - `strace`, `symbols`: the names of system calls, and of the functions in a process.
 //! - `disk`: the faults of a machine's disk.
@@ -20,7 +20,6 @@ mod launch;
 mod machine;
 mod process;
 mod sockets;
-mod name_server;
 mod changes;
 mod unsynced;
 mod disk;
@@ -53,6 +52,14 @@ pub enum Report {
     StoppedSending(SocketId),
     /// A socket is closed.
     Closed(SocketId),
+    /// A socket ends its connection with a reset, and drops what it has not sent. `Closed` follows.
+    Resets(SocketId),
+    /// A socket has sent so many bytes. The caller answers with [`Sockets::acknowledged`].
+    WantsAck(SocketId, u64),
+    /// A socket has taken so many bytes, and its peer waits to hear it.
+    Acknowledges(SocketId, u64),
+    /// A socket sends a keepalive probe. The caller answers with [`Sockets::restart_keepalive`].
+    KeepsAlive(SocketId),
     /// The program was refused something, and goes on.
     Refused(Refusal),
     /// The first process has ended, and with it all others.

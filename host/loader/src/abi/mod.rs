@@ -3,12 +3,15 @@
 
 /// Defines constants: `general: u64 { O_CREAT 0o100 }` has the module of `linux-raw-sys`, our type, names and values.
 macro_rules! constants {
-    ($($module:ident: $type:ty { $($name:ident $value:literal)* })*) => {$($(
-        pub const $name: $type = $value;
+    ($($($module:ident)::+: $type:ty { $($name:ident $value:literal)* })*) => {$(
+        $(pub const $name: $type = $value;)*
 
         #[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
-        const _: () = assert!($name as i128 == linux_raw_sys::$module::$name as i128, stringify!($name));
-    )*)*};
+        const _: () = {
+            use linux_raw_sys::$($module)::+ as linux;
+            $(assert!($name as i128 == linux::$name as i128, stringify!($name));)*
+        };
+    )*};
 }
 
 pub mod nr;

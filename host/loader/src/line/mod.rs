@@ -23,6 +23,16 @@ pub trait Field: Sized {
     /// Takes a value from the front of `from`.
     fn read(from: &mut &[u8]) -> Option<Self>;
 
+    /// Appends several values.
+    fn write_all(values: &[Self], to: &mut Vec<u8>) {
+        values.iter().for_each(|value| value.write(to));
+    }
+
+    /// Takes several values.
+    fn read_all(count: usize, from: &mut &[u8]) -> Option<Vec<Self>> {
+        (0..count).map(|_| Self::read(from)).collect()
+    }
+
     /// Appends the value with its length in front, as four bytes.
     fn write_frame(&self, to: &mut Vec<u8>) {
         let start = to.len();
@@ -54,7 +64,25 @@ macro_rules! numbers {
         }
     )*};
 }
-numbers!(u8, u16, u32, i32, u64, i64);
+numbers!(u16, u32, i32, u64, i64);
+
+impl Field for u8 {
+    fn write(&self, to: &mut Vec<u8>) {
+        to.push(*self);
+    }
+
+    fn read(from: &mut &[u8]) -> Option<Self> {
+        from.split_off_first().copied()
+    }
+
+    fn write_all(values: &[u8], to: &mut Vec<u8>) {
+        to.extend_from_slice(values);
+    }
+
+    fn read_all(count: usize, from: &mut &[u8]) -> Option<Vec<u8>> {
+        from.split_off(..count).map(Vec::from)
+    }
+}
 
 impl Field for bool {
     fn write(&self, to: &mut Vec<u8>) {
@@ -69,11 +97,11 @@ impl Field for bool {
 impl<T: Field> Field for Vec<T> {
     fn write(&self, to: &mut Vec<u8>) {
         (self.len() as u32).write(to);
-        self.iter().for_each(|item| item.write(to));
+        T::write_all(self, to);
     }
 
     fn read(from: &mut &[u8]) -> Option<Self> {
-        (0..u32::read(from)?).map(|_| T::read(from)).collect()
+        T::read_all(u32::read(from)? as usize, from)
     }
 }
 
@@ -178,6 +206,8 @@ structs! {
         wall_offset: u64,
         /// Whether a socket, a pipe or a child process may have changed.
         has_news: bool,
+        /// What has happened to its sockets.
+        sockets: SocketNews,
         /// Signals from other processes.
         signals: Vec<Signal>,
         /// The id of the process.
@@ -190,12 +220,8 @@ structs! {
     Reply {
         /// The result, or the negated number of an error.
         result: i64,
-        /// The status of `Wait`, or the error of a socket.
+        /// The status of `Wait`.
         status: i32,
-        /// The address of a socket.
-        local: Address,
-        /// The address of its peer. The port is 0 unless the socket is connected.
-        peer: Address,
         /// A larger result, as an encoded [`Field`].
         data: Vec<u8>,
     }

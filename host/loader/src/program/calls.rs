@@ -22,11 +22,11 @@ impl Process {
     pub fn is_turning_point(&self, number: u64, [descriptor, ..]: [u64; 6]) -> bool {
         match number {
             futex | clone | clone3 | fork | vfork | wait4 | waitid | kill | sched_yield | SPIN | connect
-            | accept | accept4 => true,
+            | accept | accept4 | sendmmsg | recvmmsg | splice | tee | vmsplice => true,
             poll | ppoll | select | pselect6 | epoll_wait | epoll_pwait | epoll_pwait2 | rt_sigtimedwait => {
                 true
             }
-            read | readv | write | writev | sendto | sendmsg | recvfrom | recvmsg => {
+            read | readv | write | writev | sendto | sendmsg | recvfrom | recvmsg | sendfile => {
                 let kind = self.descriptors.kind(descriptor as i32);
                 kind.is_channel()
             }

@@ -128,6 +128,7 @@ impl Process {
             }
         }
         self.scheduler.news += u64::from(turn.has_news);
+        self.hear_of_sockets(turn.sockets);
         turn.signals.into_iter().for_each(|signal| self.post(None, signal));
     }
 

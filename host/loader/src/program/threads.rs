@@ -51,6 +51,8 @@ pub struct Thread {
 pub struct Call {
     /// Whether it was attempted before.
     pub is_repeated: bool,
+    /// The time of the first attempt.
+    pub began: u64,
     pub deadline: u64,
     /// Whether news may end the wait.
     pub waits_for_news: bool,
@@ -117,7 +119,7 @@ impl Process {
     /// Carries out the call of the current thread. Afterwards the current thread, perhaps another one, can go on.
     pub fn carry_out_call(&mut self) {
         let (number, arguments) = self.thread().context.call();
-        self.thread().call = Some(Call { deadline: NEVER, ..Call::default() });
+        self.thread().call = Some(Call { deadline: NEVER, began: self.clock.now, ..Call::default() });
         self.thread().spun = 0;
         self.scheduler.free_calls += 1;
         let mut gives_way = false;

@@ -165,12 +165,14 @@ impl Machine {
 
     /// When [`run`](Machine::run) must be called next.
     pub fn due(&self) -> Option<u64> {
-        let first = self.wishes().map(|(_, due)| due).min().filter(|due| *due != NEVER)?;
+        let first =
+            self.wishes().map(|(_, due)| due).chain(self.sockets.due()).min().filter(|due| *due != NEVER)?;
         Some(first.max(self.busy_until))
     }
 
     /// Gives one process its turn, if one is due. `wall_offset` is the wall clock minus the monotonic one.
     pub fn run(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) {
+        self.sockets.advance(now);
         let due: Vec<i32> = self.wishes().filter(|(_, due)| *due <= now).map(|(id, _)| id).collect();
         if due.is_empty() || now < self.busy_until {
             return;
@@ -187,6 +189,7 @@ impl Machine {
             signals: std::mem::take(&mut member.signals),
             process: id,
             seed,
+            sockets: self.sockets.news_for(id),
         };
         if let Err(trouble) = self.give_turn(stage, &turn) {
             self.stop(stage);
@@ -221,7 +224,7 @@ impl Machine {
                         .iter_mut()
                         .filter(|it| *it.0 != id)
                         .for_each(|(_, it)| it.has_news |= touched);
-                    self.sockets.collect();
+                    self.sockets.end_turn();
                     return Ok(());
                 }
                 Message::Exit { now, status } => {

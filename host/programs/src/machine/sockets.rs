@@ -1,41 +1,23 @@
 //! What a machine does with the messages about sockets.
 
 use std::io;
-use trial_loader::line::{Reply, SocketMessage, Turn};
+
+use trial_loader::line::{Field, Reply, SocketCall, SocketMessage, Turn};
 
 use super::Machine;
 
 impl Machine {
     pub(super) fn handle_sockets(&mut self, turn: &Turn, message: SocketMessage) -> io::Result<()> {
-        let id = turn.process;
-
-        let done = |()| Reply::default();
-        let answer = match message {
-            SocketMessage::Socket { socket, is_datagram } => {
-                let end = self.process(id).descriptor()?;
-                self.sockets.create(socket, end, is_datagram, id);
-                Ok(Reply::default())
+        let descriptor = match &message {
+            SocketMessage::Call { call: SocketCall::Send { rights, .. }, .. } if rights.is_empty() => None,
+            SocketMessage::Call { call: SocketCall::Send { .. } | SocketCall::Parcel, .. } => {
+                Some(self.process(turn.process).descriptor()?)
             }
-            SocketMessage::Accept { listener, socket } => {
-                let end = self.process(id).descriptor()?;
-                self.sockets.accept(listener, socket, end, id).map(done)
-            }
-            SocketMessage::Bind { socket, address } => self.sockets.bind(socket, &address).map(done),
-            SocketMessage::Listen { socket } => self.sockets.listen(socket).map(done),
-            SocketMessage::Connect { socket, address } => self.sockets.connect(socket, &address).map(done),
-            SocketMessage::Describe { socket, takes_error } => self.sockets.describe(socket, takes_error, id),
-            SocketMessage::Datagram { socket, to, bytes } => {
-                self.sockets.send_datagram(socket, &to, &bytes).map(done)
-            }
-            SocketMessage::Sent { socket } => {
-                self.sockets.note_sent(socket);
-                return Ok(());
-            }
-            SocketMessage::Released { socket } => {
-                self.sockets.release(socket, id);
-                return Ok(());
-            }
+            _ => None,
         };
-        self.reply(id, answer)
+        let Some(outcome) = self.sockets.handle(turn, message, descriptor) else { return Ok(()) };
+        let mut reply = Reply::default();
+        outcome.write(&mut reply.data);
+        self.reply(turn.process, Ok(reply))
     }
 }

@@ -9,7 +9,7 @@ use crate::line::{Change, Message, USER};
 use crate::program::{
     Process,
     clocks::{SECOND, to_timespec},
-    descriptors::{CLOSE_ON_EXEC, GET_FLAGS, Kind, NON_BLOCKING, SET_FLAGS},
+    descriptors::Kind,
     kernel::{
         Answer, EINVAL, ENOENT, EOPNOTSUPP, Stop, TYPE_BITS, TYPE_DIRECTORY, TYPE_FILE, TYPE_PIPE, copy_out,
         get, optional, pass, put, real, status, text, with_zero,
@@ -402,4 +402,38 @@ fn entries_of(descriptor: i32) -> Result<VecDeque<Vec<u8>>, Stop> {
     }
     entries.sort_unstable_by(|one, other| one[NAME..].cmp(&other[NAME..]));
     Ok(entries.into())
+}
+
+const NON_BLOCKING: u64 = 0o4000;
+const CLOSE_ON_EXEC: u64 = 0o2000000;
+const GET_FLAGS: u64 = 3;
+const SET_FLAGS: u64 = 4;
+const LOCK_POLL: u64 = 1_000_000;
+use crate::abi::errno::*;
+
+impl Process {
+    /// The commands of `fcntl` for locks, leases, seals and hints.
+    pub fn file_fcntl(&mut self, descriptor: i32, command: u64, value: u64) -> Answer {
+        match command {
+            5 => real!(fcntl, descriptor, command, value).inspect(|_| put(value + 24, 1_i32)),
+            7 | 38 => self.lock(real!(fcntl, descriptor, command - 1, value)),
+            6 | 36 | 37 | 1033 | 1034 => real!(fcntl, descriptor, command, value),
+            _ => Err(EINVAL),
+        }
+    }
+
+    pub fn flock(&mut self, descriptor: i32, operation: u64) -> Answer {
+        const NO_WAITING: u64 = 4;
+        let locked = real!(flock, descriptor, operation | NO_WAITING);
+        if operation & NO_WAITING != 0 { locked } else { self.lock(locked) }
+    }
+
+    /// The holder of a lock may be on another machine, which sends no news.
+    fn lock(&mut self, attempt: Answer) -> Answer {
+        if attempt != Err(EAGAIN) && attempt != Err(EACCES) {
+            return attempt;
+        }
+        self.call().deadline = self.clock.now + LOCK_POLL;
+        Err(Stop::Waits)
+    }
 }

@@ -1,29 +1,17 @@
-//! What each descriptor of the program is, and the calls that copy, close and control one.
+//! What each descriptor of the program is, and the calls that copy and close one.
 
 use alloc::vec::Vec;
 
-use crate::line::{Message, SOCKET_BUFFER};
+use super::{control::Notification, epoll::Epolls, sockets::Sockets};
+use crate::abi::{errno::*, io::*};
 use crate::program::{
     Process,
-    kernel::{
-        Answer, EACCES, EAGAIN, EBADF, EINVAL, ENOTTY, Stop, TYPE_BITS, TYPE_PIPE, TYPE_SOCKET, pass, put,
-        real, status,
-    },
-    x86_64::nr,
+    kernel::{Answer, syscall},
+    user::UserPtr,
 };
 
 /// The line to the simulator. The program's descriptors are below it.
 pub const LINE: i32 = 4095;
-pub const NON_BLOCKING: u64 = 0o4000;
-pub const CLOSE_ON_EXEC: u64 = 0o2000000;
-/// How often a call that waits for the lock of a file asks again.
-const LOCK_POLL: u64 = 1_000_000;
-
-const DUPLICATE: u64 = 0;
-const GET_DESCRIPTOR_FLAGS: u64 = 1;
-const SET_DESCRIPTOR_FLAGS: u64 = 2;
-pub const GET_FLAGS: u64 = 3;
-pub const SET_FLAGS: u64 = 4;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Kind {
@@ -34,14 +22,12 @@ pub enum Kind {
     Written {
         syncs: bool,
     },
-    /// A pipe, an eventfd or an epoll.
+    /// A pipe or an eventfd.
     Pipe,
-    /// A Unix socket of the program.
-    Local,
-    /// A TCP socket, with its inode.
-    Stream(u64),
-    /// A UDP socket, with its inode.
-    Datagrams(u64),
+    /// A socket, with its id in the simulator. The real descriptor only keeps the place and the flags.
+    Socket(u64),
+    /// An epoll, with its id in the simulator.
+    Epoll(u64),
     Random,
     Output,
     Assertions,
@@ -51,10 +37,9 @@ pub enum Kind {
     Timer(u64),
 }
 
-/// Outside `io`, use these in place of the variants for sockets.
 impl Kind {
     pub fn is_socket(self) -> bool {
-        matches!(self, Kind::Local | Kind::Stream(_) | Kind::Datagrams(_))
+        matches!(self, Kind::Socket(_))
     }
 
     /// Whether reading or writing it is a way to talk to another thread.
@@ -66,16 +51,21 @@ impl Kind {
 #[derive(Clone, Copy, Default)]
 struct Entry {
     kind: Kind,
-    /// Whether another process may use the same pipe or socket.
+    /// Whether another process may use the same pipe or epoll.
     is_shared: bool,
 }
 
 #[derive(Default)]
-pub struct Descriptors(Vec<Entry>);
+pub struct Descriptors {
+    entries: Vec<Entry>,
+    pub(super) sockets: Sockets,
+    pub(super) epolls: Epolls,
+    pub(super) notifications: Vec<Notification>,
+}
 
 impl Descriptors {
     fn entry(&self, descriptor: i32) -> Entry {
-        self.0.get(descriptor as usize).copied().unwrap_or_default()
+        self.entries.get(descriptor as usize).copied().unwrap_or_default()
     }
 
     pub fn kind(&self, descriptor: i32) -> Kind {
@@ -83,105 +73,108 @@ impl Descriptors {
     }
 
     pub fn all(&self) -> impl Iterator<Item = (i32, Kind)> {
-        (0..).zip(self.0.iter().map(|entry| entry.kind))
+        (0..).zip(self.entries.iter().map(|entry| entry.kind))
     }
 
     /// Notes what a new descriptor is, and returns it.
     pub fn set(&mut self, descriptor: u64, kind: Kind) -> u64 {
-        self.put(descriptor, Entry { kind, is_shared: kind == Kind::Local })
+        self.put(descriptor, Entry { kind, is_shared: false })
     }
 
     fn put(&mut self, descriptor: u64, entry: Entry) -> u64 {
-        self.0.resize(self.0.len().max(descriptor as usize + 1), Entry::default());
-        self.0[descriptor as usize] = entry;
+        self.entries.resize(self.entries.len().max(descriptor as usize + 1), Entry::default());
+        self.entries[descriptor as usize] = entry;
         descriptor
     }
 
+    pub fn is_shared(&self, descriptor: i32) -> bool {
+        self.entry(descriptor).is_shared
+    }
+
+    fn copy(&mut self, descriptor: i32, copy: u64) -> u64 {
+        for it in self.notifications.iter_mut().filter(|it| it.descriptors.contains(&descriptor)) {
+            it.descriptors.push(copy as i32);
+        }
+        self.put(copy, self.entry(descriptor))
+    }
+
     pub fn share(&mut self, descriptor: u64) {
-        self.0[descriptor as usize].is_shared = true;
+        self.entries[descriptor as usize].is_shared = true;
     }
 
     pub fn share_all(&mut self) {
-        self.0.iter_mut().for_each(|entry| entry.is_shared = true);
+        self.entries.iter_mut().for_each(|entry| entry.is_shared = true);
     }
 }
 
-/// Two connected Unix sockets. `flags` are for the first one.
-pub fn socket_pair(is_datagram: bool, flags: u64) -> Result<[i32; 2], Stop> {
+/// Two real, connected Unix sockets.
+pub fn socket_pair() -> Result<[i32; 2], Stop> {
     let mut pair = [0_i32; 2];
-    real!(socketpair, 1, (1 + u64::from(is_datagram)) | flags & CLOSE_ON_EXEC, 0, &raw mut pair)?;
-    pair.into_iter().for_each(fix_send_buffer);
-    real!(fcntl, pair[0], SET_FLAGS, flags & NON_BLOCKING)?;
-    Ok(pair)
+    syscall!(socketpair, AF_UNIX, SOCK_STREAM, 0, &mut pair).map(|_| pair)
 }
 
-pub fn fix_send_buffer(socket: i32) {
-    let size = SOCKET_BUFFER as i32;
-    let _ = real!(setsockopt, socket, 1, 7, &raw const size, 4);
+/// A real descriptor that the loader needs during one call.
+pub struct Temporary(pub i32);
+
+impl Temporary {
+    /// Leaves it open.
+    pub fn keep(self) -> u64 {
+        core::mem::ManuallyDrop::new(self).0 as u64
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let _ = syscall!(close, self.0);
+    }
+}
+
+/// `F_GETFL`, or `EBADF` if the program has no such descriptor.
+pub fn status_flags(descriptor: i32) -> Answer {
+    if descriptor == LINE { Err(EBADF) } else { syscall!(fcntl, descriptor, F_GETFL) }
 }
 
 pub fn is_blocking(descriptor: i32) -> bool {
-    real!(fcntl, descriptor, GET_FLAGS).is_ok_and(|flags| flags & NON_BLOCKING == 0)
+    status_flags(descriptor).is_ok_and(|flags| flags & O_NONBLOCK == 0)
 }
 
 impl Process {
     /// All three are really `/dev/null`. What the program writes goes over the line.
     pub fn open_standard_streams(&mut self) {
-        let _ = real!(close_range, 0, LINE - 1, 0);
+        let _ = syscall!(close_range, 0, LINE - 1, 0);
         for kind in [Kind::Plain, Kind::Output, Kind::Output] {
-            let descriptor = real!(openat, 0, c"/dev/null".as_ptr(), 2).expect("there is /dev/null");
+            let descriptor = syscall!(openat, 0, c"/dev/null", O_RDWR).expect("there is /dev/null");
             self.descriptors.set(descriptor, kind);
         }
     }
 
-    /// Notes that a pipe or a socket has changed, so that threads and processes which wait for it look again.
+    /// Notes that a pipe or an epoll has changed, so that threads and processes which wait for it look again.
     pub fn touch(&mut self, descriptor: i32) {
-        match self.descriptors.entry(descriptor) {
-            Entry { kind: Kind::Stream(socket) | Kind::Datagrams(socket), .. } => {
-                self.line.tell(crate::line::SocketMessage::Sent { socket });
-            }
-            Entry { kind: Kind::Pipe | Kind::Local, is_shared } => {
-                self.scheduler.news += 1;
-                self.line.touched |= is_shared;
-            }
-            _ => {}
+        if let Entry { kind: Kind::Pipe | Kind::Epoll(_), is_shared } = self.descriptors.entry(descriptor) {
+            self.scheduler.news += 1;
+            self.line.touched |= is_shared;
+            self.notify_owners();
         }
     }
 
-    /// Finds out what a descriptor is that another process has sent, or that was opened by a path.
-    pub fn classify(&mut self, descriptor: i32) {
-        let Ok(it) = status(descriptor) else { return };
-        let kind = match it.mode & TYPE_BITS {
-            TYPE_SOCKET => match self
-                .line
-                .ask(crate::line::SocketMessage::Describe { socket: it.inode, takes_error: false })
-            {
-                Ok(0) => Kind::Stream(it.inode),
-                Ok(_) => Kind::Datagrams(it.inode),
-                Err(_) => Kind::Local,
-            },
-            TYPE_PIPE | 0 => Kind::Pipe,
-            _ => Kind::Plain,
-        };
-        self.descriptors.put(descriptor as u64, Entry { kind, is_shared: true });
-    }
-
-    pub fn pipe(&mut self, to: u64, flags: u64) -> Answer {
-        let mut pair = [0_i32; 2];
-        real!(pipe2, &raw mut pair, flags)?;
-        put(to, pair.map(|end| self.descriptors.set(end as u64, Kind::Pipe) as i32));
+    pub fn pipe(&mut self, to: UserPtr<[i32; 2]>, flags: u64) -> Answer {
+        syscall!(pipe2, to, flags)?;
+        for end in to.read()? {
+            self.descriptors.set(end as u64, Kind::Pipe);
+        }
         Ok(0)
     }
 
     fn forget(&mut self, descriptor: i32) {
+        self.descriptors.notifications.retain_mut(|it| {
+            it.descriptors.retain(|it| *it != descriptor);
+            !it.descriptors.is_empty()
+        });
         self.touch(descriptor);
         self.files.forget(descriptor);
-        let kind =
-            self.descriptors.0.get_mut(descriptor as usize).map(core::mem::take).unwrap_or_default().kind;
-        if let Kind::Stream(socket) | Kind::Datagrams(socket) = kind
-            && self.descriptors.all().all(|(_, other)| other != kind)
-        {
-            self.line.tell(crate::line::SocketMessage::Released { socket });
+        let entry = self.descriptors.entries.get_mut(descriptor as usize).map(core::mem::take);
+        if let Kind::Socket(id) | Kind::Epoll(id) = entry.unwrap_or_default().kind {
+            self.release_if_unused(id);
         }
     }
 
@@ -189,25 +182,30 @@ impl Process {
         if descriptor == LINE {
             return Err(EBADF);
         }
-        let closed = real!(close, descriptor);
+        let closed = syscall!(close, descriptor);
         self.forget(descriptor);
         closed
     }
 
-    pub fn close_range(&mut self, first: u32, last: u32, flags: u64) -> Answer {
-        const ONLY_AT_EXEC: u64 = 4;
-        for descriptor in first..last.saturating_add(1).min(self.descriptors.0.len() as u32) {
-            let _ = match flags & ONLY_AT_EXEC {
+    pub fn close_range(&mut self, first: u32, last: u32, flags: u32) -> Answer {
+        if first > last || flags & !(CLOSE_RANGE_CLOEXEC | CLOSE_RANGE_UNSHARE) != 0 {
+            return Err(EINVAL);
+        }
+        if flags & CLOSE_RANGE_UNSHARE != 0 && self.threads.len() > 1 {
+            return Err(self.refuse("CLOSE_RANGE_UNSHARE with threads", EINVAL));
+        }
+        for descriptor in first..last.saturating_add(1).min(self.descriptors.entries.len() as u32) {
+            let _ = match flags & CLOSE_RANGE_CLOEXEC {
                 0 => self.close(descriptor as i32),
-                _ => real!(fcntl, descriptor, SET_DESCRIPTOR_FLAGS, 1),
+                _ => syscall!(fcntl, descriptor, F_SETFD, FD_CLOEXEC),
             };
         }
         Ok(0)
     }
 
     pub fn close_for_exec(&mut self) {
-        for descriptor in 0..self.descriptors.0.len() as i32 {
-            if real!(fcntl, descriptor, GET_DESCRIPTOR_FLAGS) == Ok(1) {
+        for descriptor in 0..self.descriptors.entries.len() as i32 {
+            if syscall!(fcntl, descriptor, F_GETFD) == Ok(FD_CLOEXEC) {
                 let _ = self.close(descriptor);
             }
         }
@@ -215,70 +213,18 @@ impl Process {
 
     /// A copy of a descriptor, at the first free place from `lowest` on.
     pub fn duplicate(&mut self, descriptor: i32, lowest: u64, closes_on_exec: bool) -> Answer {
-        let copy = real!(fcntl, descriptor, if closes_on_exec { 1030 } else { DUPLICATE }, lowest)?;
-        Ok(self.descriptors.put(copy, self.descriptors.entry(descriptor)))
+        status_flags(descriptor)?;
+        let copy =
+            syscall!(fcntl, descriptor, if closes_on_exec { F_DUPFD_CLOEXEC } else { F_DUPFD }, lowest)?;
+        Ok(self.descriptors.copy(descriptor, copy))
     }
 
     pub fn dup3(&mut self, descriptor: i32, place: i32, flags: u64) -> Answer {
-        if place == LINE {
+        if place == LINE || descriptor == LINE {
             return Err(EBADF);
         }
-        let copy = real!(dup3, descriptor, place, flags)?;
+        let copy = syscall!(dup3, descriptor, place, flags)?;
         self.forget(place);
-        Ok(self.descriptors.put(copy, self.descriptors.entry(descriptor)))
-    }
-
-    pub fn fcntl(&mut self, descriptor: i32, command: u64, value: u64) -> Answer {
-        const GET_LOCK: u64 = 5;
-        const WAIT_FOR_LOCK: u64 = 7;
-        const SET_OWNER: u64 = 8;
-        const WAIT_FOR_OPEN_FILE_LOCK: u64 = 38;
-        const ASYNCHRONOUS: u64 = 0o20000;
-        match command & 0xffff_ffff {
-            DUPLICATE | 1030 => self.duplicate(descriptor, value, command != DUPLICATE),
-            SET_FLAGS => real!(fcntl, descriptor, command, value & !ASYNCHRONOUS),
-            GET_LOCK => {
-                real!(fcntl, descriptor, command, value)?;
-                // The holder's real id would differ between runs.
-                put(value + 24, 1_i32);
-                Ok(0)
-            }
-            // The command before it is the same without waiting.
-            WAIT_FOR_LOCK | WAIT_FOR_OPEN_FILE_LOCK => {
-                self.lock(real!(fcntl, descriptor, command - 1, value))
-            }
-            SET_OWNER => Ok(0),
-            1..=3 | 6 | 36 | 37 | 1031..=1034 => real!(fcntl, descriptor, command, value),
-            _ => Err(EINVAL),
-        }
-    }
-
-    pub fn flock(&mut self, descriptor: i32, operation: u64) -> Answer {
-        const NO_WAITING: u64 = 4;
-        let locked = real!(flock, descriptor, operation | NO_WAITING);
-        if operation & NO_WAITING != 0 { locked } else { self.lock(locked) }
-    }
-
-    /// The holder of a lock may be on another machine, which sends no news.
-    fn lock(&mut self, attempt: Answer) -> Answer {
-        if attempt != Err(EAGAIN) && attempt != Err(EACCES) {
-            return attempt;
-        }
-        self.call().deadline = self.clock.now + LOCK_POLL;
-        Err(Stop::Waits)
-    }
-
-    pub fn ioctl(&mut self, descriptor: i32, request: u64, value: u64) -> Answer {
-        const BYTES_TO_READ: u64 = 0x541b;
-        const SET_NON_BLOCKING: u64 = 0x5421;
-        const KEEP_ON_EXEC: u64 = 0x5450;
-        const CLOSE_AT_EXEC: u64 = 0x5451;
-        match request & 0xffff_ffff {
-            BYTES_TO_READ | SET_NON_BLOCKING | KEEP_ON_EXEC | CLOSE_AT_EXEC => {
-                pass(nr::ioctl, &[descriptor as u64, request, value])
-            }
-            of_interfaces @ 0x8900..0x8a00 => self.describe_interfaces(of_interfaces, value),
-            _ => status(descriptor).and(Err(ENOTTY)),
-        }
+        Ok(self.descriptors.copy(descriptor, copy))
     }
 }

@@ -1,297 +1,263 @@
-//! Sockets. The simulator has the other end of each TCP and UDP socket, and knows their addresses.
-//!
-//! A Unix socket is real, and can only have a name among the files of the run. So nothing reaches the real machine.
+//! The calls that make, name and connect sockets. The simulator carries them out, so none reaches the real machine.
 
-use alloc::{format, vec::Vec};
+use alloc::{collections::BTreeMap, vec::Vec};
 
-use super::reading::Transfer;
-use crate::line::{Address, Change, FILLING, Message, NEVER, Reply, USER};
+use super::descriptors::{Kind, Temporary, status_flags};
+use crate::abi::{errno::*, io::*};
+use crate::line::{Field, Outcome, SocketCall, SocketMessage, SocketName, SocketNews, View};
 use crate::program::{
     Process,
-    descriptors::{GET_FLAGS, Kind, NON_BLOCKING, SET_FLAGS, fix_send_buffer, is_blocking, socket_pair},
-    kernel::{
-        Answer, EAFNOSUPPORT, EAGAIN, EALREADY, ECONNREFUSED, EINPROGRESS, EINVAL, ENOPROTOOPT, ENOTCONN,
-        EOPNOTSUPP, EPROTONOSUPPORT, HUNG_UP, READABLE, Stop, WRITABLE, bytes, copy_out, events_of, get,
-        pass, put, real, status, with_zero,
-    },
-    paths::HERE,
-    x86_64::nr,
+    kernel::{Answer, answer, syscall},
+    user::{PAGE, UserPtr},
 };
 
-const UNIX: u16 = 1;
-const INTERNET: u16 = 2;
-const SOCKET_LEVEL: u64 = 1;
-const NO_WAITING: u64 = 0x40;
+const SOCK_FLAGS: i32 = (O_NONBLOCK | O_CLOEXEC) as i32;
+/// The size of `struct sockaddr_storage`.
+pub const LARGEST_NAME: u32 = 128;
 
-fn address_at(place: u64) -> Result<Address, Stop> {
-    match get::<[u16; 2]>(place) {
-        [INTERNET, port] => Ok(Address { host: u32::from_be(get(place + 4)), port: u16::from_be(port) }),
-        // AF_UNSPEC takes the peer from a UDP socket.
-        [0, _] => Ok(Address::default()),
-        _ => Err(EAFNOSUPPORT),
+#[derive(Default)]
+pub struct Sockets {
+    pub views: BTreeMap<u64, View>,
+    /// The descriptor and the socket on which a thread blocks. The call goes on if another thread closes the descriptor.
+    pinned: BTreeMap<i32, (i32, u64)>,
+}
+
+/// A buffer for a result, and the place of its size.
+#[derive(Clone, Copy)]
+pub struct Output {
+    pub buffer: UserPtr,
+    pub length: UserPtr<i32>,
+}
+
+impl Output {
+    pub fn at(buffer: u64, length: u64) -> Output {
+        Output { buffer: buffer.into(), length: length.into() }
+    }
+
+    pub fn write_option(self, value: &[u8]) -> Answer {
+        let written = self.buffer.write_up_to(self.length.read()?.try_into().or(Err(EINVAL))?, value)?;
+        self.length.write(written as i32).and(Ok(0))
+    }
+
+    /// The size is that of the whole name, even if it does not fit.
+    pub fn write_name(self, name: &[u8]) -> Answer {
+        self.write_option(name)?;
+        self.length.write(name.len() as i32).and(Ok(0))
+    }
+
+    pub fn write_name_if_asked(self, name: &[u8]) -> Answer {
+        if self.buffer.is_null() { Ok(0) } else { self.write_name(name) }
     }
 }
 
-/// Writes a `struct sockaddr`, and its length. The place may be null.
-fn put_name(name: &[u8], [place, length]: [u64; 2]) -> Answer {
-    if place != 0 {
-        copy_out(name, place, get::<u32>(length).into());
-        put(length, name.len() as u32);
+fn read_name(place: UserPtr, length: u32) -> Result<Vec<u8>, Stop> {
+    if length > LARGEST_NAME { Err(EINVAL) } else { place.read_all(length.into()) }
+}
+
+/// The path in a `struct sockaddr_un`.
+fn path_in(name: &[u8]) -> Option<&[u8]> {
+    let path = name.strip_prefix(&(AF_UNIX as u16).to_ne_bytes()).filter(|it| it.len() <= UNIX_PATH_MAX)?;
+    path.split(|it| *it == 0).next().filter(|it| !it.is_empty())
+}
+
+/// A real socket that is never bound or connected.
+fn placeholder(flags: i32) -> Result<Temporary, Stop> {
+    if flags & !SOCK_FLAGS != 0 {
+        return Err(EINVAL);
     }
-    Ok(0)
+    Ok(Temporary(syscall!(socket, AF_UNIX, SOCK_STREAM | flags, 0)? as i32))
 }
 
-fn put_address(it: &Address, to: [u64; 2]) -> Answer {
-    put_name(
-        &[&INTERNET.to_ne_bytes()[..], &it.port.to_be_bytes(), &it.host.to_be_bytes(), &[0; 8]].concat(),
-        to,
-    )
-}
-
+/// The line to the simulator.
 impl Process {
-    pub fn socket(&mut self, family: u64, kind: u64) -> Answer {
-        match (family as u16, kind & 0xf) {
-            (UNIX, _) => real!(socket, UNIX, kind, 0).map(|socket| self.adopt_local(socket)),
-            (INTERNET, 1) => self.new_socket(false, kind, |socket| crate::line::SocketMessage::Socket {
-                socket,
-                is_datagram: false,
-            }),
-            (INTERNET, 2) => self.new_socket(true, kind, |socket| crate::line::SocketMessage::Socket {
-                socket,
-                is_datagram: true,
-            }),
-            (INTERNET, _) => Err(EPROTONOSUPPORT),
-            _ => Err(EAFNOSUPPORT),
+    pub fn hear_of_sockets(&mut self, news: SocketNews) {
+        let edges = |it: &View| it.input_edges + it.output_edges + it.state_edges;
+        news.interests.into_iter().for_each(|it| self.descriptors.epolls.update(it));
+        for view in news.views {
+            let views = &mut self.descriptors.sockets.views;
+            if view.is_gone {
+                views.remove(&view.socket);
+                self.descriptors.epolls.forget(view.socket);
+            } else {
+                self.scheduler.news +=
+                    u64::from(views.get(&view.socket).is_some_and(|it| edges(it) != edges(&view)));
+                views.insert(view.socket, view);
+            }
         }
+        self.notify_owners();
     }
 
-    fn adopt_local(&mut self, socket: u64) -> u64 {
-        fix_send_buffer(socket as i32);
-        self.descriptors.set(socket, Kind::Local)
-    }
-
-    /// Makes a socket, and gives the simulator its other end with a message.
-    fn new_socket(
+    pub(super) fn socket_call(
         &mut self,
-        is_datagram: bool,
-        flags: u64,
-        message: impl Fn(u64) -> crate::line::SocketMessage,
+        socket: u64,
+        call: SocketCall,
+        descriptor: Option<i32>,
+    ) -> Result<Outcome, Stop> {
+        let reply = self.line.reply_to(SocketMessage::Call { socket, call }, descriptor)?;
+        let mut outcome = Outcome::read(&mut &reply.data[..]).expect("the reply has an outcome");
+        self.hear_of_sockets(core::mem::take(&mut outcome.news));
+        answer(outcome.result).and(Ok(outcome))
+    }
+
+    pub(super) fn ask_socket(&mut self, descriptor: i32, call: SocketCall) -> Result<Outcome, Stop> {
+        let socket = self.view(descriptor)?.socket;
+        self.socket_call(socket, call, None)
+    }
+
+    pub(super) fn refresh_sockets(&mut self) {
+        if !self.descriptors.sockets.views.is_empty() {
+            let _ = self.socket_call(0, SocketCall::Refresh, None);
+        }
+    }
+
+    /// A file of `/proc/net`. The empty name lists them, one a line.
+    pub fn proc_net(&mut self, name: &[u8]) -> Result<Vec<u8>, Stop> {
+        Ok(self.socket_call(0, SocketCall::Table { name: name.into() }, None)?.bytes)
+    }
+
+    pub(super) fn view(&mut self, descriptor: i32) -> Result<&mut View, Stop> {
+        match self.kind_in_call(descriptor) {
+            Kind::Socket(id) => self.descriptors.sockets.views.get_mut(&id).ok_or(EBADF),
+            _ => status_flags(descriptor).and(Err(ENOTSOCK)),
+        }
+    }
+
+    pub(super) fn release_if_unused(&mut self, id: u64) {
+        let is_open = self.descriptors.all().any(|it| it.1 == Kind::Socket(id) || it.1 == Kind::Epoll(id));
+        if !is_open && self.descriptors.sockets.pinned.values().all(|it| it.1 != id) {
+            let _ = self.socket_call(id, SocketCall::Release, None);
+        }
+    }
+}
+
+/// Blocking.
+impl Process {
+    /// What a descriptor was when the current call began.
+    pub(super) fn kind_in_call(&self, descriptor: i32) -> Kind {
+        let pinned = self.descriptors.sockets.pinned.get(&self.threads[self.current].id);
+        pinned
+            .filter(|it| it.0 == descriptor)
+            .map_or(self.descriptors.kind(descriptor), |it| Kind::Socket(it.1))
+    }
+
+    /// Forgets the calls of threads that are gone, and that of the current thread if it `has_ended`.
+    pub(super) fn unpin_sockets(&mut self, has_ended: bool) {
+        let (current, is_alone) = (self.thread().id, self.threads.len() == 1);
+        let is_over = |thread: &i32, _: &mut _| if *thread == current { has_ended } else { is_alone };
+        let ended: Vec<_> = self.descriptors.sockets.pinned.extract_if(.., is_over).collect();
+        ended.into_iter().for_each(|(_, (_, socket))| self.release_if_unused(socket));
+    }
+
+    fn wait_for_socket(&mut self, descriptor: i32, flags: i32, timeout: fn(&View) -> u64) -> Answer {
+        let (thread, view) = (self.thread().id, self.view(descriptor)?);
+        let (socket, timeout) = (view.socket, timeout(view));
+        let answer = self.would_wait(descriptor, flags, timeout);
+        if answer == Err(Stop::Waits) {
+            self.descriptors.sockets.pinned.insert(thread, (descriptor, socket));
+        }
+        answer
+    }
+
+    pub(super) fn wait_to_receive(&mut self, descriptor: i32, flags: i32) -> Answer {
+        self.wait_for_socket(descriptor, flags, |it| it.receive_timeout)
+    }
+
+    pub(super) fn wait_to_send(&mut self, descriptor: i32, flags: i32) -> Answer {
+        self.wait_for_socket(descriptor, flags, |it| it.send_timeout)
+    }
+
+    /// With `SO_LINGER`, the last `close` waits until the peer has everything.
+    pub(super) fn linger(&mut self, descriptor: i32) -> Answer {
+        let kind = self.descriptors.kind(descriptor);
+        let time = if kind.is_socket() { self.view(descriptor)?.linger } else { 0 };
+        if time == 0 || self.descriptors.all().filter(|it| it.1 == kind).count() > 1 {
+            return Ok(0);
+        }
+        self.call().is_uninterruptible = true;
+        self.wait_for_news(time, Ok(0))
+    }
+}
+
+/// The calls.
+impl Process {
+    fn adopt_socket(&mut self, place: Temporary, outcome: &Outcome) -> u64 {
+        self.descriptors.set(place.keep(), Kind::Socket(outcome.result as u64))
+    }
+
+    pub fn socket(&mut self, family: i32, kind: i32, protocol: i32) -> Answer {
+        const SOCK_TYPE_MASK: i32 = 0xf;
+        let place = placeholder(kind & !SOCK_TYPE_MASK)?;
+        let outcome =
+            self.socket_call(0, SocketCall::Create { family, kind: kind & SOCK_TYPE_MASK, protocol }, None)?;
+        Ok(self.adopt_socket(place, &outcome))
+    }
+
+    pub fn socketpair(&mut self, family: i32, kind: i32, protocol: i32, to: UserPtr<[i32; 2]>) -> Answer {
+        let first = self.socket(family, kind, protocol)? as i32;
+        let second = placeholder(kind & SOCK_FLAGS).and_then(|place| {
+            to.write([first, place.0])?;
+            self.ask_socket(first, SocketCall::Pair).map(|outcome| self.adopt_socket(place, &outcome))
+        });
+        second.and(Ok(0)).or_else(|error| self.close(first).and(Err(error)))
+    }
+
+    pub fn bind(&mut self, descriptor: i32, place: UserPtr, length: u32) -> Answer {
+        self.view(descriptor)?;
+        let (bytes, mut inode) = (read_name(place, length)?, 0);
+        // Only a Unix socket without a name gets a file.
+        if let Some(path) = path_in(&bytes)
+            && self.ask_socket(descriptor, SocketCall::Name { of_peer: false })?.name == bytes[..2]
+        {
+            inode = self
+                .create_socket_file(path)
+                .map_err(|error| if error == EEXIST { EADDRINUSE } else { error })?;
+        }
+        self.ask_socket(descriptor, SocketCall::Bind { name: SocketName { bytes, inode } }).and(Ok(0))
+    }
+
+    pub(super) fn destination(&mut self, place: UserPtr, length: u32) -> Result<SocketName, Stop> {
+        let bytes = read_name(place, length)?;
+        Ok(SocketName { inode: path_in(&bytes).map_or(Ok(0), |path| self.find_socket_file(path))?, bytes })
+    }
+
+    pub fn connect(&mut self, descriptor: i32, place: UserPtr, length: u32) -> Answer {
+        self.view(descriptor)?;
+        let name = self.destination(place, length)?;
+        match self.ask_socket(descriptor, SocketCall::Connect { name }) {
+            Err(EINPROGRESS) if self.may_block(descriptor, 0) => self.connect(descriptor, place, length),
+            Err(EALREADY) if self.may_block(descriptor, 0) => self
+                .wait_to_send(descriptor, 0)
+                .map_err(|error| if error == EAGAIN { EINPROGRESS } else { error }),
+            Err(EAGAIN) => self.wait_to_send(descriptor, 0),
+            result => result.and(Ok(0)),
+        }
+    }
+
+    pub fn accept(&mut self, descriptor: i32, name: Output, flags: i32) -> Answer {
+        if self.view(descriptor)?.events == 0 && self.call().is_repeated {
+            return self.wait_to_receive(descriptor, 0);
+        }
+        let place = placeholder(flags)?;
+        let outcome = match self.ask_socket(descriptor, SocketCall::Accept) {
+            Err(EAGAIN) => return self.wait_to_receive(descriptor, 0),
+            result => result?,
+        };
+        let socket = self.adopt_socket(place, &outcome);
+        name.write_name_if_asked(&outcome.name)
+            .and(Ok(socket))
+            .or_else(|error| self.close(socket as i32).and(Err(error)))
+    }
+
+    pub fn setsockopt(
+        &mut self,
+        descriptor: i32,
+        level: i32,
+        name: i32,
+        place: UserPtr,
+        length: i32,
     ) -> Answer {
-        let [ours, theirs] = socket_pair(is_datagram, flags)?;
-        let socket = status(ours)?.inode;
-        let reply = self.line.reply_to(message(socket), Some(theirs));
-        let _ = real!(close, theirs);
-        reply.inspect_err(|_| real!(close, ours).map(drop).unwrap_or_default())?;
-        Ok(self
-            .descriptors
-            .set(ours as u64, if is_datagram { Kind::Datagrams(socket) } else { Kind::Stream(socket) }))
-    }
-
-    pub fn socketpair(&mut self, family: u64, kind: u64, to: u64) -> Answer {
-        let mut pair = [0_i32; 2];
-        real!(socketpair, family, kind, 0, &raw mut pair)?;
-        put(to, pair.map(|end| self.adopt_local(end as u64) as i32));
-        Ok(0)
-    }
-
-    /// The inode of a TCP or UDP socket.
-    fn simulated(&self, descriptor: i32) -> Option<u64> {
-        match self.descriptors.kind(descriptor) {
-            Kind::Stream(socket) | Kind::Datagrams(socket) => Some(socket),
-            _ => None,
-        }
-    }
-
-    fn describe(&mut self, socket: u64, takes_error: bool) -> Result<Reply, Stop> {
-        self.line.reply_to(crate::line::SocketMessage::Describe { socket, takes_error }, None)
-    }
-
-    /// Fails with the error that has ended a connection, once.
-    pub fn error_of(&mut self, socket: u64) -> Result<(), Stop> {
-        match self.describe(socket, true)?.status {
-            0 => Ok(()),
-            error => Err(Stop::Error(error)),
-        }
-    }
-
-    pub fn bind(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
-        match self.simulated(descriptor) {
-            Some(socket) => {
-                self.line.ask(crate::line::SocketMessage::Bind { socket, address: address_at(name)? })
-            }
-            None => {
-                self.name_local(nr::bind, descriptor, bytes(name, length))?;
-                self.files.socket_names.insert(descriptor, bytes(name, length).to_vec());
-                Ok(0)
-            }
-        }
-    }
-
-    /// `bind` or `connect` of a Unix socket. An abstract name becomes a file in the machine's `/run`.
-    fn name_local(&mut self, call: u64, descriptor: i32, name: &[u8]) -> Answer {
-        const ONLY_PATH: u64 = 0o10000000;
-        let seen: Vec<u8> = match name.get(2..).ok_or(EINVAL)? {
-            [] => return Err(EINVAL),
-            [0, name @ ..] => {
-                let hash = name
-                    .iter()
-                    .fold(0_u64, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3));
-                format!("/run/abstract-{hash:x}").into_bytes()
-            }
-            path => path.iter().copied().take_while(|byte| *byte != 0).collect(),
-        };
-        let path = self.real_path(&self.seen_path(HERE, &seen)?);
-        if call == nr::bind {
-            self.change(Change::Create, &path)?;
-        }
-        // A real path may be too long for a socket. One through a descriptor of its directory is not.
-        let (directory, file) = path.split_at(path.iter().rposition(|byte| *byte == b'/').unwrap_or(0) + 1);
-        let directory = real!(openat, 0, with_zero(directory).as_ptr(), ONLY_PATH)?;
-        let short = [format!("/proc/self/fd/{directory}/").as_bytes(), file].concat();
-        let result = match call == nr::bind || self.is_own_file(&short) {
-            true => {
-                let name = [&UNIX.to_ne_bytes()[..], &short, &[0]].concat();
-                pass(call, &[descriptor as u64, name.as_ptr() as u64, name.len() as u64])
-            }
-            false => real!(faccessat, 0, with_zero(&path).as_ptr(), 0).and(Err(ECONNREFUSED)),
-        };
-        let _ = real!(close, directory);
-        result
-    }
-
-    pub fn listen(&mut self, descriptor: i32) -> Answer {
-        match self.simulated(descriptor) {
-            Some(socket) => self.line.ask(crate::line::SocketMessage::Listen { socket }),
-            None => real!(listen, descriptor, 128),
-        }
-    }
-
-    pub fn connect(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
-        static ZEROS: [u8; FILLING] = [0; FILLING];
-        let Some(socket) = self.simulated(descriptor) else {
-            return self.connect_local(descriptor, name, length);
-        };
-        let asked = match self.call().is_repeated {
-            true => Err(EALREADY),
-            false => {
-                self.line.ask(crate::line::SocketMessage::Connect { socket, address: address_at(name)? })
-            }
-        };
-        match asked {
-            Err(EINPROGRESS) => {
-                real!(sendto, descriptor, ZEROS.as_ptr(), FILLING, NO_WAITING, 0, 0)?;
-                self.touch(descriptor);
-            }
-            Err(EALREADY) => {}
-            _ => return asked,
-        }
-        match events_of(descriptor, WRITABLE) {
-            0 if is_blocking(descriptor) => self.wait_for_news(NEVER, Ok(0)),
-            0 => asked,
-            events if events & HUNG_UP != 0 => self.error_of(socket).and(Ok(0)),
-            _ => Ok(0),
-        }
-    }
-
-    fn connect_local(&mut self, descriptor: i32, name: u64, length: u64) -> Answer {
-        let flags = real!(fcntl, descriptor, GET_FLAGS)?;
-        real!(fcntl, descriptor, SET_FLAGS, flags | NON_BLOCKING)?;
-        let connected = self.name_local(nr::connect, descriptor, bytes(name, length));
-        real!(fcntl, descriptor, SET_FLAGS, flags)?;
-        match connected {
-            Err(EAGAIN) => self.would_wait(descriptor, 0, NEVER),
-            _ => connected.inspect(|_| self.touch(descriptor)),
-        }
-    }
-
-    pub fn accept(&mut self, descriptor: i32, name: [u64; 2], flags: u64) -> Answer {
-        match events_of(descriptor, READABLE) {
-            0 => return self.would_wait_to_read(descriptor, 0),
-            events if events & HUNG_UP != 0 => return Err(EINVAL),
-            _ => {}
-        }
-        let Some(listener) = self.simulated(descriptor) else {
-            let socket = real!(accept4, descriptor, 0, 0, flags)?;
-            self.touch(descriptor);
-            return put_name(&UNIX.to_ne_bytes(), name).map(|_| self.adopt_local(socket));
-        };
-        let socket =
-            self.new_socket(false, flags, |socket| crate::line::SocketMessage::Accept { listener, socket })?;
-        let mut knock = 0_u8;
-        real!(recvfrom, descriptor, &raw mut knock, 1, NO_WAITING, 0, 0)?;
-        let peer = self.describe(status(socket as i32)?.inode, false)?.peer;
-        put_address(&peer, name).and(Ok(socket))
-    }
-
-    pub fn shutdown(&mut self, descriptor: i32, how: u64) -> Answer {
-        real!(shutdown, descriptor, how)?;
-        self.scheduler.news += 1;
-        self.touch(descriptor);
-        Ok(0)
-    }
-
-    pub fn send_datagram(&mut self, socket: u64, it: &Transfer) -> Result<(), Stop> {
-        let to = if it.name[0] == 0 { Address::default() } else { address_at(it.name[0])? };
-        // The answer of a name server is there at once.
-        self.scheduler.news += 1;
-        self.line.ask(crate::line::SocketMessage::Datagram { socket, to, bytes: it.gathered() }).map(drop)
-    }
-
-    pub fn peer_name(&mut self, socket: u64, to: [u64; 2]) -> Answer {
-        match self.describe(socket, false)?.peer {
-            Address { port: 0, .. } => Err(ENOTCONN),
-            peer => put_address(&peer, to),
-        }
-    }
-
-    /// `getpeername` or `getsockname`.
-    pub fn name_of(&mut self, call: u64, descriptor: i32, to: [u64; 2]) -> Answer {
-        match self.simulated(descriptor) {
-            Some(socket) if call == nr::getpeername => self.peer_name(socket, to),
-            Some(socket) => put_address(&self.describe(socket, false)?.local, to),
-            None => {
-                let (mut real_name, mut length) = ([0_u8; 128], 128_u32);
-                pass(call, &[descriptor as u64, real_name.as_mut_ptr() as u64, &raw mut length as u64])?;
-                let bound = self.files.socket_names.get(&descriptor).filter(|_| call == nr::getsockname);
-                put_name(bound.map_or(&real_name[..2], Vec::as_slice), to)
-            }
-        }
-    }
-
-    /// Only timeouts have an effect.
-    pub fn setsockopt(&mut self, arguments: [u64; 6]) -> Answer {
-        match arguments {
-            [_, SOCKET_LEVEL, 20 | 21, ..] => pass(nr::setsockopt, &arguments),
-            [descriptor, ..] => status(descriptor as i32).and(Ok(0)),
-        }
-    }
-
-    pub fn getsockopt(&mut self, arguments: [u64; 6]) -> Answer {
-        const ERROR: u64 = 4;
-        const RECEIVE_BUFFER: u64 = 8;
-        const PEER_CREDENTIALS: u64 = 17;
-        const PROTOCOL: u64 = 38;
-        const FAMILY: u64 = 39;
-        const TCP: u64 = 6;
-        const TCP_INFO: u64 = 11;
-        let [descriptor, level, option, to, length, _] = arguments;
-        let number = |value: i32| put_name(&value.to_ne_bytes(), [to, length]);
-        match (self.simulated(descriptor as i32), level & 0xffff, option & 0xffff) {
-            (_, SOCKET_LEVEL, RECEIVE_BUFFER) => number(2 * crate::line::SOCKET_BUFFER as i32),
-            (None, SOCKET_LEVEL, PEER_CREDENTIALS) => {
-                put_name(&[1, USER, USER].map(u32::to_ne_bytes).concat(), [to, length])
-            }
-            (None, SOCKET_LEVEL, _) => pass(nr::getsockopt, &arguments),
-            (None, ..) => Err(EOPNOTSUPP),
-            (Some(socket), SOCKET_LEVEL, ERROR) => number(self.describe(socket, true)?.status),
-            (Some(_), SOCKET_LEVEL, FAMILY) => number(INTERNET.into()),
-            (Some(_), SOCKET_LEVEL, PROTOCOL) => number(0),
-            (Some(_), SOCKET_LEVEL, _) => pass(nr::getsockopt, &arguments),
-            (Some(_), TCP, TCP_INFO) => Err(ENOPROTOOPT),
-            (Some(_), TCP, _) => number(0),
-            // A server refuses a connection that has IP options.
-            (Some(_), ..) if option == 4 => put_name(&[], [to, length]),
-            (Some(_), ..) => number(0),
-        }
+        self.view(descriptor)?;
+        let value = place.read_all(PAGE.min(length.try_into().or(Err(EINVAL))?))?;
+        self.ask_socket(descriptor, SocketCall::SetOption { level, name, value }).and(Ok(0))
     }
 }

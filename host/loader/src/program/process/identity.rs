@@ -91,45 +91,6 @@ impl Process {
         Ok(0)
     }
 
-    /// The requests of `ioctl` about the two network interfaces.
-    pub fn describe_interfaces(&self, request: u64, at: u64) -> Answer {
-        const LIST: u64 = 0x8912;
-        const FLAGS: u64 = 0x8913;
-        const ADDRESS: u64 = 0x8915;
-        const MASK: u64 = 0x891b;
-        const MTU: u64 = 0x8921;
-        const HARDWARE_ADDRESS: u64 = 0x8927;
-        const INDEX: u64 = 0x8933;
-        /// The size of `struct ifreq`, and where its value begins.
-        const ENTRY: u64 = 40;
-        const VALUE: u64 = 16;
-        let all: [(&[u8], u32, u16); 2] = [(b"lo", 0x7f00_0001, 0x49), (b"eth0", self.setup.address, 0x41)];
-        let address = |host: u32| [2, host.to_be(), 0, 0];
-        if request == LIST {
-            let (room, list) = (u64::from(get::<u32>(at)), get::<u64>(at + 8));
-            let count = if list == 0 { 2 } else { (room / ENTRY).min(2) };
-            for (nth, (name, host, _)) in (0..count).zip(all).filter(|_| list != 0) {
-                put(list + nth * ENTRY, [0_u8; ENTRY as usize]);
-                copy_out(name, list + nth * ENTRY, VALUE);
-                put(list + nth * ENTRY + VALUE, address(host));
-            }
-            put(at, (count * ENTRY) as u32);
-            return Ok(0);
-        }
-        let name = text(at)?;
-        let (index, (_, host, flags)) = (1_u32..).zip(all).find(|(_, it)| it.0 == name).ok_or(ENODEV)?;
-        match request {
-            FLAGS => put(at + VALUE, flags),
-            ADDRESS => put(at + VALUE, address(host)),
-            MASK => put(at + VALUE, address(0xff00_0000)),
-            MTU => put(at + VALUE, 1500_u32),
-            HARDWARE_ADDRESS => put(at + VALUE, [0x0002_0001, host.to_be()]),
-            INDEX => put(at + VALUE, index),
-            _ => return Err(EINVAL),
-        }
-        Ok(0)
-    }
-
     pub fn sysinfo(&mut self, to: u64) -> Answer {
         let mut info = [0_u64; 14];
         (info[0], info[4], info[5], info[10], info[13]) =

@@ -154,12 +154,8 @@ impl Process {
 
     fn open_executable(&mut self, path: &[u8]) -> Result<Executable, Stop> {
         let path = self.real_path(&self.seen_path(HERE, path)?);
-        let file = Executable(real!(
-            openat,
-            HERE,
-            with_zero(&path).as_ptr(),
-            crate::program::descriptors::NON_BLOCKING
-        )? as i32);
+        let file =
+            Executable(real!(openat, HERE, with_zero(&path).as_ptr(), crate::abi::io::O_NONBLOCK)? as i32);
         let mode = status(file.0)?.mode;
         if mode & TYPE_BITS != TYPE_FILE || mode & 0o111 == 0 {
             return Err(EACCES);

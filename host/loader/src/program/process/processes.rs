@@ -15,7 +15,7 @@ impl Process {
         /// CLONE_PARENT and SIGCHLD. Every process is a real child of the simulator, which can so wait for its end.
         const AS_SIBLING: u64 = 0x8000 | 17;
         self.end_if_too_large();
-        let [ours, theirs] = socket_pair(false, 0)?;
+        let [ours, theirs] = socket_pair()?;
         self.descriptors.share_all();
         let forked = real!(clone, AS_SIBLING, 0, 0, 0, 0);
         if forked == Ok(0) {
