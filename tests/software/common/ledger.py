@@ -1,0 +1,60 @@
+"""Books Kafka's orders in a server, through the entry's store.py.
+
+An offset is committed once the server has acknowledged the order. So an order that the server loses stays missing.
+"""
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from typing import Any
+
+import store
+import topics
+from confluent_kafka import Consumer
+
+
+def retry(action: Callable[..., Any], *arguments: object, **keywords: object) -> Any:
+    deadline = time.monotonic() + 120
+    while True:
+        try:
+            return action(*arguments, **keywords)
+        except Exception as error:
+            if time.monotonic() > deadline:
+                raise
+            print(f"retrying after {error!r:.200}", flush=True)
+            time.sleep(1)
+
+
+def consume() -> None:
+    consumer = Consumer(topics.CONFIG | {"group.id": "ledger", "auto.offset.reset": "earliest"})
+    consumer.subscribe(["orders"])
+    while True:
+        record = consumer.poll(1)
+        if record is not None and not record.error():
+            retry(store.book, f"{record.partition()}-{record.offset()}")
+            retry(consumer.commit, record, asynchronous=False)
+
+
+def verify() -> None:
+    topics.expect_same(list(topics.read("orders")), set(retry(store.booked)))
+
+
+def natively() -> None:
+    """Needs no Kafka. Books each order twice, as a retry would."""
+    orders: list[str] = []
+    for start in range(2):
+        with subprocess.Popen(["sh", "-e", "serve.sh"], start_new_session=True) as server:
+            try:
+                for offset in range(20):
+                    orders.append(f"{start}-{offset // 2}")
+                    retry(store.book, orders[-1])
+                topics.expect_same(set(orders), set(retry(store.booked)))
+            finally:
+                os.killpg(server.pid, signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    {"consume": consume, "verify": verify, "natively": natively}[sys.argv[1]]()
