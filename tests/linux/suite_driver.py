@@ -3,7 +3,7 @@
     suite_driver.py MODULE [TEST...]
 
 MODULE is one of CPython's tests, or the path of a Go test binary. Without TEST, all tests that no rule leaves out run.
-Each line of the output is a JSON array: the test, its status, and a detail. The status `begins` comes before each result.
+Each line of the output is a JSON array: the test, its status, and a detail. The status `begins` precedes a result.
 """
 
 import contextlib
