@@ -1,11 +1,11 @@
-//! The faults of a machine's disk. Reads and mapped files escape them.
+//! The faults of a machine's disk. Mapped memory escapes them until `msync`.
 
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
 };
 
-use rustix::io::Errno;
+use trial_loader::line::DiskOperation;
 
 /// A fault of the files in a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,10 +24,14 @@ pub enum DiskFault {
         /// The probability, as a fraction.
         chance: (u64, u64),
     },
-    /// Writes fail with `ENOSPC`.
+    /// Writes that need room fail with `ENOSPC`.
     Full,
     /// Syncs succeed, and keep nothing.
     Lying,
+/// Reads of the files that the run has written fail with `EIO`.
+ReadErrors {
+/// The probability, as a fraction.
+chance: (u64, u64) },
 }
 
 /// The faults that a disk has now.
@@ -47,27 +51,23 @@ impl Disk {
         self.faults.remove(&id);
     }
 
-    fn of<'a>(&'a self, file: &'a Path) -> impl Iterator<Item = DiskFault> + 'a {
+    pub(crate) fn of<'a>(&'a self, file: &'a Path) -> impl Iterator<Item = DiskFault> + 'a {
         self.faults.values().flatten().filter(move |(below, _)| file.starts_with(below)).map(|(_, it)| *it)
     }
 
-    pub(crate) fn lies_about(&self, file: &Path) -> bool {
-        self.of(file).any(|fault| fault == DiskFault::Lying)
-    }
+    pub(crate) fn has(&self, is_meant: impl Fn(DiskFault) -> bool) -> bool {
+self.faults.values().flatten().any(|it| is_meant(it.1))
+}
 
-    /// How much longer a write or a sync takes, or its error. `drawn` is a random number.
-    pub(crate) fn access(&self, file: &Path, is_sync: bool, drawn: u64) -> Result<u64, Errno> {
-        self.of(file).try_fold(0, |takes, fault| match fault {
-            DiskFault::Slow { write, sync } => Ok(takes + if is_sync { sync } else { write }),
-            DiskFault::Errors { of_sync, chance }
-                if of_sync == is_sync && drawn % chance.1.max(1) < chance.0 =>
-            {
-                Err(Errno::IO)
-            }
-            DiskFault::Full if !is_sync => Err(Errno::NOSPC),
-            _ => Ok(takes),
-        })
-    }
+/// How much longer an operation takes, unless it fails. `drawn` is a random number.
+pub(crate) fn access(&self, file: &Path, operation: DiskOperation, drawn: u64) -> Option<u64> {
+use DiskOperation::{Read, Sync, Write};
+self.of(file).try_fold(0_u64, |takes, fault| match (fault, operation) {
+(DiskFault::Slow { write: more, .. }, Write { .. }) | (DiskFault::Slow { sync: more, .. }, Sync) => Some(takes.saturating_add(more)),
+(DiskFault::Errors { of_sync: false, chance }, Write { .. }) | (DiskFault::Errors { of_sync: true, chance }, Sync) | (DiskFault::ReadErrors { chance }, Read) => (drawn % chance.1.max(1) >= chance.0).then_some(takes),
+_ => Some(takes),
+})
+}
 }
 
 #[cfg(test)]
@@ -77,12 +77,13 @@ mod tests {
     #[test]
     fn a_fault_hits_the_files_below_its_directory_until_it_ends() {
         let mut disk = Disk::default();
-        disk.begin(1, "/a".into(), DiskFault::Full);
+        let write = DiskOperation::Write { offset: 0, length: 1 };
+disk.begin(1, "/a".into(), DiskFault::Errors { of_sync: false, chance: (1, 1) });
         disk.begin(2, "/".into(), DiskFault::Slow { write: 3, sync: 70 });
-        assert_eq!(disk.access(Path::new("/a/log"), false, 0), Err(Errno::NOSPC));
-        assert_eq!(disk.access(Path::new("/a/log"), true, 0), Ok(70));
-        assert_eq!(disk.access(Path::new("/ab/log"), false, 0), Ok(3));
+        assert_eq!(disk.access(Path::new("/a/log"), write, 0), None);
+        assert_eq!(disk.access(Path::new("/a/log"), DiskOperation::Sync, 0), Some(70));
+        assert_eq!(disk.access(Path::new("/ab/log"), write, 0), Some(3));
         disk.end(1);
-        assert_eq!(disk.access(Path::new("/a/log"), false, 0), Ok(3));
+        assert_eq!(disk.access(Path::new("/a/log"), write, 0), Some(3));
     }
 }

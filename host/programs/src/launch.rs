@@ -4,29 +4,19 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::{self, File},
-    io::{self, Read},
+    fs::File, io::Read,
     net::Ipv4Addr,
     os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{Path, PathBuf},
     time::Duration,
 };
 
-use trial_loader::line::{Mount, Setup};
+use trial_loader::line::Setup;
 
-use crate::{Stage, Trouble, WORKING_DIRECTORY, system_files};
+use crate::{Stage, Trouble, WORKING_DIRECTORY, files::Bell, mounts::{self, ASSERTIONS}};
 
-const ASSERTIONS: &str = "/trial/assertions.jsonl";
 const USUAL_PATH: [&str; 3] = ["/usr/local/bin", "/usr/bin", "/bin"];
-/// The directories that each machine has for itself, and their names in the machine's real one.
-const PRIVATE: [(&str, &str); 6] = [
-    ("/trial/home", "home"),
-    ("/tmp", "tmp"),
-    ("/var/tmp", "var-tmp"),
-    ("/run", "run"),
-    ("/var/run", "run"),
-    ("/dev/shm", "shm"),
-];
+
 
 /// What a machine runs.
 #[derive(Clone, Debug)]
@@ -66,12 +56,6 @@ fn bytes(path: impl AsRef<Path>) -> Vec<u8> {
     path.as_ref().as_os_str().as_bytes().to_vec()
 }
 
-/// The real place of a path in a private directory.
-pub(crate) fn inside(own: &Path, seen: &Path) -> PathBuf {
-    let seen = Path::new(WORKING_DIRECTORY).join(seen);
-    own.join(seen.strip_prefix("/").unwrap_or(&seen))
-}
-
 fn is_executable(path: &Path) -> bool {
     path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
 }
@@ -82,26 +66,9 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 impl Launch {
-    /// Makes the machine's private directories below `own`. A restart empties those that are in memory on Linux.
-    pub(crate) fn prepare(&self, own: &Path) -> io::Result<()> {
-        for seen in self.server.iter().flat_map(|it| &it.private) {
-            fs::create_dir_all(inside(own, seen))?;
-        }
-        for (_, name) in PRIVATE {
-            if matches!(name, "run" | "shm") {
-                let _ = fs::remove_dir_all(own.join(name));
-            }
-            fs::create_dir_all(own.join(name))?;
-        }
-        Ok(())
-    }
-
-    /// What the first process is told. `own` has the machine's private directories.
-    pub(crate) fn setup(&self, stage: &Stage, own: &Path) -> Result<Setup, Trouble> {
-        let seen = |path: &Path| {
-            path.strip_prefix(&stage.folder).map_or(path.into(), |it| Path::new(WORKING_DIRECTORY).join(it))
-        };
-        let command = self.run.first().ok_or(Trouble::NoCommand)?;
+    /// Mounts the machine's files, and returns what the first process is told. `own` has its private directories.
+pub(crate) fn setup(&self, stage: &mut Stage, own: &Path, bell: Bell) -> Result<Setup, Trouble> {
+let command = self.run.first().ok_or(Trouble::NoCommand)?;
         let path = self.search_path(&stage.folder);
         let program = match command.contains('/') {
             true => {
@@ -110,7 +77,14 @@ impl Launch {
             false => path.iter().map(|directory| directory.join(command)).find(|it| is_executable(it)),
         };
         let program = program.ok_or(Trouble::NoCommand)?;
-        let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().into_owned()).collect();
+        let real = [stage.folder.clone(), program.clone(), program.canonicalize().unwrap_or_default()];
+let in_texts = self.run.iter().chain(self.environment.values()).flat_map(|it| words(it)).map(PathBuf::from);
+let named: Vec<PathBuf> = real.into_iter().chain(path.clone()).chain(in_texts).collect();
+let table = mounts::table(self, stage, own, &named);
+let directory = stage.files.mount_all(&table, bell)?;
+let relocation = &stage.files.relocation;
+let (seen, text) = (|path: &Path| relocation.seen(path), |it: &String| relocation.of_text(it.as_bytes()));
+let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().into_owned()).collect();
         let usual = [
             ("ANTITHESIS_SDK_LOCAL_OUTPUT", ASSERTIONS),
             ("HOME", "/trial/home"),
@@ -124,30 +98,17 @@ impl Launch {
         ];
         let mut environment: BTreeMap<&str, &str> = usual.into_iter().collect();
         environment.extend(self.environment.iter().map(|(name, value)| (&name[..], &value[..])));
-        let real_program = program.canonicalize().unwrap_or_default();
-        let named =
-            path.iter().chain([&stage.folder, &real_program]).map(|it| it.to_string_lossy().into_owned());
-        let named = named.chain(self.run.iter().chain(self.environment.values()).cloned());
-        let of_server = self.server.iter().flat_map(|it| {
-            let private = it.private.iter().map(|seen| (seen.clone(), inside(own, seen)));
-            it.shown.iter().cloned().chain(private)
-        });
-        let of_server = of_server.map(|(seen, real)| Mount { seen: bytes(seen), real: bytes(real) });
         Ok(Setup {
             program: bytes(seen(&program)),
-            arguments: self.run.iter().map(bytes).collect(),
-            environment: environment.iter().map(|(name, value)| bytes(format!("{name}={value}"))).collect(),
-            directory: bytes(WORKING_DIRECTORY),
+            arguments: self.run.iter().map(text).collect(),
+            environment: environment.iter().map(|(name, value)| text(&format!("{name}={value}"))).collect(),
+            directory,
             host_name: bytes(&self.name),
             address: self.address.to_bits(),
-            mounts: of_server.chain(mounts(stage, own, named)).collect(),
-            hidden_links: bytes(stage.hidden_links()),
-            own_files: bytes(&stage.root),
-            assertions: bytes(ASSERTIONS),
             announces_writes: self.may_lose_power,
-            asks_disk: self.server.as_ref().is_some_and(|it| it.has_disk_faults),
+            
             has_busy_threads: self.server.is_some(),
-            began: stage.began,
+            
             memory_limit: self.memory_limit,
             patience: self.patience.as_secs(),
             ..Setup::default()
@@ -181,23 +142,4 @@ impl Launch {
     }
 }
 
-/// `named` are texts with real paths that the program needs. What they name in `/tmp` shows through the private one.
-fn mounts(stage: &Stage, own: &Path, named: impl Iterator<Item = String>) -> Vec<Mount> {
-    let mount = |seen: &Path, real: &Path| Mount { seen: bytes(seen), real: bytes(real) };
-    let of_run = |seen: &str| mount(Path::new(seen), &stage.root.join(&seen[1..]));
-    // The second one translates only from real paths.
-    let mut mounts = vec![of_run(WORKING_DIRECTORY), mount(Path::new(WORKING_DIRECTORY), &stage.folder)];
-    let in_tmp = |word: &str| Some(Path::new("/tmp").join(word.strip_prefix("/tmp/")?.split('/').next()?));
-    let needed: BTreeSet<PathBuf> =
-        named.flat_map(|text| words(&text).filter_map(in_tmp).collect::<Vec<_>>()).collect();
-    mounts.extend(
-        needed
-            .iter()
-            .filter(|path| path.file_name() != Some("tmp".as_ref()) && path.exists())
-            .map(|it| mount(it, it)),
-    );
-    mounts.extend(PRIVATE.map(|(seen, name)| mount(Path::new(seen), &own.join(name))));
-    mounts.extend(["/trial", "/proc", "/sys"].map(of_run));
-    mounts.extend(system_files::OF_ETC.map(|name| of_run(&format!("/etc/{name}"))));
-    mounts
-}
+

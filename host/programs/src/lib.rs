@@ -8,7 +8,7 @@
 //! - `launch`: what a machine runs, and what its first process is told.
 //! - `machine`, `process`: the turns of a machine's processes, and the line to each.
 //! - `sockets`: TCP, UDP, Unix and netlink sockets.
-//! - `changes`, `unsynced`: which files may change, and what a loss of power takes back.
+//! - `mounts`, `files`: what a machine sees, the inodes of the run, and what a power loss takes back.
 //! - `strace`, `symbols`: the names of system calls, and of the functions in a process.
 //! - `disk`: the faults of a machine's disk.
 
@@ -20,8 +20,8 @@ mod launch;
 mod machine;
 mod process;
 mod sockets;
-mod changes;
-mod unsynced;
+mod mounts;
+mod files;
 mod disk;
 mod strace;
 mod symbols;
@@ -44,6 +44,8 @@ pub enum Report {
     Asserted(String),
     /// A file is synced. The path is the one that the program sees.
     Synced(String),
+/// A file or its name has changed, and the turn ends there. The seed picks these among all changes.
+Wrote(String),
     /// A socket wants a connection. The caller answers with [`Sockets::opened`] or [`Sockets::end`].
     Connects(SocketId, SocketAddrV4),
     /// A socket sends bytes.

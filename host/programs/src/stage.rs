@@ -3,21 +3,20 @@
 use std::{
     collections::BTreeSet,
     fs::{self, DirBuilder, File},
-    io::{self, Write},
+    io,
     net::Ipv4Addr,
-    os::unix::fs::{DirBuilderExt, symlink},
+    os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
     sync::atomic::{AtomicU64, Ordering},
-    time::{Duration, SystemTime},
+    time::Duration,
 };
 
-use crate::{system_files, unsynced::Unsynced};
+use crate::{system_files, files::FileSystem};
 
 /// The working directory, as programs see it.
 pub const WORKING_DIRECTORY: &str = "/trial/work";
 const PREFIX: &str = "trial-programs-";
-/// What the working directory does not show of the folder. Python's cache differs between two checkouts.
-const LEFT_OUT: [&str; 2] = [".git", "__pycache__"];
+
 
 /// A machine of the simulated network, as `/etc/hosts` has it.
 #[derive(Clone, Debug)]
@@ -30,15 +29,12 @@ pub struct Host {
 
 /// What the machines of one run share.
 ///
-/// The working directory begins as a view of a folder: a hidden link for each of its entries. A file is copied when a
+/// The working directory begins as a view of a folder. A file is copied when a
 /// program changes it, so the folder itself never changes.
 pub struct Stage {
     pub(crate) root: PathBuf,
     pub(crate) folder: PathBuf,
-    /// The real time at which the run began, in nanoseconds since 1970.
-    pub(crate) began: u64,
-    pub(crate) unsynced: Unsynced,
-    pub(crate) read: BTreeSet<PathBuf>,
+    pub(crate) files: FileSystem,
     pub(crate) processor_time: Duration,
     /// Tells other runs that the directory is in use.
     _lock: File,
@@ -49,7 +45,8 @@ impl Stage {
     pub fn new(folder: &Path, hosts: &[Host]) -> io::Result<Stage> {
         let mut stage = Stage::empty(hosts)?;
         stage.folder = folder.canonicalize()?;
-        stage.show(&stage.hidden_links(), &stage.working_directory())?;
+        stage.files.relocation.add(stage.folder.clone(), WORKING_DIRECTORY.into());
+stage.hide(&stage.folder.join("target/trial"));
         Ok(stage)
     }
 
@@ -70,11 +67,10 @@ impl Stage {
         };
         let lock = File::open(&root)?;
         lock.lock()?;
-        let began = next_file_time(&root)?;
-        let (unsynced, read) = (Unsynced::new(root.join("kept")), BTreeSet::new());
+        let files = FileSystem::new(root.join("inodes"))?;
         let folder = root.join("folder");
         let stage =
-            Stage { root, folder, began, unsynced, read, processor_time: Duration::ZERO, _lock: lock };
+            Stage { root, folder, files, processor_time: Duration::ZERO, _lock: lock };
         fs::create_dir_all(stage.working_directory())?;
         system_files::write(&stage.root, hosts)?;
         Ok(stage)
@@ -82,47 +78,34 @@ impl Stage {
 
     /// Lets the kernels write changes of files after this time, in place of 30 s.
     pub fn write_back_after(&mut self, time: Duration) {
-        self.unsynced.write_back = time.as_nanos() as u64;
+        self.files.write_back = time.as_nanos() as u64;
     }
 
-    /// The real place of the working directory.
+    /// The real place of what programs have written to the working directory.
     pub fn working_directory(&self) -> PathBuf {
         self.root.join(&WORKING_DIRECTORY[1..])
     }
 
-    /// How the target of every hidden link begins.
-    pub(crate) fn hidden_links(&self) -> PathBuf {
-        self.folder.join("./")
-    }
+    /// Sets the seed that orders the entries of directories. Call it before a machine starts.
+pub fn set_seed(&mut self, seed: u64) {
+self.files.seed = seed;
+}
 
-    /// Fills `directory` with hidden links to the entries of `shown`, whose path begins as that of a hidden link.
-    pub(crate) fn show(&self, shown: &Path, directory: &Path) -> io::Result<()> {
-        for entry in fs::read_dir(shown)? {
-            let name = entry?.file_name();
-            if LEFT_OUT.iter().all(|left_out| name != *left_out) {
-                symlink(shown.join(&name), directory.join(&name))?;
-            }
-        }
-        Ok(())
-    }
+/// Hides a real path in the folder, which need not exist yet. Call it before a machine starts.
+pub fn hide(&mut self, real: &Path) {
+let real = std::path::absolute(real).unwrap_or_default();
+let without_symlinks = real.ancestors().find_map(|top| Some(top.canonicalize().ok()?.join(real.strip_prefix(top).ok()?)));
+self.files.hidden.extend(without_symlinks.filter(|it| it.starts_with(&self.folder) && *it != self.folder));
+}
 
-    /// The files that programs have read or executed, and that were there before the run. Those of the folder count from it.
+/// The files that programs have read or executed, and that were there before the run. Those of the folder count from it.
     pub fn files_read(&self) -> BTreeSet<PathBuf> {
-        self.read.iter().map(|path| path.strip_prefix(&self.folder).unwrap_or(path).to_owned()).collect()
-    }
-
-    /// Notes that a program has opened a real path.
-    pub(crate) fn note_read(&mut self, path: &Path) {
-        if let Ok(path) = path.canonicalize()
-            && !path.starts_with(&self.root)
-        {
-            self.read.insert(path);
-        }
+        self.files.read.iter().filter(|path| !path.starts_with(&self.root)).map(|path| path.strip_prefix(&self.folder).unwrap_or(path).to_owned()).collect()
     }
 
     /// Copies what programs have written to the working directory.
     pub fn keep_written(&self, to: &Path) -> io::Result<()> {
-        copy_own_files(&self.working_directory(), to)
+        self.files.keep_written(&self.working_directory(), to)
     }
 
     /// The processor time of the processes that have ended.
@@ -135,37 +118,6 @@ impl Drop for Stage {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.root);
     }
-}
-
-/// Waits for the next tick of the clock that files get their times from. All files from before have an earlier time.
-fn next_file_time(directory: &Path) -> io::Result<u64> {
-    let now = || {
-        let mut file = File::create(directory.join("clock"))?;
-        file.write_all(b"tick")?;
-        file.metadata()?.modified()
-    };
-    let before = now()?;
-    loop {
-        let time = now()?;
-        if time != before {
-            return Ok(time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_nanos() as u64);
-        }
-        std::thread::sleep(Duration::from_millis(1));
-    }
-}
-
-fn copy_own_files(from: &Path, to: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
-        if kind.is_dir() {
-            copy_own_files(&entry.path(), &target)?;
-        } else if kind.is_file() {
-            fs::create_dir_all(to)?;
-            fs::copy(entry.path(), target)?;
-        }
-    }
-    Ok(())
 }
 
 /// Removes the directories of runs that were killed. A new directory may not have its lock yet.

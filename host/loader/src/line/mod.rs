@@ -166,28 +166,16 @@ structs! {
         arguments: Vec<Vec<u8>>,
         /// `NAME=VALUE` for each variable.
         environment: Vec<Vec<u8>>,
-        /// The working directory, as the program sees it.
-        directory: Vec<u8>,
+        /// The inode of the working directory.
+        directory: u64,
         /// The name of the machine.
         host_name: Vec<u8>,
         /// Its address, with the first number in the highest byte.
         address: u32,
-        /// The first mount that matches a path counts.
-        mounts: Vec<Mount>,
-        /// A link whose target begins with this is hidden: the program sees the target in its place.
-        hidden_links: Vec<u8>,
-        /// The real directory of the run. Only its files can change.
-        own_files: Vec<u8>,
-        /// The file to which assertions are written, as the program sees it.
-        assertions: Vec<u8>,
         /// Whether the process sends `WillWrite`.
         announces_writes: bool,
-        /// Whether the process sends `Access`.
-        asks_disk: bool,
         /// Whether its threads hand much work to each other, as in a server that starts. That is no loop which polls.
         has_busy_threads: bool,
-        /// The real time at which the run began, in nanoseconds since 1970.
-        began: u64,
         /// The most memory that a process may use, in bytes.
         memory_limit: u64,
         /// How many processor seconds a process may use without giving up its turn.
@@ -210,6 +198,8 @@ structs! {
         sockets: SocketNews,
         /// Signals from other processes.
         signals: Vec<Signal>,
+        /// What has happened to files.
+        files: FileNews,
         /// The id of the process.
         process: i32,
         /// The seed of the process. It counts in the first turn.

@@ -66,7 +66,7 @@ impl Process {
             rt_sigaction if a as i32 == SIGURG && b != 0 => {
                 self.process_call(number, arguments).inspect(|_| self.count_go_loops(b.into()))
             }
-            _ => self.io_call(number, arguments),
+            _ => self.descriptor_call(number, arguments),
         }
     }
 

@@ -41,7 +41,7 @@ mod process;
 use alloc::vec::Vec;
 
 use self::{
-    files::paths,
+    
     io::{descriptors, transfer},
     process::{identity, image, memory, signals, timers},
 };

@@ -16,7 +16,9 @@ use crate::{
 pub struct Line {
     /// Messages without a reply. They go with the next one that waits.
     unsent: Vec<u8>,
-    received: Vec<u8>,
+    /// Whether the simulator should hear of this turn's messages before time passes.
+is_due: bool,
+received: Vec<u8>,
     /// Whether another process of the machine may have news from this turn.
     pub touched: bool,
     /// The ticks of CPU time since the turn began.
@@ -27,12 +29,20 @@ impl Line {
     /// Sends a message that has no reply.
     pub fn tell(&mut self, message: impl Into<Message>) {
         message.into().write_frame(&mut self.unsent);
-        if self.unsent.len() > 1 << 16 {
+        self.is_due = true;
+if self.unsent.len() > 1 << 16 {
             self.flush(None);
         }
     }
 
-    /// Sends a message at once, before those that wait. So it does not change the run.
+    /// The same for a message that can wait. It does not change when the process rests.
+pub fn note(&mut self, message: impl Into<Message>) {
+let was_due = self.is_due;
+self.tell(message);
+self.is_due = was_due;
+}
+
+/// Sends a message at once, before those that wait. So it does not change the run.
     pub fn trace(&mut self, message: Message) {
         let mut line = Line::default();
         line.tell(message);
@@ -41,7 +51,7 @@ impl Line {
 
     /// Whether the simulator has heard everything.
     pub fn is_quiet(&self) -> bool {
-        self.unsent.is_empty() && !self.touched
+        !self.is_due && !self.touched
     }
 
     /// Sends a message, and returns the result of its reply.
@@ -120,6 +130,8 @@ impl Process {
 
     fn begin_turn(&mut self, turn: Turn) {
         self.line.ticks_in_turn = 0;
+self.line.is_due = false;
+self.begin_file_turn(turn.files);
         let jump = self.clock.begin_turn(turn.now, turn.wall_offset);
         if jump != 0 {
             let calls = self.threads.iter_mut().filter_map(|thread| thread.call.as_mut());

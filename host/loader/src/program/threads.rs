@@ -123,9 +123,10 @@ impl Process {
         self.thread().spun = 0;
         self.scheduler.free_calls += 1;
         let mut gives_way = false;
-        if self.is_turning_point(number, arguments) {
+        let changes_file = self.changes_file(number, arguments);
+if changes_file || self.is_turning_point(number, arguments) {
             // A thread wakes another with at most eight bytes.
-            let writes_data = matches!(number, nr::write | nr::sendto) && arguments[2] > 8;
+            let writes_data = changes_file || matches!(number, nr::write | nr::sendto) && arguments[2] > 8;
             let cost = self.scheduler.cost(writes_data || number == nr::futex && self.setup.has_busy_threads);
             self.spend(cost);
             self.scheduler.free_calls = 0;

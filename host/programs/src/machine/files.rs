@@ -1,95 +1,118 @@
 //! What a machine does with the messages about files.
 
 use std::{
-    ffi::OsStr,
     io,
-    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
 };
 
-use crate::{Refusal, Report, Stage};
-use rustix::io::Errno;
-use trial_loader::line::{FileMessage, Reply, Turn};
+use trial_loader::{
+    abi::errno::Stop,
+    line::{Field, FileMessage, FileNews, FileReply, FileRequest, FileTime, FileOutcome, Reply, Turn},
+};
 
 use super::Machine;
+use crate::{
+    DiskFault, Report, Stage,
+    files::{Bell, Caller, FileSystem},
+};
+
+/// What a machine keeps about its files.
+#[derive(Default)]
+pub(super) struct MachineFiles {
+    pub bell: Bell,
+    /// Whether the inodes agree with the real directories.
+    pub has_adopted: bool,
+    /// Its clocks when it last ran.
+    now: u64,
+    wall_offset: u64,
+}
 
 impl Machine {
-    pub(super) fn handle_files(
-        &mut self,
-        stage: &mut Stage,
-        turn: &Turn,
-        message: FileMessage,
-    ) -> io::Result<()> {
-        let id = turn.process;
-        let writer = (self.launch.address, turn.now);
-        let done = |()| Reply::default();
-        let answer = match message {
-            FileMessage::Change { change, path } => {
-                let path = Path::new(OsStr::from_bytes(&path));
-                let allowed = stage.allow(&change, path, self.launch.may_lose_power.then_some(writer));
-                if allowed == Err(Errno::ROFS) {
-                    self.reports.push(Report::Refused(Refusal::Write(self.seen(stage, path))));
-                }
-                allowed.map(done)
+    /// The run's files, for what a process of this machine does.
+    pub(super) fn files_of<'a>(&self, stage: &'a mut Stage, process: i32) -> &'a mut FileSystem {
+        let MachineFiles { now, wall_offset, .. } = self.files;
+        let (machine, wall) = (self.launch.address.to_bits(), FileTime::from_nanos(now.wrapping_add(wall_offset)));
+        stage.files.caller = Caller { machine, process, now, wall, may_lose_power: self.launch.may_lose_power };
+        &mut stage.files
+    }
+
+    /// Brings the files up to the time of a turn. Returns the news for it.
+    pub(super) fn begin_file_turn(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) -> FileNews {
+        (self.files.now, self.files.wall_offset) = (now, wall_offset);
+        let files = self.files_of(stage, 0);
+        if !std::mem::replace(&mut self.files.has_adopted, true) {
+            files.adopt_mirrors();
+        }
+        files.write_back_what_is_due();
+        self.file_news(files)
+    }
+
+    fn file_news(&self, files: &FileSystem) -> FileNews {
+        let counts = self.launch.server.as_ref().is_none_or(|it| it.has_disk_faults);
+        FileNews {
+            generation: files.generation,
+            has_faults: counts && self.disk.has(|it| it != DiskFault::Lying),
+            has_read_faults: counts && self.disk.has(|it| matches!(it, DiskFault::ReadErrors { .. })),
+        }
+    }
+
+    pub(super) fn handle_files(&mut self, stage: &mut Stage, turn: &Turn, message: FileMessage) -> io::Result<()> {
+        let (id, done) = (turn.process, |()| FileOutcome::Done);
+        self.files.now = message.now;
+        let files = self.files_of(stage, id);
+        files.note_real_id(self.process(id).real_id());
+        // Only now the process stands still, and the real files have what it has told.
+        if message.is_question {
+            files.write_back_what_is_due();
+        }
+        let outcome = match message.request {
+            FileRequest::UsesDisk { inode, operation } => {
+                let drawn = self.draw();
+                files.use_disk(inode, operation, &self.disk, drawn).map(|value| FileOutcome::Number { value })
             }
-            FileMessage::WillWrite { descriptor, offset, length } => Ok(done(stage.unsynced.before_write(
-                writer,
-                &self.process(id).open_file(descriptor),
-                offset,
-                length,
-            )?)),
-            FileMessage::Synced { descriptor } => {
-                let file = (descriptor >= 0).then(|| self.process(id).open_file(descriptor));
-                let path = file.as_ref().and_then(|file| file.read_link().ok());
-                if !path.as_ref().is_some_and(|path| self.disk.lies_about(path)) {
-                    stage.unsynced.synced(self.launch.address, file.as_deref());
-                }
-                self.reports.extend(path.map(|path| Report::Synced(self.seen(stage, &path))));
-                Ok(Reply::default())
+            FileRequest::SyncedMemory { address, length } => {
+                let (maps, drawn) = (self.process(id).maps(), self.draw());
+                files.sync_memory(&maps, address..address.saturating_add(length), &self.disk, drawn).map(done)
             }
-            FileMessage::Access { descriptor, is_sync } => {
-                let (file, drawn) = (self.process(id).open_file(descriptor).read_link()?, self.draw());
-                let takes = self.disk.access(&file, is_sync, drawn);
-                takes.map(|takes| Reply { result: takes as i64, ..Reply::default() })
+            FileRequest::Received { description, descriptor, flags } => {
+                files.received(description, &self.process(id).open_file(descriptor).read_link()?, flags)
             }
-            FileMessage::Mapped { descriptor } => {
-                stage.unsynced.spare(&self.process(id).open_file(descriptor));
-                Ok(Reply::default())
-            }
-            FileMessage::Read { path } => {
-                stage.note_read(Path::new(OsStr::from_bytes(&path)));
-                return Ok(());
-            }
+            FileRequest::NewInotify { description } => files.new_inotify(description, self.process(id).descriptor()?).map(done),
+            request => files.carry_out(request, &self.disk),
         };
-        self.reply(id, answer)
+        let is_server = self.launch.server.is_some();
+        self.reports.extend(files.reports.drain(..).filter(|it| !(is_server && matches!(it, Report::Wrote(_)))));
+        if !message.is_question {
+            return Ok(());
+        }
+        let outcome = outcome.unwrap_or_else(|stop| if let Stop::Error(error) = stop { FileOutcome::Failed { error } } else { FileOutcome::Done });
+        let mut data = Vec::new();
+        FileReply { news: self.file_news(files), outcome }.write(&mut data);
+        self.reply(id, Ok(Reply { data, ..Reply::default() }))
     }
 
-    /// The real place of a path in one of the machine's private directories.
+    /// Whether a process is due because of a lock, a FIFO or a watch. A turn of another machine can cause that.
+    pub fn has_file_news(&self) -> bool {
+        self.files.bell.has_rung() && self.is_running()
+    }
+
+    /// The real place of a path in one of the machine's private directories. The program sees files that the caller adds,
+    /// removes or resizes there from its next start on, or after [`rescan_files`](Machine::rescan_files).
     pub fn real_path(&self, seen: &Path) -> PathBuf {
-        crate::launch::inside(&self.own, seen)
+        crate::mounts::inside(&self.own, seen)
     }
 
-    /// Stops the machine, and takes back the changes of files that it has not synced.
+    /// Lets the running program see what the caller has changed below [`real_path`](Machine::real_path).
+    pub fn rescan_files(&mut self) {
+        self.files.has_adopted = false;
+    }
+
+    /// Stops the machine. Of the changes of files that it has not synced, its seed decides which are lost.
     pub fn lose_power(&mut self, stage: &mut Stage, now: u64) {
+        self.files.now = self.files.now.max(now);
+        let seed = self.draw();
+        // The disk goes first: no `close` flushes anything.
+        self.files_of(stage, 0).lose_power(seed);
         self.stop(stage);
-        let (address, is_server) = (self.launch.address, self.launch.server.is_some());
-        // A server's disk has written a part of what was appended: nothing, all, or some of it.
-        stage.unsynced.lose(address, now, |appended| match if is_server { self.draw() % 4 } else { 0 } {
-            0 => 0,
-            1 => appended,
-            _ => self.draw() % appended,
-        });
-    }
-
-    /// A real path as the program sees it. Paths in the working directory count from it.
-    fn seen(&self, stage: &Stage, real: &Path) -> String {
-        let private = real
-            .strip_prefix(&self.own)
-            .or_else(|_| real.strip_prefix(&stage.root))
-            .map(|it| Path::new("/").join(it));
-        let shared = real
-            .strip_prefix(stage.working_directory())
-            .map(|it| if it == Path::new("") { ".".into() } else { it.into() });
-        shared.or(private).unwrap_or_else(|_| real.into()).to_string_lossy().into_owned()
     }
 }

@@ -35,6 +35,7 @@ pub struct Machine {
     pub sockets: Sockets,
     /// The faults of its disk.
     pub disk: Disk,
+files: files::MachineFiles,
     /// The bytes after the last line of output, and of assertions.
     unfinished: [Vec<u8>; 2],
     printed: u64,
@@ -75,6 +76,7 @@ impl Machine {
             own: stage.root.join(format!("machine-{}", launch.address)),
             sockets: Sockets::new(launch.address),
             disk: Disk::default(),
+files: Default::default(),
             launch,
             processes: BTreeMap::new(),
             first: 0,
@@ -104,9 +106,10 @@ impl Machine {
     pub fn start(&mut self, stage: &mut Stage, seed: u64) {
         self.stop(stage);
         (self.chance, self.first) = (seed, self.last_id + 1);
-        let start = || -> Result<Process, Trouble> {
-            self.launch.prepare(&self.own)?;
-            let mut setup = self.launch.setup(stage, &self.own)?;
+        self.rescan_files();
+let mut start = || -> Result<Process, Trouble> {
+            self.files_of(stage, 0);
+            let mut setup = self.launch.setup(stage, &self.own, self.files.bell.clone())?;
             (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
             let mut process = Process::start()?;
             process.send(&setup)?;
@@ -136,6 +139,7 @@ impl Machine {
             .flat_map(|it| it.process)
             .for_each(|process| stage.processor_time += process.processor_time());
         self.sockets.forget_all();
+self.files_of(stage, 0).stopped();
         if !self.unfinished[0].is_empty() {
             self.take_lines(0, b"\n");
         }
@@ -158,7 +162,7 @@ impl Machine {
     /// When each living process wants its next turn.
     fn wishes(&self) -> impl Iterator<Item = (i32, u64)> {
         self.processes.iter().filter(|(_, it)| it.process.is_ok()).map(|(id, it)| {
-            let is_called = it.has_news || !it.signals.is_empty() || self.sockets.woken.contains(id);
+            let is_called = it.has_news || self.files.bell.has_rung() || !it.signals.is_empty() || self.sockets.woken.contains(id);
             (*id, if is_called { 0 } else { it.due })
         })
     }
@@ -173,6 +177,7 @@ impl Machine {
     /// Gives one process its turn, if one is due. `wall_offset` is the wall clock minus the monotonic one.
     pub fn run(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) {
         self.sockets.advance(now);
+if self.files.bell.take() { self.processes.values_mut().for_each(|it| it.has_news = true); }
         let due: Vec<i32> = self.wishes().filter(|(_, due)| *due <= now).map(|(id, _)| id).collect();
         if due.is_empty() || now < self.busy_until {
             return;
@@ -190,6 +195,7 @@ impl Machine {
             process: id,
             seed,
             sockets: self.sockets.news_for(id),
+files: self.begin_file_turn(stage, now, wall_offset),
         };
         if let Err(trouble) = self.give_turn(stage, &turn) {
             self.stop(stage);

@@ -24,7 +24,7 @@ impl Machine {
         let answer = match message {
             ProcessMessage::Fork { real_id } => {
                 let child = Process::adopt(real_id, self.process(id).descriptor()?)?;
-                self.fork(id, child).map(number)
+                self.fork(id, child).inspect(|child| self.files_of(stage, id).forked(*child)).map(number)
             }
             ProcessMessage::Kill { process, signal } => self.kill(stage, id, process, signal).map(number),
             ProcessMessage::Wait { process, keeps } => self.wait(id, process, keeps),
@@ -97,6 +97,7 @@ impl Machine {
         let (parent, ended) = (member.parent, std::mem::replace(&mut member.process, Err(status)));
         ended.into_iter().for_each(|process| stage.processor_time += process.processor_time());
         self.sockets.release_all(id);
+self.files_of(stage, id).ended(id);
         let (code, value) = if status & 0x7f == 0 { (1, status >> 8) } else { (2, status & 0x7f) };
         if id == self.first {
             self.stop(stage);

@@ -1,158 +1,261 @@
-//! Translates between the paths that the program sees and the real ones.
-//!
-//! The program sees the same paths in every run, wherever its files really are.
+//! Where a path leads. The simulator resolves it, except in `/proc` and in directories with a shortcut.
 
-use alloc::{format, vec::Vec};
+use alloc::{format, rc::Rc, vec::Vec};
 
-use crate::line::{Change, Message};
-use crate::program::{
-    Process,
-    kernel::{Answer, EBADF, ENOENT, ERANGE, Stop, copy_out, real, text, with_zero},
+use super::{require, status::Stat, table::Origin};
+use crate::{
+    abi::{errno::*, files::*},
+    line::{FileAction, FileRequest, FileStatus, LEFT_OUT, Layer, OF_THE_PROCESS, FileOutcome, PathAt, Shortcut},
+    program::{
+        Process,
+        io::descriptors::Kind,
+        kernel::{Answer, syscall, with_zero},
+        process::procfs::ProcEntry,
+        user::UserPtr,
+    },
 };
 
-/// AT_FDCWD.
-pub const HERE: u64 = -100_i64 as u64;
+/// Linux follows at most this many symlinks in one path.
+const MAXSYMLINKS: u32 = 40;
+const MOST_SHORTCUTS: usize = 4096;
+const DELETED: &[u8] = b" (deleted)";
 
-/// What follows `directory` in `path`, if the path is in it or is the same.
-pub fn below<'a>(path: &'a [u8], directory: &[u8]) -> Option<&'a [u8]> {
-    path.strip_prefix(directory).filter(|rest| matches!(rest.first(), None | Some(b'/')))
+/// The file that a call names.
+#[derive(Clone)]
+pub enum Target {
+    Path(PathAt),
+    Descriptor(i32),
 }
 
-/// The target of a real link.
-pub fn target_of(link: &[u8]) -> Result<Vec<u8>, Stop> {
-    let mut target = alloc::vec![0; 4096];
-    let length = real!(readlinkat, HERE, with_zero(link).as_ptr(), target.as_mut_ptr(), target.len())?;
-    target.truncate(length as usize);
-    Ok(target)
+impl Default for Target {
+    fn default() -> Target {
+        Target::absolute(b"/", true)
+    }
 }
 
-/// The real path of an open file.
-pub fn path_of(descriptor: u64) -> Result<Vec<u8>, Stop> {
-    target_of(format!("/proc/self/fd/{}", descriptor as i32).as_bytes()).map_err(|_| EBADF)
+impl Target {
+    fn absolute(path: &[u8], follows: bool) -> Target {
+        Target::Path(PathAt { start: 0, path: path.into(), follows })
+    }
+}
+
+/// What a target has turned out to be.
+pub enum Reached {
+    /// An inode of the simulator, which has carried out the action.
+    Done(FileOutcome),
+    /// An entry that the process makes up, with its path.
+    MadeUp(Vec<u8>, ProcEntry),
+    /// A descriptor without a path, such as a pipe.
+    Anonymous(i32),
+}
+
+/// A file or a directory that was found without the simulator.
+pub struct Unchanged {
+    pub directory: Rc<Shortcut>,
+    pub name: Vec<u8>,
+    /// With a zero at its end.
+    pub real: Vec<u8>,
+    pub status: FileStatus,
+}
+
+fn is_made_up(path: &[u8]) -> bool {
+    OF_THE_PROCESS.iter().any(|top| matches!(path.strip_prefix(top.as_bytes()), Some([] | [b'/', ..])))
+}
+
+/// The real path by which a descriptor's file is opened again.
+pub fn real_link(descriptor: i32) -> Vec<u8> {
+    format!("/proc/self/fd/{descriptor}\0").into()
 }
 
 impl Process {
-    /// The absolute path that a program means, without `.` and `//`.
-    ///
-    /// In a mount, `..` is the directory above as the program sees it. Elsewhere the real kernel decides, because a link
-    /// may lead there.
-    pub fn seen_path(&self, directory: u64, path: &[u8]) -> Result<Vec<u8>, Stop> {
-        let mut seen = match path.first().ok_or(ENOENT)? {
-            b'/' => Vec::new(),
-            _ if directory as i32 == HERE as i32 => self.files.directory.clone(),
-            _ => self.seen_of(&path_of(directory)?),
+    /// `flags` may have `AT_SYMLINK_NOFOLLOW` and `AT_EMPTY_PATH`.
+    pub(super) fn target(&mut self, directory: u64, path: u64, flags: u64) -> Result<Target, Stop> {
+        self.target_at(directory as i32, UserPtr::new(path).read_path()?, flags)
+    }
+
+    pub(super) fn target_at(&mut self, directory: i32, path: Vec<u8>, flags: u64) -> Result<Target, Stop> {
+        let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
+        let start = if directory == AT_FDCWD { self.files.working_directory.clone() } else { Target::Descriptor(directory) };
+        let base = match (path.first(), start) {
+            (None, start) => return require(flags & AT_EMPTY_PATH != 0, ENOENT).and(Ok(start)),
+            (Some(b'/'), _) => PathAt::default(),
+            (_, Target::Path(base)) => base,
+            (_, Target::Descriptor(it)) => self.path_at(it)?.ok_or(ENOTDIR)?,
         };
-        if seen == b"/" {
-            seen.clear();
+        let path = if base.path.is_empty() { path } else { [base.path, path].join(&b'/') };
+        Ok(Target::Path(PathAt { start: base.start, path, follows }))
+    }
+
+    /// For the calls that do not take a descriptor of `O_PATH`.
+    pub(super) fn target_of_open(&mut self, descriptor: i32) -> Result<Target, Stop> {
+        self.status_flags(descriptor).and(Ok(Target::Descriptor(descriptor)))
+    }
+
+    fn path_at(&mut self, descriptor: i32) -> Result<Option<PathAt>, Stop> {
+        let Some(file) = self.file(descriptor) else { return Stat::of_real(descriptor).and(Ok(None)) };
+        Ok(match &file.origin {
+            Origin::Inode => Some(PathAt::inode(file.inode())),
+            Origin::MadeUp(path) => Some(PathAt { start: 0, path: path.clone(), follows: false }),
+            Origin::Inotify | Origin::Memfd => None,
+        })
+    }
+
+    /// Follows a target. If it is an inode of the simulator, that carries out the action.
+    pub(super) fn reach(&mut self, mut target: Target, action: &FileAction) -> Result<Reached, Stop> {
+        for _ in 0..2 * MAXSYMLINKS {
+            target = match target {
+                Target::Descriptor(descriptor) => match self.path_at(descriptor)? {
+                    Some(at) => Target::Path(at),
+                    None => return Ok(Reached::Anonymous(descriptor)),
+                },
+                Target::Path(at) if is_made_up(&at.path) => match self.walk_made_up(&at)? {
+                    Ok(reached) => return Ok(reached),
+                    Err(next) => next,
+                },
+                Target::Path(at @ PathAt { follows, .. }) => match self.ask_files(FileRequest::At { at, action: action.clone() })? {
+                    FileOutcome::Redirected { path } => Target::absolute(&path, follows),
+                    outcome => return Ok(Reached::Done(outcome)),
+                },
+            };
         }
-        for name in path.split(|byte| *byte == b'/').filter(|name| !matches!(name, [] | [b'.'])) {
-            let is_mounted =
-                || self.setup.mounts.iter().any(|it| it.seen != it.real && below(&seen, &it.seen).is_some());
-            if name == b".." && is_mounted() {
-                seen.truncate(seen.iter().rposition(|byte| *byte == b'/').unwrap_or(0));
-            } else {
-                seen.push(b'/');
-                seen.extend_from_slice(name);
+        Err(ELOOP)
+    }
+
+    /// Walks to the end of a path, or gives the target with which a link or `..` goes on.
+    fn walk_made_up(&mut self, at: &PathAt) -> Result<Result<Reached, Target>, Stop> {
+        let top = OF_THE_PROCESS.iter().find(|top| at.path.starts_with(top.as_bytes())).ok_or(ENOENT)?;
+        let (mut path, mut rest) = (top.as_bytes().to_vec(), &at.path[top.len()..]);
+        let go_on = |parts: &[&[u8]]| Ok(Err(Target::absolute(&parts.concat(), at.follows)));
+        loop {
+            let parent = &path[..=path.iter().rposition(|byte| *byte == b'/').unwrap_or(0)];
+            let follows = at.follows || !rest.is_empty();
+            let is_passed = path.len() == top.len() && !rest.is_empty();
+            match if is_passed { ProcEntry::Directory(Vec::new()) } else { self.made_up_entry(&path)? } {
+                ProcEntry::Link(target) if follows && target.starts_with(b"/") => return go_on(&[&target, rest]),
+                ProcEntry::Link(target) if follows => return go_on(&[parent, &target, rest]),
+                ProcEntry::Descriptor(it) if follows && rest.is_empty() => return Ok(Err(Target::Descriptor(it))),
+                ProcEntry::Descriptor(it) if follows => {
+                    return self.target_at(it, [b".", rest].concat(), if at.follows { 0 } else { AT_SYMLINK_NOFOLLOW }).map(Err);
+                }
+                entry if rest.is_empty() => return Ok(Ok(Reached::MadeUp(path, entry))),
+                ProcEntry::Directory(_) => {}
+                _ => return Err(ENOTDIR),
+            }
+            let name;
+            (name, rest) = rest.split_at(1 + rest[1..].iter().take_while(|byte| **byte != b'/').count());
+            match name {
+                b"/" | b"/." => {}
+                b"/.." => return go_on(&[parent, rest]),
+                name => path.extend(name),
             }
         }
-        if seen.is_empty() {
-            seen.push(b'/');
+    }
+
+    pub(super) fn made_up_entry(&mut self, path: &[u8]) -> Result<ProcEntry, Stop> {
+        match path {
+            b"/dev/pts" => Ok(ProcEntry::Directory(Vec::new())),
+            _ => self.proc_entry(path),
         }
-        match below(&seen, format!("/proc/{}", self.id).as_bytes()) {
-            Some(rest) => Ok([b"/proc/self", rest].concat()),
-            None => Ok(seen),
+    }
+
+    /// Looks up a regular file or a directory in a directory with a shortcut. `None` leaves it to the simulator.
+    pub(super) fn unchanged(&mut self, target: &Target) -> Result<Option<Unchanged>, Stop> {
+        let Target::Path(at) = target else { return Ok(None) };
+        let (path, name) = at.path.split_at(at.path.iter().rposition(|byte| *byte == b'/').map_or(0, |it| it + 1));
+        if matches!(name, b"" | b"." | b"..") || LEFT_OUT.contains(&name) || is_made_up(path) {
+            return Ok(None);
         }
+        let key = (at.start, path.to_vec());
+        let known = self.files.shortcuts.get(&key).cloned();
+        let Some(directory) = known.map_or_else(|| self.ask_for_shortcut(key), Ok)? else { return Ok(None) };
+        let (real, mut it) = ([&directory.real[..], b"/", name, b"\0"].concat(), Stat::default());
+        syscall!(newfstatat, AT_FDCWD, &real[..], &mut it, AT_SYMLINK_NOFOLLOW)?;
+        let status = FileStatus::of_real(directory.inode, name, directory.is_users, (it.st_mode, it.st_size, it.st_mtim.tv_sec));
+        Ok(matches!(status.kind(), S_IFREG | S_IFDIR).then(|| Unchanged { directory, name: name.into(), real, status }))
     }
 
-    pub fn real_path(&self, seen: &[u8]) -> Vec<u8> {
-        if seen == b"/proc/self/exe" {
-            return self.real_path(&self.executable);
+    fn ask_for_shortcut(&mut self, key: (u64, Vec<u8>)) -> Result<Option<Rc<Shortcut>>, Stop> {
+        let at = PathAt { start: key.0, path: [&key.1[..], b"."].concat(), follows: true };
+        let outcome = self.ask_files(FileRequest::At { at, action: FileAction::Shortcut })?;
+        let shortcut = if let FileOutcome::Shortcut { shortcut } = outcome { Some(Rc::new(shortcut)) } else { None };
+        if self.files.shortcuts.len() == MOST_SHORTCUTS {
+            self.files.shortcuts.clear();
         }
-        if descriptor_named(seen).is_some() {
-            return seen.to_vec();
-        }
-        let mut mounted =
-            self.setup.mounts.iter().filter_map(|it| Some([&it.real, below(seen, &it.seen)?].concat()));
-        mounted.next().unwrap_or_else(|| seen.to_vec())
-    }
-
-    /// How the program sees a real path.
-    pub fn seen_of(&self, real: &[u8]) -> Vec<u8> {
-        let mounts = self.setup.mounts.iter().filter_map(|it| Some((&it.seen, below(real, &it.real)?)));
-        mounts
-            .min_by_key(|(_, rest)| rest.len())
-            .map_or_else(|| real.to_vec(), |(seen, rest)| [seen, rest].concat())
-    }
-
-    /// The real path for the C string at `path`.
-    pub fn resolve(&self, directory: u64, path: u64) -> Result<Vec<u8>, Stop> {
-        Ok(self.real_path(&self.seen_path(directory, text(path)?)?))
-    }
-
-    /// For calls that do not follow a link: the target of a hidden link, or else the path itself.
-    pub fn past_hidden_link(&self, real: Vec<u8>) -> Vec<u8> {
-        let target = below(&real, &self.setup.own_files).and_then(|_| target_of(&real).ok());
-        target.filter(|target| target.starts_with(&self.setup.hidden_links)).unwrap_or(real)
-    }
-
-    /// Whether a real path leads to a file of the run, after all links.
-    pub fn is_own_file(&self, real: &[u8]) -> bool {
-        self.final_path(real).is_ok_and(|path| below(&path, &self.setup.own_files).is_some())
-    }
-
-    /// The real path without links.
-    pub fn final_path(&self, real: &[u8]) -> Result<Vec<u8>, Stop> {
-        const ONLY_PATH: u64 = 0o10000000;
-        let file = real!(openat, HERE, with_zero(real).as_ptr(), ONLY_PATH)?;
-        let path = path_of(file);
-        let _ = real!(close, file);
-        path
-    }
-
-    /// Asks the simulator before a real path is changed.
-    pub fn change(&mut self, change: Change, real: &[u8]) -> Answer {
-        self.line.ask(crate::line::FileMessage::Change { change, path: real.to_vec() })
+        self.files.shortcuts.insert(key, shortcut.clone());
+        Ok(shortcut)
     }
 
     pub fn enter_first_directory(&mut self) {
-        self.enter(self.setup.directory.clone()).expect("the simulator has made the working directory");
+        self.files.umask = 0o22;
+        self.files.working_directory = Target::Path(PathAt::inode(self.setup.directory));
     }
 
-    /// `chdir`. The real process need not go there, because the loader makes every path absolute.
-    pub fn enter(&mut self, seen: Vec<u8>) -> Answer {
-        let path = self.final_path(&[&self.real_path(&seen), &b"/."[..]].concat())?;
-        self.files.directory = self.seen_of(&path);
+    pub(super) fn chdir(&mut self, target: Target) -> Answer {
+        self.files.working_directory = match self.reach(target, &FileAction::Stat)? {
+            Reached::Done(FileOutcome::Status { status }) if status.kind() == S_IFDIR => {
+                require(status.permits(X_OK), EACCES)?;
+                Target::Path(PathAt::inode(status.inode))
+            }
+            Reached::MadeUp(path, ProcEntry::Directory(_)) => Target::absolute(&path, true),
+            _ => return Err(ENOTDIR),
+        };
         Ok(0)
     }
 
-    pub fn getcwd(&self, to: u64, room: u64) -> Answer {
-        let path = with_zero(&self.files.directory);
-        if room < path.len() as u64 { Err(ERANGE) } else { Ok(copy_out(&path, to, room)) }
+    pub(super) fn getcwd(&mut self, to: UserPtr, room: u64) -> Answer {
+        let path = self.working_directory()?;
+        require(!path.ends_with(DELETED) || self.status_of(self.files.working_directory.clone())?.links > 0, ENOENT)?;
+        require((path.len() as u64) < room, ERANGE)?;
+        to.write_up_to(room, &with_zero(&path))
     }
 
-    pub fn readlink(&self, directory: u64, path: u64, to: u64, room: u64) -> Answer {
-        let target = match &self.seen_path(directory, text(path)?)?[..] {
-            b"/proc/self/exe" => self.executable.clone(),
-            b"/proc/self/cwd" => self.files.directory.clone(),
-            seen => self.seen_of(&target_of(&self.past_hidden_link(self.real_path(seen)))?),
+    /// The target of `/proc/self/cwd`.
+    pub fn working_directory(&mut self) -> Result<Vec<u8>, Stop> {
+        self.path_of(self.files.working_directory.clone())
+    }
+
+    /// The target of `/proc/self/fd/N`.
+    pub fn descriptor_path(&mut self, descriptor: i32) -> Result<Vec<u8>, Stop> {
+        let Some(file) = self.file(descriptor).filter(|it| it.layer.get() == Layer::ReadOnly) else {
+            return self.path_of(Target::Descriptor(descriptor));
         };
-        Ok(copy_out(&target, to, room))
+        let path = file.path.get().cloned().map_or_else(|| self.path_of(Target::Descriptor(descriptor)), Ok)?;
+        Ok(file.path.get_or_init(|| path).clone())
     }
-}
 
-/// The descriptor that a path such as `/dev/stdout` or `/proc/self/fd/3` stands for.
-pub fn descriptor_named(seen: &[u8]) -> Option<i32> {
-    match seen {
-        b"/dev/stdin" => Some(0),
-        b"/dev/stdout" => Some(1),
-        b"/dev/stderr" => Some(2),
-        _ => {
-            let number = seen.strip_prefix(b"/dev/fd/").or_else(|| seen.strip_prefix(b"/proc/self/fd/"))?;
-            core::str::from_utf8(number)
-                .ok()?
-                .parse()
-                .ok()
-                .filter(|it| *it != crate::program::descriptors::LINE)
+    pub(super) fn path_of(&mut self, target: Target) -> Result<Vec<u8>, Stop> {
+        match self.reach(target, &FileAction::Path)? {
+            Reached::Done(outcome) => Ok(outcome.bytes()),
+            Reached::MadeUp(path, _) => Ok(path),
+            Reached::Anonymous(descriptor) => self.anonymous_path(descriptor),
         }
+    }
+
+    fn anonymous_path(&mut self, descriptor: i32) -> Result<Vec<u8>, Stop> {
+        let status = self.status_of(Target::Descriptor(descriptor))?;
+        let mut real = [0_u8; 2 * NAME_MAX];
+        let length = syscall!(readlinkat, AT_FDCWD, &real_link(descriptor)[..], &mut real, 2 * NAME_MAX)?;
+        Ok(match (status.kind(), self.descriptors.kind(descriptor)) {
+            _ if self.inotify(descriptor).is_ok() => b"anon_inode:inotify".into(),
+            (_, Kind::Timer { .. }) => b"anon_inode:[timerfd]".into(),
+            (_, Kind::Signals { .. }) => b"anon_inode:[signalfd]".into(),
+            (S_IFIFO, _) | (_, Kind::Output) => format!("pipe:[{}]", status.inode).into(),
+            (S_IFSOCK, _) => format!("socket:[{}]", status.inode).into(),
+            (S_IFREG, _) if !real.starts_with(b"/memfd:") => format!("/#{} (deleted)", status.inode).into(),
+            _ => real[..length as usize].into(),
+        })
+    }
+
+    pub(super) fn readlink(&mut self, target: Target, to: UserPtr, room: i32) -> Answer {
+        require(room > 0 && self.unchanged(&target)?.is_none(), EINVAL)?;
+        let no_link = if let Target::Descriptor(_) = target { ENOENT } else { EINVAL };
+        let text = match self.reach(target, &FileAction::ReadLink) {
+            Ok(Reached::Done(outcome)) => outcome.bytes(),
+            Ok(Reached::MadeUp(_, ProcEntry::Link(text))) => text,
+            Ok(Reached::MadeUp(_, ProcEntry::Descriptor(descriptor))) => self.descriptor_path(descriptor)?,
+            Ok(_) | Err(EINVAL) => return Err(no_link),
+            Err(error) => return Err(error),
+        };
+        to.write_up_to(room as u64, &text)
     }
 }

@@ -73,10 +73,8 @@ fn unpack(socket: Temporary, most: usize, flags: i32) -> Result<Vec<Temporary>, 
 }
 
 /// The kinds that mean the same in every process.
-const PORTABLE: [Kind; 7] = [
+const PORTABLE: [Kind; 5] = [
     Kind::Plain,
-    Kind::Written { syncs: false },
-    Kind::Written { syncs: true },
     Kind::Pipe,
     Kind::Random,
     Kind::Output,

@@ -15,13 +15,10 @@ pub const LINE: i32 = 4095;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Kind {
-    /// A file that is only read, a directory, or a descriptor that is not open.
+    /// A file, a directory, or a descriptor that is not open.
     #[default]
     Plain,
-    /// A file that is open for writing. `syncs` is O_SYNC or O_DSYNC.
-    Written {
-        syncs: bool,
-    },
+    
     /// A pipe or an eventfd.
     Pipe,
     /// A socket, with its id in the simulator. The real descriptor only keeps the place and the flags.

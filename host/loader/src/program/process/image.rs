@@ -10,7 +10,7 @@ use crate::program::{
         optional, put, real, status, text, with_zero,
     },
     memory::{ANONYMOUS_PRIVATE, FIXED, PAGE, READ_WRITE, VDSO},
-    paths::{HERE, path_of},
+    
     x86_64,
 };
 
@@ -52,7 +52,7 @@ pub struct Segment {
 }
 
 /// An executable file that is open.
-struct Executable(i32);
+struct Executable(i32, Vec<u8>);
 
 impl Drop for Executable {
     fn drop(&mut self) {
@@ -153,15 +153,7 @@ impl Process {
     }
 
     fn open_executable(&mut self, path: &[u8]) -> Result<Executable, Stop> {
-        let path = self.real_path(&self.seen_path(HERE, path)?);
-        let file =
-            Executable(real!(openat, HERE, with_zero(&path).as_ptr(), crate::abi::io::O_NONBLOCK)? as i32);
-        let mode = status(file.0)?.mode;
-        if mode & TYPE_BITS != TYPE_FILE || mode & 0o111 == 0 {
-            return Err(EACCES);
-        }
-        self.line.tell(crate::line::FileMessage::Read { path });
-        Ok(file)
+        self.open_executable_at(crate::abi::files::AT_FDCWD, path, 0).map(|(file, path)| Executable(file, path))
     }
 
     fn replace_program(
@@ -173,7 +165,7 @@ impl Process {
         environment: &[Vec<u8>],
     ) -> Answer {
         const SIGSEGV: i32 = 11;
-        self.executable = self.seen_of(&path_of(image.file.0 as u64)?);
+        self.executable = image.file.1.clone();
         self.release_robust_futexes();
         self.keep_only_this_thread();
         self.signals.forget_handlers();

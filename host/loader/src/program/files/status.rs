@@ -1,0 +1,219 @@
+//! `stat`, `statx`, `access` and `statfs`.
+
+use super::{
+    paths::{Reached, Target},
+    require,
+    table::{Origin, Validity},
+};
+use crate::{
+    abi::{errno::*, files::*},
+    line::{BLOCK, DISK, FileAction, FileRequest, FileStatus, FileTime, LONG_AGO, TMPFS, USER, inode_below},
+    program::{
+        Process,
+        clocks::Timespec,
+        io::descriptors::Kind,
+        kernel::{Answer, syscall},
+        process::procfs::ProcEntry,
+        user::UserPtr,
+    },
+};
+
+/// The devices of the file systems that are not the simulator's.
+const PROC: u64 = 0x16;
+const SYS: u64 = 0x17;
+const ANONYMOUS: u64 = 0xe;
+/// The unit of `st_blocks`.
+const SECTOR: u64 = 512;
+
+pod! {
+    pub struct Stat {
+        pub st_dev: u64,
+        pub st_ino: u64,
+        pub st_nlink: u64,
+        pub st_mode: u32,
+        pub st_uid: u32,
+        pub st_gid: u32,
+        padding: u32,
+        pub st_rdev: u64,
+        pub st_size: u64,
+        pub st_blksize: u64,
+        pub st_blocks: u64,
+        pub st_atim: Timespec,
+        pub st_mtim: Timespec,
+        pub st_ctim: Timespec,
+        unused: [u64; 3],
+    }
+
+    pub struct Statx {
+        stx_mask: u32,
+        stx_blksize: u32,
+        stx_attributes: u64,
+        stx_nlink: u32,
+        stx_uid: u32,
+        stx_gid: u32,
+        stx_mode: u32,
+        stx_ino: u64,
+        stx_size: u64,
+        stx_blocks: u64,
+        stx_attributes_mask: u64,
+        stx_atime: Timespec,
+        stx_btime: Timespec,
+        stx_ctime: Timespec,
+        stx_mtime: Timespec,
+        /// The major and the minor number.
+        stx_rdev: [u32; 2],
+        stx_dev: [u32; 2],
+        spare: [u64; 14],
+    }
+
+    pub struct Statfs {
+        f_type: u64,
+        f_bsize: u64,
+        f_blocks: u64,
+        f_bfree: u64,
+        f_bavail: u64,
+        f_files: u64,
+        f_ffree: u64,
+        f_fsid: u64,
+        f_namelen: u64,
+        f_frsize: u64,
+        f_flags: u64,
+        f_spare: [u64; 4],
+    }
+}
+
+impl Stat {
+    /// What the real kernel says. The program must not see it.
+    pub fn of_real(descriptor: i32) -> Result<Stat, Stop> {
+        let mut it = Stat::default();
+        syscall!(fstat, descriptor, &mut it).map(|_| it)
+    }
+}
+
+fn timespec(time: FileTime) -> Timespec {
+    Timespec { tv_sec: time.seconds, tv_nsec: time.nanos }
+}
+
+pub fn made_up_status(path: &[u8], entry: &ProcEntry) -> FileStatus {
+    let (mode, links) = match entry {
+        ProcEntry::File(_) => (S_IFREG | 0o444, 1),
+        // Programs count their threads by the links of this directory.
+        ProcEntry::Directory(names) if path.ends_with(b"/task") => (S_IFDIR | 0o555, 2 + names.len() as u32),
+        ProcEntry::Directory(_) => (S_IFDIR | 0o555, 1),
+        ProcEntry::Link(_) | ProcEntry::Descriptor(_) => (S_IFLNK | 0o777, 1),
+    };
+    let owner = if let Some([b'0'..=b'9', ..]) = path.strip_prefix(b"/proc/") { USER } else { 0 };
+    let device = if path.starts_with(b"/sys") { SYS } else { PROC };
+    FileStatus { owner, links, size: 0, allocated: 0, ..FileStatus::new(device, inode_below(0, path), mode, LONG_AGO) }
+}
+
+impl Process {
+    pub(super) fn status_of(&mut self, target: Target) -> Result<FileStatus, Stop> {
+        if let Target::Descriptor(descriptor) = target
+            && let Some(file) = self.file(descriptor).filter(|it| matches!(it.origin, Origin::Inode | Origin::MadeUp(_)))
+        {
+            let valid = [Validity::Version(self.files.version), Validity::Generation(self.files.news.generation)];
+            if file.origin == Origin::Inode && !valid.contains(&file.validity.get()) {
+                file.status.set(self.ask_inode(file.inode(), FileAction::Stat)?.status()?);
+                file.validity.set(valid[0]);
+            }
+            return Ok(file.status.get());
+        }
+        self.unchanged(&target)?.map_or_else(|| self.reach_status(target, &FileAction::Stat), |it| Ok(it.status))
+    }
+
+    fn reach_status(&mut self, target: Target, action: &FileAction) -> Result<FileStatus, Stop> {
+        match self.reach(target, action)? {
+            Reached::Done(outcome) => outcome.status(),
+            Reached::MadeUp(path, entry) => Ok(made_up_status(&path, &entry)),
+            Reached::Anonymous(descriptor) => self.anonymous_status(descriptor),
+        }
+    }
+
+    pub(super) fn anonymous_status(&mut self, descriptor: i32) -> Result<FileStatus, Stop> {
+        let real = Stat::of_real(descriptor)?;
+        let (device, inode, mode) = match self.descriptors.kind(descriptor) {
+Kind::Socket(id) => (0, id, S_IFSOCK | 0o777),
+// Standard input and output are one real file.
+Kind::Output => (1, 0, real.st_mode),
+_ => (real.st_dev, real.st_ino, real.st_mode),
+};
+let inode = self.ask_files(FileRequest::Anonymous { device, inode })?.number();
+let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock.wall_at_start));
+        let (size, links) = (real.st_size, u32::from(it.kind() != S_IFREG));
+        Ok(FileStatus { owner: USER, links, rdev: real.st_rdev, size, allocated: size.next_multiple_of(BLOCK), ..it })
+    }
+
+    pub(super) fn stat(&mut self, target: Target, to: UserPtr<Stat>) -> Answer {
+        let it = self.status_of(target)?;
+        to.write(Stat {
+            st_dev: it.device,
+            st_ino: it.inode,
+            st_nlink: it.links.into(),
+            st_mode: it.mode,
+            st_uid: it.owner,
+            st_gid: it.owner,
+            st_rdev: it.rdev,
+            st_size: it.size,
+            st_blksize: BLOCK,
+            st_blocks: it.allocated / SECTOR,
+            st_atim: timespec(it.atime),
+            st_mtim: timespec(it.mtime),
+            st_ctim: timespec(it.ctime),
+            ..Stat::default()
+        })?;
+        Ok(0)
+    }
+
+    pub(super) fn statx(&mut self, target: Target, flags: u64, mask: u32, to: UserPtr<Statx>) -> Answer {
+        require(mask & STATX__RESERVED == 0 && flags & AT_STATX_SYNC_TYPE != AT_STATX_SYNC_TYPE, EINVAL)?;
+        let (it, numbers) = (self.status_of(target)?, |device: u64| [device as u32 >> 8, device as u32 & 0xff]);
+        to.write(Statx {
+            stx_mask: STATX_BASIC_STATS | STATX_BTIME,
+            stx_blksize: BLOCK as u32,
+            stx_nlink: it.links,
+            stx_uid: it.owner,
+            stx_gid: it.owner,
+            stx_mode: it.mode,
+            stx_ino: it.inode,
+            stx_size: it.size,
+            stx_blocks: it.allocated / SECTOR,
+            stx_atime: timespec(it.atime),
+            stx_btime: timespec(it.btime),
+            stx_ctime: timespec(it.ctime),
+            stx_mtime: timespec(it.mtime),
+            stx_rdev: numbers(it.rdev),
+            stx_dev: numbers(it.device),
+            ..Statx::default()
+        })?;
+        Ok(0)
+    }
+
+    pub(super) fn access(&mut self, target: Target, mode: u32) -> Answer {
+        require(mode & !(R_OK | W_OK | X_OK) == 0, EINVAL)?;
+        let status = if mode & W_OK == 0 { self.status_of(target) } else { self.reach_status(target, &FileAction::Access { mode }) };
+        require(status?.permits(mode), EACCES).and(Ok(0))
+    }
+
+    /// Every disk has 64 GiB.
+    pub(super) fn statfs(&mut self, target: Target, to: UserPtr<Statfs>) -> Answer {
+        const ST_VALID: u64 = 0x20;
+        const ST_RELATIME: u64 = 0x1000;
+        let status = self.status_of(target)?;
+        let f_type = match (status.device, status.kind()) {
+            (DISK, _) => EXT4_SUPER_MAGIC,
+            (PROC, _) => PROC_SUPER_MAGIC,
+            (SYS, _) => SYSFS_MAGIC,
+            (ANONYMOUS, S_IFIFO) => PIPEFS_MAGIC,
+            (ANONYMOUS, S_IFSOCK) => SOCKFS_MAGIC,
+            _ => TMPFS_MAGIC,
+        };
+        let (f_fsid, f_namelen, f_flags) = (status.device, NAME_MAX as u64, ST_VALID | ST_RELATIME);
+        let mut it = Statfs { f_type, f_bsize: BLOCK, f_frsize: BLOCK, f_fsid, f_namelen, f_flags, ..Statfs::default() };
+        if let DISK | TMPFS = status.device {
+            let free = self.ask_inode(status.inode, FileAction::FreeBlocks)?.number();
+            it = Statfs { f_blocks: 1 << 24, f_bfree: free, f_bavail: free, f_files: 1 << 22, f_ffree: 1 << 21, ..it };
+        }
+        to.write(it).and(Ok(0))
+    }
+}

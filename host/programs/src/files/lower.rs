@@ -1,0 +1,110 @@
+//! The real files from before the run. They get their inodes when they are looked up, and are only ever read.
+
+use std::{
+    fs, io,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+use trial_loader::{
+    abi::files::*,
+    line::{FileStatus, LEFT_OUT, Shortcut, inode_below},
+};
+
+use super::{
+    FileSystem, Result, as_bytes, as_path, errno,
+    inode::{Inode, Lower, blocks_of},
+    relocation,
+};
+
+impl FileSystem {
+    /// The real directory, while `Inode::entries` lacks some of its entries.
+    fn unloaded(&self, directory: u64) -> Option<&Lower> {
+        self.inode(directory).lower.as_ref().filter(|it| !it.is_loaded)
+    }
+
+    pub(super) fn shortcut(&self, inode: u64) -> Option<Shortcut> {
+        let (it, Lower { real, is_users, .. }) = (self.inode(inode), self.unloaded(inode)?);
+        let differs = it.has_diverged || !it.status.permits(X_OK) || self.leads_to_hidden(real) || *is_users && relocation::may_rewrite_in(real);
+        (!differs).then(|| Shortcut { inode, real: as_bytes(real).into(), is_users: *is_users, is_writable: it.is_writable })
+    }
+
+    fn leads_to_hidden(&self, real: &Path) -> bool {
+        self.hidden.iter().any(|it| as_bytes(it).starts_with(as_bytes(real)) && it.starts_with(real))
+    }
+
+    /// A directory with nothing but hidden paths is hidden, too: the first run makes `target` for `target/trial`.
+    fn is_hidden(&self, real: &Path, name: &[u8], is_users: bool) -> bool {
+        let has_only_hidden = |mut entries: fs::ReadDir| entries.all(|it| it.is_ok_and(|it| self.is_hidden(&it.path(), b"", false)));
+        is_users && (LEFT_OUT.contains(&name) && !relocation::is_cache_of_packages(real) || relocation::is_cache_with_paths(name))
+            || self.leads_to_hidden(real) && (self.hidden.iter().any(|it| it == real) || fs::read_dir(real).is_ok_and(has_only_hidden))
+    }
+
+    pub(super) fn read_lower(&self, directory: u64, name: &[u8], real: PathBuf, is_users: bool) -> io::Result<Inode> {
+        let it = real.symlink_metadata()?;
+        let status = FileStatus::of_real(directory, name, is_users, (it.mode(), it.len(), it.mtime()));
+        let mut inode = Inode { status, ..Inode::default() };
+        if it.is_symlink() {
+            let target = real.read_link()?;
+            inode.target = as_bytes(&if is_users { self.relocation.of_symlink(&real, target) } else { target }).into();
+            inode.status.size = inode.target.len() as u64;
+        } else if it.is_file() {
+            if is_users && let Some(content) = self.relocation.rewritten(&real) {
+                fs::write(self.stored(status.inode), &content)?;
+                (inode.is_stored, inode.status.size) = (true, content.len() as u64);
+            }
+            inode.fill(blocks_of(0, inode.status.size));
+        }
+        Ok(Inode { lower: Some(Lower { real, is_users, is_loaded: false }), ..inode })
+    }
+
+    pub(super) fn look_up_lower(&mut self, directory: u64, name: &[u8]) -> Result<Option<u64>> {
+        let Some(lower) = self.unloaded(directory) else { return Ok(None) };
+        let real = lower.real.join(as_path(name));
+        if self.is_hidden(&real, name, lower.is_users) {
+            return Ok(None);
+        }
+        let it = match self.read_lower(directory, name, real, lower.is_users) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            read => read.map_err(errno)?,
+        };
+        let (inode, is_writable) = (it.status.inode, self.inode(directory).is_writable);
+        self.inodes.insert(inode, Inode { entry: (directory, name.into()), is_writable, ..it });
+        self.inode_mut(directory).entries.insert(name.into(), inode);
+        Ok(Some(inode))
+    }
+
+    /// The names in the real directory, each with its inode number and its type.
+    pub(super) fn list_lower(&self, directory: u64) -> Result<Vec<(Vec<u8>, (u64, u32))>> {
+        let Some(lower) = self.unloaded(directory) else { return Ok(Vec::new()) };
+        let described = |entry: fs::DirEntry| {
+            let name = entry.file_name().into_encoded_bytes();
+            let kind = match entry.file_type().ok()? {
+                it if it.is_file() => S_IFREG,
+                it if it.is_dir() => S_IFDIR,
+                _ => entry.metadata().ok()?.mode() & S_IFMT,
+            };
+            let inode = inode_below(directory, &name);
+            (!self.is_hidden(&entry.path(), &name, lower.is_users)).then_some((name, (inode, kind)))
+        };
+        Ok(fs::read_dir(&lower.real).map_err(errno)?.flatten().filter_map(described).collect())
+    }
+
+    /// Takes over all entries of the real directory, so that they can change.
+    pub(super) fn load(&mut self, directory: u64) -> Result<()> {
+        for (name, _) in self.list_lower(directory)? {
+            self.child(directory, &name)?;
+        }
+        self.inode_mut(directory).lower.iter_mut().for_each(|it| it.is_loaded = true);
+        self.diverge(directory);
+        Ok(())
+    }
+
+    /// Notes that the run depends on a real file. A rewritten one differs between checkouts that give the same run.
+    pub(super) fn note_read(&mut self, inode: u64) {
+        let it = &self.inodes[&inode];
+        if let Some(lower) = it.lower.as_ref().filter(|_| it.is_regular()) {
+            self.read.extend(if it.is_stored { relocation::source_of_cache(&lower.real) } else { Some(lower.real.clone()) });
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! What a machine sees: a root, and what is mounted on it. Two machines that mount one source share its inodes.
+
+use std::{collections::BTreeMap, fs, io, path::PathBuf};
+
+use trial_loader::{
+    abi::files::*,
+    line::{DISK, FileStatus, LONG_AGO, PathAt, TMPFS, USER, inode_below},
+};
+
+use super::{
+    Bell, EntryKey, FileSystem, as_bytes, as_path,
+    inode::{Inode, Lower},
+};
+
+/// A path that a machine sees, and what is there. Missing directories on the way are made up.
+pub struct Mount(pub PathBuf, pub Source);
+
+pub enum Source {
+    /// A real file or directory, read-only.
+    Real(PathBuf),
+    /// The same for a virtual environment. Its real path does not show.
+    Environment(PathBuf),
+    /// A directory on a disk, with the real directory that mirrors it. It may begin as a copy of `lower`.
+    Volume { mirror: PathBuf, lower: Option<PathBuf>, mode: u32 },
+    /// A directory that is empty after each start.
+    Tmpfs,
+    /// An empty, read-only directory.
+    Empty,
+    /// A directory that each process makes up itself.
+    OfTheProcess,
+    Symlink(String),
+    /// A character device, by its number.
+    Device(u64),
+}
+
+#[derive(Default)]
+pub struct Namespace {
+    pub root: u64,
+    /// By directory and name. `None` hides a name.
+    pub mounts: BTreeMap<u64, BTreeMap<Vec<u8>, Option<u64>>>,
+    /// Where each root is mounted.
+    pub mount_points: BTreeMap<u64, EntryKey>,
+    pub bell: Bell,
+}
+
+impl FileSystem {
+    pub(super) fn namespace(&self) -> &Namespace {
+        &self.namespaces[&self.caller.machine]
+    }
+
+    fn namespace_mut(&mut self) -> &mut Namespace {
+        self.namespaces.entry(self.caller.machine).or_default()
+    }
+
+    /// Gives the caller's machine a new name space. The first mount is the root. A later one covers an earlier one.
+/// Returns the inode of the working directory.
+    pub fn mount_all(&mut self, mounts: &[Mount], bell: Bell) -> io::Result<u64> {
+        let former = std::mem::replace(self.namespace_mut(), Namespace { bell, ..Namespace::default() });
+        for root in former.mount_points.into_keys() {
+            if self.inode(root).status.device == TMPFS {
+                self.remove_all_below(root);
+            }
+        }
+        mounts.iter().try_for_each(|mount| self.mount(mount))?;
+let at = PathAt { start: 0, path: crate::WORKING_DIRECTORY.into(), follows: true };
+Ok(self.walk(&at, false).ok().and_then(|it| it.inode).ok_or(io::ErrorKind::NotFound)?)
+    }
+
+    fn mount(&mut self, mount @ Mount(seen, _): &Mount) -> io::Result<()> {
+        let root = self.root_of(mount)?;
+        let (Some(parent), Some(name)) = (seen.parent(), seen.file_name()) else {
+            self.namespace_mut().root = root.ok_or(io::ErrorKind::NotFound)?;
+            return Ok(());
+        };
+        let at = PathAt { start: 0, path: [as_bytes(parent), b"/"].concat(), follows: true };
+        let find = |files: &mut FileSystem| files.walk(&at, false).ok().and_then(|it| it.inode);
+        if find(self).is_none() {
+            self.mount(&Mount(parent.into(), Source::Empty))?;
+        }
+        let directory = find(self).ok_or(io::ErrorKind::NotADirectory)?;
+        let name = as_bytes(name.as_ref()).to_vec();
+        self.diverge(directory);
+        let namespace = self.namespace_mut();
+        namespace.mount_points.extend(root.map(|root| (root, (directory, name.clone()))));
+        namespace.mounts.entry(directory).or_default().insert(name, root);
+        Ok(())
+    }
+
+    fn root_of(&mut self, Mount(seen, source): &Mount) -> io::Result<Option<u64>> {
+        let seen = as_bytes(seen);
+        let made_up = |device, mode| Inode {
+            status: FileStatus::new(device, inode_below(u64::from(mode), seen), mode, LONG_AGO),
+            ..Inode::default()
+        };
+        let own = inode_below(u64::from(self.caller.machine) << 32, seen);
+        let root = match source {
+            Source::Real(real) | Source::Environment(real) => {
+                let Ok(real) = real.canonicalize() else { return Ok(None) };
+                // Two machines may see different files at one path.
+                let is_free = |salt: &u64| {
+                    let known = self.inodes.get(&inode_below(*salt, seen));
+                    known.is_none_or(|it| it.lower.as_ref().is_some_and(|it| it.real == real))
+                };
+                let salt = (0..u64::MAX).find(is_free).unwrap_or_default();
+                self.read_lower(salt, seen, real, matches!(source, Source::Environment(_)))?
+            }
+            Source::Volume { mirror, lower, mode } => {
+                if let Some((root, _)) = self.volumes.iter().find(|it| it.1 == mirror) {
+                    return Ok(Some(*root));
+                }
+                fs::create_dir_all(mirror)?;
+                let mut it = made_up(DISK, S_IFDIR | mode);
+                it.lower = lower.clone().map(|real| Lower { real, is_users: true, is_loaded: false });
+                if lower.is_none() || self.inodes.contains_key(&it.status.inode) {
+                    (it.status.inode, it.status.links) = (own, if lower.is_none() { 2 } else { 1 });
+                }
+                (it.is_writable, it.status.owner) = (true, USER);
+                self.volumes.insert(it.status.inode, mirror.clone());
+                it
+            }
+            Source::Tmpfs => {
+                let status = FileStatus { owner: USER, links: 2, ..FileStatus::new(TMPFS, own, S_IFDIR | 0o1777, LONG_AGO) };
+                Inode { status, is_writable: true, ..Inode::default() }
+            }
+            Source::Empty => made_up(if as_path(seen).starts_with("/dev") { TMPFS } else { DISK }, S_IFDIR | 0o755),
+            Source::OfTheProcess => Inode { target: seen.into(), ..made_up(TMPFS, S_IFDIR | 0o555) },
+            Source::Symlink(target) => {
+                let mut it = made_up(TMPFS, S_IFLNK | 0o777);
+                (it.status.size, it.target) = (target.len() as u64, target.clone().into());
+                it
+            }
+            Source::Device(number) => {
+                let mut it = made_up(TMPFS, S_IFCHR | 0o666);
+                it.status.rdev = *number;
+                it
+            }
+        };
+        Ok(Some(self.inodes.entry(root.status.inode).or_insert(root).status.inode))
+    }
+}

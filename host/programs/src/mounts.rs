@@ -1,0 +1,77 @@
+//! The mount table of a machine.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use trial_loader::line::{OF_THE_PROCESS, devices};
+
+use crate::{
+    Launch, Stage, WORKING_DIRECTORY,
+    files::{Mount, Source},
+    system_files,
+};
+
+pub const ASSERTIONS: &str = "/trial/assertions.jsonl";
+/// The directories on its disk that each machine has for itself, with their modes.
+const PRIVATE: [(&str, u32); 3] = [("/trial/home", 0o755), ("/tmp", 0o1777), ("/var/tmp", 0o1777)];
+const DEVICES: [(&str, u64); 8] = [
+    ("/dev/null", devices::NULL),
+    ("/dev/zero", devices::ZERO),
+    ("/dev/full", devices::FULL),
+    ("/dev/random", devices::RANDOM),
+    ("/dev/urandom", devices::URANDOM),
+    ("/dev/tty", devices::TTY),
+    ("/dev/ptmx", devices::PTMX),
+    (ASSERTIONS, devices::ASSERTIONS),
+];
+const SYMLINKS: [(&str, &str); 6] = [
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+    ("/etc/mtab", "/proc/mounts"),
+    ("/var/run", "/run"),
+];
+
+/// The real place of a path in a private directory.
+pub fn inside(own: &Path, seen: &Path) -> PathBuf {
+    let seen = Path::new(WORKING_DIRECTORY).join(seen);
+    own.join(seen.strip_prefix("/").unwrap_or(&seen))
+}
+
+/// `own` has the machine's private directories. `named` are real paths that the program needs: what they name in `/tmp`
+/// shows through the private one, and their virtual environments get fixed places.
+pub fn table(launch: &Launch, stage: &mut Stage, own: &Path, named: &[PathBuf]) -> Vec<Mount> {
+    let mount = |seen: &str, source| Mount(seen.into(), source);
+    let private = |seen: &Path, mode| {
+        Mount(Path::new(WORKING_DIRECTORY).join(seen), Source::Volume { mirror: inside(own, seen), lower: None, mode })
+    };
+    let lower = Some(stage.folder.clone()).filter(|it| it.exists());
+    let mut table = vec![mount("/", Source::Real("/".into()))];
+    table.extend(["/dev", "/trial"].map(|seen| mount(seen, Source::Empty)));
+    table.push(mount(WORKING_DIRECTORY, Source::Volume { mirror: stage.working_directory(), lower, mode: 0o755 }));
+    table.extend(PRIVATE.map(|(seen, mode)| private(seen.as_ref(), mode)));
+    table.extend(["/run", "/dev/shm"].map(|seen| mount(seen, Source::Tmpfs)));
+    table.extend(OF_THE_PROCESS.map(|seen| mount(seen, Source::OfTheProcess)));
+    table.extend(DEVICES.map(|(seen, number)| mount(seen, Source::Device(number))));
+    table.extend(SYMLINKS.map(|(seen, target)| mount(seen, Source::Symlink(target.into()))));
+    let of_etc = system_files::OF_ETC.map(|name| Path::new("/etc").join(name));
+    table.extend(of_etc.map(|seen| Mount(seen.clone(), Source::Real(inside(&stage.root, &seen)))));
+
+    let environments = named.iter().filter_map(|path| stage.files.relocation.place_environment(path));
+    table.extend(environments.map(|(real, seen)| Mount(seen, Source::Environment(real))));
+    let in_tmp = |path: &PathBuf| Some(Path::new("/tmp").join(path.strip_prefix("/tmp").ok()?.iter().next()?));
+    let needed = named.iter().filter_map(in_tmp).filter(|it| it.file_name().is_some_and(|it| it != "tmp") && it.exists());
+    table.extend(needed.collect::<BTreeSet<_>>().into_iter().map(|it| Mount(it.clone(), Source::Real(it))));
+
+    if let Some(server) = &launch.server {
+        let mut directories: Vec<Mount> = server.private.iter().map(|seen| private(seen, 0o755)).collect();
+        directories.sort_by(|one, other| one.0.cmp(&other.0));
+        directories.dedup_by(|inner, outer| inner.0.starts_with(&outer.0));
+        table.extend(directories);
+        table.extend(server.shown.iter().map(|(seen, real)| Mount(seen.clone(), Source::Real(real.clone()))));
+    }
+    table
+}
