@@ -200,6 +200,8 @@ structs! {
         signals: Vec<Signal>,
         /// What has happened to files.
         files: FileNews,
+        /// What else other processes have done, or ask.
+        notices: Vec<Notice>,
         /// The id of the process.
         process: i32,
         /// The seed of the process. It counts in the first turn.

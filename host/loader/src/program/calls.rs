@@ -30,6 +30,7 @@ impl Process {
                 let kind = self.descriptors.kind(descriptor as i32);
                 kind.is_channel()
             }
+            semop | semtimedop | msgsnd | msgrcv => true,
             _ => self.clock.is_polled(),
         }
     }

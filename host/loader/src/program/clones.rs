@@ -95,6 +95,7 @@ impl Process {
             context: parent.context.clone(),
             mask: parent.mask,
             name: parent.name.clone(),
+            scheduling: parent.scheduling.clone(),
             ..Thread::default()
         };
         child.context.set_result(0);

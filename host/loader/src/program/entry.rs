@@ -5,7 +5,6 @@ use core::cell::RefCell;
 use super::{
     Process, calls,
     cpuid::Cpu,
-    identity,
     kernel::syscall,
     runtime::{self, LOADER, LOADER_SIZE},
     simulator,
@@ -45,7 +44,7 @@ pub unsafe extern "C" fn begin(stack: *const u64) -> ! {
     with_process(|process| {
         process.open_line();
         process.open_standard_streams();
-        identity::lift_real_limits();
+        super::process::limits::lift_real_limits();
         process.enter_first_directory();
         process.threads.push(Thread::default());
         process.take_first_turn();

@@ -65,6 +65,10 @@ struct Process {
     signals: signals::Signals,
     timers: timers::Timers,
     memory: memory::Memory,
+    family: process::processes::Family,
+    limits: process::limits::Limits,
+    attributes: identity::Attributes,
+    first_stack: image::FirstStack,
     descriptors: descriptors::Descriptors,
     files: files::Files,
     /// What the program gets as random bytes.

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::{
     Process, Random,
-    descriptors::LINE,
+    descriptors::line,
     kernel::{Answer, Stop, answer, events_of, syscall},
 };
 use crate::{
@@ -76,7 +76,7 @@ self.is_due = was_due;
             let control = [20, RIGHTS, descriptor.unwrap_or(0) as u64];
             let length = if descriptor.take().is_some() { size_of_val(&control) as u64 } else { 0 };
             let header = [0, 0, &raw const part as u64, 1, &raw const control as u64, length, 0];
-            rest = &rest[syscall!(sendmsg, LINE, &header, 0).unwrap_or_else(|_| end()) as usize..];
+            rest = &rest[syscall!(sendmsg, line(), &header, 0).unwrap_or_else(|_| end()) as usize..];
         }
         self.unsent.clear();
     }
@@ -90,7 +90,7 @@ self.is_due = was_due;
                 return value;
             }
             let mut part = [0_u8; 4096];
-            match syscall!(read, LINE, &mut part, 4096) {
+            match syscall!(read, line(), &mut part, 4096) {
                 Ok(length @ 1..) => self.received.extend_from_slice(&part[..length as usize]),
                 _ => end(),
             }
@@ -101,8 +101,8 @@ self.is_due = was_due;
 impl Process {
     /// The line comes as standard input.
     pub fn open_line(&mut self) {
-        super::identity::allow_descriptors();
-        if syscall!(dup3, 0, LINE, 0).is_err() {
+        super::process::limits::allow_descriptors();
+        if syscall!(dup3, 0, line(), 0).is_err() {
             end();
         }
         self.setup = self.line.receive();
@@ -110,7 +110,7 @@ impl Process {
 
     /// Waits for the turn that gives a new process its id and its seed.
     pub fn take_first_turn(&mut self) {
-        let turn: Turn = self.line.receive();
+        let turn = self.receive_turn();
         let mut seeds = Random(turn.seed);
         self.id = turn.process;
         self.thread().id = turn.process;
@@ -121,11 +121,22 @@ impl Process {
 
     /// Gives the turn to the simulator until `until`, or until it has news.
     pub fn rest(&mut self, until: u64) {
+        self.end_if_too_large();
         let touched = core::mem::take(&mut self.line.touched);
         self.line.tell(Message::Rest { now: self.clock.now, until, touched });
         self.line.flush(None);
-        let turn = self.line.receive();
+        let turn = self.receive_turn();
         self.begin_turn(turn);
+    }
+
+    fn receive_turn(&mut self) -> Turn {
+        loop {
+            let turn = self.line.receive();
+            if !self.answers(&turn) {
+                return turn;
+            }
+            self.line.flush(None);
+        }
     }
 
     fn begin_turn(&mut self, turn: Turn) {
@@ -141,12 +152,14 @@ self.begin_file_turn(turn.files);
         }
         self.scheduler.news += u64::from(turn.has_news);
         self.hear_of_sockets(turn.sockets);
+        self.take_notices(turn.notices, jump);
         turn.signals.into_iter().for_each(|signal| self.post(None, signal));
     }
 
     /// Ends the process. `status` is that of `wait4`: a signal, or an exit code times 256.
     pub fn exit(&mut self, status: i32) -> ! {
         self.release_robust_futexes();
+        self.before_exit();
         self.line.tell(Message::Exit { now: self.clock.now, status });
         self.line.flush(None);
         end()
@@ -163,13 +176,13 @@ self.begin_file_turn(turn.files);
 pub fn end_at_once(trouble: &Trouble) -> ! {
     let mut frame = Vec::new();
     Message::Trouble { trouble: trouble.clone() }.write_frame(&mut frame);
-    let _ = syscall!(write, LINE, &frame[..], frame.len());
+    let _ = syscall!(write, line(), &frame[..], frame.len());
     end()
 }
 
 /// Ends the process if the simulator is gone.
 pub fn end_if_alone() {
-    if events_of(LINE, 0) & POLLHUP != 0 {
+    if events_of(line(), 0) & POLLHUP != 0 {
         end();
     }
 }

@@ -31,8 +31,9 @@ pub struct Thread {
     pub call: Option<Call>,
     /// The signals that it blocks.
     pub mask: u64,
-    /// The address and the size of its stack for signal handlers.
-    pub signal_stack: [u64; 2],
+    /// Its stack for signal handlers.
+    pub signal_stack: super::signals::SignalStack,
+    pub scheduling: crate::line::Scheduling,
     /// Where its id is cleared when it ends.
     pub id_address: u64,
     /// `comm`.
@@ -178,6 +179,9 @@ if changes_file || self.is_turning_point(number, arguments) {
         let answer = self.dispatch(number, arguments);
         if let Some(path) = traced {
             self.trace_call(number, arguments, path, answer);
+        }
+        if answer == Err(crate::abi::errno::EMFILE) {
+            self.note_lack_of_descriptors();
         }
         let news = self.scheduler.news;
         let thread = self.thread();

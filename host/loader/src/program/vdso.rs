@@ -24,7 +24,7 @@ const CODE: u64 = 0x600;
 const SLOT: u64 = 32;
 
 extern "C" fn getcpu(cpu: UserPtr<u32>, node: UserPtr<u32>) -> i64 {
-    clocks::result_of(cpu.write_optional(0).and(node.write_optional(0)).and(Ok(0)))
+    clocks::result_of(super::entry::with_process(|process| process.getcpu(cpu, node)))
 }
 
 fn put_bytes(offset: u64, bytes: &[u8]) {

@@ -3,12 +3,14 @@
 mod files;
 mod sockets;
 mod processes;
+mod ipc;
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
 use rustix::io::Errno;
 use trial_loader::line::{self, Message, NEVER, Reply, Signal, Turn};
 
+use self::{ipc::Ipc, processes::Member};
 use crate::{Disk, Launch, Refusal, Report, Sockets, Stage, TracedCall, Trouble, process::Process};
 
 /// A longer line of output is broken.
@@ -28,7 +30,12 @@ pub struct Machine {
     /// The process that runs the command. The machine stops when it ends.
     first: i32,
     last_id: i32,
+    ipc: Ipc,
+    /// The seed of its last start.
+    seed: u64,
     chance: u64,
+    /// The length of all turns.
+    busy: u64,
     /// The processor works until then.
     busy_until: u64,
     /// Its sockets.
@@ -45,22 +52,6 @@ files: files::MachineFiles,
     tracer: Option<Tracer>,
     /// The function and the library of the loop behind [`Trouble::NeverRests`].
     pub stuck_in: String,
-}
-
-struct Member {
-    /// `Err` has the status of a process that has ended.
-    process: Result<Process, i32>,
-    parent: i32,
-    group: i32,
-    due: u64,
-    has_news: bool,
-    signals: Vec<Signal>,
-}
-
-impl Member {
-    fn new(process: Process, parent: i32, group: i32) -> Member {
-        Member { process: Ok(process), parent, group, due: 0, has_news: false, signals: Vec::new() }
-    }
 }
 
 impl From<io::Error> for Trouble {
@@ -81,7 +72,10 @@ files: Default::default(),
             processes: BTreeMap::new(),
             first: 0,
             last_id: 100,
-            chance: 0,
+            ipc: Ipc::default(),
+seed: 0,
+chance: 0,
+busy: 0,
             busy_until: 0,
             unfinished: Default::default(),
             printed: 0,
@@ -105,7 +99,7 @@ files: Default::default(),
     /// Starts the command. The seed decides the order of its threads and processes, and its random bytes.
     pub fn start(&mut self, stage: &mut Stage, seed: u64) {
         self.stop(stage);
-        (self.chance, self.first) = (seed, self.last_id + 1);
+        (self.seed, self.chance, self.first) = (seed, seed, self.last_id + 1);
         self.rescan_files();
 let mut start = || -> Result<Process, Trouble> {
             self.files_of(stage, 0);
@@ -116,15 +110,9 @@ let mut start = || -> Result<Process, Trouble> {
             Ok(process)
         };
         match start() {
-            Ok(process) => drop(self.add(Member::new(process, 1, self.first))),
+            Ok(process) => self.add_first(process),
             Err(trouble) => self.reports.push(Report::Broken(trouble)),
         }
-    }
-
-    fn add(&mut self, member: Member) -> i32 {
-        self.last_id += 1;
-        self.processes.insert(self.last_id, member);
-        self.last_id
     }
 
     /// Whether the command runs.
@@ -139,6 +127,7 @@ let mut start = || -> Result<Process, Trouble> {
             .flat_map(|it| it.process)
             .for_each(|process| stage.processor_time += process.processor_time());
         self.sockets.forget_all();
+        self.ipc = Ipc::default();
 self.files_of(stage, 0).stopped();
         if !self.unfinished[0].is_empty() {
             self.take_lines(0, b"\n");
@@ -148,9 +137,7 @@ self.files_of(stage, 0).stopped();
 
     /// Sends a signal to the first process.
     pub fn signal(&mut self, number: i32) {
-        if let Some(first) = self.processes.get_mut(&self.first) {
-            first.signals.push(Signal { number, ..Signal::default() });
-        }
+        self.send_signal(self.first, Signal { number, ..Signal::default() });
     }
 
     /// What has happened since the last call.
@@ -161,7 +148,7 @@ self.files_of(stage, 0).stopped();
 
     /// When each living process wants its next turn.
     fn wishes(&self) -> impl Iterator<Item = (i32, u64)> {
-        self.processes.iter().filter(|(_, it)| it.process.is_ok()).map(|(id, it)| {
+        self.processes.iter().filter(|(_, it)| it.process.is_ok() && !it.row.is_stopped).map(|(id, it)| {
             let is_called = it.has_news || self.files.bell.has_rung() || !it.signals.is_empty() || self.sockets.woken.contains(id);
             (*id, if is_called { 0 } else { it.due })
         })
@@ -186,12 +173,14 @@ if self.files.bell.take() { self.processes.values_mut().for_each(|it| it.has_new
         self.busy_until = now + SHORTEST_TURN;
         let (has_news, seed) = (self.sockets.woken.remove(&id), self.draw());
         let member = self.member(id);
+        member.row.started = member.row.started.min(now);
         let has_news = std::mem::take(&mut member.has_news) || has_news;
         let turn = Turn {
             now,
             wall_offset,
             has_news,
             signals: std::mem::take(&mut member.signals),
+notices: std::mem::take(&mut member.notices),
             process: id,
             seed,
             sockets: self.sockets.news_for(id),
@@ -201,6 +190,7 @@ files: self.begin_file_turn(stage, now, wall_offset),
             self.stop(stage);
             self.reports.push(Report::Broken(trouble));
         }
+        self.busy += self.busy_until - now;
     }
 
     /// SplitMix64.
@@ -257,6 +247,10 @@ files: self.begin_file_turn(stage, now, wall_offset),
                 }
                 Message::OfFiles { message } => self.handle_files(stage, turn, message)?,
                 Message::OfSockets { message } => self.handle_sockets(turn, message)?,
+                Message::OfProcesses { message: line::ProcessMessage::Answer { error, data } } => {
+                    self.member(id).answer = Reply { result: error.into(), data, ..Reply::default() };
+                    return Ok(());
+                }
                 Message::OfProcesses { message } => self.handle_processes(stage, turn, message)?,
             }
         }

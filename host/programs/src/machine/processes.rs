@@ -1,14 +1,53 @@
-//! What a machine does with the messages about processes.
+//! The process table of a machine: parents, groups and sessions, signals between processes, and `wait`.
 
-use std::io;
-
-use super::Member;
-use crate::{Exit, Report, Stage, process::Process};
 use rustix::io::Errno;
-use trial_loader::line::Signal;
-use trial_loader::line::{ProcessMessage, Reply, Turn};
+use trial_loader::{
+    abi::process::*,
+    line::{
+        INIT, MOST_PROCESSES, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal, Turn,
+        W_CONTINUED, W_STOPPED, to_data,
+    },
+};
 
 use super::Machine;
+use crate::{Exit, Refusal, Report, Stage, Trouble, process::Process};
+
+/// A process of a machine, or a zombie.
+pub(super) struct Member {
+    /// `Err` has the status of a process that has ended.
+    pub process: Result<Process, i32>,
+    pub row: ProcessRow,
+    pub due: u64,
+    pub has_news: bool,
+    pub signals: Vec<Signal>,
+    pub notices: Vec<Notice>,
+    /// Its answer to the last question.
+    pub answer: Reply,
+    family: Family,
+}
+
+/// What matters between a process and its relatives. A child inherits only `reaps_at_once`.
+#[derive(Default)]
+struct Family {
+    /// The status of a stop or a continuation that the parent has not waited for.
+    change: Option<i32>,
+    has_executed: bool,
+    reaps_at_once: bool,
+    is_subreaper: bool,
+    death_signal: i32,
+    /// The process that waits for it in `vfork`, if any does.
+    creator: i32,
+    /// What its children of `vfork` have written.
+    written: Vec<(i32, Vec<Patch>)>,
+}
+
+fn number(result: i32) -> Reply {
+    Reply { result: result.into(), ..Reply::default() }
+}
+
+fn data(data: Vec<u8>) -> Reply {
+    Reply { data, ..Reply::default() }
+}
 
 impl Machine {
     pub(super) fn handle_processes(
@@ -16,106 +55,273 @@ impl Machine {
         stage: &mut Stage,
         turn: &Turn,
         message: ProcessMessage,
-    ) -> io::Result<()> {
+    ) -> Result<(), Trouble> {
         let id = turn.process;
-        let number = |result: i32| Reply { result: result.into(), ..Reply::default() };
-        let or_caller = |process: i32| if process == 0 { id } else { process };
-        let done = |()| Reply::default();
         let answer = match message {
-            ProcessMessage::Fork { real_id } => {
+            ProcessMessage::Fork { real_id, exit_signal, is_sibling, limit } => {
                 let child = Process::adopt(real_id, self.process(id).descriptor()?)?;
-                self.fork(id, child).inspect(|child| self.files_of(stage, id).forked(*child)).map(number)
+                let ProcessRow { parent, group, session, .. } = self.member(id).row;
+                let parent = if is_sibling { parent } else { id };
+                let row = ProcessRow { parent, group, session, exit_signal, ..ProcessRow::default() };
+                self.fork(id, child, ProcessRow { started: turn.now, ..row }, limit).inspect(|child| self.files_of(stage, id).forked(*child)).map(number)
             }
-            ProcessMessage::Kill { process, signal } => self.kill(stage, id, process, signal).map(number),
-            ProcessMessage::Wait { process, keeps } => self.wait(id, process, keeps),
-            ProcessMessage::Parent => Ok(number(self.member(id).parent)),
-            ProcessMessage::Group { process } => {
-                self.processes.get(&or_caller(process)).map(|it| number(it.group)).ok_or(Errno::SRCH)
+            ProcessMessage::Kill { process, signal } => self.kill(id, process, &signal).map(number),
+            ProcessMessage::Wait { process, options } => self.wait(id, process, options),
+            ProcessMessage::Rows { process } => {
+                let name = b"init".into();
+                let init = ProcessRow { id: INIT, group: INIT, session: INIT, name, ..ProcessRow::default() };
+                let init = matches!(process, INIT | -1).then_some(init);
+                let rows = init.into_iter().chain(self.meant(id, process).map(|it| it.row.clone()));
+                Ok(data(to_data(&rows.collect::<Vec<_>>())))
             }
-            ProcessMessage::SetGroup { process, group } => {
-                let group = if group == 0 { or_caller(process) } else { group };
-                self.processes
-                    .get_mut(&or_caller(process))
-                    .map(|it| it.group = group)
-                    .map(done)
-                    .ok_or(Errno::SRCH)
+            ProcessMessage::SetGroup { process, group } => self.set_group(id, process, group).map(number),
+            ProcessMessage::NewSession if self.rows().any(|it| it.group == id) => Err(Errno::PERM),
+            ProcessMessage::NewSession => {
+                let row = &mut self.member(id).row;
+                (row.group, row.session) = (id, id);
+                Ok(number(id))
+            }
+            ProcessMessage::Stop { signal } => {
+                if signal == SIGSTOP || !self.is_orphaned(self.processes[&id].row.group) {
+                    self.change_state(id, signal << 8 | W_STOPPED);
+                }
+                Ok(number(0))
+            }
+            ProcessMessage::Ask { process, question } => self.ask(stage, turn, process, question)?,
+            ProcessMessage::AwaitVfork { child } => {
+                let written = self.member(id).family.written.extract_if(.., |it| it.0 == child).next();
+                written.map(|it| data(to_data(&it.1))).ok_or(Errno::AGAIN)
+            }
+            ProcessMessage::Boot => Ok(data(to_data(&vec![self.seed, self.busy, self.last_id as u64]))),
+            ProcessMessage::Ipc { kind, id: object, request } => {
+                let answer = self.ipc.handle(turn, kind, object, request);
+                if answer.is_ok() {
+                    for waiter in std::mem::take(&mut self.ipc.blocked) {
+                        self.processes.entry(waiter).and_modify(|it| it.has_news = true);
+                    }
+                }
+                answer
+            }
+            told => {
+                self.hear_of_process(turn, told);
+                return Ok(());
             }
         };
-        self.reply(id, answer)
+        Ok(self.reply(id, answer)?)
     }
 
-    fn fork(&mut self, parent: i32, child: Process) -> Result<i32, Errno> {
-        if self.processes.values().filter(|it| it.process.is_ok()).count() >= MOST_PROCESSES {
+    /// Handles a message that has no reply.
+    fn hear_of_process(&mut self, turn: &Turn, message: ProcessMessage) {
+        let Member { row, family, .. } = self.member(turn.process);
+        match message {
+            ProcessMessage::Executed => (family.has_executed, row.exit_signal) = (true, SIGCHLD),
+            ProcessMessage::Ending { name, usage } => (row.name, row.usage) = (name, usage),
+            ProcessMessage::Reaps { at_once } => family.reaps_at_once = at_once,
+            ProcessMessage::Orphans { is_subreaper, death_signal } => {
+                (family.is_subreaper, family.death_signal) = (is_subreaper, death_signal);
+            }
+            ProcessMessage::EndVfork { written } => {
+                let creator = family.creator;
+                if let Some(creator) = self.processes.get_mut(&creator) {
+                    creator.family.written.push((turn.process, written));
+                    creator.has_news = true;
+                }
+            }
+            ProcessMessage::Timer { id, due, interval } => {
+                for other in self.processes.values_mut().filter(|it| it.row.id != turn.process) {
+                    other.notices.retain(|it| !matches!(it, Notice::Timer { id: older, .. } if *older == id));
+                    other.notices.push(Notice::Timer { id, due, interval });
+                }
+            }
+            ProcessMessage::Attached { segments } => self.ipc.attach(turn, segments),
+            _ => {}
+        }
+    }
+
+    fn ask(
+        &mut self,
+        stage: &mut Stage,
+        turn: &Turn,
+        process: i32,
+        question: Question,
+    ) -> Result<Result<Reply, Errno>, Trouble> {
+        if process == turn.process || self.processes.get(&process).is_none_or(|it| it.row.is_zombie) {
+            return Ok(Err(if process == INIT { Errno::PERM } else { Errno::SRCH }));
+        }
+        let (now, wall_offset, notices) = (turn.now, turn.wall_offset, vec![Notice::Asked { question }]);
+        self.give_turn(stage, &Turn { now, wall_offset, process, notices, ..Turn::default() })?;
+        Ok(Ok(std::mem::take(&mut self.member(process).answer)))
+    }
+
+    /// Adds the process that runs the command. It leads a group, like a job of a shell, and starts at its first turn.
+    pub(super) fn add_first(&mut self, process: Process) {
+        let row = ProcessRow { parent: INIT, session: INIT, exit_signal: SIGCHLD, ..ProcessRow::default() };
+        self.add(process, ProcessRow { group: self.first, started: NEVER, ..row }, Family::default());
+    }
+
+    fn add(&mut self, process: Process, row: ProcessRow, family: Family) -> i32 {
+        self.last_id += 1;
+        let (process, row) = (Ok(process), ProcessRow { id: self.last_id, ..row });
+        let (due, has_news, signals, notices, answer) = Default::default();
+        self.processes.insert(row.id, Member { process, row, due, has_news, signals, notices, answer, family });
+        self.last_id
+    }
+
+    fn fork(&mut self, parent: i32, child: Process, row: ProcessRow, limit: u64) -> Result<i32, Errno> {
+        if self.processes.len() as u64 >= limit {
             return Err(Errno::AGAIN);
         }
-        let group = self.member(parent).group;
-        let child = self.add(Member::new(child, parent, group));
+        if self.rows().filter(|it| !it.is_zombie).count() >= MOST_PROCESSES {
+            self.reports.push(Report::Refused(Refusal::Feature(format!("more than {MOST_PROCESSES} processes"))));
+            return Err(Errno::AGAIN);
+        }
+        let reaps_at_once = self.member(parent).family.reaps_at_once;
+        let child = self.add(child, row, Family { reaps_at_once, creator: parent, ..Family::default() });
+        self.ipc.inherit(parent, child);
         self.sockets.inherit(parent, child);
         Ok(child)
     }
 
+    fn rows(&self) -> impl Iterator<Item = &ProcessRow> {
+        self.processes.values().map(|it| &it.row)
+    }
+
     /// The processes that the first argument of `kill` or `wait4` means.
-    fn meant(&self, caller: i32, process: i32) -> impl Iterator<Item = (i32, &Member)> {
-        let group = if process == 0 { self.processes[&caller].group } else { process.wrapping_neg() };
-        let all = self.processes.iter().map(|(id, it)| (*id, it));
-        all.filter(move |(id, it)| process == *id || process == -1 || process <= 0 && it.group == group)
+    fn meant(&self, caller: i32, process: i32) -> impl Iterator<Item = &Member> {
+        let group = if process == 0 { self.processes[&caller].row.group } else { process.wrapping_neg() };
+        self.processes.values().filter(move |it| [it.row.id, -1].contains(&process) || it.row.group == group)
+    }
+
+    fn set_group(&mut self, caller: i32, process: i32, group: i32) -> Result<i32, Errno> {
+        let id = if process == 0 { caller } else { process };
+        let (group, session) = (if group == 0 { id } else { group }, self.member(caller).row.session);
+        if group < 0 {
+            return Err(Errno::INVAL);
+        }
+        let it = self.processes.get(&id).filter(|it| id == caller || it.row.parent == caller).ok_or(Errno::SRCH)?;
+        if it.row.session == session && id != caller && it.family.has_executed {
+            return Err(Errno::ACCESS);
+        }
+        let exists = group == id || self.rows().any(|it| it.group == group && it.session == session);
+        if it.row.session != session || id == session || !exists {
+            return Err(Errno::PERM);
+        }
+        self.member(id).row.group = group;
+        Ok(0)
+    }
+
+    /// Whether no member of a group has a parent in another group of its session, which could continue it.
+    fn is_orphaned(&self, group: i32) -> bool {
+        !self.rows().filter(|it| it.group == group && !it.is_zombie).any(|it| {
+            let parent = self.processes.get(&it.parent);
+            parent.is_some_and(|parent| parent.row.group != group && parent.row.session == it.session)
+        })
     }
 
     /// Returns 1 if the caller is meant, too.
-    fn kill(&mut self, stage: &mut Stage, caller: i32, process: i32, number: i32) -> Result<i32, Errno> {
-        let meant: Vec<i32> = self.meant(caller, process).map(|(id, _)| id).collect();
-        for &id in meant.iter().filter(|id| **id != caller && number != 0) {
-            // The first process ends in its own turn, because all others end with it.
-            if number == SIGKILL && id != self.first {
-                self.end(stage, id, SIGKILL);
-            } else if let Some(member) = self.processes.get_mut(&id) {
-                member.signals.push(Signal { number, sender: caller, ..Signal::default() });
-            }
-        }
-        if meant.is_empty() {
-            Err(Errno::SRCH)
-        } else {
-            Ok((process != -1 && meant.contains(&caller)).into())
+    fn kill(&mut self, caller: i32, process: i32, signal: &Signal) -> Result<i32, Errno> {
+        let meant = self.meant(caller, process).map(|it| it.row.id);
+        let meant: Vec<i32> = meant.filter(|id| process != -1 || *id != caller).collect();
+        meant.first().ok_or(if process == INIT { Errno::PERM } else { Errno::SRCH })?;
+        meant.iter().filter(|id| **id != caller).for_each(|id| self.send_signal(*id, signal.clone()));
+        Ok(meant.contains(&caller).into())
+    }
+
+    /// A process acts on a signal at the start of its next turn, even on SIGKILL.
+    pub(super) fn send_signal(&mut self, id: i32, signal: Signal) {
+        let number = signal.number;
+        let is_signal = (1..=_NSIG).contains(&number);
+        let Some(member) = self.processes.get_mut(&id).filter(|it| is_signal && !it.row.is_zombie) else { return };
+        member.signals.push(signal);
+        match number {
+            SIGKILL => (member.row.is_stopped, member.family.change) = (false, None),
+            SIGCONT if member.row.is_stopped => self.change_state(id, W_CONTINUED),
+            _ => {}
         }
     }
 
-    fn wait(&mut self, caller: i32, process: i32, keeps: bool) -> Result<Reply, Errno> {
-        let mut children = self.meant(caller, process).filter(|(_, it)| it.parent == caller).peekable();
-        children.peek().ok_or(Errno::CHILD)?;
-        let (id, status) =
-            children.find_map(|(id, it)| Some((id, *it.process.as_ref().err()?))).unwrap_or_default();
-        drop(children);
-        if !keeps {
-            self.processes.remove(&id);
+    /// Stops or continues a process.
+    fn change_state(&mut self, id: i32, status: i32) {
+        let member = self.member(id);
+        (member.row.is_stopped, member.family.change) = (status != W_CONTINUED, Some(status));
+        let parent = member.row.parent;
+        self.processes.entry(parent).and_modify(|it| it.has_news = true);
+        self.send_signal(parent, Signal::of_child(SIGCHLD, id, status));
+    }
+
+    fn wait(&mut self, caller: i32, process: i32, options: u32) -> Result<Reply, Errno> {
+        let has = |option: u32| options & option != 0;
+        let is_child = |it: &&Member| {
+            let is_of_kind = has(__WALL) || has(__WCLONE) == (it.row.exit_signal != SIGCHLD);
+            it.row.parent == caller && is_of_kind && (has(WEXITED) || !it.row.is_zombie)
+        };
+        let event = |it: &Member| {
+            let change = it.family.change.filter(|it| has(if *it == W_CONTINUED { WCONTINUED } else { WSTOPPED }));
+            Some((it.row.clone(), it.process.as_ref().err().copied().or(change)?))
+        };
+        self.meant(caller, process).find(is_child).ok_or(Errno::CHILD)?;
+        let (row, status) = self.meant(caller, process).filter(is_child).find_map(event).unwrap_or_default();
+        if !has(WNOWAIT) && row.is_zombie {
+            self.processes.remove(&row.id);
+        } else if !has(WNOWAIT) {
+            self.processes.entry(row.id).and_modify(|it| it.family.change = None);
         }
-        Ok(Reply { result: id.into(), status, ..Reply::default() })
+        Ok(Reply { status, data: to_data(&row.usage), ..number(row.id) })
     }
 
     /// Ends a process with a status of `wait4`.
     pub(super) fn end(&mut self, stage: &mut Stage, id: i32, status: i32) {
-        let Some(member) = self.processes.get_mut(&id).filter(|it| it.process.is_ok()) else { return };
-        let (parent, ended) = (member.parent, std::mem::replace(&mut member.process, Err(status)));
+        let stopped = self.rows().filter(|it| it.is_stopped).map(|it| it.group);
+        let stopped: Vec<i32> = stopped.filter(|group| !self.is_orphaned(*group)).collect();
+        let member = self.member(id);
+        member.row.is_zombie = true;
+        let ended = std::mem::replace(&mut member.process, Err(status));
         ended.into_iter().for_each(|process| stage.processor_time += process.processor_time());
+        self.ipc.release(id);
         self.sockets.release_all(id);
 self.files_of(stage, id).ended(id);
-        let (code, value) = if status & 0x7f == 0 { (1, status >> 8) } else { (2, status & 0x7f) };
         if id == self.first {
             self.stop(stage);
             self.reports.append(&mut self.sockets.reports);
-            let exit = if code == 1 { Exit::Code(value as u8) } else { Exit::Signal(value as u8) };
+            let Signal { code, value, .. } = Signal::of_child(SIGCHLD, id, status);
+            let exit = if code == CLD_EXITED { Exit::Code(value as u8) } else { Exit::Signal(value as u8) };
             return self.reports.push(Report::Ended(exit));
         }
-        for member in self.processes.values_mut() {
+        for member in self.processes.values_mut().filter(|it| !it.row.is_zombie) {
             member.has_news = true;
-            member.parent = if member.parent == id { 1 } else { member.parent };
+            member.notices.push(Notice::Ended { process: id });
         }
-        if let Some(parent) = self.processes.get_mut(&parent) {
-            parent.signals.push(Signal { number: SIGCHLD, code, sender: id, value: value.into() });
+        self.give_away_children(id);
+        self.tell_parent_of_end(id);
+        let orphaned = self.rows().filter(|it| stopped.contains(&it.group) && self.is_orphaned(it.group));
+        for id in orphaned.map(|it| it.id).collect::<Vec<_>>() {
+            for number in [SIGHUP, SIGCONT] {
+                self.send_signal(id, Signal { number, code: SI_KERNEL, ..Signal::default() });
+            }
         }
-        self.processes.retain(|_, it| it.process.is_ok() || it.parent != 1);
+    }
+
+    fn give_away_children(&mut self, id: i32) {
+        let ancestors = std::iter::successors(self.processes.get(&id), |it| self.processes.get(&it.row.parent));
+        let reaper = ancestors.skip(1).find(|it| it.family.is_subreaper).map_or(INIT, |it| it.row.id);
+        for child in self.rows().filter(|it| it.parent == id).map(|it| it.id).collect::<Vec<_>>() {
+            let member = self.member(child);
+            (member.row.parent, member.row.exit_signal) = (reaper, SIGCHLD);
+            let number = member.family.death_signal;
+            self.send_signal(child, Signal { number, sender: id, ..Signal::default() });
+            self.tell_parent_of_end(child);
+        }
+    }
+
+    /// Does nothing unless the process is a zombie.
+    fn tell_parent_of_end(&mut self, id: i32) {
+        let Member { process: Err(status), row: ProcessRow { parent, exit_signal, .. }, .. } = *self.member(id)
+        else {
+            return;
+        };
+        self.send_signal(parent, Signal::of_child(exit_signal, id, status));
+        if self.processes.get(&parent).is_none_or(|it| it.family.reaps_at_once && exit_signal == SIGCHLD) {
+            self.processes.remove(&id);
+        }
     }
 }
-
-const MOST_PROCESSES: usize = 256;
-const SIGKILL: i32 = 9;
-const SIGCHLD: i32 = 17;

@@ -238,6 +238,7 @@ impl Process {
         Ok(match (status.kind(), self.descriptors.kind(descriptor)) {
             _ if self.inotify(descriptor).is_ok() => b"anon_inode:inotify".into(),
             (_, Kind::Timer { .. }) => b"anon_inode:[timerfd]".into(),
+            (_, Kind::Pidfd(_)) => b"anon_inode:[pidfd]".into(),
             (_, Kind::Signals { .. }) => b"anon_inode:[signalfd]".into(),
             (S_IFIFO, _) | (_, Kind::Output) => format!("pipe:[{}]", status.inode).into(),
             (S_IFSOCK, _) => format!("socket:[{}]", status.inode).into(),

@@ -10,8 +10,7 @@ use crate::program::{
     user::UserPtr,
 };
 
-/// The line to the simulator. The program's descriptors are below it.
-pub const LINE: i32 = 4095;
+pub use crate::program::process::limits::line;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Kind {
@@ -32,6 +31,8 @@ pub enum Kind {
     Signals(u64),
     /// A timerfd, with the id of its timer.
     Timer(u64),
+    /// A pidfd, with its process.
+    Pidfd(i32),
 }
 
 impl Kind {
@@ -128,7 +129,7 @@ impl Drop for Temporary {
 
 /// `F_GETFL`, or `EBADF` if the program has no such descriptor.
 pub fn status_flags(descriptor: i32) -> Answer {
-    if descriptor == LINE { Err(EBADF) } else { syscall!(fcntl, descriptor, F_GETFL) }
+    if descriptor == line() { Err(EBADF) } else { syscall!(fcntl, descriptor, F_GETFL) }
 }
 
 pub fn is_blocking(descriptor: i32) -> bool {
@@ -138,7 +139,7 @@ pub fn is_blocking(descriptor: i32) -> bool {
 impl Process {
     /// All three are really `/dev/null`. What the program writes goes over the line.
     pub fn open_standard_streams(&mut self) {
-        let _ = syscall!(close_range, 0, LINE - 1, 0);
+        let _ = syscall!(close_range, 0, line() - 1, 0);
         for kind in [Kind::Plain, Kind::Output, Kind::Output] {
             let descriptor = syscall!(openat, 0, c"/dev/null", O_RDWR).expect("there is /dev/null");
             self.descriptors.set(descriptor, kind);
@@ -176,7 +177,7 @@ impl Process {
     }
 
     pub fn close(&mut self, descriptor: i32) -> Answer {
-        if descriptor == LINE {
+        if descriptor == line() {
             return Err(EBADF);
         }
         let closed = syscall!(close, descriptor);
@@ -217,7 +218,7 @@ impl Process {
     }
 
     pub fn dup3(&mut self, descriptor: i32, place: i32, flags: u64) -> Answer {
-        if place == LINE || descriptor == LINE {
+        if place == line() || descriptor == line() {
             return Err(EBADF);
         }
         let copy = syscall!(dup3, descriptor, place, flags)?;

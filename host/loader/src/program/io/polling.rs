@@ -2,7 +2,7 @@
 
 use alloc::{vec, vec::Vec};
 
-use super::descriptors::{Kind, LINE};
+use super::descriptors::{Kind, line};
 use crate::abi::{errno::*, io::*, process::RLIMIT_NOFILE};
 use crate::line::NEVER;
 use crate::program::{
@@ -69,8 +69,7 @@ impl Process {
         if mask != 0 && size != size_of::<u64>() as u64 {
             return Err(EINVAL);
         }
-        UserPtr::<u64>::new(mask).read_optional()?;
-        self.mask_during_call(mask);
+        self.mask_during_call(mask)?;
         let ready = count(self)?;
         if self.call().is_repeated && time != NEVER {
             let left = self.call().deadline.saturating_sub(self.clock.now);
@@ -87,7 +86,7 @@ impl Process {
     fn fill_revents(&self, list: &mut [Pollfd]) -> Result<(), Stop> {
         let simulated = |it: &Pollfd| match self.descriptors.kind(it.fd) {
             Kind::Socket(id) | Kind::Epoll(id) => Some(self.readiness(id, it.events.into(), 0).0 as u16),
-            _ => (it.fd == LINE).then_some(POLLNVAL as u16),
+            _ => (it.fd == line()).then_some(POLLNVAL as u16),
         };
         let mut real: Vec<Pollfd> = list
             .iter()

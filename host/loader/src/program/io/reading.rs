@@ -3,7 +3,7 @@
 use alloc::vec;
 
 use super::{
-    descriptors::{Kind, LINE, is_blocking, status_flags},
+    descriptors::{Kind, line, is_blocking, status_flags},
     messages::Envelope,
     transfer::Transfer,
 };
@@ -45,20 +45,16 @@ impl Process {
 
     pub fn read(&mut self, descriptor: i32, it: &Transfer) -> Answer {
         match self.kind_in_call(descriptor) {
-            _ if descriptor == LINE => Err(EBADF),
+            _ if descriptor == line() => Err(EBADF),
             Kind::Socket(_) if it.length() == 0 => Ok(0),
             Kind::Socket(_) => self.receive(descriptor, it, 0).map(|outcome| outcome.result as u64),
-            Kind::Epoll(_) => Err(EINVAL),
+            Kind::Epoll(_) | Kind::Pidfd(_) => Err(EINVAL),
             Kind::Random => (0..it.length()).step_by(PAGE as usize).try_fold(0, |_, done| {
                 let mut bytes = vec![0; PAGE.min(it.length() - done) as usize];
                 self.entropy.fill(&mut bytes);
                 Ok(done + it.window(done, PAGE).scatter(&bytes)?)
             }),
-            Kind::Signals(set) => self.read_signal(
-                descriptor,
-                set,
-                it.parts.first().map(|it| [it.iov_base.address(), it.iov_len]).ok_or(EINVAL)?,
-            ),
+            Kind::Signals(set) => self.read_signal(descriptor, set, it),
             Kind::Pipe | Kind::Timer(_) => match self
                 .on_pipe(descriptor, || syscall!(readv, descriptor, &it.parts[..], it.parts.len()))
             {
@@ -71,13 +67,13 @@ impl Process {
 
     pub fn write(&mut self, descriptor: i32, it: &Transfer) -> Answer {
         match self.kind_in_call(descriptor) {
-            _ if descriptor == LINE => Err(EBADF),
+            _ if descriptor == line() => Err(EBADF),
             Kind::Output | Kind::Assertions | Kind::Random => {
                 self.write_bytes(descriptor, &it.gathered()?, None)
             }
             Kind::Socket(_) => self.send(descriptor, it, 0, Envelope::default()),
             Kind::Pipe => self.write_pipe(descriptor, it),
-            Kind::Epoll(_) | Kind::Signals(_) | Kind::Timer(_) => Err(EINVAL),
+            Kind::Epoll(_) | Kind::Signals(_) | Kind::Timer(_) | Kind::Pidfd(_) => Err(EINVAL),
             _ => self.write_file(descriptor, it, None),
         }
     }
@@ -93,7 +89,7 @@ impl Process {
             Kind::Pipe => {
                 return self.on_pipe(descriptor, || syscall!(write, descriptor, bytes, bytes.len()));
             }
-            Kind::Epoll(_) | Kind::Signals(_) | Kind::Timer(_) => return Err(EINVAL),
+            Kind::Epoll(_) | Kind::Signals(_) | Kind::Timer(_) | Kind::Pidfd(_) => return Err(EINVAL),
             _ => return self.write_file_bytes(descriptor, bytes, offset),
         }
         Ok(bytes.len() as u64)

@@ -1,113 +1,146 @@
-//! What the program learns of its machine: one processor, 4 GiB, and the same user and limits everywhere.
+//! Who the program is, and where: one user without capabilities, on a machine with 4 GiB. Also `prctl`.
 
-use crate::line::{STACK, USER};
-use crate::program::{
-    Process,
-    clocks::{SECOND, to_timeval},
-    descriptors::LINE,
-    kernel::{Answer, EINVAL, ENODEV, bytes_mut, copy_out, get, put, real, text},
-    x86_64,
+use alloc::format;
+
+use super::ensure;
+use crate::{
+    abi::{errno::*, process::*},
+    line::{ProcessMessage, USER},
+    program::{Process, clocks::SECOND, kernel::Answer, user::UserPtr, x86_64},
 };
 
-const LIMIT_OF_DATA: u64 = 2;
-const LIMIT_OF_STACK: u64 = 3;
-const LIMIT_OF_CORE: u64 = 4;
-const LIMIT_OF_FILES: u64 = 7;
-const LIMIT_OF_ADDRESSES: u64 = 9;
+pub const RELEASE: &str = "5.15.0";
+pub const VERSION: &str = "#1 SMP";
+pub const TOTAL_MEMORY: u64 = 4 << 30;
+pub const FREE_MEMORY: u64 = 2 << 30;
+/// The most bytes of a thread's name, with its zero.
+pub const TASK_COMM_LEN: usize = 16;
+const USUAL_TIMER_SLACK: u64 = 50_000;
 
-fn set_real_limit(resource: u64, wanted: u64) {
-    let mut limit = [0_u64; 2];
-    let _ = real!(prlimit64, 0, resource, 0, &raw mut limit);
-    limit[0] = wanted.min(limit[1]);
-    let _ = real!(prlimit64, 0, resource, &raw const limit, 0);
-}
-
-/// Makes the line the highest descriptor that there can be.
-pub fn allow_descriptors() {
-    set_real_limit(LIMIT_OF_FILES, LINE as u64 + 1);
-}
-
-/// The simulator's own limits and settings must not reach the program.
-pub fn lift_real_limits() {
-    set_real_limit(LIMIT_OF_DATA, u64::MAX);
-    set_real_limit(LIMIT_OF_ADDRESSES, u64::MAX);
-    set_real_limit(LIMIT_OF_CORE, 0);
-    let _ = real!(umask, 0o022);
-    // Ctrl-C in a terminal is for the simulator.
-    let _ = real!(setsid);
-}
-
-/// `getrlimit`. A program may set limits, but they stay as they are.
-pub fn limit(resource: u64, to: u64) -> Answer {
-    let limit = match resource {
-        LIMIT_OF_STACK => STACK.1 - STACK.0,
-        LIMIT_OF_CORE => 0,
-        LIMIT_OF_FILES => LINE as u64,
-        _ => u64::MAX,
-    };
-    put(to, [limit; 2]);
-    Ok(0)
-}
-
-pub fn affinity(size: u64, to: u64) -> Answer {
-    let set = bytes_mut(to, size);
-    set.fill(0);
-    *set.first_mut().ok_or(EINVAL)? = 1;
-    Ok(size.min(8))
-}
-
-/// `getresuid` and `getresgid`.
-pub fn three_ids(places: [u64; 3]) -> Answer {
-    places.into_iter().for_each(|place| put(place, USER));
-    Ok(0)
-}
-
-pub extern "C" fn processor(processor: u64, node: u64) -> u64 {
-    put(processor, 0_u32);
-    put(node, 0_u32);
-    0
-}
-
-/// `prctl`. Nothing that it sets has an effect.
-pub fn control(request: u64, to: u64) -> Answer {
-    const GET_NAME: u64 = 16;
-    const GET_AUXILIARY_VECTOR: u64 = 0x4155_5856;
-    match request {
-        GET_NAME => put(to, *b"program\0"),
-        GET_AUXILIARY_VECTOR => return Err(EINVAL),
-        _ => {}
+pod! {
+    pub struct Sysinfo {
+        uptime: u64, loads: [u64; 3], totalram: u64, freeram: u64, shared_buffers_and_swap: [u64; 4], procs: u64,
+        high_memory: [u64; 2], mem_unit: u64,
     }
-    Ok(0)
+}
+
+/// What `prctl` and `personality` set. Harmless: it only reads back. No process dumps core or gains a privilege, there are
+/// no huge pages, addresses are never random, and a sleep may always last longer.
+#[derive(Default)]
+pub struct Attributes {
+    pub is_undumpable: bool,
+    pub keeps_capabilities: bool,
+    pub has_no_new_privileges: bool,
+    avoids_huge_pages: bool,
+    timer_slack: u64,
+    personality: u32,
+}
+
+/// `setresuid` and its kin. -1 leaves an id as it is.
+pub fn set_ids(ids: &[u64]) -> Answer {
+    ensure(ids.iter().all(|id| [USER, u32::MAX].contains(&(*id as u32))), EPERM)
+}
+
+fn padded<const N: usize>(text: &[u8]) -> [u8; N] {
+    core::array::from_fn(|nth| text.get(nth).copied().filter(|_| nth < N - 1).unwrap_or(0))
+}
+
+/// How many words the capability sets have in the version that a header names.
+fn capability_words(header: UserPtr<u32>) -> Result<usize, Stop> {
+    match header.read()? {
+        _LINUX_CAPABILITY_VERSION_1 => Ok(3),
+        _LINUX_CAPABILITY_VERSION_2 | _LINUX_CAPABILITY_VERSION_3 => Ok(6),
+        _ => header.write(_LINUX_CAPABILITY_VERSION_3).and(Err(EINVAL)),
+    }
 }
 
 impl Process {
-    pub fn uname(&self, to: u64) -> Answer {
-        const FIELD: u64 = 65;
-        bytes_mut(to, 6 * FIELD).fill(0);
-        let fields: [&[u8]; 5] = [b"Linux", &self.setup.host_name, b"5.15.0", b"#1 SMP", x86_64::NAME];
-        for (nth, field) in (0..).zip(fields) {
-            copy_out(field, to + nth * FIELD, FIELD - 1);
+    pub(super) fn capget(&mut self, header: UserPtr<u32>, to: UserPtr<u32>) -> Answer {
+        let words = match capability_words(header) {
+            Ok(_) | Err(EINVAL) if to.is_null() => return Ok(0),
+            words => words?,
+        };
+        self.row(header.at(1).read()?.try_into().map_err(|_| EINVAL)?)?;
+        to.write_all(&[0; 6][..words]).and(Ok(0))
+    }
+
+    pub(super) fn capset(&mut self, header: UserPtr<u32>, sets: UserPtr<u32>) -> Answer {
+        let words = capability_words(header)?;
+        ensure([0, self.thread().id as u32].contains(&header.at(1).read()?), EPERM)?;
+        ensure(sets.read_all(words as u64)?.iter().all(|set| *set == 0), EPERM)
+    }
+
+    pub(super) fn prctl(&mut self, [request, value, third, fourth, fifth, _]: [u64; 6]) -> Answer {
+        let (it, is_alone) = (&mut self.attributes, third | fourth | fifth == 0);
+        match request as i32 {
+            PR_SET_NAME => UserPtr::new(value).read_text(TASK_COMM_LEN - 1).map(|name| self.thread().name = name).and(Ok(0)),
+            PR_GET_NAME => UserPtr::new(value).write(padded::<TASK_COMM_LEN>(&self.thread().name)).and(Ok(0)),
+            PR_SET_PDEATHSIG if value > _NSIG as u64 => Err(EINVAL),
+            PR_SET_PDEATHSIG => self.set_orphan_rules(self.family.is_subreaper, value as i32),
+            PR_GET_PDEATHSIG => UserPtr::new(value).write(self.family.death_signal).and(Ok(0)),
+            PR_SET_CHILD_SUBREAPER => self.set_orphan_rules(value != 0, self.family.death_signal),
+            PR_GET_CHILD_SUBREAPER => UserPtr::new(value).write(i32::from(self.family.is_subreaper)).and(Ok(0)),
+            PR_SET_DUMPABLE => ensure(value <= 1, EINVAL).inspect(|_| it.is_undumpable = value == 0),
+            PR_GET_DUMPABLE => Ok((!it.is_undumpable).into()),
+            PR_SET_KEEPCAPS => ensure(value <= 1, EINVAL).inspect(|_| it.keeps_capabilities = value == 1),
+            PR_GET_KEEPCAPS => Ok(it.keeps_capabilities.into()),
+            PR_GET_SECUREBITS => Ok(if it.keeps_capabilities { SECBIT_KEEP_CAPS } else { 0 }),
+            PR_SET_NO_NEW_PRIVS => ensure(value == 1 && is_alone, EINVAL).inspect(|_| it.has_no_new_privileges = true),
+            PR_GET_NO_NEW_PRIVS => Ok(it.has_no_new_privileges.into()),
+            PR_SET_THP_DISABLE => ensure(is_alone, EINVAL).inspect(|_| it.avoids_huge_pages = value != 0),
+            PR_GET_THP_DISABLE => Ok(it.avoids_huge_pages.into()),
+            PR_SET_TIMERSLACK => Ok(0).inspect(|_| it.timer_slack = value),
+            PR_GET_TIMERSLACK => Ok(if it.timer_slack == 0 { USUAL_TIMER_SLACK } else { it.timer_slack }),
+            PR_GET_SECCOMP => Ok(0),
+            PR_SET_SECCOMP => Err(self.refuse("prctl PR_SET_SECCOMP", EINVAL)),
+            PR_CAPBSET_READ => ensure(value <= CAP_LAST_CAP, EINVAL).and(Ok(1)),
+            PR_CAPBSET_DROP | PR_SET_SECUREBITS | PR_SET_MM => Err(EPERM),
+            PR_CAP_AMBIENT => match (value, third) {
+                (PR_CAP_AMBIENT_IS_SET | PR_CAP_AMBIENT_LOWER, ..=CAP_LAST_CAP) | (PR_CAP_AMBIENT_CLEAR_ALL, 0) => Ok(0),
+                (PR_CAP_AMBIENT_RAISE, ..=CAP_LAST_CAP) => Err(EPERM),
+                _ => Err(EINVAL),
+            },
+            request @ 1..=PR_SCHED_CORE => Err(self.refuse(&format!("prctl option {request}"), EINVAL)),
+            // Linux 5.15 has no other.
+            _ => Err(EINVAL),
         }
+    }
+
+    fn set_orphan_rules(&mut self, is_subreaper: bool, death_signal: i32) -> Answer {
+        (self.family.is_subreaper, self.family.death_signal) = (is_subreaper, death_signal);
+        self.line.tell(ProcessMessage::Orphans { is_subreaper, death_signal });
         Ok(0)
     }
 
-    pub fn sysinfo(&mut self, to: u64) -> Answer {
-        let mut info = [0_u64; 14];
-        (info[0], info[4], info[5], info[10], info[13]) =
-            (self.clock.read(false) / SECOND, 4 << 30, 2 << 30, 1, 1);
-        put(to, info);
-        Ok(0)
+    pub(super) fn personality(&mut self, new: u32) -> Answer {
+        match new {
+            u32::MAX => Ok(self.attributes.personality.into()),
+            0 | ADDR_NO_RANDOMIZE => Ok(core::mem::replace(&mut self.attributes.personality, new).into()),
+            _ => Err(self.refuse(&format!("personality {new:#x}"), EINVAL)),
+        }
     }
 
-    pub fn getrusage(&self, to: u64) -> Answer {
-        put(to, [0_u64; 18]);
-        put(to, to_timeval(self.clock.spent));
-        Ok(0)
+    pub(super) fn uname(&self, to: UserPtr<[[u8; 65]; 6]>) -> Answer {
+        let fields = [b"Linux", &self.setup.host_name[..], RELEASE.as_bytes(), VERSION.as_bytes(), x86_64::NAME, b"(none)"];
+        to.write(fields.map(padded)).and(Ok(0))
     }
 
-    pub fn times(&mut self, to: u64) -> Answer {
-        const TICK: u64 = SECOND / 100;
-        put(to, [self.clock.spent / TICK, 0, 0, 0]);
-        Ok(self.clock.read(false) / TICK)
+    pub(super) fn sysinfo(&mut self, to: UserPtr<Sysinfo>) -> Answer {
+        let (uptime, procs) = (self.read_clock(false).div_ceil(SECOND), self.rows(-1)?.len() as u64);
+        let (totalram, freeram) = (TOTAL_MEMORY, FREE_MEMORY);
+        to.write(Sysinfo { uptime, procs, totalram, freeram, mem_unit: 1, ..Sysinfo::default() }).and(Ok(0))
+    }
+
+    pub(super) fn getrandom(&mut self, to: UserPtr, size: u64, flags: u64) -> Answer {
+        ensure(matches!(flags & !GRND_NONBLOCK, 0 | GRND_RANDOM | GRND_INSECURE), EINVAL)?;
+        let (mut done, mut part) = (0, [0; 256]);
+        while done < size {
+            self.entropy.fill(&mut part);
+            match to.at(done).write_up_to(size - done, &part) {
+                Err(_) if done > 0 => break,
+                written => done += written?,
+            }
+        }
+        Ok(done)
     }
 }

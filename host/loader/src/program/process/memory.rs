@@ -4,176 +4,306 @@
 //! |---|---|
 //! | 0 | programs with fixed addresses, and what a program asks for |
 //! | `HEAP` | `brk` |
-//! | `MAPS` | `mmap`. An address is never used twice |
+//! | `MAPS` | `mmap`. The search for room goes on from the last mapping, and wraps around |
 //! | `line::STACK` | the first thread's stack |
-//! | `VDSO` | the vDSO. `execve` keeps everything from here on |
+//! | `VDSO` | the vDSO. `execve` keeps everything from here on, and no call of the program changes it |
 //! | `LOADER` | the loader's code, then its heap |
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use crate::line::Trouble;
-use crate::program::{
-    Process,
-    kernel::{Answer, EEXIST, EINVAL, ENOENT, ENOMEM, bytes_mut, put, real},
-    simulator,
+use super::{ensure, mappings::{Mapping, Mappings, Origin}};
+use crate::{
+    abi::{errno::*, process::*},
+    line::STACK,
+    program::{Process, kernel::{Answer, syscall}, user::{PAGE, UserPtr}, vdso::VDSO},
 };
 
-pub const PAGE: u64 = 4096;
-const HEAP: u64 = 0x1000_0000_0000;
-const MAPS: u64 = 0x2000_0000_0000;
-pub const VDSO: u64 = 0x5fff_ffff_0000;
-pub const LOADER: u64 = 0x6000_0000_0000;
-pub const LOADER_SIZE: u64 = 1 << 24;
-pub const LOADER_HEAP: u64 = LOADER + (1 << 32);
-
-pub const READ_WRITE: u64 = 3;
-pub const FIXED: u64 = 0x10;
-pub const ANONYMOUS_PRIVATE: u64 = 0x22 | NO_RESERVE;
-const ANONYMOUS_SHARED: u64 = 0x21;
-const NO_RESERVE: u64 = 0x4000;
-const IN_32_BITS: u64 = 0x40;
-const HUGE_PAGES: u64 = 0x40000;
-const FIXED_IF_FREE: u64 = 0x100000;
+pub const MMAP_MIN_ADDR: u64 = 1 << 16;
+const LOW_MAPS: Range<u64> = 1 << 30..1 << 31;
+pub const HEAP: u64 = 0x1000_0000_0000;
+const LARGEST_STACK: u64 = 1 << 30;
+const MAPS: Range<u64> = 0x2000_0000_0000..STACK.0 - LARGEST_STACK;
+/// Where the addresses of a process end on Linux.
+const TASK_SIZE: u64 = (1 << 47) - PAGE;
 
 #[derive(Default)]
 pub struct Memory {
-    /// The sizes of what `brk` and `mmap` have given out, and of what lies in the first 32 bits.
+    pub mappings: Mappings,
+    /// The System V segments that the simulator knows to be attached.
+    pub segments: Vec<i32>,
+    /// The size of what `brk` has given out.
     heap: u64,
-    mapped: u64,
-    mapped_low: u64,
-    /// The size and the address of each segment of `shmget`.
-    segments: Vec<[u64; 2]>,
+    /// Where the search for room begins.
+    next: u64,
+    /// `MCL_FUTURE`.
+    locks_new: bool,
+}
+
+/// The pages of a range. `error` is for one that wraps around.
+pub fn pages_of(at: u64, size: u64, error: Stop) -> Result<Range<u64>, Stop> {
+    ensure(at.is_multiple_of(PAGE), EINVAL)?;
+    Ok(at..size.checked_next_multiple_of(PAGE).and_then(|size| at.checked_add(size)).ok_or(error)?)
 }
 
 impl Memory {
     /// Removes all memory of the program.
     pub fn clear(&mut self) {
-        let _ = real!(munmap, 0, VDSO);
-        *self = Memory::default();
+        let _ = syscall!(munmap, 0, VDSO);
+        *self = Memory { segments: core::mem::take(&mut self.segments), ..Memory::default() };
     }
 
+    /// A child has no locks, and lacks what `MADV_DONTFORK` has marked.
+    pub fn after_fork(&mut self) {
+        let marked = self.mappings.all().filter(|(_, it)| it.is_locked || it.stays_in_parent);
+        for (range, is_gone) in marked.map(|(range, it)| (range, it.stays_in_parent)).collect::<Vec<_>>() {
+            match is_gone {
+                true => self.mappings.remove(range),
+                false => self.mappings.change(range, |it| it.is_locked = false),
+            }
+        }
+        self.locks_new = false;
+    }
+
+    pub fn find_room(&mut self, size: u64) -> Answer {
+        let ahead = self.mappings.gap(self.next.max(MAPS.start)..MAPS.end, size);
+        ahead.or_else(|| self.mappings.gap(MAPS, size)).inspect(|at| self.next = at + size).ok_or(ENOMEM)
+    }
+
+    fn is_free(&self, at: u64, size: u64) -> bool {
+        at >= MMAP_MIN_ADDR && at.saturating_add(size) <= VDSO && self.mappings.gap(at..at + size, size).is_some()
+    }
+
+    /// `mmap` of a real descriptor, whatever the limits are.
     pub fn map(&mut self, [wanted, size, protection, flags, descriptor, offset]: [u64; 6]) -> Answer {
-        let map_at = |at: u64, how: u64| real!(mmap, at, size, protection, flags | how, descriptor, offset);
-        let is_below_loader = wanted.saturating_add(size) <= VDSO;
-        // Whether a machine has huge pages must not change the run.
-        if flags & HUGE_PAGES != 0 || size > MAPS {
-            return Err(ENOMEM);
-        }
-        if flags & (FIXED | FIXED_IF_FREE) != 0 {
-            return if is_below_loader { map_at(wanted, 0) } else { Err(ENOMEM) };
-        }
-        if wanted != 0
-            && is_below_loader
-            && let Ok(at) = map_at(wanted & !(PAGE - 1), FIXED_IF_FREE)
-        {
-            return Ok(at);
-        }
-        let (first, end, used) = match flags & IN_32_BITS {
-            0 => (MAPS, crate::line::STACK.0, &mut self.mapped),
-            _ => (1 << 30, 1 << 31, &mut self.mapped_low),
+        ensure(size > 0, EINVAL)?;
+        // The machine has no huge pages.
+        ensure(size < VDSO && flags & MAP_HUGETLB == 0, ENOMEM)?;
+        let (size, hint) = (size.next_multiple_of(PAGE), wanted / PAGE * PAGE);
+        let at = if flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0 {
+            ensure(pages_of(wanted, size, ENOMEM)?.end <= VDSO, ENOMEM)?;
+            ensure(wanted >= MMAP_MIN_ADDR, EPERM)?;
+            ensure(flags & MAP_FIXED_NOREPLACE == 0 || self.is_free(wanted, size), EEXIST)?;
+            wanted
+        } else if self.is_free(hint, size) {
+            hint
+        } else if flags & MAP_32BIT != 0 {
+            self.mappings.gap(LOW_MAPS, size).ok_or(ENOMEM)?
+        } else {
+            self.find_room(size)?
         };
-        while first + *used + size < end {
-            let result = map_at(first + *used, FIXED_IF_FREE);
-            *used += size.next_multiple_of(PAGE);
-            if result != Err(EEXIST) {
-                return result;
+        // The real machine's free memory and limits must not count. Harmless: `MAP_GROWSDOWN` has no room to grow into,
+        // because mappings lie side by side.
+        let real_flags = flags & !(MAP_LOCKED | MAP_GROWSDOWN | MAP_FIXED_NOREPLACE) | MAP_FIXED | MAP_NORESERVE;
+        syscall!(mmap, at, size, protection, real_flags, descriptor, offset)?;
+        let (is_shared, is_locked) = (flags & MAP_TYPE != MAP_PRIVATE, self.locks_new || flags & MAP_LOCKED != 0);
+        let base = if is_shared || flags & MAP_ANONYMOUS == 0 { at.wrapping_sub(offset) } else { 0 };
+        self.mappings.insert(at..at + size, Mapping { base, protection, is_shared, is_locked, ..Mapping::default() });
+        Ok(at)
+    }
+
+    pub fn map_anonymous(&mut self, at: u64, size: u64, protection: u64, flags: u64) -> Answer {
+        self.map([at, size, protection, flags | MAP_PRIVATE | MAP_ANONYMOUS, u64::MAX, 0])
+    }
+
+    /// Notes what a new mapping is.
+    pub fn label(&mut self, at: u64, size: u64, origin: &Origin) {
+        self.mappings.change(at..at + size.next_multiple_of(PAGE), |it| it.origin = origin.clone());
+    }
+
+    fn unmap(&mut self, range: Range<u64>) -> Answer {
+        if range.start < range.end {
+            syscall!(munmap, range.start, range.end - range.start)?;
+            self.mappings.remove(range);
+        }
+        Ok(0)
+    }
+
+    /// Makes the first thread's stack at least as large as its limit.
+    pub fn grow_stack(&mut self, limit: u64, protection: u64) -> Answer {
+        let bottom = STACK.1 - limit.min(LARGEST_STACK) / PAGE * PAGE;
+        let end = self.mappings.within(bottom..STACK.1).next().map_or(STACK.1, |it| it.0.start);
+        if bottom < end {
+            self.map_anonymous(bottom, end - bottom, protection, MAP_FIXED)?;
+            self.label(bottom, end - bottom, &Origin::Stack);
+        }
+        Ok(0)
+    }
+
+    /// Fails with `error` if a range has a hole.
+    pub fn check_mapped(&self, range: Range<u64>, error: Stop) -> Answer {
+        ensure(self.mappings.mapped_until(range.clone()) == range.end, error)
+    }
+
+    pub fn madvise(&mut self, at: u64, size: u64, advice: u64) -> Answer {
+        let range = pages_of(at, size, EINVAL)?;
+        let advise = |advice| syscall!(madvise, at, range.end.min(VDSO).saturating_sub(at), advice);
+        let any = |test: fn(&Mapping) -> bool| self.mappings.size_within(range.clone(), test) > 0;
+        match advice {
+            MADV_DONTNEED | MADV_FREE | MADV_REMOVE if any(|it| it.is_locked) => Err(EINVAL),
+            MADV_FREE if any(|it| it.base != 0) => Err(EINVAL),
+            // The real kernel would discard such pages only when it lacks memory.
+            MADV_FREE => advise(MADV_DONTNEED),
+            MADV_DONTNEED | MADV_REMOVE | MADV_WIPEONFORK | MADV_KEEPONFORK => advise(advice),
+            MADV_DONTFORK | MADV_DOFORK => {
+                self.mappings.change(range.clone(), |it| it.stays_in_parent = advice == MADV_DONTFORK);
+                advise(advice)
             }
+            // Harmless: these are about paging, huge pages and core dumps, and change no byte.
+            MADV_NORMAL..=MADV_WILLNEED | MADV_MERGEABLE..=MADV_DODUMP | MADV_COLD..=MADV_POPULATE_WRITE => Ok(0),
+            _ => Err(EINVAL),
+        }?;
+        self.check_mapped(range, ENOMEM)
+    }
+
+    /// Every page that is mapped is in memory.
+    pub fn mincore(&self, at: u64, size: u64, to: UserPtr) -> Answer {
+        self.check_mapped(pages_of(at, size, ENOMEM)?, ENOMEM)?;
+        let (count, mut done) = (size.div_ceil(PAGE), 0);
+        while done < count {
+            done += to.at(done).write_up_to(count - done, &[1; 256])?;
         }
-        Err(ENOMEM)
+        Ok(0)
     }
 
-    pub fn map_anonymous(&mut self, size: u64, protection: u64) -> Answer {
-        self.map([0, size, protection, ANONYMOUS_PRIVATE, u64::MAX, 0])
-    }
-
-    pub fn remap(&mut self, [at, size, new_size, flags, new_at, _]: [u64; 6]) -> Answer {
-        const MAY_MOVE: u64 = 1;
-        const MOVES_TO: u64 = 2;
-        if flags != MAY_MOVE {
-            return real!(mremap, at, size, new_size, flags, new_at);
-        }
-        real!(mremap, at, size, new_size, 0).or_else(|_| {
-            real!(mremap, at, size, new_size, MAY_MOVE | MOVES_TO, self.map_anonymous(new_size, 0)?)
-        })
-    }
-
-    pub fn brk(&mut self, wanted: u64) -> Answer {
-        if (HEAP..MAPS).contains(&wanted) {
-            let (end, new_end) = ((HEAP + self.heap).next_multiple_of(PAGE), wanted.next_multiple_of(PAGE));
-            let changed = match new_end.cmp(&end) {
-                core::cmp::Ordering::Less => real!(munmap, new_end, end - new_end),
-                core::cmp::Ordering::Equal => Ok(0),
-                core::cmp::Ordering::Greater => {
-                    real!(mmap, end, new_end - end, READ_WRITE, ANONYMOUS_PRIVATE | FIXED_IF_FREE, -1_i64, 0)
-                }
-            };
-            if changed.is_ok() {
-                self.heap = wanted - HEAP;
-            }
-        }
-        Ok(HEAP + self.heap)
-    }
-
-    /// `shmget`. A segment is shared with the children of `fork`, but no other process finds it by its key. A real one
-    /// would outlive the run.
-    pub fn create_segment(&mut self, key: u64, size: u64, flags: u64) -> Answer {
-        const CREATES: u64 = 0o1000;
-        if key as i32 != 0 && flags & CREATES == 0 {
-            return Err(ENOENT);
-        }
-        let at = self.map([0, size, READ_WRITE, ANONYMOUS_SHARED, u64::MAX, 0])?;
-        self.segments.push([size, at]);
-        Ok(self.segments.len() as u64)
-    }
-
-    /// `shmat`.
-    pub fn segment(&self, id: u64) -> Answer {
-        self.segments.get((id as usize).wrapping_sub(1)).map(|[_, at]| *at).ok_or(EINVAL)
-    }
-
-    /// `shmctl`.
-    pub fn control_segment(&self, id: u64, command: u64, to: u64) -> Answer {
-        const STATUS: u64 = 2;
-        self.segment(id)?;
-        if command & 0xff == STATUS {
-            let mut status = [0; 14];
-            (status[6], status[11]) = (self.segments[id as usize - 1][0], 1);
-            put(to, status);
-        }
+    pub fn munlockall(&mut self) -> Answer {
+        self.locks_new = false;
+        self.mappings.change(0..VDSO, |it| it.is_locked = false);
         Ok(0)
     }
 }
 
-pub fn advise(at: u64, size: u64, advice: u64) -> Answer {
-    const DISCARD: u64 = 4;
-    /// The real kernel discards such pages only when it lacks memory.
-    const DISCARD_LATER: u64 = 8;
-    const WIPE_ON_FORK: u64 = 18;
-    match advice {
-        DISCARD | DISCARD_LATER => real!(madvise, at, size, DISCARD),
-        WIPE_ON_FORK => real!(madvise, at, size, advice),
-        0..=25 => Ok(0),
-        _ => Err(EINVAL),
-    }
-}
-
-/// `mincore`: every page that is mapped is in memory.
-pub fn resident_pages(at: u64, size: u64, to: u64) -> Answer {
-    real!(mincore, at, size, to)?;
-    bytes_mut(to, size.div_ceil(PAGE)).fill(1);
-    Ok(0)
-}
-
 impl Process {
-    /// Looks at the present size, not at the peak: that begins with the size of the simulator.
-    pub fn end_if_too_large(&self) {
-        let Ok(file) = real!(openat, 0, c"/proc/self/statm".as_ptr(), 0) else { return };
-        let mut text = [0_u8; 128];
-        let _ = (real!(read, file, text.as_mut_ptr(), text.len()), real!(close, file));
-        let resident = text.split(|byte| *byte == b' ').nth(1).unwrap_or_default();
-        let pages = resident.iter().fold(0, |number, digit| number * 10 + u64::from(digit & 15));
-        if pages * PAGE > self.setup.memory_limit {
-            simulator::end_at_once(&Trouble::TooMuchMemory);
+    /// Whether a limit allows the mappings of a kind to cover `size` more bytes, in place of `replaced`.
+    fn has_room(&self, resource: u64, counts: fn(&Mapping) -> bool, size: u64, replaced: Range<u64>) -> bool {
+        let (limit, all) = (self.limit(resource), &self.memory.mappings);
+        limit == RLIM_INFINITY || (all.size(counts) - all.size_within(replaced, counts)).saturating_add(size) <= limit
+    }
+
+    fn check_limits(&self, size: u64, is_data: bool, replaced: Range<u64>) -> Answer {
+        ensure(self.has_room(RLIMIT_AS, |it| it.origin != Origin::Stack, size, replaced.clone()), ENOMEM)?;
+        ensure(!is_data || self.has_room(RLIMIT_DATA, Mapping::is_data, size, replaced), ENOMEM)
+    }
+
+    pub(super) fn check_growth(&self, size: u64, is_data: bool) -> Answer {
+        self.check_limits(size, is_data, 0..0)
+    }
+
+    fn check_locking(&self, size: u64, replaced: Range<u64>, error: Stop) -> Answer {
+        ensure(self.limit(RLIMIT_MEMLOCK) > 0, EPERM)?;
+        ensure(self.has_room(RLIMIT_MEMLOCK, |it| it.is_locked, size, replaced), error)
+    }
+
+    pub(super) fn mmap(&mut self, arguments @ [at, size, protection, flags, descriptor, _]: [u64; 6]) -> Answer {
+        let replaced = if flags & MAP_FIXED != 0 { at..at.saturating_add(size) } else { 0..0 };
+        self.check_limits(size, protection & PROT_WRITE != 0 && flags & MAP_TYPE == MAP_PRIVATE, replaced)?;
+        if self.memory.locks_new || flags & MAP_LOCKED != 0 {
+            self.check_locking(size, 0..0, EAGAIN)?;
         }
+        let at = self.map(arguments)?;
+        if flags & MAP_ANONYMOUS == 0 {
+            let path = self.descriptor_path(descriptor as i32).unwrap_or_default();
+            self.memory.label(at, size, &Origin::File(path.into()));
+        }
+        self.after_unmapping();
+        Ok(at)
+    }
+
+    pub(super) fn munmap(&mut self, at: u64, size: u64) -> Answer {
+        let end = pages_of(at, size, EINVAL)?.end;
+        ensure(size > 0 && end <= TASK_SIZE, EINVAL)?;
+        self.memory.unmap(at..end.min(VDSO)).inspect(|_| self.after_unmapping())
+    }
+
+    fn after_unmapping(&mut self) {
+        if !self.memory.segments.is_empty() {
+            self.tell_attached();
+        }
+    }
+
+    pub(super) fn mprotect(&mut self, at: u64, size: u64, protection: u64) -> Answer {
+        let (mut range, all) = (pages_of(at, size, ENOMEM)?, &self.memory.mappings);
+        if protection & PROT_GROWSDOWN != 0 {
+            range.start = all.at(at).filter(|it| it.1.origin == Origin::Stack).ok_or(EINVAL)?.0.start;
+        }
+        let protection = protection & !PROT_GROWSDOWN;
+        // Linux changes the pages up to the first hole.
+        let end = all.mapped_until(range.clone());
+        if protection & PROT_WRITE != 0 {
+            let private = all.size_within(range.clone(), |it| !it.is_shared);
+            ensure(self.has_room(RLIMIT_DATA, Mapping::is_data, private, range.clone()), ENOMEM)?;
+        }
+        syscall!(mprotect, range.start, end - range.start, protection)?;
+        self.memory.mappings.change(range.start..end, |it| it.protection = protection);
+        ensure(end == range.end, ENOMEM)
+    }
+
+    pub(super) fn mremap(&mut self, [at, size, new_size, flags, wanted, _]: [u64; 6]) -> Answer {
+        let old = pages_of(at, size, EINVAL)?;
+        let (size, new_size) = (old.end - at, pages_of(0, new_size, EINVAL)?.end);
+        let is_known = flags == 0 || flags & !(MREMAP_FIXED | MREMAP_DONTUNMAP) == MREMAP_MAYMOVE;
+        ensure(is_known && new_size > 0, EINVAL)?;
+        let mut mapping = self.memory.mappings.at(at).filter(|_| old.end <= VDSO).ok_or(EFAULT)?.1.clone();
+        ensure(new_size < VDSO, ENOMEM)?;
+        if new_size > size {
+            self.check_growth(new_size - size, mapping.is_data())?;
+        }
+        let move_to = |to: u64| syscall!(mremap, at, size, new_size, flags | MREMAP_FIXED, to);
+        let to = if flags & MREMAP_FIXED != 0 {
+            ensure(wanted >= MMAP_MIN_ADDR && pages_of(wanted, new_size, EINVAL)?.end <= VDSO, EINVAL)?;
+            move_to(wanted)?
+        } else if flags & MREMAP_DONTUNMAP == 0 && new_size <= size {
+            return self.memory.unmap(at + new_size..old.end).and(Ok(at));
+        } else if flags & MREMAP_DONTUNMAP == 0 && self.memory.is_free(old.end, new_size - size) {
+            syscall!(mremap, at, size, new_size, 0)?
+        } else {
+            ensure(flags != 0, ENOMEM)?;
+            move_to(self.memory.find_room(new_size)?)?
+        };
+        if flags & MREMAP_DONTUNMAP == 0 {
+            self.memory.mappings.remove(old);
+        }
+        if mapping.base != 0 {
+            mapping.base = mapping.base.wrapping_add(to).wrapping_sub(at);
+        }
+        self.memory.mappings.insert(to..to + new_size, mapping);
+        self.after_unmapping();
+        Ok(to)
+    }
+
+    pub(super) fn brk(&mut self, wanted: u64) -> Answer {
+        if (HEAP..MAPS.start).contains(&wanted) && self.resize_heap(wanted.next_multiple_of(PAGE)).is_ok() {
+            self.memory.heap = wanted - HEAP;
+        }
+        Ok(HEAP + self.memory.heap)
+    }
+
+    fn resize_heap(&mut self, new_end: u64) -> Answer {
+        let end = (HEAP + self.memory.heap).next_multiple_of(PAGE);
+        let size @ 1.. = new_end.saturating_sub(end) else { return self.memory.unmap(new_end..end) };
+        self.check_growth(size, true)?;
+        let mapped = self.memory.map_anonymous(end, size, PROT_READ | PROT_WRITE, MAP_FIXED_NOREPLACE);
+        mapped.inspect(|_| self.memory.label(end, size, &Origin::Heap))
+    }
+
+    /// `mlock` and `munlock`. The machine has no swap, so a lock only counts against its limit.
+    pub(super) fn lock_memory(&mut self, at: u64, size: u64, locks: bool) -> Answer {
+        let range = pages_of(at / PAGE * PAGE, size.saturating_add(at % PAGE), EINVAL)?;
+        if locks {
+            self.check_locking(range.end - range.start, range.clone(), ENOMEM)?;
+        }
+        let end = self.memory.mappings.mapped_until(range.clone());
+        self.memory.mappings.change(range.start..end, |it| it.is_locked = locks);
+        ensure(end == range.end, ENOMEM)
+    }
+
+    pub(super) fn mlockall(&mut self, flags: u64) -> Answer {
+        ensure((1..=MCL_CURRENT | MCL_FUTURE).contains(&(flags & !MCL_ONFAULT)), EINVAL)?;
+        // Linux counts only the used part of the stack.
+        let counts = |it: &Mapping| flags & MCL_CURRENT != 0 && it.origin != Origin::Stack;
+        self.check_locking(self.memory.mappings.size(counts), 0..VDSO, ENOMEM)?;
+        self.memory.mappings.change(0..VDSO, |it| it.is_locked |= counts(it));
+        self.memory.locks_new = flags & MCL_FUTURE != 0;
+        Ok(0)
     }
 }

@@ -1,94 +1,122 @@
-//! The program's signals. The real kernel knows nothing of its handlers and masks.
+//! Pending signals, and how a thread takes one. The real kernel knows nothing of the program's handlers and masks.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use crate::line::{NEVER, Signal};
-use crate::program::{
-    Process,
-    clocks::{span, to_timespec},
-    descriptors::Kind,
-    kernel::{Answer, EAGAIN, EINVAL, ESRCH, Stop, get, optional, put, real},
-    x86_64::nr,
+use super::ensure;
+use crate::{
+    abi::{errno::*, nr, process::*, threads::{FUTEX_CLOCK_REALTIME, FUTEX_LOCK_PI, FUTEX_LOCK_PI2, FUTEX_PRIVATE_FLAG, TIMER_ABSTIME}},
+    line::{NEVER, ProcessMessage, Signal, USER},
+    program::{Process, clocks::Timespec, kernel::Answer, threads::Thread, user::{Pod, UserPtr}},
 };
 
-pub const IGNORE: u64 = 1;
-pub const SET_MASK: u64 = 2;
+const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
+const STOPPING: u64 = bit(SIGSTOP) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
 
-const SIGKILL: i32 = 9;
-const SIGSTOP: i32 = 19;
-const SIGURG: i32 = 23;
-/// SIGCHLD, SIGCONT, the four that stop a process, SIGURG and SIGWINCH.
-const HARMLESS: [i32; 8] = [17, 18, 19, 20, 21, 22, 23, 28];
+pod! {
+    /// `struct sigaction`, as the kernel has it.
+    pub struct Sigaction { sa_handler: u64, sa_flags: u64, sa_restorer: u64, sa_mask: u64 }
 
-const ON_SIGNAL_STACK: u64 = 0x0800_0000;
-const RESTARTS: u64 = 0x1000_0000;
-const NOT_DEFERRED: u64 = 0x4000_0000;
-const ONLY_ONCE: u64 = 0x8000_0000;
+    /// `siginfo_t`. A timer has its id and its overrun in the place of the sender.
+    pub struct Siginfo {
+        si_signo: i32, si_errno: i32, pub si_code: i32, padding: i32, pub si_pid: i32, pub si_uid: u32, pub si_value: i64,
+        rest: [u64; 12],
+    }
 
-/// `struct sigaction`, as the kernel has it.
-#[derive(Clone, Copy, Default)]
-#[repr(C)]
-struct Action {
-    handler: u64,
-    flags: u64,
-    restorer: u64,
-    mask: u64,
+    /// `stack_t`.
+    pub struct SignalStack { ss_sp: u64, ss_flags: u32, padding: u32, ss_size: u64 }
+}
+
+impl Siginfo {
+    pub fn of(it: &Signal) -> Siginfo {
+        let si_uid = if it.code == SI_TIMER || it.sender == 0 { it.overrun as u32 } else { USER };
+        Siginfo { si_signo: it.number, si_code: it.code, si_pid: it.sender, si_uid, si_value: it.value, ..Siginfo::default() }
+    }
+}
+
+impl SignalStack {
+    fn is_in_use(&self, pointer: u64) -> bool {
+        self.ss_flags & SS_AUTODISARM == 0 && pointer > self.ss_sp && pointer - self.ss_sp <= self.ss_size
+    }
+
+    fn shown(self, is_in_use: bool) -> SignalStack {
+        let state = if self.ss_size == 0 { SS_DISABLE } else { SS_ONSTACK * u32::from(is_in_use) };
+        SignalStack { ss_flags: self.ss_flags | state, ..self }
+    }
+
+    fn set(&mut self, new: SignalStack, pointer: u64) -> Answer {
+        ensure(!self.is_in_use(pointer), EPERM)?;
+        *self = match new.ss_flags & !SS_AUTODISARM {
+            SS_DISABLE => SignalStack::default(),
+            0 | SS_ONSTACK if new.ss_size < MINSIGSTKSZ => return Err(ENOMEM),
+            0 | SS_ONSTACK => SignalStack { ss_flags: new.ss_flags & SS_AUTODISARM, padding: 0, ..new },
+            _ => return Err(EINVAL),
+        };
+        Ok(0)
+    }
+}
+
+/// The same bytes as another type of the same size.
+fn cast<T: Pod>(value: impl Pod) -> T {
+    T::from_bytes(value.as_bytes()).expect("the sizes are equal")
+}
+
+pub const fn bit(signal: i32) -> u64 {
+    1 << (signal - 1)
+}
+
+pub fn blockable(mask: u64) -> u64 {
+    mask & !bit(SIGKILL) & !bit(SIGSTOP)
 }
 
 #[derive(Default)]
 pub struct Signals {
-    actions: BTreeMap<i32, Action>,
-    /// Signals that wait, each with its thread if it is meant for one.
-    pending: Vec<(Option<i32>, Signal)>,
+    actions: BTreeMap<i32, Sigaction>,
+    /// In the order of delivery: those for a thread first, and then by number.
+    pub(super) pending: Vec<Signal>,
+    /// Whether the process has ever had a signalfd.
+    pub(super) has_descriptor: bool,
 }
 
 impl Signals {
-    fn action(&self, signal: i32) -> Action {
+    fn action(&self, signal: i32) -> Sigaction {
         self.actions.get(&signal).copied().unwrap_or_default()
     }
 
-    fn pending_set(&self) -> u64 {
-        self.pending.iter().fold(0, |set, (_, signal)| set | bit(signal.number))
+    /// The signals that wait for a thread, or for the process if that is 0.
+    pub fn pending_for(&self, thread: i32) -> u64 {
+        self.pending.iter().filter(|it| it.thread == thread).fold(0, |set, it| set | bit(it.number))
     }
 
-    /// A child of `fork` begins without pending signals.
-    pub fn forget_pending(&mut self) {
-        self.pending.clear();
+    /// The signals that are set to be ignored, and those that have a handler.
+    pub fn ignored_and_caught(&self) -> [u64; 2] {
+        [SIG_IGN..=SIG_IGN, SIG_IGN + 1..=u64::MAX].map(|handlers| {
+            self.actions.iter().filter(|it| handlers.contains(&it.1.sa_handler)).map(|it| bit(*it.0)).sum()
+        })
     }
 
-    /// A new program has no handlers. Ignored signals stay ignored.
-    pub fn forget_handlers(&mut self) {
-        self.actions.retain(|_, action| action.handler == IGNORE);
+    fn ignores(&self, signal: i32) -> bool {
+        let handler = self.action(signal).sa_handler;
+        handler == SIG_IGN || handler == SIG_DFL && IGNORED_BY_DEFAULT & bit(signal) != 0
     }
-}
-
-fn bit(signal: i32) -> u64 {
-    1 << (signal - 1)
-}
-
-fn blockable(mask: u64) -> u64 {
-    mask & !bit(SIGKILL) & !bit(SIGSTOP)
-}
-
-/// `siginfo_t`.
-fn info_of(signal: &Signal) -> [u64; 16] {
-    let mut info = [0; 16];
-    let sender = u64::from(signal.sender as u32) | u64::from(crate::line::USER) << 32;
-    info[..4].copy_from_slice(&[
-        signal.number as u64,
-        u64::from(signal.code as u32),
-        sender,
-        signal.value as u64,
-    ]);
-    info
 }
 
 impl Process {
     /// Makes a signal pending, for one thread or for the process.
     pub fn post(&mut self, thread: Option<i32>, signal: Signal) {
-        let is_pending = self.signals.pending.iter().any(|it| it.0 == thread && it.1.number == signal.number);
-        if !is_pending || signal.number > 31 {
-            self.signals.pending.push((thread, signal));
+        let signal = Signal { thread: thread.unwrap_or(signal.thread), ..signal };
+        let (action, pending) = (self.signals.action(signal.number), &mut self.signals.pending);
+        match (signal.number, signal.code) {
+            (SIGKILL, _) => self.exit(SIGKILL),
+            (SIGCHLD, CLD_EXITED..=CLD_CONTINUED) if action.sa_handler == SIG_IGN => return,
+            (SIGCHLD, CLD_STOPPED | CLD_CONTINUED) if action.sa_flags & SA_NOCLDSTOP != 0 => return,
+            (SIGCONT, _) => pending.retain(|it| STOPPING & bit(it.number) == 0),
+            (number, _) if STOPPING & bit(number) != 0 => pending.retain(|it| it.number != SIGCONT),
+            _ => {}
+        }
+        let is_queued = signal.number >= SIGRTMIN || signal.code == SI_TIMER;
+        if is_queued || pending.iter().all(|it| (it.thread, it.number) != (signal.thread, signal.number)) {
+            let rank = |it: &Signal| (it.thread == 0, it.number);
+            pending.insert(pending.partition_point(|it| rank(it) <= rank(&signal)), signal);
             self.update_signal_descriptors();
         }
     }
@@ -102,241 +130,199 @@ impl Process {
     /// The place among the pending signals of the next one that a thread takes. As on Linux, a signal for the process goes
     /// to its first thread unless that blocks it.
     pub fn signal_for(&self, index: usize) -> Option<usize> {
-        self.signals.pending.iter().position(|(target, signal)| {
-            let takes = |thread: &crate::program::threads::Thread| {
+        self.signals.pending.iter().position(|signal| {
+            let takes = |thread: &Thread| {
                 let open = !thread.mask | thread.call.as_ref().map_or(0, |call| call.awaited);
-                target.is_none_or(|id| id == thread.id) && open & bit(signal.number) != 0
+                [0, thread.id].contains(&signal.thread) && open & bit(signal.number) != 0
             };
-            self.threads.iter().position(takes) == Some(index)
+            takes(&self.threads[index]) && !self.threads[..index].iter().any(takes)
         })
     }
 
-    /// Drops the signals that are ignored, and ends the process at one that has no handler. Blocked signals wait.
+    /// Drops the signals that are ignored. Stops or ends the process at one that has no handler. Blocked signals wait.
     pub fn apply_default_actions(&mut self) {
         let mut at = 0;
-        while let Some((target, signal)) = self.signals.pending.get(at) {
-            let (number, handler) = (signal.number, self.signals.action(signal.number).handler);
-            let mut threads = self.threads.iter().filter(|thread| target.is_none_or(|id| id == thread.id));
-            if handler > IGNORE || threads.all(|thread| thread.mask & bit(number) != 0) {
-                at += 1;
-            } else if handler == IGNORE || HARMLESS.contains(&number) {
+        while let Some(&Signal { number, thread, .. }) = self.signals.pending.get(at) {
+            let mut threads = self.threads.iter().filter(|it| [0, it.id].contains(&thread)).peekable();
+            let is_lost = threads.peek().is_none();
+            let is_blocked = threads.all(|thread| thread.mask & bit(number) != 0);
+            if is_lost || !is_blocked && self.signals.ignores(number) {
                 self.take_signal(at);
+            } else if is_blocked || self.signals.action(number).sa_handler != SIG_DFL {
+                at += 1;
+            } else if STOPPING & bit(number) != 0 {
+                self.take_signal(at);
+                let _ = self.line.ask(ProcessMessage::Stop { signal: number });
+                self.rest(self.clock.now);
+                at = 0;
             } else {
                 self.exit(number);
             }
         }
     }
 
-    fn take_signal(&mut self, at: usize) -> Signal {
-        let (_, signal) = self.signals.pending.remove(at);
+    pub(super) fn take_signal(&mut self, at: usize) -> Signal {
+        let signal = self.signals.pending.remove(at);
+        self.timers.note_delivery(&signal);
         self.update_signal_descriptors();
         signal
     }
 
-    /// Lets the current thread enter the handler of a pending signal. `former_mask` is its mask after the handler, if that
-    /// is not the present one.
-    pub fn run_handler(&mut self, former_mask: Option<u64>) {
-        self.apply_default_actions();
-        if let Some(at) = self.signal_for(self.current) {
+    /// Lets the current thread enter the handlers of its pending signals. `former_mask` is its mask after them, if that is
+    /// not the present one.
+    pub fn run_handler(&mut self, mut former_mask: Option<u64>) {
+        loop {
+            self.apply_default_actions();
+            let Some(at) = self.signal_for(self.current) else { return };
             let signal = self.take_signal(at);
-            self.enter_handler(signal.number, info_of(&signal), former_mask);
+            self.enter_handler(signal.number, cast(Siginfo::of(&signal)), former_mask.take());
         }
     }
 
     fn enter_handler(&mut self, signal: i32, info: [u64; 16], former_mask: Option<u64>) {
         let action = self.signals.action(signal);
-        if action.flags & ONLY_ONCE != 0 {
-            self.signals.actions.remove(&signal);
+        let has = |flag: u64| action.sa_flags & flag != 0;
+        if has(SA_RESETHAND) {
+            self.signals.actions.insert(signal, Sigaction { sa_handler: SIG_DFL, ..action });
         }
         let thread = self.thread();
-        let ([stack, size], pointer) = (thread.signal_stack, thread.context.stack_pointer());
-        let changes_stack =
-            action.flags & ON_SIGNAL_STACK != 0 && size != 0 && pointer.wrapping_sub(stack) >= size;
-        let top = if changes_stack { stack + size } else { pointer };
-        let mask = former_mask.unwrap_or(thread.mask);
-        if thread
-            .context
-            .enter_handler(top, [action.handler, action.restorer], info, mask, [stack, 0, size])
-            .is_err()
-        {
-            self.exit(11);
+        let (stack, pointer) = (thread.signal_stack, thread.context.stack_pointer());
+        let changes_stack = has(SA_ONSTACK) && stack.ss_size != 0 && !stack.is_in_use(pointer);
+        let top = if changes_stack { stack.ss_sp.wrapping_add(stack.ss_size) } else { pointer };
+        let (code, mask) = ([action.sa_handler, action.sa_restorer], former_mask.unwrap_or(thread.mask));
+        match thread.context.enter_handler(top, code, info, mask, cast(stack.shown(false))) {
+            Err(_) if signal == SIGSEGV => self.exit(SIGSEGV),
+            Err(_) => return self.report_bad_frame(),
+            Ok(_) => thread.mask |= action.sa_mask | if has(SA_NODEFER) { 0 } else { bit(signal) },
         }
-        thread.mask |=
-            blockable(action.mask) | if action.flags & NOT_DEFERRED != 0 { 0 } else { bit(signal) };
+        if stack.ss_flags & SS_AUTODISARM != 0 {
+            thread.signal_stack = SignalStack::default();
+        }
+    }
+
+    fn report_bad_frame(&mut self) {
+        self.handle_fault(SIGSEGV, cast(Siginfo { si_signo: SIGSEGV, si_code: SI_KERNEL, ..Siginfo::default() }));
     }
 
     /// A fault of the current thread: a real signal.
     pub fn handle_fault(&mut self, signal: i32, info: [u64; 16]) {
-        if self.signals.action(signal).handler <= IGNORE || self.thread().mask & bit(signal) != 0 {
+        if self.signals.action(signal).sa_handler <= SIG_IGN || self.thread().mask & bit(signal) != 0 {
             self.exit(signal);
         }
         self.enter_handler(signal, info, None);
     }
 
     /// Ends the wait of the current thread if a handler has to run.
-    pub fn interrupt_if_signalled(&mut self, number: u64, arguments: [u64; 6]) {
-        const EINTR: u64 = -4_i64 as u64;
+    pub fn interrupt_if_signalled(&mut self, number: u64, [a, b, _, d, ..]: [u64; 6]) {
         self.apply_default_actions();
         let Some(at) = self.signal_for(self.current) else { return };
-        let action = self.signals.action(self.signals.pending[at].1.number);
-        let (is_sync, now) = (matches!(number, nr::fsync | nr::fdatasync), self.clock.now);
-        let thread = self.thread();
-        let Some(call) = thread.call.take() else { return };
-        let left = to_timespec(call.deadline.saturating_sub(now));
-        match number {
-            nr::nanosleep => put(arguments[1], left),
-            nr::clock_nanosleep if arguments[1] == 0 => put(arguments[3], left),
-            _ => {}
+        let signal = self.signals.pending[at].number;
+        let Some(call) = self.thread().call.take_if(|call| call.awaited & bit(signal) == 0) else { return };
+        let left = Timespec::of(call.deadline.saturating_sub(self.clock.now));
+        let written = match number {
+            nr::nanosleep => UserPtr::new(b).write_optional(left),
+            nr::clock_nanosleep if b & TIMER_ABSTIME == 0 => UserPtr::new(d).write_optional(left),
+            _ => Ok(()),
+        };
+        if let nr::semop | nr::semtimedop = number {
+            self.cancel_semop(a as i32);
         }
+        let wants_restart = self.signals.action(signal).sa_flags & SA_RESTART != 0;
+        let context = &mut self.thread().context;
         if call.done > 0 {
-            thread.context.set_result(call.done);
-        } else if is_sync || action.flags & RESTARTS != 0 && can_restart(number, call.deadline) {
-            thread.context.repeat_call();
+            context.set_result(call.done);
+        } else if restarts(number, b, wants_restart, call.deadline != NEVER) {
+            context.repeat_call();
         } else {
-            thread.context.set_result(EINTR);
+            context.set_result(crate::program::clocks::result_of(written.and(Err(EINTR))) as u64);
         }
         self.run_handler(call.former_mask);
     }
 
-    /// Gives the thread the mask at `address` until its call ends, unless that is null.
-    pub fn mask_during_call(&mut self, address: u64) {
-        if let Some(mask) = optional(address).filter(|_| !self.call().is_repeated) {
+    /// Gives the thread another mask until its call ends, unless the pointer is null.
+    pub fn mask_during_call(&mut self, mask: impl Into<UserPtr<u64>>) -> Answer {
+        if !self.call().is_repeated && let Some(mask) = mask.into().read_optional()? {
             let former = core::mem::replace(&mut self.thread().mask, blockable(mask));
             self.call().former_mask = Some(former);
         }
-    }
-
-    pub fn sigaction(&mut self, signal: i32, new: u64, old: u64) -> Answer {
-        let new: Option<Action> = optional(new);
-        if !(1..=64).contains(&signal) || new.is_some() && matches!(signal, SIGKILL | SIGSTOP) {
-            return Err(EINVAL);
-        }
-        put(old, self.signals.action(signal));
-        self.signals.actions.extend(new.map(|action| (signal, action)));
         Ok(0)
     }
 
-    pub fn sigprocmask(&mut self, how: u64, new: u64, old: u64) -> Answer {
+    pub(super) fn sigaction(&mut self, signal: i32, new: UserPtr<Sigaction>, old: UserPtr<Sigaction>) -> Answer {
+        const FLAGS: u64 =
+            SA_NOCLDSTOP | SA_NOCLDWAIT | SA_SIGINFO | SA_RESTORER | SA_ONSTACK | SA_RESTART | SA_NODEFER | SA_RESETHAND;
+        let (new, former) = (new.read_optional()?, self.signals.action(signal));
+        ensure((1..=_NSIG).contains(&signal), EINVAL)?;
+        if let Some(new) = new {
+            ensure(blockable(bit(signal)) != 0, EINVAL)?;
+            self.set_action(signal, Sigaction { sa_mask: blockable(new.sa_mask), sa_flags: new.sa_flags & FLAGS, ..new });
+            if self.signals.ignores(signal) {
+                self.signals.pending.retain(|it| it.number != signal);
+                self.update_signal_descriptors();
+            }
+        }
+        old.write_optional(former).and(Ok(0))
+    }
+
+    fn set_action(&mut self, signal: i32, new: Sigaction) {
+        let reaps = |it: Sigaction| signal == SIGCHLD && (it.sa_handler == SIG_IGN || it.sa_flags & SA_NOCLDWAIT != 0);
+        if self.signals.actions.insert(signal, new).is_some_and(reaps) != reaps(new) {
+            self.line.tell(ProcessMessage::Reaps { at_once: reaps(new) });
+        }
+    }
+
+    /// A new program has no handlers. Ignored signals stay ignored.
+    pub(super) fn forget_handlers(&mut self) {
+        for (signal, action) in self.signals.actions.clone() {
+            let sa_handler = if action.sa_handler == SIG_IGN { SIG_IGN } else { SIG_DFL };
+            self.set_action(signal, Sigaction { sa_handler, ..Sigaction::default() });
+        }
+    }
+
+    pub(super) fn sigprocmask(&mut self, how: i32, new: UserPtr<u64>, old: UserPtr<u64>) -> Answer {
         let former = self.thread().mask;
-        self.thread().mask = blockable(match (how, optional::<u64>(new)) {
+        self.thread().mask = blockable(match (how, new.read_optional()?) {
             (_, None) => former,
-            (0, Some(set)) => former | set,
-            (1, Some(set)) => former & !set,
-            (SET_MASK, Some(set)) => set,
+            (SIG_BLOCK, Some(set)) => former | set,
+            (SIG_UNBLOCK, Some(set)) => former & !set,
+            (SIG_SETMASK, Some(set)) => set,
             _ => return Err(EINVAL),
         });
-        put(old, former);
-        Ok(0)
+        old.write_optional(former).and(Ok(0))
     }
 
-    pub fn sigaltstack(&mut self, new: u64, old: u64) -> Answer {
-        const IN_USE: u64 = 1;
-        const DISABLED: u64 = 2;
+    pub(super) fn sigaltstack(&mut self, new: UserPtr<SignalStack>, old: UserPtr<SignalStack>) -> Answer {
         let thread = self.thread();
-        let [stack, size] = thread.signal_stack;
-        if let Some([stack, flags, size]) = optional::<[u64; 3]>(new) {
-            thread.signal_stack = if flags & DISABLED != 0 { [0, 0] } else { [stack, size] };
-        }
-        let is_in_use = thread.context.stack_pointer().wrapping_sub(stack) < size;
-        put(old, [stack, if size == 0 { DISABLED } else { IN_USE * u64::from(is_in_use) }, size]);
-        Ok(0)
+        let (former, pointer) = (thread.signal_stack, thread.context.stack_pointer());
+        new.read_optional()?.map_or(Ok(0), |new| thread.signal_stack.set(new, pointer))?;
+        old.write_optional(former.shown(former.is_in_use(pointer))).and(Ok(0))
     }
 
-    pub fn sigreturn(&mut self) -> Answer {
+    pub(super) fn sigreturn(&mut self) -> Answer {
         let thread = self.thread();
-        thread.mask = blockable(thread.context.leave_handler()?.0);
         thread.call = None;
-        Ok(0)
-    }
-
-    pub fn sigpending(&mut self, set: u64) -> Answer {
-        put(set, self.signals.pending_set());
-        Ok(0)
-    }
-
-    pub fn sigtimedwait(&mut self, set: u64, info: u64, timeout: u64) -> Answer {
-        self.call().awaited = get(set);
-        match self.take_signal_of(get(set)) {
-            Some(signal) => {
-                put(info, info_of(&signal));
-                Ok(signal.number as u64)
+        match thread.context.leave_handler() {
+            Ok((mask, stack)) => {
+                thread.mask = blockable(mask);
+                let _ = thread.signal_stack.set(cast(stack), thread.context.stack_pointer());
             }
-            None => self.wait_until(self.clock.now.saturating_add(span(timeout)), Err(EAGAIN)),
-        }
-    }
-
-    fn take_signal_of(&mut self, set: u64) -> Option<Signal> {
-        let id = self.thread().id;
-        let is_wanted =
-            |it: &(Option<i32>, Signal)| it.0.is_none_or(|to| to == id) && set & bit(it.1.number) != 0;
-        let at = self.signals.pending.iter().position(is_wanted)?;
-        Some(self.take_signal(at))
-    }
-
-    pub fn kill_thread(&mut self, id: i32, number: i32) -> Answer {
-        const BY_TKILL: i32 = -6;
-        if !(0..=64).contains(&number) {
-            return Err(EINVAL);
-        }
-        if self.threads.iter().all(|thread| thread.id != id) {
-            return Err(ESRCH);
-        }
-        // SIGURG is how Go takes the processor from a goroutine. Here a thread gives way only at a system call.
-        if number != 0 && number != SIGURG {
-            self.post(Some(id), Signal { number, code: BY_TKILL, sender: self.id, value: 0 });
+            Err(_) => self.report_bad_frame(),
         }
         Ok(0)
-    }
-
-    /// `signalfd`. It is a real eventfd, which is readable while one of its signals is pending.
-    pub fn signalfd(&mut self, descriptor: i32, set: u64, flags: u64) -> Answer {
-        let descriptor = if descriptor < 0 { real!(eventfd2, 0, flags)? } else { descriptor as u64 };
-        self.descriptors.set(descriptor, Kind::Signals(get(set)));
-        self.update_signal_descriptors();
-        Ok(descriptor)
-    }
-
-    pub fn read_signal(&mut self, descriptor: i32, set: u64, [to, room]: [u64; 2]) -> Answer {
-        const SIZE: u64 = 128;
-        if room < SIZE {
-            return Err(EINVAL);
-        }
-        let Some(signal) = self.take_signal_of(set) else { return self.would_wait(descriptor, 0, NEVER) };
-        let mut info = [0; 32];
-        (info[0], info[2], info[3], info[10]) =
-            (signal.number, signal.code, signal.sender, signal.value as i32);
-        put(to, info);
-        Ok(SIZE)
-    }
-
-    fn update_signal_descriptors(&mut self) {
-        let pending = self.signals.pending_set();
-        for (descriptor, kind) in self.descriptors.all() {
-            if let Kind::Signals(set) = kind {
-                crate::program::timers::clear_counter(descriptor);
-                if pending & set != 0 {
-                    crate::program::timers::add_to_counter(descriptor, 1);
-                    self.scheduler.news += 1;
-                }
-            }
-        }
-    }
-
-    /// `pause` and `rt_sigsuspend`.
-    pub fn suspend(&mut self, mask: u64) -> Answer {
-        self.mask_during_call(mask);
-        Err(Stop::Waits)
     }
 }
 
-/// Whether SA_RESTART repeats a call. Linux never repeats those that poll or sleep.
+/// Whether a call is repeated after a handler: see signal(7).
 #[allow(non_upper_case_globals, reason = "system calls have the names of the manual")]
-fn can_restart(number: u64, deadline: u64) -> bool {
+fn restarts(number: u64, second_argument: u64, wants_restart: bool, has_timeout: bool) -> bool {
     use nr::*;
+    let futex_operation = second_argument as u32 & !(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME);
     match number {
-        flock | fcntl => true,
-        read | readv | write | writev | recvfrom | recvmsg | sendto | sendmsg | sendfile | accept
-        | accept4 | connect | wait4 | waitid | futex => deadline == NEVER,
-        _ => false,
+        futex if matches!(futex_operation, FUTEX_LOCK_PI | FUTEX_LOCK_PI2) => true,
+        pause | rt_sigsuspend | rt_sigtimedwait | nanosleep | clock_nanosleep => false,
+        poll | ppoll | select | pselect6 | epoll_wait | epoll_pwait | epoll_pwait2 => false,
+        semop | semtimedop | msgsnd | msgrcv => false,
+        flock | fcntl | open | openat | creat => wants_restart,
+        _ => wants_restart && !has_timeout,
     }
 }

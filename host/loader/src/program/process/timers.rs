@@ -2,171 +2,292 @@
 
 use alloc::collections::BTreeMap;
 
-use crate::line::{NEVER, Signal};
-use crate::program::{
-    Process,
-    clocks::{SECOND, absolute, from_timespec, from_timeval, is_wall, to_timespec, to_timeval},
-    descriptors::Kind,
-    kernel::{Answer, EINVAL, READABLE, Stop, events_of, get, optional, put, real},
+use super::{counters, ensure};
+use crate::{
+    abi::{
+        errno::*,
+        process::*,
+        threads::{CLOCK_BOOTTIME, CLOCK_BOOTTIME_ALARM, CLOCK_MONOTONIC, CLOCK_MONOTONIC_COARSE, CLOCK_MONOTONIC_RAW, CLOCK_REALTIME, CLOCK_REALTIME_ALARM, CLOCK_REALTIME_COARSE, TIMER_ABSTIME},
+    },
+    line::{NEVER, ProcessMessage, Signal},
+    program::{Process, clocks::{ClockKind, SECOND, Timespec, Timeval, UPTIME}, io::descriptors::Kind, kernel::Answer, user::UserPtr},
 };
 
-/// The timer of `alarm` and `setitimer`.
-const ALARM: u64 = u64::MAX;
-const SIGALRM: i32 = 14;
+pod! {
+    pub struct Sigevent { sigev_value: i64, sigev_signo: i32, sigev_notify: i32, sigev_notify_thread_id: i32, rest: [i32; 11] }
+}
+
+/// `it_interval` and `it_value`.
+type Itimerspec = [Timespec; 2];
+type Itimerval = [Timeval; 2];
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TimerId {
+    Interval(i32),
+    Posix(i32),
+    /// The number is unique on the machine.
+    Descriptor(u64),
+}
 
 #[derive(Default)]
 pub struct Timers {
-    all: BTreeMap<u64, Timer>,
-    created: u64,
+    all: BTreeMap<TimerId, Timer>,
+    created: i32,
+    descriptors_created: u32,
 }
 
 struct Timer {
+    clock: ClockKind,
+    /// On its own clock if that counts CPU time, and else on the simulator's.
     due: u64,
     interval: u64,
-    is_wall: bool,
-    effect: Effect,
+    follows_wall_clock: bool,
+    /// `TFD_TIMER_CANCEL_ON_SET`.
+    wants_cancel: bool,
+    signal: Option<Signal>,
+    /// That of the last delivered signal.
+    overrun: i32,
+    /// Whether another process may have its descriptor.
+    is_shared: bool,
 }
 
-#[derive(Clone)]
-enum Effect {
-    Nothing,
-    Signal(Option<i32>, Signal),
-    /// Its descriptor, a real eventfd, counts.
-    Count,
+impl Timer {
+    fn new(clock: ClockKind, signal: Option<Signal>) -> Timer {
+        Timer { clock, signal, due: NEVER, interval: 0, follows_wall_clock: false, wants_cancel: false, overrun: 0, is_shared: false }
+    }
+
+    fn counts_cpu_time(&self) -> bool {
+        !matches!(self.clock, ClockKind::Wall | ClockKind::Monotonic)
+    }
 }
 
 impl Timers {
-    fn create(&mut self, clock: u64, effect: Effect) -> u64 {
-        self.created += 1;
-        self.all.insert(self.created, Timer { due: NEVER, interval: 0, is_wall: is_wall(clock), effect });
-        self.created
+    pub fn share(&mut self) {
+        self.all.values_mut().for_each(|timer| timer.is_shared = true);
     }
 
-    pub fn delete(&mut self, id: u64) -> Answer {
-        self.all.remove(&id).map(|_| 0).ok_or(EINVAL)
+    /// A child keeps only the timers of descriptors.
+    pub fn after_fork(&mut self) {
+        self.all.retain(|id, _| matches!(id, TimerId::Descriptor(_)));
+        self.created = 0;
     }
 
-    /// A child of `fork` has no timers.
-    pub fn forget_all(&mut self) {
-        self.all.clear();
+    pub fn after_exec(&mut self) {
+        self.all.retain(|id, _| !matches!(id, TimerId::Posix(_)));
     }
 
-    /// A new program keeps the alarm, and the timers of its descriptors.
-    pub fn forget_created(&mut self) {
-        self.all.retain(|id, timer| *id == ALARM || matches!(timer.effect, Effect::Count));
+    /// Another process has set a shared timer, or has fired it.
+    pub fn update(&mut self, id: u64, due: u64, interval: u64) {
+        self.all.entry(TimerId::Descriptor(id)).and_modify(|it| (it.due, it.interval) = (due, interval));
     }
-}
 
-pub fn add_to_counter(descriptor: i32, count: u64) {
-    let _ = real!(write, descriptor, &raw const count, 8);
-}
+    pub fn note_delivery(&mut self, signal: &Signal) {
+        if signal.code == SI_TIMER {
+            self.all.entry(TimerId::Posix(signal.sender)).and_modify(|it| it.overrun = signal.overrun);
+        }
+    }
 
-pub fn clear_counter(descriptor: i32) {
-    let mut count = 0_u64;
-    if events_of(descriptor, READABLE) & READABLE != 0 {
-        let _ = real!(read, descriptor, &raw mut count, 8);
+    pub fn overrun(&self, id: i32) -> Answer {
+        self.all.get(&TimerId::Posix(id)).map(|it| it.overrun as u64).ok_or(EINVAL)
+    }
+
+    pub fn delete(&mut self, id: i32) -> Answer {
+        self.all.remove(&TimerId::Posix(id)).map(|_| 0).ok_or(EINVAL)
     }
 }
 
 impl Process {
+    fn time_of(&self, timer: &Timer) -> u64 {
+        match timer.clock {
+            ClockKind::Wall | ClockKind::Monotonic => self.clock.now,
+            ClockKind::ProcessTime => self.clock.spent,
+            ClockKind::ThreadTime(id) => self.threads.iter().find(|it| it.id == id).map_or(0, |it| it.spent),
+        }
+    }
+
     /// Fires the timers that are due. Returns when the next one is.
     pub fn fire_timers(&mut self) -> u64 {
-        let now = self.clock.now;
-        while let Some((&id, timer)) = self.timers.all.iter_mut().find(|(_, timer)| timer.due <= now) {
-            let count = (now - timer.due).checked_div(timer.interval).unwrap_or(0) + 1;
-            timer.due =
-                if timer.interval == 0 { NEVER } else { timer.due.saturating_add(count * timer.interval) };
-            match timer.effect.clone() {
-                Effect::Nothing => {}
-                Effect::Signal(thread, signal) => self.post(thread, signal),
-                Effect::Count => {
-                    match self.descriptors.all().find(|(_, kind)| *kind == Kind::Timer(id)) {
-                        Some((descriptor, _)) => add_to_counter(descriptor, count),
-                        None => drop(self.timers.all.remove(&id)),
-                    }
+        self.fire_due_timers();
+        self.check_cpu_limit();
+        // Time passes if the process stops.
+        self.apply_default_actions();
+        let running = self.timers.all.values().filter(|it| !it.counts_cpu_time());
+        running.map(|timer| timer.due).min().unwrap_or(NEVER).max(self.clock.now)
+    }
+
+    fn fire_due_timers(&mut self) {
+        while let Some((&id, timer)) = self.timers.all.iter().find(|(_, it)| it.due <= self.time_of(it)) {
+            let Timer { due, interval, .. } = *timer;
+            self.schedule(id, due, self.time_of(timer) - due, interval);
+        }
+    }
+
+    /// Sets when a timer expires, and fires it if that time has come. It is `late` by then.
+    fn schedule(&mut self, id: TimerId, mut due: u64, late: u64, interval: u64) {
+        let Some(now) = self.timers.all.get(&id).map(|it| self.time_of(it)) else { return };
+        let count = if due <= now { late.checked_div(interval).unwrap_or(0) + 1 } else { 0 };
+        if count > 0 {
+            due = late.checked_rem(interval).map_or(NEVER, |passed| now.saturating_add(interval - passed));
+        }
+        let Some(timer) = self.timers.all.get_mut(&id) else { return };
+        (timer.due, timer.interval) = (due, interval);
+        match (id, timer.signal.clone()) {
+            (TimerId::Descriptor(number), _) => {
+                let Some((descriptor, _)) = self.descriptors.all().find(|it| it.1 == Kind::Timer(number)) else {
+                    self.line.touched |= timer.is_shared;
+                    return drop(self.timers.all.remove(&id));
+                };
+                if timer.is_shared {
+                    self.line.touched = true;
+                    self.line.tell(ProcessMessage::Timer { id: number, due, interval });
+                }
+                if count > 0 {
+                    counters::add(descriptor, count);
                     self.scheduler.news += 1;
                 }
             }
+            _ if count == 0 => {}
+            (TimerId::Posix(number), Some(signal)) => {
+                let count = i32::try_from(count).unwrap_or(i32::MAX);
+                match self.signals.pending.iter_mut().find(|it| it.code == SI_TIMER && it.sender == number) {
+                    Some(pending) => pending.overrun = pending.overrun.saturating_add(count),
+                    None => self.post(None, Signal { overrun: count - 1, ..signal }),
+                }
+            }
+            (_, signal) => signal.into_iter().for_each(|signal| self.post(None, signal)),
         }
-        self.timers.all.values().map(|timer| timer.due).min().unwrap_or(NEVER)
+    }
+
+    /// The wall clock was set forward by `jump`.
+    pub(super) fn move_wall_timers(&mut self, jump: i64) {
+        for timer in self.timers.all.values_mut().filter(|it| it.follows_wall_clock && it.due != NEVER) {
+            timer.due = timer.due.saturating_sub_signed(jump);
+        }
+        if self.timers.all.values().any(|it| it.follows_wall_clock && it.wants_cancel) {
+            self.refuse("timerfd TFD_TIMER_CANCEL_ON_SET", ECANCELED);
+        }
     }
 
     /// A timer's interval, and the time until it is due.
-    fn setting_of(&self, id: u64) -> Result<[u64; 2], Stop> {
+    fn setting_of(&mut self, id: TimerId) -> Result<[u64; 2], Stop> {
+        self.fire_due_timers();
         let timer = self.timers.all.get(&id).ok_or(EINVAL)?;
-        Ok([
-            timer.interval,
-            if timer.due == NEVER { 0 } else { timer.due.saturating_sub(self.clock.now).max(1) },
-        ])
+        Ok([timer.interval, if timer.due == NEVER { 0 } else { timer.due - self.time_of(timer) }])
     }
 
-    /// Sets the alarm. Returns its former setting.
-    fn set_alarm(&mut self, [interval, after]: [u64; 2]) -> [u64; 2] {
-        let former = self.setting_of(ALARM).unwrap_or_default();
-        let due = if after == 0 { NEVER } else { self.clock.now.saturating_add(after) };
-        let effect = Effect::Signal(None, Signal { number: SIGALRM, code: 0x80, ..Signal::default() });
-        self.timers.all.insert(ALARM, Timer { due, interval, is_wall: false, effect });
-        former
-    }
-
-    pub fn alarm(&mut self, seconds: u32) -> Answer {
-        Ok(self.set_alarm([0, u64::from(seconds) * SECOND])[1].div_ceil(SECOND))
-    }
-
-    /// `setitimer`, or `getitimer` if `new` is null. The timers of processor time never fire.
-    pub fn interval_timer(&mut self, which: u64, new: u64, old: u64) -> Answer {
-        let former = match optional::<[[u64; 2]; 2]>(new) {
-            _ if which != 0 => [0, 0],
-            Some(setting) => self.set_alarm(setting.map(from_timeval)),
-            None => self.setting_of(ALARM).unwrap_or_default(),
+    /// Returns the former setting.
+    fn arm(&mut self, id: TimerId, flags: u64, [interval, value]: [u64; 2]) -> Result<[u64; 2], Stop> {
+        let (former, is_absolute) = (self.setting_of(id)?, flags & TIMER_ABSTIME != 0);
+        let now = self.time_of(&self.timers.all[&id]);
+        let timer = self.timers.all.get_mut(&id).ok_or(EINVAL)?;
+        let shown = match timer.clock {
+            _ if !is_absolute => 0,
+            ClockKind::Wall => self.clock.wall(),
+            ClockKind::Monotonic => UPTIME + now,
+            _ => now,
         };
-        put(old, former.map(to_timeval));
-        Ok(0)
+        (timer.follows_wall_clock, timer.overrun) = (is_absolute && timer.clock == ClockKind::Wall, 0);
+        timer.wants_cancel = flags & TFD_TIMER_CANCEL_ON_SET != 0;
+        let due = if value == 0 { NEVER } else { now.saturating_add(value.saturating_sub(shown)) };
+        let keeps_interval = value != 0 || matches!(id, TimerId::Descriptor(_));
+        self.schedule(id, due, shown.saturating_sub(value), if keeps_interval { interval } else { 0 });
+        Ok(former)
     }
 
-    pub fn timer_create(&mut self, clock: u64, event: u64, id: u64) -> Answer {
-        const BY_TIMER: i32 = -2;
-        let signal = |number: i32, value: i64| Signal { number, code: BY_TIMER, sender: 0, value };
-        let effect = match optional::<[i32; 5]>(event) {
-            _ if matches!(clock as i32, ..0 | 2 | 3) => Effect::Nothing,
-            None => Effect::Signal(None, signal(SIGALRM, 0)),
-            Some([_, _, _, 1, _]) => Effect::Nothing,
-            Some([_, _, number @ 1..=64, how, thread]) => {
-                Effect::Signal((how == 4).then_some(thread), signal(number, get(event)))
-            }
-            Some(_) => return Err(EINVAL),
+    fn interval_timer(&mut self, which: i32) -> Result<TimerId, Stop> {
+        let (clock, number) = match which {
+            ITIMER_REAL => (ClockKind::Monotonic, SIGALRM),
+            ITIMER_VIRTUAL => (ClockKind::ProcessTime, SIGVTALRM),
+            ITIMER_PROF => (ClockKind::ProcessTime, SIGPROF),
+            _ => return Err(EINVAL),
         };
-        put(id, self.timers.create(clock, effect) as i32);
+        let signal = Signal { number, code: SI_KERNEL, ..Signal::default() };
+        self.timers.all.entry(TimerId::Interval(which)).or_insert(Timer::new(clock, Some(signal)));
+        Ok(TimerId::Interval(which))
+    }
+
+    pub(super) fn alarm(&mut self, seconds: u32) -> Answer {
+        let id = self.interval_timer(ITIMER_REAL)?;
+        let [_, left] = self.arm(id, 0, [0, u64::from(seconds) * SECOND])?;
+        Ok((left.saturating_add(SECOND / 2) / SECOND).max(left.min(1)))
+    }
+
+    pub(super) fn getitimer(&mut self, which: i32, to: UserPtr<Itimerval>) -> Answer {
+        let id = self.interval_timer(which)?;
+        to.write(self.setting_of(id)?.map(Timeval::of)).and(Ok(0))
+    }
+
+    pub(super) fn setitimer(&mut self, which: i32, new: UserPtr<Itimerval>, old: UserPtr<Itimerval>) -> Answer {
+        let [interval, value] = new.read_optional()?.unwrap_or_default().map(Timeval::nanoseconds);
+        let id = self.interval_timer(which)?;
+        old.write_optional(self.arm(id, 0, [interval?, value?])?.map(Timeval::of)).and(Ok(0))
+    }
+
+    pub(super) fn timer_create(&mut self, clock: i32, event: UserPtr<Sigevent>, to: UserPtr<i32>) -> Answer {
+        let id = self.timers.created;
+        let usual = Sigevent { sigev_value: id.into(), sigev_signo: SIGALRM, ..Sigevent::default() };
+        let event = event.read_optional()?.unwrap_or(usual);
+        let clock = match clock {
+            CLOCK_MONOTONIC_RAW | CLOCK_MONOTONIC_COARSE | CLOCK_REALTIME_COARSE => Err(EOPNOTSUPP),
+            CLOCK_REALTIME_ALARM | CLOCK_BOOTTIME_ALARM => Err(EPERM),
+            _ => self.clock_kind(clock),
+        }?;
+        let Sigevent { sigev_signo: number, sigev_value: value, sigev_notify_thread_id: thread, .. } = event;
+        let signal = Signal { number, code: SI_TIMER, sender: id, value, ..Signal::default() };
+        let signal = match (event.sigev_notify, number) {
+            (SIGEV_NONE, _) => None,
+            (SIGEV_SIGNAL | SIGEV_THREAD, 1..=_NSIG) => Some(signal),
+            (SIGEV_THREAD_ID, 1..=_NSIG) if self.is_own(thread) => Some(Signal { thread, ..signal }),
+            _ => return Err(EINVAL),
+        };
+        ensure((self.timers.all.len() as u64) < self.limit(RLIMIT_SIGPENDING), EAGAIN)?;
+        to.write(id)?;
+        self.timers.created += 1;
+        self.timers.all.insert(TimerId::Posix(id), Timer::new(clock, signal));
         Ok(0)
     }
 
-    pub fn timerfd_create(&mut self, clock: u64, flags: u64) -> Answer {
-        let descriptor = real!(eventfd2, 0, flags)?;
-        Ok(self.descriptors.set(descriptor, Kind::Timer(self.timers.create(clock, Effect::Count))))
+    pub(super) fn timer_gettime(&mut self, id: TimerId, to: UserPtr<Itimerspec>) -> Answer {
+        to.write(self.setting_of(id)?.map(Timespec::of)).and(Ok(0))
     }
 
-    /// `timer_settime`, or `timer_gettime` if `new` is null.
-    pub fn set_timer(&mut self, id: u64, flags: u64, new: u64, old: u64) -> Answer {
-        let former = self.setting_of(id)?;
-        if let (Some(setting), Some(timer)) = (optional::<[[u64; 2]; 2]>(new), self.timers.all.get_mut(&id)) {
-            let [interval, value] = setting.map(from_timespec);
-            timer.interval = interval;
-            timer.due = match value {
-                0 => NEVER,
-                _ if flags & 1 != 0 => absolute(&self.clock, timer.is_wall, new + 16),
-                _ => self.clock.now.saturating_add(value),
-            };
-        }
-        put(old, former.map(to_timespec));
-        Ok(0)
+    pub(super) fn timer_settime(&mut self, id: i32, flags: u64, new: UserPtr<Itimerspec>, old: UserPtr<Itimerspec>) -> Answer {
+        let [interval, value] = new.read_optional()?.ok_or(EINVAL)?.map(Timespec::nanoseconds);
+        let former = self.arm(TimerId::Posix(id), flags & TIMER_ABSTIME, [interval?, value?])?;
+        old.write_optional(former.map(Timespec::of)).and(Ok(0))
     }
 
-    /// The same for a descriptor.
-    pub fn set_timerfd(&mut self, descriptor: i32, flags: u64, new: u64, old: u64) -> Answer {
-        let Kind::Timer(id) = self.descriptors.kind(descriptor) else { return Err(EINVAL) };
-        if new != 0 {
-            clear_counter(descriptor);
+    pub(super) fn timerfd_create(&mut self, clock: i32, flags: u32) -> Answer {
+        let clock = match clock {
+            CLOCK_REALTIME | CLOCK_MONOTONIC | CLOCK_BOOTTIME => self.clock_kind(clock),
+            CLOCK_REALTIME_ALARM | CLOCK_BOOTTIME_ALARM => Err(EPERM),
+            _ => Err(EINVAL),
+        }?;
+        let descriptor = counters::create(flags.into())?;
+        self.timers.descriptors_created += 1;
+        // Now and then, the timers of closed descriptors are dropped.
+        if self.timers.descriptors_created.is_multiple_of(64) {
+            let is_open = |number| self.descriptors.all().any(|it| it.1 == Kind::Timer(number));
+            self.timers.all.retain(|id, _| !matches!(id, TimerId::Descriptor(number) if !is_open(*number)));
         }
-        self.set_timer(id, flags, new, old)
+        let number = (self.id as u64) << 32 | u64::from(self.timers.descriptors_created);
+        self.timers.all.insert(TimerId::Descriptor(number), Timer::new(clock, None));
+        Ok(self.descriptors.set(descriptor, Kind::Timer(number)))
+    }
+
+    pub(super) fn timer_of(&self, descriptor: i32) -> Result<TimerId, Stop> {
+        match self.descriptors.kind(descriptor) {
+            Kind::Timer(number) => Ok(TimerId::Descriptor(number)),
+            _ => counters::is_blocking(descriptor).and(Err(EINVAL)),
+        }
+    }
+
+    pub(super) fn timerfd_settime(&mut self, descriptor: i32, flags: u64, new: UserPtr<Itimerspec>, old: UserPtr<Itimerspec>) -> Answer {
+        let [interval, value] = new.read()?.map(Timespec::nanoseconds);
+        ensure(flags & !(TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) == 0, EINVAL)?;
+        let (setting, id) = ([interval?, value?], self.timer_of(descriptor)?);
+        self.fire_due_timers();
+        counters::clear(descriptor);
+        old.write_optional(self.arm(id, flags, setting)?.map(Timespec::of)).and(Ok(0))
     }
 }

@@ -1,8 +1,16 @@
-//! The content of `/proc` and `/sys`.
+//! The content of `/proc` and `/sys`. Nothing in it comes from the real machine.
+//!
+//! - `task`: the directory of a process or a thread.
+//! - `system`: the other files of `/proc`.
+//! - `settings`: `/proc/sys` and `/sys`.
 
-use alloc::{format, vec::Vec};
+mod task;
+mod system;
+mod settings;
 
-use crate::{abi::errno::*, line::STACK, program::Process};
+use alloc::{format, string::{String, ToString}, vec::Vec};
+
+use crate::{abi::errno::*, line::{Question, RemoteEntry}, program::Process};
 
 /// What is at a path.
 pub enum ProcEntry {
@@ -14,26 +22,100 @@ pub enum ProcEntry {
     Descriptor(i32),
 }
 
+type Found = Result<ProcEntry, Stop>;
+
+fn file(text: impl Into<Vec<u8>>) -> Found {
+    Ok(ProcEntry::File(text.into()))
+}
+
+fn link(target: impl Into<Vec<u8>>) -> Found {
+    Ok(ProcEntry::Link(target.into()))
+}
+
+fn directory(names: impl IntoIterator<Item: ToString>) -> Found {
+    Ok(ProcEntry::Directory(names.into_iter().map(|name| name.to_string().into()).collect()))
+}
+
+/// The first name of a relative path, and the rest.
+fn split(path: &str) -> (&str, &str) {
+    path.split_once('/').unwrap_or((path, ""))
+}
+
+/// A name that is a number, as Linux writes it.
+fn number(name: &str) -> Result<i32, Stop> {
+    name.parse().ok().filter(|it: &i32| *it >= 0 && it.to_string() == name).ok_or(ENOENT)
+}
+
+/// Such as `0-2,5`.
+fn cpu_list(cpus: &[u32]) -> String {
+    let run = |run: &[u32]| match run {
+        [first, .., last] => format!("{first}-{last}"),
+        _ => run[0].to_string(),
+    };
+    cpus.chunk_by(|one, next| one + 1 == *next).map(run).collect::<Vec<_>>().join(",")
+}
+
+/// Such as `0f,00000001`, on a machine with `count` CPUs.
+fn cpu_mask(cpus: &[u32], count: u32) -> String {
+    let digit = |nth: u32| {
+        let bits: u32 = cpus.iter().filter(|cpu| *cpu / 4 == nth).map(|cpu| 1 << (cpu % 4)).sum();
+        format!("{bits:x}{}", if nth > 0 && nth.is_multiple_of(8) { "," } else { "" })
+    };
+    (0..count.div_ceil(4)).rev().map(digit).collect()
+}
+
 impl Process {
     /// `path` is absolute, without `.` and `..`. It may lead through `/proc/self`, which itself is a link.
-    pub fn proc_entry(&mut self, path: &[u8]) -> Result<ProcEntry, Stop> {
-        let path = str::from_utf8(path).map_err(|_| ENOENT)?;
-        let own = path.strip_prefix("/proc/self").or(path.strip_prefix(&format!("/proc/{}", self.id)));
-        Ok(match (path, own) {
-            ("/proc/self", _) => ProcEntry::Link(format!("{}", self.id).into()),
-            ("/proc" | "/sys", _) | (_, Some("" | "/fd")) => ProcEntry::Directory(Vec::new()),
-            (_, Some("/exe")) => ProcEntry::Link(self.executable.clone()),
-            (_, Some("/maps")) => {
-                ProcEntry::File(format!("{:x}-{:x} rw-p 00000000 00:00 0 [stack]\n", STACK.0, STACK.1).into())
+    pub fn proc_entry(&mut self, path: &[u8]) -> Found {
+        let path = str::from_utf8(path).map_err(|_| ENOENT)?.trim_matches('/');
+        let ("proc", inside) = split(path) else { return self.setting(path) };
+        let thread = self.thread().id;
+        match split(inside) {
+            ("", _) => {
+                let ids = self.rows(-1)?.into_iter().map(|it| it.id.to_string());
+                directory(system::NAMES.split(' ').map(String::from).chain(ids))
             }
-            _ => {
-                ProcEntry::Descriptor(own.and_then(|it| it.strip_prefix("/fd/")?.parse().ok()).ok_or(ENOENT)?)
-            }
+            ("sys", _) => self.setting(path),
+            ("self", "") => link(self.id.to_string()),
+            ("thread-self", "") => link(format!("{}/task/{thread}", self.id)),
+            ("mounts" | "net", "") => link(format!("self/{inside}")),
+            ("net", _) => self.task_entry(None, inside, true),
+            ("self", rest) => self.task_entry(None, rest, true),
+            ("thread-self", rest) => self.task_entry(Some(self.current), rest, true),
+            (name, rest) => match number(name) {
+                Ok(id) if id == self.id => self.task_entry(None, rest, true),
+                Ok(id) if self.is_own(id) => self.task_entry(None, &format!("task/{inside}"), true),
+                Ok(id @ 1..) => self.entry_of_other(id, rest),
+                _ => self.system_file(inside),
+            },
+        }
+    }
+
+    fn entry_of_other(&mut self, process: i32, path: &str) -> Found {
+        match self.ask_process(process, Question::Proc { path: path.into() }) {
+            Ok(RemoteEntry::File { bytes }) => file(bytes),
+            Ok(RemoteEntry::Directory { names }) => Ok(ProcEntry::Directory(names)),
+            Ok(RemoteEntry::Link { target }) => link(target),
+            Err(ESRCH | EPERM) => self.entry_without_program(process, path),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// What another process finds below the directory of this one.
+    pub(super) fn entry_for_other(&mut self, path: &[u8]) -> Result<RemoteEntry, Stop> {
+        Ok(match self.task_entry(None, str::from_utf8(path).map_err(|_| ENOENT)?, false)? {
+            ProcEntry::File(bytes) => RemoteEntry::File { bytes },
+            ProcEntry::Directory(names) => RemoteEntry::Directory { names },
+            ProcEntry::Link(target) => RemoteEntry::Link { target },
+            ProcEntry::Descriptor(descriptor) => RemoteEntry::Link { target: self.descriptor_path(descriptor)? },
         })
     }
 
-    /// The soft limit of a resource.
-    pub fn limit(&self, resource: u64) -> u64 {
-        if resource == crate::abi::process::RLIMIT_NOFILE { 4095 } else { u64::MAX }
+    /// `ENOENT`. It is a refusal if the name is among those that Linux always has in this directory.
+    fn missing(&mut self, directory: &str, name: &str, of_linux: &str) -> Found {
+        match of_linux.split(' ').any(|it| it == name) {
+            true => Err(self.refuse(&format!("{directory}/{name}"), ENOENT)),
+            false => Err(ENOENT),
+        }
     }
 }

@@ -1,0 +1,116 @@
+//! The files of `/proc` about the whole machine.
+
+use alloc::{format, string::String, vec::Vec};
+
+use super::{Found, file, split};
+use crate::{
+    abi::errno::*,
+    line::ProcessMessage,
+    program::{Process, clocks::{SECOND, UPTIME}, process::{decoded, identity::{FREE_MEMORY, RELEASE, TOTAL_MEMORY, VERSION}, limits::TICK}, user::PAGE},
+};
+
+pub const NAMES: &str = "cgroups cmdline cpuinfo diskstats filesystems loadavg meminfo mounts net partitions self stat \
+    swaps sys thread-self uptime version vmstat";
+const MISSING: &str = "buddyinfo devices interrupts iomem kallsyms locks misc softirqs sysvipc timer_list zoneinfo";
+/// x86-64-v3, as `cpuid` tells it.
+const CPU_FLAGS: &str = "fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 clflush mmx fxsr sse sse2 \
+    ht syscall nx rdtscp lm constant_tsc nonstop_tsc cpuid pni pclmulqdq ssse3 fma cx16 sse4_1 sse4_2 movbe popcnt aes \
+    xsave avx f16c lahf_lm abm 3dnowprefetch bmi1 avx2 bmi2 erms adx xsaveopt xsavec";
+/// The device number, the source, the mount point, the type and the options.
+const MOUNTS: [[&str; 5]; 6] = [
+    ["8:1", "/dev/sda1", "/", "ext4", "rw,relatime"],
+    ["0:2", "proc", "/proc", "proc", "rw,nosuid,nodev,noexec,relatime"],
+    ["0:3", "sysfs", "/sys", "sysfs", "ro,nosuid,nodev,noexec,relatime"],
+    ["0:4", "cgroup2", "/sys/fs/cgroup", "cgroup2", "ro,nosuid,nodev,noexec,relatime"],
+    ["0:5", "devtmpfs", "/dev", "devtmpfs", "rw,nosuid,relatime"],
+    ["0:6", "tmpfs", "/dev/shm", "tmpfs", "rw,nosuid,nodev,relatime"],
+];
+
+pub fn mounts(is_mountinfo: bool) -> String {
+    let line = |(id, [device, source, point, kind, options]): (u32, [&str; 5])| match is_mountinfo {
+        true => format!("{id} 1 {device} / {point} {options} - {kind} {source} rw\n"),
+        false => format!("{source} {point} {kind} {options} 0 0\n"),
+    };
+    (1..).zip(MOUNTS).map(line).collect()
+}
+
+/// Half of the memory is always free.
+pub fn meminfo(prefix: &str) -> String {
+    let names = "MemTotal MemFree MemAvailable Buffers Cached SwapCached Active Inactive Active(anon) Inactive(anon) \
+        Active(file) Inactive(file) Unevictable Mlocked SwapTotal SwapFree Dirty Writeback AnonPages Mapped Shmem Slab \
+        SReclaimable SUnreclaim KernelStack PageTables CommitLimit Committed_AS VmallocTotal VmallocUsed AnonHugePages \
+        HugePages_Total HugePages_Free HugePages_Rsvd HugePages_Surp Hugepagesize";
+    let line = |name: &str| {
+        let size = match name {
+            "MemTotal" => TOTAL_MEMORY,
+            "MemFree" | "MemAvailable" => FREE_MEMORY,
+            "Active" | "Active(anon)" | "AnonPages" | "Committed_AS" => TOTAL_MEMORY - FREE_MEMORY,
+            "CommitLimit" => TOTAL_MEMORY / 2,
+            "Hugepagesize" => 2 << 20,
+            _ => 0,
+        };
+        let unit = if name.starts_with("HugePages_") { "" } else { " kB" };
+        format!("{prefix}{name}:{:1$}{unit}\n", size / 1024, 23 - name.len())
+    };
+    names.split(' ').map(line).collect()
+}
+
+fn cpuinfo(cpu: u32, cpus: u32) -> String {
+    format!(
+        "processor\t: {cpu}\nvendor_id\t: GenuineIntel\ncpu family\t: 6\nmodel\t\t: 94\nmodel name\t: Simulated x86-64 CPU @ 1.00GHz\n\
+         stepping\t: 3\nmicrocode\t: 0x1\ncpu MHz\t\t: 1000.000\ncache size\t: 8192 KB\nphysical id\t: 0\n\
+         siblings\t: {cpus}\ncore id\t\t: {cpu}\ncpu cores\t: {cpus}\napicid\t\t: {cpu}\ninitial apicid\t: {cpu}\n\
+         fpu\t\t: yes\nfpu_exception\t: yes\ncpuid level\t: 13\nwp\t\t: yes\nflags\t\t: {CPU_FLAGS}\nbugs\t\t:\n\
+         bogomips\t: 2000.00\nclflush size\t: 64\ncache_alignment\t: 64\n\
+         address sizes\t: 39 bits physical, 48 bits virtual\npower management:\n\n"
+    )
+}
+
+impl Process {
+    /// The seed of the machine's start, its CPU time, and the last process id.
+    pub(super) fn boot(&mut self) -> Result<[u64; 3], Stop> {
+        decoded::<Vec<u64>>(&self.line.reply_to(ProcessMessage::Boot, None)?.data)?.try_into().map_err(|_| EIO)
+    }
+
+    pub(super) fn system_file(&mut self, name: &str) -> Found {
+        let (cpus, uptime) = (self.setup.cpus, UPTIME + self.clock.now);
+        let zeros = |names: &str, rest: &str| names.split(' ').flat_map(|name| [name, rest]).collect::<String>();
+        file(match name {
+            "cpuinfo" => (0..cpus).map(|cpu| cpuinfo(cpu, cpus)).collect(),
+            "meminfo" => meminfo(""),
+            "version" => format!("Linux version {RELEASE} (trial@trial) (gcc) {VERSION}\n"),
+            "cmdline" => "root=/dev/sda1\n".into(),
+            "loadavg" => format!("0.00 0.00 0.00 1/{} {}\n", self.rows(-1)?.len(), self.boot()?[2]),
+            "uptime" => {
+                let idle = (uptime * u64::from(cpus)).saturating_sub(self.boot()?[1]);
+                [uptime, idle].map(|it| format!("{}.{:02}", it / SECOND, it % SECOND / TICK)).join(" ") + "\n"
+            }
+            "stat" => {
+                let [_, busy, forks] = self.boot()?;
+                let times = |busy: u64, cpus: u32| {
+                    format!("{} 0 0 {} 0 0 0 0 0 0\n", busy / TICK, (uptime * u64::from(cpus)).saturating_sub(busy) / TICK)
+                };
+                let each = (0..cpus).map(|cpu| format!("cpu{cpu} {}", times(if cpu == 0 { busy } else { 0 }, 1)));
+                format!(
+                    "cpu  {}{}intr 0\nctxt 0\nbtime {}\nprocesses {forks}\nprocs_running 1\nprocs_blocked 0\nsoftirq{}\n",
+                    times(busy, cpus),
+                    each.collect::<String>(),
+                    self.clock.wall().saturating_sub(uptime) / SECOND,
+                    " 0".repeat(11),
+                )
+            }
+            "vmstat" => {
+                let events = zeros("nr_dirty nr_writeback pgpgin pgpgout pswpin pswpout pgfault pgmajfault oom_kill", " 0\n");
+                format!("nr_free_pages {}\n{events}", FREE_MEMORY / PAGE)
+            }
+            "cgroups" => {
+                format!("#subsys_name\thierarchy\tnum_cgroups\tenabled\n{}", zeros("cpuset cpu cpuacct blkio memory pids", "\t0\t1\t1\n"))
+            }
+            "filesystems" => MOUNTS.map(|it| [if it[2] == "/" { "\t" } else { "nodev\t" }, it[3], "\n"].concat()).concat(),
+            "swaps" => "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n".into(),
+            "diskstats" => format!("   8       1 sda1{}\n", " 0".repeat(17)),
+            "partitions" => "major minor  #blocks  name\n\n   8        1   67108864 sda1\n".into(),
+            _ => return self.missing("/proc", split(name).0, MISSING),
+        })
+    }
+}
