@@ -59,6 +59,7 @@ pub fn table(launch: &Launch, stage: &mut Stage, own: &Path, named: &[PathBuf]) 
     table.extend(SYMLINKS.map(|(seen, target)| mount(seen, Source::Symlink(target.into()))));
     let of_etc = system_files::OF_ETC.map(|name| Path::new("/etc").join(name));
     table.extend(of_etc.map(|seen| Mount(seen.clone(), Source::Real(inside(&stage.root, &seen)))));
+    table.extend(system_files::OWN.map(|(seen, name)| mount(seen, Source::Real(own.join(name)))));
 
     let environments = named.iter().filter_map(|path| stage.files.relocation.place_environment(path));
     table.extend(environments.map(|(real, seen)| Mount(seen, Source::Environment(real))));

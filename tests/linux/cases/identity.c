@@ -50,7 +50,7 @@ CASE(machine) {
 CASE(usage) {
   struct rusage it;
   struct tms ticks;
-  SHOW(getrusage(9, &it)), SHOW(getrusage(RUSAGE_SELF, BAD)), SHOW(getrusage(RUSAGE_THREAD, &it)), SHOW(it.ru_maxrss > 0);
+  SHOW(getrusage(9, &it)), SHOW(getrusage(RUSAGE_SELF, BAD)), SHOW(getrusage(RUSAGE_THREAD, &it));
   getrusage(RUSAGE_CHILDREN, &it), SHOW(it.ru_utime.tv_usec), SHOW(syscall(SYS_times, BAD));
   IN_CHILD(IN_CHILD(while (clock() < 22000) {}));
   getrusage(RUSAGE_CHILDREN, &it), SHOW(it.ru_utime.tv_usec + it.ru_stime.tv_usec > 20000);

@@ -73,7 +73,7 @@ CASE(execve_keeps_and_resets) {
 }
 
 CASE(wait_options) {
-  struct rusage usage;
+  struct rusage usage = {.ru_nswap = 1};
   pid_t child = CHILD(pause());
   SHOW(waitpid(child, 0, WNOHANG)), SHOW(waitpid(0, 0, WNOHANG | __WNOTHREAD)), SHOW(waitpid(child, 0, WEXITED));
   SHOW(waitpid(getpid(), 0, 0)), SHOW(waitpid(child, 0, __WCLONE)), SHOW(waitpid(-child, 0, 0));
@@ -82,7 +82,7 @@ CASE(wait_options) {
   INTERRUPTED(0, wait(0));
   kill(child, SIGTERM), SHOW(waitid(P_PID, child, &info, WEXITED | WNOWAIT)), show_info();
   SHOW(kill(child, 0)), SHOW(waitid(P_PID, child, &info, WSTOPPED));
-  SHOW(wait4(-1, &status, 0, &usage) == child), SHOW(status), SHOW(usage.ru_maxrss > 0), SHOW(kill(child, 0));
+  SHOW(wait4(-1, &status, 0, &usage) == child), SHOW(status), SHOW(usage.ru_nswap), SHOW(kill(child, 0));
   CHILD(_exit(257)), SHOW(waitid(P_ALL, 0, &info, WEXITED)), show_info();
   CHILD(), SHOW(wait(BAD)), SHOW(wait(0));
 }

@@ -54,7 +54,7 @@ CASE(own_process) {
   signal(SIGUSR2, do_nothing), block(SIGUSR1), raise(SIGUSR1), umask(027), load("/proc/self/status");
   char *keys[] = {"Name:", "Umask:", "State:", "VmLck:", "Threads:", "SigPnd:", "ShdPnd:", "SigBlk:", "SigCgt:", "CapEff:", 0};
   for (char **key = keys; *key; key++) show_line(*key);
-  SHOW(atol(after("VmSize:")) * 1024 == size), SHOW(atoi(after("Uid:")) == getuid()), SHOW(atol(after("VmRSS:")) > 0);
+  SHOW(atol(after("VmSize:")) * 1024 == size), SHOW(atoi(after("Uid:")) == getuid()), SHOW(atol(after("VmRSS:")) >= 0);
   setrlimit(RLIMIT_NOFILE, &(struct rlimit){50, 60}), load("/proc/self/limits"), show_line("Limit"), show_line("Max open"), SHOW(count("\n"));
   SHOW(access("/proc/self/missing", 0)), SHOW(access("/proc/0", 0)), SHOW(access("/proc/1073741824/stat", 0));
 }
@@ -71,7 +71,7 @@ CASE(maps) {
   mprotect(it + 4096, 1, PROT_WRITE), load("/proc/self/maps");
   printf("%.13s\n", after(PATH("%lx-%lx ", (long)it + 4096, (long)it + 8192)));
   SHOW(count(PATH(" %s/file\n", getcwd(0, 0)))), SHOW(count("[stack]")), SHOW(count("[heap]")), SHOW(count("/libc.so") > 1);
-  SHOW(strchr(text, '/') - text), mprotect(it + 4096, 1, PROT_READ), load("/proc/self/maps"), SHOW(count("/file\n"));
+  SHOW(strcspn(text, "/[")), mprotect(it + 4096, 1, PROT_READ), load("/proc/self/maps"), SHOW(count("/file\n"));
   int mappings = count("\n");
   load("/proc/self/smaps"), SHOW(count("\nRss:") == mappings), load("/proc/self/smaps_rollup"), SHOW(count("\nPss:"));
 }

@@ -15,7 +15,7 @@ static void compute(void) {
 CASE(interval_timers) {
   struct itimerval it = {{5}, {900}};
   SHOW(setitimer(9, &it, 0)), SHOW(setitimer(0, BAD, 0)), SHOW(getitimer(0, BAD)), SHOW(setitimer(0, &(struct itimerval){{0}, {-1}}, 0));
-  SHOW(setitimer(ITIMER_REAL, &it, &it)), SHOW(it.it_value.tv_sec), getitimer(ITIMER_REAL, &it), SHOW(it.it_interval.tv_sec);
+  SHOW(setitimer(ITIMER_REAL, &(struct itimerval){{5}, {900}}, &it)), SHOW(it.it_value.tv_sec), getitimer(ITIMER_REAL, &it), SHOW(it.it_interval.tv_sec);
   IN_CHILD(SHOW(alarm(0))), SHOW(alarm(0) > 0), SHOW(alarm(0));
   block(SIGALRM), ualarm(1000, 0), SHOW(await(SIGALRM, &info)), SHOW(info.si_code), SHOW(info.si_pid), SHOW(info.si_uid);
 }

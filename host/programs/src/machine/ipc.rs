@@ -42,9 +42,17 @@ fn seconds(turn: &Turn) -> u64 {
 }
 
 impl Ipc {
-    pub fn handle(&mut self, turn: &Turn, kind: IpcKind, id: i32, request: IpcRequest) -> Result<Reply, Errno> {
+    pub fn handle(
+        &mut self,
+        turn: &Turn,
+        kind: IpcKind,
+        id: i32,
+        request: IpcRequest,
+    ) -> Result<Reply, Errno> {
         let answer = match request {
-            IpcRequest::Get { size, flags } => self.get(turn, kind, id, size, flags).map(|id| (id.into(), Vec::new())),
+            IpcRequest::Get { size, flags } => {
+                self.get(turn, kind, id, size, flags).map(|id| (id.into(), Vec::new()))
+            }
             IpcRequest::Operate { thread, .. } if self.results.contains_key(&(turn.process, thread)) => {
                 self.results.remove(&(turn.process, thread)).transpose().map(|_| Default::default())
             }
@@ -58,7 +66,11 @@ impl Ipc {
     }
 
     fn get(&mut self, turn: &Turn, kind: IpcKind, key: i32, size: u64, flags: u32) -> Result<i32, Errno> {
-        match self.objects.iter().find(|(_, it)| key != IPC_PRIVATE && it.kind == kind && it.status.key == key) {
+        match self
+            .objects
+            .iter()
+            .find(|(_, it)| key != IPC_PRIVATE && it.kind == kind && it.status.key == key)
+        {
             Some(_) if flags & IPC_CREAT != 0 && flags & IPC_EXCL != 0 => return Err(Errno::EXIST),
             Some((_, it)) if size > it.status.size => return Err(Errno::INVAL),
             Some((id, it)) => return it.permits(Mode::from_bits_truncate(flags) & Mode::RWXU).and(Ok(*id)),
@@ -66,7 +78,8 @@ impl Ipc {
             None if self.objects.len() >= SHMMNI => return Err(Errno::NOSPC),
             None => {}
         }
-        let mut status = IpcStatus { key, mode: flags & 0o777, size, changed: seconds(turn), ..Default::default() };
+        let mut status =
+            IpcStatus { key, mode: flags & 0o777, size, changed: seconds(turn), ..Default::default() };
         let (mut memory, mut set) = (None, SemaphoreSet::default());
         match kind {
             IpcKind::Queue => status.size = MSGMNB,
@@ -82,17 +95,26 @@ impl Ipc {
             _ => return Err(Errno::INVAL),
         }
         self.last_id += 1;
-        self.objects.insert(self.last_id, Object { kind, status, _memory: memory, set, messages: Vec::new() });
+        self.objects
+            .insert(self.last_id, Object { kind, status, _memory: memory, set, messages: Vec::new() });
         Ok(self.last_id)
     }
 
-    fn apply(&mut self, turn: &Turn, kind: &IpcKind, id: i32, request: IpcRequest) -> Result<(i64, Vec<u8>), Errno> {
+    fn apply(
+        &mut self,
+        turn: &Turn,
+        kind: &IpcKind,
+        id: i32,
+        request: IpcRequest,
+    ) -> Result<(i64, Vec<u8>), Errno> {
         let it = self.objects.get_mut(&id).filter(|it| it.kind == *kind).ok_or(Errno::INVAL)?;
         let (process, now) = (turn.process, seconds(turn));
         it.permits(match &request {
             IpcRequest::Set { .. } | IpcRequest::Remove | IpcRequest::Cancel { .. } => Mode::empty(),
             IpcRequest::Send { .. } | IpcRequest::Control { command: SETVAL | SETALL, .. } => Mode::WUSR,
-            IpcRequest::Operate { operations, .. } if operations.iter().any(|it| it.change != 0) => Mode::WUSR,
+            IpcRequest::Operate { operations, .. } if operations.iter().any(|it| it.change != 0) => {
+                Mode::WUSR
+            }
             _ => Mode::RUSR,
         })?;
         let status = &mut it.status;
@@ -113,15 +135,22 @@ impl Ipc {
                 status.changed = now;
             }
             IpcRequest::Control { command: GETALL, .. } => {
-                return Ok((0, it.set.semaphores.iter().flat_map(|it| (it.value as u16).to_ne_bytes()).collect()));
+                return Ok((
+                    0,
+                    it.set.semaphores.iter().flat_map(|it| (it.value as u16).to_ne_bytes()).collect(),
+                ));
             }
-            IpcRequest::Control { command, index, .. } => return Ok((it.set.read(command, index)?.into(), Vec::new())),
+            IpcRequest::Control { command, index, .. } => {
+                return Ok((it.set.read(command, index)?.into(), Vec::new()));
+            }
             IpcRequest::Operate { thread, operations } => {
                 it.set.operate((process, thread), operations)?;
                 status.used = now;
             }
             IpcRequest::Cancel { thread } => it.set.waiters.retain(|it| it.0 != (process, thread)),
-            IpcRequest::Send { bytes, .. } if (status.queued + bytes.len() as u64).max(status.count + 1) > status.size => {
+            IpcRequest::Send { bytes, .. }
+                if (status.queued + bytes.len() as u64).max(status.count + 1) > status.size =>
+            {
                 return Err(Errno::INPROGRESS);
             }
             IpcRequest::Send { tag, bytes } => {

@@ -103,6 +103,7 @@ busy: 0,
         self.rescan_files();
 let mut start = || -> Result<Process, Trouble> {
             self.files_of(stage, 0);
+            crate::system_files::write_own(&self.own, &self.launch)?;
             let mut setup = self.launch.setup(stage, &self.own, self.files.bell.clone())?;
             (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
             let mut process = Process::start()?;

@@ -4,8 +4,8 @@ use rustix::io::Errno;
 use trial_loader::{
     abi::process::*,
     line::{
-        INIT, MOST_PROCESSES, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal, Turn,
-        W_CONTINUED, W_STOPPED, to_data,
+        INIT, MOST_PROCESSES, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal,
+        Turn, W_CONTINUED, W_STOPPED, to_data,
     },
 };
 
@@ -63,7 +63,9 @@ impl Machine {
                 let ProcessRow { parent, group, session, .. } = self.member(id).row;
                 let parent = if is_sibling { parent } else { id };
                 let row = ProcessRow { parent, group, session, exit_signal, ..ProcessRow::default() };
-                self.fork(id, child, ProcessRow { started: turn.now, ..row }, limit).inspect(|child| self.files_of(stage, id).forked(*child)).map(number)
+                self.fork(id, child, ProcessRow { started: turn.now, ..row }, limit)
+                    .inspect(|child| self.files_of(stage, id).forked(*child))
+                    .map(number)
             }
             ProcessMessage::Kill { process, signal } => self.kill(id, process, &signal).map(number),
             ProcessMessage::Wait { process, options } => self.wait(id, process, options),
@@ -163,7 +165,8 @@ impl Machine {
         self.last_id += 1;
         let (process, row) = (Ok(process), ProcessRow { id: self.last_id, ..row });
         let (due, has_news, signals, notices, answer) = Default::default();
-        self.processes.insert(row.id, Member { process, row, due, has_news, signals, notices, answer, family });
+        self.processes
+            .insert(row.id, Member { process, row, due, has_news, signals, notices, answer, family });
         self.last_id
     }
 
@@ -172,7 +175,8 @@ impl Machine {
             return Err(Errno::AGAIN);
         }
         if self.rows().filter(|it| !it.is_zombie).count() >= MOST_PROCESSES {
-            self.reports.push(Report::Refused(Refusal::Feature(format!("more than {MOST_PROCESSES} processes"))));
+            self.reports
+                .push(Report::Refused(Refusal::Feature(format!("more than {MOST_PROCESSES} processes"))));
             return Err(Errno::AGAIN);
         }
         let reaps_at_once = self.member(parent).family.reaps_at_once;
@@ -198,7 +202,11 @@ impl Machine {
         if group < 0 {
             return Err(Errno::INVAL);
         }
-        let it = self.processes.get(&id).filter(|it| id == caller || it.row.parent == caller).ok_or(Errno::SRCH)?;
+        let it = self
+            .processes
+            .get(&id)
+            .filter(|it| id == caller || it.row.parent == caller)
+            .ok_or(Errno::SRCH)?;
         if it.row.session == session && id != caller && it.family.has_executed {
             return Err(Errno::ACCESS);
         }
@@ -231,7 +239,9 @@ impl Machine {
     pub(super) fn send_signal(&mut self, id: i32, signal: Signal) {
         let number = signal.number;
         let is_signal = (1..=_NSIG).contains(&number);
-        let Some(member) = self.processes.get_mut(&id).filter(|it| is_signal && !it.row.is_zombie) else { return };
+        let Some(member) = self.processes.get_mut(&id).filter(|it| is_signal && !it.row.is_zombie) else {
+            return;
+        };
         member.signals.push(signal);
         match number {
             SIGKILL => (member.row.is_stopped, member.family.change) = (false, None),
@@ -256,7 +266,8 @@ impl Machine {
             it.row.parent == caller && is_of_kind && (has(WEXITED) || !it.row.is_zombie)
         };
         let event = |it: &Member| {
-            let change = it.family.change.filter(|it| has(if *it == W_CONTINUED { WCONTINUED } else { WSTOPPED }));
+            let change =
+                it.family.change.filter(|it| has(if *it == W_CONTINUED { WCONTINUED } else { WSTOPPED }));
             Some((it.row.clone(), it.process.as_ref().err().copied().or(change)?))
         };
         self.meant(caller, process).find(is_child).ok_or(Errno::CHILD)?;
@@ -279,7 +290,7 @@ impl Machine {
         ended.into_iter().for_each(|process| stage.processor_time += process.processor_time());
         self.ipc.release(id);
         self.sockets.release_all(id);
-self.files_of(stage, id).ended(id);
+        self.files_of(stage, id).ended(id);
         if id == self.first {
             self.stop(stage);
             self.reports.append(&mut self.sockets.reports);
@@ -302,7 +313,8 @@ self.files_of(stage, id).ended(id);
     }
 
     fn give_away_children(&mut self, id: i32) {
-        let ancestors = std::iter::successors(self.processes.get(&id), |it| self.processes.get(&it.row.parent));
+        let ancestors =
+            std::iter::successors(self.processes.get(&id), |it| self.processes.get(&it.row.parent));
         let reaper = ancestors.skip(1).find(|it| it.family.is_subreaper).map_or(INIT, |it| it.row.id);
         for child in self.rows().filter(|it| it.parent == id).map(|it| it.id).collect::<Vec<_>>() {
             let member = self.member(child);
@@ -315,7 +327,8 @@ self.files_of(stage, id).ended(id);
 
     /// Does nothing unless the process is a zombie.
     fn tell_parent_of_end(&mut self, id: i32) {
-        let Member { process: Err(status), row: ProcessRow { parent, exit_signal, .. }, .. } = *self.member(id)
+        let Member { process: Err(status), row: ProcessRow { parent, exit_signal, .. }, .. } =
+            *self.member(id)
         else {
             return;
         };

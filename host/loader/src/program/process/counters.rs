@@ -2,8 +2,15 @@
 
 use super::ensure;
 use crate::{
-    abi::{errno::*, files::{O_CLOEXEC, O_NONBLOCK}, process::POLLIN},
-    program::{io::descriptors::status_flags, kernel::{Answer, events_of, syscall}},
+    abi::{
+        errno::*,
+        files::{O_CLOEXEC, O_NONBLOCK},
+        process::POLLIN,
+    },
+    program::{
+        io::descriptors::status_flags,
+        kernel::{Answer, events_of, syscall},
+    },
 };
 
 pub fn create(flags: u64) -> Answer {

@@ -5,7 +5,11 @@ use alloc::vec::Vec;
 use super::{ensure, mappings::Origin, memory::Memory};
 use crate::{
     abi::{errno::*, process::*},
-    program::{kernel::{Answer, syscall}, user::{PAGE, Pod, USER_END, UserPtr}, x86_64},
+    program::{
+        kernel::{Answer, syscall},
+        user::{PAGE, Pod, USER_END, UserPtr},
+        x86_64,
+    },
 };
 
 pod! {
@@ -55,11 +59,22 @@ pub struct Elf {
 impl Elf {
     pub fn of(file: Executable) -> Result<Elf, Stop> {
         let header = Ehdr::from_bytes(&file.read(0, size_of::<Ehdr>())?).ok_or(ENOEXEC)?;
-        ensure(header.e_ident.starts_with(b"\x7fELF\x02") && header.e_machine == x86_64::ELF_MACHINE, ENOEXEC)?;
-        ensure(matches!(header.e_type, ET_EXEC | ET_DYN) && usize::from(header.e_phentsize) == size_of::<Phdr>(), ENOEXEC)?;
+        ensure(
+            header.e_ident.starts_with(b"\x7fELF\x02") && header.e_machine == x86_64::ELF_MACHINE,
+            ENOEXEC,
+        )?;
+        ensure(
+            matches!(header.e_type, ET_EXEC | ET_DYN) && usize::from(header.e_phentsize) == size_of::<Phdr>(),
+            ENOEXEC,
+        )?;
         let table = file.read(header.e_phoff, usize::from(header.e_phnum) * size_of::<Phdr>())?;
-        let it = Elf { file, header, segments: table.chunks(size_of::<Phdr>()).filter_map(Phdr::from_bytes).collect() };
-        let fits = |it: &Phdr| it.p_filesz <= it.p_memsz && it.p_vaddr.max(it.p_memsz).max(it.p_align) < USER_END;
+        let it = Elf {
+            file,
+            header,
+            segments: table.chunks(size_of::<Phdr>()).filter_map(Phdr::from_bytes).collect(),
+        };
+        let fits =
+            |it: &Phdr| it.p_filesz <= it.p_memsz && it.p_vaddr.max(it.p_memsz).max(it.p_align) < USER_END;
         let is_whole = it.segments.len() == header.e_phnum.into() && it.all(PT_LOAD).next().is_some();
         ensure(is_whole && it.all(PT_LOAD).all(fits), ENOEXEC).and(Ok(it))
     }
@@ -98,7 +113,8 @@ impl Elf {
     /// Maps the file. Returns what is added to its addresses.
     pub fn load(&self, memory: &mut Memory) -> Answer {
         let end = self.all(PT_LOAD).map(|it| it.p_vaddr + it.p_memsz).max().unwrap_or(0);
-        let alignment = self.all(PT_LOAD).map(|it| it.p_align).filter(|it| it.is_power_of_two()).fold(PAGE, u64::max);
+        let alignment =
+            self.all(PT_LOAD).map(|it| it.p_align).filter(|it| it.is_power_of_two()).fold(PAGE, u64::max);
         let base = match self.header.e_type {
             ET_DYN => memory.find_room(end.next_multiple_of(PAGE) + alignment)?.next_multiple_of(alignment),
             _ => 0,
@@ -116,7 +132,8 @@ impl Elf {
                 memory.label(at, size, &origin);
             }
             if it.p_memsz > it.p_filesz && protection & PROT_WRITE != 0 {
-                UserPtr::new(at + size).write_up_to(size.next_multiple_of(PAGE) - size, &[0; PAGE as usize])?;
+                UserPtr::new(at + size)
+                    .write_up_to(size.next_multiple_of(PAGE) - size, &[0; PAGE as usize])?;
             }
         }
         Ok(base)

@@ -73,19 +73,26 @@ impl Process {
     pub(super) fn prctl(&mut self, [request, value, third, fourth, fifth, _]: [u64; 6]) -> Answer {
         let (it, is_alone) = (&mut self.attributes, third | fourth | fifth == 0);
         match request as i32 {
-            PR_SET_NAME => UserPtr::new(value).read_text(TASK_COMM_LEN - 1).map(|name| self.thread().name = name).and(Ok(0)),
+            PR_SET_NAME => UserPtr::new(value)
+                .read_text(TASK_COMM_LEN - 1)
+                .map(|name| self.thread().name = name)
+                .and(Ok(0)),
             PR_GET_NAME => UserPtr::new(value).write(padded::<TASK_COMM_LEN>(&self.thread().name)).and(Ok(0)),
             PR_SET_PDEATHSIG if value > _NSIG as u64 => Err(EINVAL),
             PR_SET_PDEATHSIG => self.set_orphan_rules(self.family.is_subreaper, value as i32),
             PR_GET_PDEATHSIG => UserPtr::new(value).write(self.family.death_signal).and(Ok(0)),
             PR_SET_CHILD_SUBREAPER => self.set_orphan_rules(value != 0, self.family.death_signal),
-            PR_GET_CHILD_SUBREAPER => UserPtr::new(value).write(i32::from(self.family.is_subreaper)).and(Ok(0)),
+            PR_GET_CHILD_SUBREAPER => {
+                UserPtr::new(value).write(i32::from(self.family.is_subreaper)).and(Ok(0))
+            }
             PR_SET_DUMPABLE => ensure(value <= 1, EINVAL).inspect(|_| it.is_undumpable = value == 0),
             PR_GET_DUMPABLE => Ok((!it.is_undumpable).into()),
             PR_SET_KEEPCAPS => ensure(value <= 1, EINVAL).inspect(|_| it.keeps_capabilities = value == 1),
             PR_GET_KEEPCAPS => Ok(it.keeps_capabilities.into()),
             PR_GET_SECUREBITS => Ok(if it.keeps_capabilities { SECBIT_KEEP_CAPS } else { 0 }),
-            PR_SET_NO_NEW_PRIVS => ensure(value == 1 && is_alone, EINVAL).inspect(|_| it.has_no_new_privileges = true),
+            PR_SET_NO_NEW_PRIVS => {
+                ensure(value == 1 && is_alone, EINVAL).inspect(|_| it.has_no_new_privileges = true)
+            }
             PR_GET_NO_NEW_PRIVS => Ok(it.has_no_new_privileges.into()),
             PR_SET_THP_DISABLE => ensure(is_alone, EINVAL).inspect(|_| it.avoids_huge_pages = value != 0),
             PR_GET_THP_DISABLE => Ok(it.avoids_huge_pages.into()),
@@ -96,7 +103,8 @@ impl Process {
             PR_CAPBSET_READ => ensure(value <= CAP_LAST_CAP, EINVAL).and(Ok(1)),
             PR_CAPBSET_DROP | PR_SET_SECUREBITS | PR_SET_MM => Err(EPERM),
             PR_CAP_AMBIENT => match (value, third) {
-                (PR_CAP_AMBIENT_IS_SET | PR_CAP_AMBIENT_LOWER, ..=CAP_LAST_CAP) | (PR_CAP_AMBIENT_CLEAR_ALL, 0) => Ok(0),
+                (PR_CAP_AMBIENT_IS_SET | PR_CAP_AMBIENT_LOWER, ..=CAP_LAST_CAP)
+                | (PR_CAP_AMBIENT_CLEAR_ALL, 0) => Ok(0),
                 (PR_CAP_AMBIENT_RAISE, ..=CAP_LAST_CAP) => Err(EPERM),
                 _ => Err(EINVAL),
             },
@@ -121,7 +129,14 @@ impl Process {
     }
 
     pub(super) fn uname(&self, to: UserPtr<[[u8; 65]; 6]>) -> Answer {
-        let fields = [b"Linux", &self.setup.host_name[..], RELEASE.as_bytes(), VERSION.as_bytes(), x86_64::NAME, b"(none)"];
+        let fields = [
+            b"Linux",
+            &self.setup.host_name[..],
+            RELEASE.as_bytes(),
+            VERSION.as_bytes(),
+            x86_64::NAME,
+            b"(none)",
+        ];
         to.write(fields.map(padded)).and(Ok(0))
     }
 

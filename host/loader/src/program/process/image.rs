@@ -3,11 +3,27 @@
 use alloc::{format, vec::Vec};
 use core::ops::Range;
 
-use super::{elf::{Elf, Executable}, ensure, identity::TASK_COMM_LEN, limits::{TICK, with_spare_descriptors}};
+use super::{
+    elf::{Elf, Executable},
+    ensure,
+    identity::TASK_COMM_LEN,
+    limits::{TICK, with_spare_descriptors},
+};
 use crate::{
-    abi::{errno::*, files::{AT_EMPTY_PATH, AT_FDCWD, AT_SYMLINK_NOFOLLOW, F_GETFD}, process::*},
+    abi::{
+        errno::*,
+        files::{AT_EMPTY_PATH, AT_FDCWD, AT_SYMLINK_NOFOLLOW, F_GETFD},
+        process::*,
+    },
     line::{ProcessMessage, STACK, Trouble, USER},
-    program::{Process, clocks::SECOND, kernel::{Answer, syscall, with_zero}, user::{PAGE, UserPtr}, vdso::VDSO, x86_64},
+    program::{
+        Process,
+        clocks::SECOND,
+        kernel::{Answer, syscall, with_zero},
+        user::{PAGE, UserPtr},
+        vdso::VDSO,
+        x86_64,
+    },
 };
 
 /// The most bytes of one argument or variable.
@@ -52,7 +68,10 @@ fn texts(list: UserPtr<UserPtr>, room: &mut u64) -> Result<Texts, Stop> {
 fn interpreter_of(start: &[u8]) -> Result<Texts, Stop> {
     let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
     let trimmed = |text: &[u8]| {
-        Some(text[text.iter().position(|it| !is_blank(it))?..=text.iter().rposition(|it| !is_blank(it))?].to_vec())
+        Some(
+            text[text.iter().position(|it| !is_blank(it))?..=text.iter().rposition(|it| !is_blank(it))?]
+                .to_vec(),
+        )
     };
     let line = start.split(|byte| matches!(byte, b'\n' | 0)).next().and_then(trimmed).ok_or(ENOEXEC)?;
     let words: Texts = line.splitn(2, is_blank).filter_map(trimmed).collect();
@@ -63,24 +82,36 @@ impl Process {
     /// Starts the first program of the machine.
     pub fn start(&mut self) -> Answer {
         let it = &self.setup;
-        let command = Command { name: it.program.clone(), arguments: it.arguments.clone(), environment: it.environment.clone() };
+        let command = Command {
+            name: it.program.clone(),
+            arguments: it.arguments.clone(),
+            environment: it.environment.clone(),
+        };
         match self.open_program(AT_FDCWD, &command.name, 0).and_then(|file| self.execute(file, command)) {
             Err(Stop::Error(error)) => self.give_up(Trouble::CannotExecute { error }),
             started => started,
         }
     }
 
-    pub(super) fn execveat(&mut self, directory: i32, path: UserPtr, [arguments, environment]: [u64; 2], flags: u64) -> Answer {
+    pub(super) fn execveat(
+        &mut self,
+        directory: i32,
+        path: UserPtr,
+        [arguments, environment]: [u64; 2],
+        flags: u64,
+    ) -> Answer {
         let mut name = path.read_path()?;
         ensure(flags & !(AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW) == 0, EINVAL)?;
         let file = self.open_program(directory, &name, flags)?;
         let mut room = (self.limit(RLIMIT_STACK) / 4).clamp(MAX_ARG_STRLEN as u64, 6 << 20);
-        let (mut arguments, environment) = (texts(arguments.into(), &mut room)?, texts(environment.into(), &mut room)?);
+        let (mut arguments, environment) =
+            (texts(arguments.into(), &mut room)?, texts(environment.into(), &mut room)?);
         arguments.resize(arguments.len().max(1), Vec::new());
         if directory != AT_FDCWD && !name.starts_with(b"/") {
             // An interpreter could not open a script through a descriptor that is closed by then.
             ensure(file.read(0, 2)? != b"#!" || syscall!(fcntl, directory, F_GETFD)? == 0, ENOENT)?;
-            name = [format!("/dev/fd/{directory}{}", if name.is_empty() { "" } else { "/" }).into(), name].concat();
+            name = [format!("/dev/fd/{directory}{}", if name.is_empty() { "" } else { "/" }).into(), name]
+                .concat();
         }
         self.execute(file, Command { name, arguments, environment })
     }
@@ -93,9 +124,14 @@ impl Process {
     fn execute(&mut self, mut file: Executable, mut command: Command) -> Answer {
         let mut path = command.name.clone();
         for _ in 0..=MOST_SCRIPTS {
-            let Some(words) = file.read(0, BINPRM_BUF_SIZE)?.strip_prefix(b"#!").map(interpreter_of).transpose()? else {
+            let Some(words) =
+                file.read(0, BINPRM_BUF_SIZE)?.strip_prefix(b"#!").map(interpreter_of).transpose()?
+            else {
                 let program = Elf::of(file)?;
-                let linker = program.interpreter()?.map(|path| Elf::of(self.open_program(AT_FDCWD, &path, 0)?)).transpose()?;
+                let linker = program
+                    .interpreter()?
+                    .map(|path| Elf::of(self.open_program(AT_FDCWD, &path, 0)?))
+                    .transpose()?;
                 // From here on there is no program to return an error to.
                 return self.replace_program(program, linker, &command).or_else(|_| self.exit(SIGSEGV));
             };
@@ -122,7 +158,8 @@ impl Process {
         let linker_base = linker.as_ref().map_or(Ok(0), |it| it.load(&mut self.memory))?;
         let entry = linker.map_or(program.entry(base), |it| it.entry(linker_base));
         self.memory.grow_stack(self.limit(RLIMIT_STACK).max(4 * STACK_STEP), program.stack_protection())?;
-        self.first_stack = self.fill_stack(command, [&program.described(base)[..], &[[AT_BASE, linker_base]]].concat())?;
+        self.first_stack =
+            self.fill_stack(command, [&program.described(base)[..], &[[AT_BASE, linker_base]]].concat())?;
         drop(program);
         self.close_for_exec();
         let name = command.name.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
@@ -147,12 +184,18 @@ impl Process {
         let (arguments, variables) = addresses.split_at(command.arguments.len());
         let mut random = [0; 16];
         self.entropy.fill(&mut random);
-        auxiliary.extend([[AT_EXECFN, name], [AT_PLATFORM, push(x86_64::NAME)?], [AT_RANDOM, push(&random)?]]);
+        auxiliary.extend([
+            [AT_EXECFN, name],
+            [AT_PLATFORM, push(x86_64::NAME)?],
+            [AT_RANDOM, push(&random)?],
+        ]);
         auxiliary.extend([AT_UID, AT_EUID, AT_GID, AT_EGID].map(|key| [key, USER.into()]));
         auxiliary.extend(&self.auxiliary);
         auxiliary.extend([[AT_SYSINFO_EHDR, VDSO], [AT_PAGESZ, PAGE], [AT_CLKTCK, SECOND / TICK]]);
         auxiliary.extend([[AT_FLAGS, 0], [AT_SECURE, 0], [AT_NULL, 0]]);
-        let words = [&[arguments.len() as u64][..], arguments, &[0], variables, &[0], auxiliary.as_flattened()].concat();
+        let words =
+            [&[arguments.len() as u64][..], arguments, &[0], variables, &[0], auxiliary.as_flattened()]
+                .concat();
         let pointer = (top - size_of_val(&words[..]) as u64) / STACK_STEP * STACK_STEP;
         UserPtr::new(pointer).write_all(&words)?;
         let between = variables.first().copied().unwrap_or(name);

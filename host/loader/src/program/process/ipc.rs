@@ -4,9 +4,18 @@ use alloc::{format, vec::Vec};
 
 use super::{decoded, ensure, limits::with_spare_descriptors, mappings::Origin};
 use crate::{
-    abi::{errno::*, files::{AT_FDCWD, O_RDONLY, O_RDWR}, process::*},
+    abi::{
+        errno::*,
+        files::{AT_FDCWD, O_RDONLY, O_RDWR},
+        process::*,
+    },
     line::{IpcKind, IpcRequest, IpcStatus, NEVER, ProcessMessage, Reply, SemaphoreOperation, USER},
-    program::{Process, clocks::{self, Timespec}, kernel::{Answer, syscall, with_zero}, user::{PAGE, UserPtr}},
+    program::{
+        Process,
+        clocks::{self, Timespec},
+        kernel::{Answer, syscall, with_zero},
+        user::{PAGE, UserPtr},
+    },
 };
 
 pod! {
@@ -28,18 +37,38 @@ pod! {
 }
 
 fn write_status(kind: &IpcKind, it: &IpcStatus, to: UserPtr) -> Result<(), Stop> {
-    let perm = IpcPerm { key: it.key, uid: USER, gid: USER, cuid: USER, cgid: USER, mode: it.mode, unused: [0; 3] };
+    let perm =
+        IpcPerm { key: it.key, uid: USER, gid: USER, cuid: USER, cgid: USER, mode: it.mode, unused: [0; 3] };
     match kind {
         IpcKind::Segment => to.offset(0).write(ShmidDs {
-            shm_perm: perm, shm_segsz: it.size, shm_atime: it.used, shm_dtime: it.released, shm_ctime: it.changed,
-            shm_cpid: it.first_process, shm_lpid: it.last_process, shm_nattch: it.count, unused: [0; 2],
+            shm_perm: perm,
+            shm_segsz: it.size,
+            shm_atime: it.used,
+            shm_dtime: it.released,
+            shm_ctime: it.changed,
+            shm_cpid: it.first_process,
+            shm_lpid: it.last_process,
+            shm_nattch: it.count,
+            unused: [0; 2],
         }),
         IpcKind::Semaphores => to.offset(0).write(SemidDs {
-            sem_perm: perm, sem_otime: [it.used, 0], sem_ctime: [it.changed, 0], sem_nsems: it.size, unused: [0; 2],
+            sem_perm: perm,
+            sem_otime: [it.used, 0],
+            sem_ctime: [it.changed, 0],
+            sem_nsems: it.size,
+            unused: [0; 2],
         }),
         IpcKind::Queue => to.offset(0).write(MsqidDs {
-            msg_perm: perm, msg_stime: it.used, msg_rtime: it.released, msg_ctime: it.changed, msg_cbytes: it.queued,
-            msg_qnum: it.count, msg_qbytes: it.size, msg_lspid: it.first_process, msg_lrpid: it.last_process, unused: [0; 2],
+            msg_perm: perm,
+            msg_stime: it.used,
+            msg_rtime: it.released,
+            msg_ctime: it.changed,
+            msg_cbytes: it.queued,
+            msg_qnum: it.count,
+            msg_qbytes: it.size,
+            msg_lspid: it.first_process,
+            msg_lrpid: it.last_process,
+            unused: [0; 2],
         }),
     }
 }
@@ -71,7 +100,8 @@ impl Process {
                 if [uid, gid] != [USER; 2] {
                     return Err(self.refuse("IPC_SET of another owner", EPERM));
                 }
-                let capacity = if kind == IpcKind::Queue { at.offset::<MsqidDs>(0).read()?.msg_qbytes } else { 0 };
+                let capacity =
+                    if kind == IpcKind::Queue { at.offset::<MsqidDs>(0).read()?.msg_qbytes } else { 0 };
                 self.ipc(kind, id, IpcRequest::Set { mode, capacity }).and(Ok(0))
             }
             // Harmless: the machine has no swap.
@@ -86,8 +116,12 @@ impl Process {
         let at = if has(SHM_RND) { at / PAGE * PAGE } else { at };
         ensure(at.is_multiple_of(PAGE) && (at != 0 || !has(SHM_REMAP)), EINVAL)?;
         let it = self.ipc_status(IpcKind::Segment, id)?;
-        ensure((has(SHM_RDONLY) || it.mode & 0o200 != 0) && (!has(SHM_EXEC) || it.mode & 0o100 != 0), EACCES)?;
-        let (access, protection) = if has(SHM_RDONLY) { (O_RDONLY, PROT_READ) } else { (O_RDWR, PROT_READ | PROT_WRITE) };
+        ensure(
+            (has(SHM_RDONLY) || it.mode & 0o200 != 0) && (!has(SHM_EXEC) || it.mode & 0o100 != 0),
+            EACCES,
+        )?;
+        let (access, protection) =
+            if has(SHM_RDONLY) { (O_RDONLY, PROT_READ) } else { (O_RDWR, PROT_READ | PROT_WRITE) };
         let protection = protection | if has(SHM_EXEC) { PROT_EXEC } else { 0 };
         let how = match at {
             0 => 0,
@@ -115,8 +149,9 @@ impl Process {
     /// Tells the simulator if the attached segments have changed.
     pub(super) fn tell_attached(&mut self) {
         let origins = self.memory.mappings.all().map(|(_, it)| &it.origin);
-        let segments: Vec<i32> =
-            origins.filter_map(|it| if let Origin::Segment { id, .. } = it { Some(*id) } else { None }).collect();
+        let segments: Vec<i32> = origins
+            .filter_map(|it| if let Origin::Segment { id, .. } = it { Some(*id) } else { None })
+            .collect();
         if segments != self.memory.segments {
             self.memory.segments.clone_from(&segments);
             self.line.tell(ProcessMessage::Attached { segments });
@@ -135,11 +170,20 @@ impl Process {
         UserPtr::new(argument).write_all(&reply.data).and(Ok(reply.result as u64))
     }
 
-    pub(super) fn semtimedop(&mut self, id: i32, list: UserPtr<Sembuf>, count: u32, timeout: UserPtr<Timespec>) -> Answer {
+    pub(super) fn semtimedop(
+        &mut self,
+        id: i32,
+        list: UserPtr<Sembuf>,
+        count: u32,
+        timeout: UserPtr<Timespec>,
+    ) -> Answer {
         ensure(count > 0, EINVAL)?;
         ensure(u64::from(count) <= SEMOPM, E2BIG)?;
-        let operation =
-            |it: Sembuf| SemaphoreOperation { index: it.sem_num, change: it.sem_op.into(), flags: it.sem_flg.into() };
+        let operation = |it: Sembuf| SemaphoreOperation {
+            index: it.sem_num,
+            change: it.sem_op.into(),
+            flags: it.sem_flg.into(),
+        };
         let operations = list.read_all(count.into())?.into_iter().map(operation).collect();
         let (timeout, thread) = (clocks::timeout(timeout)?, self.thread().id);
         match self.ipc(IpcKind::Semaphores, id, IpcRequest::Operate { thread, operations }) {
@@ -158,8 +202,14 @@ impl Process {
     pub(super) fn msgsnd(&mut self, id: i32, message: UserPtr<i64>, size: u64, flags: u32) -> Answer {
         let tag = message.read()?;
         ensure(tag > 0 && size <= MSGMAX, EINVAL)?;
-        match self.ipc(IpcKind::Queue, id, IpcRequest::Send { tag, bytes: message.at(1).offset(0).read_all(size)? }) {
-            Err(EINPROGRESS) => self.wait_for_news(if flags & IPC_NOWAIT != 0 { 0 } else { NEVER }, Err(EAGAIN)),
+        match self.ipc(
+            IpcKind::Queue,
+            id,
+            IpcRequest::Send { tag, bytes: message.at(1).offset(0).read_all(size)? },
+        ) {
+            Err(EINPROGRESS) => {
+                self.wait_for_news(if flags & IPC_NOWAIT != 0 { 0 } else { NEVER }, Err(EAGAIN))
+            }
             reply => reply.and(Ok(0)),
         }
     }
@@ -170,9 +220,13 @@ impl Process {
             return Err(self.refuse("msgrcv MSG_COPY", ENOSYS));
         }
         match self.ipc(IpcKind::Queue, id, IpcRequest::Receive { tag, room, flags }) {
-            Err(EINPROGRESS) => self.wait_for_news(if flags & IPC_NOWAIT != 0 { 0 } else { NEVER }, Err(ENOMSG)),
+            Err(EINPROGRESS) => {
+                self.wait_for_news(if flags & IPC_NOWAIT != 0 { 0 } else { NEVER }, Err(ENOMSG))
+            }
             Err(error) => Err(error),
-            Ok(reply) => to.write(reply.result).and_then(|()| to.at(1).offset(0).write_up_to(room, &reply.data)),
+            Ok(reply) => {
+                to.write(reply.result).and_then(|()| to.at(1).offset(0).write_up_to(room, &reply.data))
+            }
         }
     }
 }

@@ -2,11 +2,20 @@
 
 use alloc::vec::Vec;
 
-use super::{counters, ensure, signals::{Siginfo, bit, blockable}};
+use super::{
+    counters, ensure,
+    signals::{Siginfo, bit, blockable},
+};
 use crate::{
     abi::{errno::*, process::*},
     line::{NEVER, ProcessMessage, Signal},
-    program::{Process, clocks::{Timespec, timeout}, io::{descriptors::Kind, transfer::Transfer}, kernel::Answer, user::{Pod, UserPtr, bytes_of}},
+    program::{
+        Process,
+        clocks::{Timespec, timeout},
+        io::{descriptors::Kind, transfer::Transfer},
+        kernel::Answer,
+        user::{Pod, UserPtr, bytes_of},
+    },
 };
 
 pod! {
@@ -35,7 +44,8 @@ impl Process {
     fn send_signal(&mut self, process: i32, signal: Signal) -> Answer {
         ensure((0..=_NSIG).contains(&signal.number), EINVAL)?;
         // The simulator sends it to the others, and says whether this process is meant, too.
-        let is_meant = self.is_own(process) || self.line.ask(ProcessMessage::Kill { process, signal: signal.clone() })? == 1;
+        let is_meant = self.is_own(process)
+            || self.line.ask(ProcessMessage::Kill { process, signal: signal.clone() })? == 1;
         if is_meant && signal.number != 0 {
             let has_room = (self.signals.pending.len() as u64) < self.limit(RLIMIT_SIGPENDING);
             ensure(has_room || signal.number < SIGRTMIN || signal.code == SI_USER, EAGAIN)?;
@@ -60,23 +70,44 @@ impl Process {
 
     pub(super) fn tgkill(&mut self, process: i32, thread: i32, number: i32) -> Answer {
         self.check_thread(process, thread)?;
-        self.send_signal(process, Signal { number, code: SI_TKILL, sender: self.id, thread, ..Signal::default() })
+        self.send_signal(
+            process,
+            Signal { number, code: SI_TKILL, sender: self.id, thread, ..Signal::default() },
+        )
     }
 
-    pub(super) fn sigqueue(&mut self, process: i32, thread: Option<i32>, number: i32, info: UserPtr<Siginfo>) -> Answer {
+    pub(super) fn sigqueue(
+        &mut self,
+        process: i32,
+        thread: Option<i32>,
+        number: i32,
+        info: UserPtr<Siginfo>,
+    ) -> Answer {
         let Siginfo { si_code: code, si_pid: sender, si_value: value, .. } = info.read()?;
         ensure(code < SI_USER && code != SI_TKILL || thread.unwrap_or(process) == self.thread().id, EPERM)?;
         thread.map_or(ensure(process > 0, ESRCH), |thread| self.check_thread(process, thread))?;
-        self.send_signal(process, Signal { number, code, sender, value, overrun: 0, thread: thread.unwrap_or(0) })
+        self.send_signal(
+            process,
+            Signal { number, code, sender, value, overrun: 0, thread: thread.unwrap_or(0) },
+        )
     }
 
-    pub(super) fn pidfd_send_signal(&mut self, descriptor: i32, number: i32, info: UserPtr<Siginfo>, flags: u32) -> Answer {
+    pub(super) fn pidfd_send_signal(
+        &mut self,
+        descriptor: i32,
+        number: i32,
+        info: UserPtr<Siginfo>,
+        flags: u32,
+    ) -> Answer {
         ensure(flags == 0, EINVAL)?;
         let process = match self.descriptors.kind(descriptor) {
             Kind::Pidfd(process) => process,
             _ => {
                 let path = self.descriptor_path(descriptor)?;
-                str::from_utf8(&path).ok().and_then(|it| it.strip_prefix("/proc/")?.parse().ok()).ok_or(EBADF)?
+                str::from_utf8(&path)
+                    .ok()
+                    .and_then(|it| it.strip_prefix("/proc/")?.parse().ok())
+                    .ok_or(EBADF)?
             }
         };
         if info.is_null() { self.kill(process, number) } else { self.sigqueue(process, None, number, info) }
@@ -90,11 +121,20 @@ impl Process {
 
     fn take_signal_of(&mut self, set: u64) -> Option<Signal> {
         let id = self.thread().id;
-        let at = self.signals.pending.iter().position(|it| [0, id].contains(&it.thread) && set & bit(it.number) != 0)?;
+        let at = self
+            .signals
+            .pending
+            .iter()
+            .position(|it| [0, id].contains(&it.thread) && set & bit(it.number) != 0)?;
         Some(self.take_signal(at))
     }
 
-    pub(super) fn sigtimedwait(&mut self, set: UserPtr<u64>, info: UserPtr<Siginfo>, time: UserPtr<Timespec>) -> Answer {
+    pub(super) fn sigtimedwait(
+        &mut self,
+        set: UserPtr<u64>,
+        info: UserPtr<Siginfo>,
+        time: UserPtr<Timespec>,
+    ) -> Answer {
         let (set, time) = (blockable(set.read()?), timeout(time)?);
         self.call().awaited = set;
         match self.take_signal_of(set) {
@@ -119,9 +159,11 @@ impl Process {
     pub fn read_signal(&mut self, descriptor: i32, set: u64, to: &Transfer) -> Answer {
         let room = to.length() as usize / size_of::<SignalfdSiginfo>();
         ensure(room > 0, EINVAL)?;
-        let taken: Vec<_> = (0..room).map_while(|_| self.take_signal_of(set)).map(|it| SignalfdSiginfo::of(&it)).collect();
+        let taken: Vec<_> =
+            (0..room).map_while(|_| self.take_signal_of(set)).map(|it| SignalfdSiginfo::of(&it)).collect();
         if taken.is_empty() {
-            return self.wait_for_news(if counters::is_blocking(descriptor)? { NEVER } else { 0 }, Err(EAGAIN));
+            return self
+                .wait_for_news(if counters::is_blocking(descriptor)? { NEVER } else { 0 }, Err(EAGAIN));
         }
         to.scatter(bytes_of(&taken))
     }

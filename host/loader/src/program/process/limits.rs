@@ -5,9 +5,18 @@ use core::sync::atomic::{AtomicI32, AtomicU64, Ordering::Relaxed};
 
 use super::ensure;
 use crate::{
-    abi::{errno::*, files::{AT_FDCWD, O_RDONLY}, process::*},
+    abi::{
+        errno::*,
+        files::{AT_FDCWD, O_RDONLY},
+        process::*,
+    },
     line::{Question, STACK, Signal, Trouble, Usage},
-    program::{Process, clocks::{SECOND, Timeval}, kernel::{Answer, syscall}, user::UserPtr},
+    program::{
+        Process,
+        clocks::{SECOND, Timeval},
+        kernel::{Answer, syscall},
+        user::UserPtr,
+    },
 };
 
 /// The unit of `times` and of `/proc`.
@@ -96,13 +105,16 @@ pub fn exceeds_memory(limit: u64) -> bool {
         return false;
     }
     // `ru_maxrss` begins with the size of the simulator. `VmHWM` does not, but costs more.
-    let Ok(file) = with_spare_descriptors(|| syscall!(openat, AT_FDCWD, c"/proc/self/status", O_RDONLY)) else {
+    let Ok(file) = with_spare_descriptors(|| syscall!(openat, AT_FDCWD, c"/proc/self/status", O_RDONLY))
+    else {
         return false;
     };
     let mut text = [0_u8; 4096];
     let _ = (syscall!(read, file, &mut text, size_of_val(&text)), syscall!(close, file));
-    let peak = text.split(|byte| *byte == b'\n').find_map(|line| line.strip_prefix(b"VmHWM:")?.strip_suffix(b"kB"));
-    peak.and_then(|it| str::from_utf8(it).ok()?.trim().parse::<u64>().ok()).is_some_and(|it| it > limit / 1024)
+    let peak =
+        text.split(|byte| *byte == b'\n').find_map(|line| line.strip_prefix(b"VmHWM:")?.strip_suffix(b"kB"));
+    peak.and_then(|it| str::from_utf8(it).ok()?.trim().parse::<u64>().ok())
+        .is_some_and(|it| it > limit / 1024)
 }
 
 impl Process {
@@ -140,8 +152,14 @@ impl Process {
         Ok(former)
     }
 
-    pub(super) fn prlimit(&mut self, process: i32, resource: u32, new: Option<[u64; 2]>) -> Result<[u64; 2], Stop> {
-        let question = Question::Limit { resource: resource.into(), new: new.map(Vec::from).unwrap_or_default() };
+    pub(super) fn prlimit(
+        &mut self,
+        process: i32,
+        resource: u32,
+        new: Option<[u64; 2]>,
+    ) -> Result<[u64; 2], Stop> {
+        let question =
+            Question::Limit { resource: resource.into(), new: new.map(Vec::from).unwrap_or_default() };
         self.ask_process::<Vec<u64>>(process, question)?.try_into().map_err(|_| EIO)
     }
 

@@ -13,7 +13,10 @@ pub enum Origin {
     Stack,
     /// With the path that the program sees.
     File(Rc<[u8]>),
-    Segment { id: i32, key: i32 },
+    Segment {
+        id: i32,
+        key: i32,
+    },
 }
 
 #[derive(Clone, Default, PartialEq)]

@@ -12,11 +12,19 @@
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::{ensure, mappings::{Mapping, Mappings, Origin}};
+use super::{
+    ensure,
+    mappings::{Mapping, Mappings, Origin},
+};
 use crate::{
     abi::{errno::*, process::*},
     line::STACK,
-    program::{Process, kernel::{Answer, syscall}, user::{PAGE, UserPtr}, vdso::VDSO},
+    program::{
+        Process,
+        kernel::{Answer, syscall},
+        user::{PAGE, UserPtr},
+        vdso::VDSO,
+    },
 };
 
 pub const MMAP_MIN_ADDR: u64 = 1 << 16;
@@ -71,7 +79,9 @@ impl Memory {
     }
 
     fn is_free(&self, at: u64, size: u64) -> bool {
-        at >= MMAP_MIN_ADDR && at.saturating_add(size) <= VDSO && self.mappings.gap(at..at + size, size).is_some()
+        at >= MMAP_MIN_ADDR
+            && at.saturating_add(size) <= VDSO
+            && self.mappings.gap(at..at + size, size).is_some()
     }
 
     /// `mmap` of a real descriptor, whatever the limits are.
@@ -94,11 +104,14 @@ impl Memory {
         };
         // The real machine's free memory and limits must not count. Harmless: `MAP_GROWSDOWN` has no room to grow into,
         // because mappings lie side by side.
-        let real_flags = flags & !(MAP_LOCKED | MAP_GROWSDOWN | MAP_FIXED_NOREPLACE) | MAP_FIXED | MAP_NORESERVE;
+        let real_flags =
+            flags & !(MAP_LOCKED | MAP_GROWSDOWN | MAP_FIXED_NOREPLACE) | MAP_FIXED | MAP_NORESERVE;
         syscall!(mmap, at, size, protection, real_flags, descriptor, offset)?;
-        let (is_shared, is_locked) = (flags & MAP_TYPE != MAP_PRIVATE, self.locks_new || flags & MAP_LOCKED != 0);
+        let (is_shared, is_locked) =
+            (flags & MAP_TYPE != MAP_PRIVATE, self.locks_new || flags & MAP_LOCKED != 0);
         let base = if is_shared || flags & MAP_ANONYMOUS == 0 { at.wrapping_sub(offset) } else { 0 };
-        self.mappings.insert(at..at + size, Mapping { base, protection, is_shared, is_locked, ..Mapping::default() });
+        self.mappings
+            .insert(at..at + size, Mapping { base, protection, is_shared, is_locked, ..Mapping::default() });
         Ok(at)
     }
 
@@ -150,7 +163,9 @@ impl Memory {
                 advise(advice)
             }
             // Harmless: these are about paging, huge pages and core dumps, and change no byte.
-            MADV_NORMAL..=MADV_WILLNEED | MADV_MERGEABLE..=MADV_DODUMP | MADV_COLD..=MADV_POPULATE_WRITE => Ok(0),
+            MADV_NORMAL..=MADV_WILLNEED | MADV_MERGEABLE..=MADV_DODUMP | MADV_COLD..=MADV_POPULATE_WRITE => {
+                Ok(0)
+            }
             _ => Err(EINVAL),
         }?;
         self.check_mapped(range, ENOMEM)
@@ -177,7 +192,8 @@ impl Process {
     /// Whether a limit allows the mappings of a kind to cover `size` more bytes, in place of `replaced`.
     fn has_room(&self, resource: u64, counts: fn(&Mapping) -> bool, size: u64, replaced: Range<u64>) -> bool {
         let (limit, all) = (self.limit(resource), &self.memory.mappings);
-        limit == RLIM_INFINITY || (all.size(counts) - all.size_within(replaced, counts)).saturating_add(size) <= limit
+        limit == RLIM_INFINITY
+            || (all.size(counts) - all.size_within(replaced, counts)).saturating_add(size) <= limit
     }
 
     fn check_limits(&self, size: u64, is_data: bool, replaced: Range<u64>) -> Answer {
@@ -194,7 +210,10 @@ impl Process {
         ensure(self.has_room(RLIMIT_MEMLOCK, |it| it.is_locked, size, replaced), error)
     }
 
-    pub(super) fn mmap(&mut self, arguments @ [at, size, protection, flags, descriptor, _]: [u64; 6]) -> Answer {
+    pub(super) fn mmap(
+        &mut self,
+        arguments @ [at, size, protection, flags, descriptor, _]: [u64; 6],
+    ) -> Answer {
         let replaced = if flags & MAP_FIXED != 0 { at..at.saturating_add(size) } else { 0..0 };
         self.check_limits(size, protection & PROT_WRITE != 0 && flags & MAP_TYPE == MAP_PRIVATE, replaced)?;
         if self.memory.locks_new || flags & MAP_LOCKED != 0 {

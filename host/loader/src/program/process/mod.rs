@@ -138,7 +138,9 @@ impl Process {
 
             // The user and the machine.
             getuid | geteuid | getgid | getegid | setfsuid | setfsgid => Ok(USER.into()),
-            getresuid | getresgid => [a, b, c].iter().try_for_each(|to| UserPtr::new(*to).write(USER)).and(Ok(0)),
+            getresuid | getresgid => {
+                [a, b, c].iter().try_for_each(|to| UserPtr::new(*to).write(USER)).and(Ok(0))
+            }
             setuid | setgid => ensure(first != -1, EINVAL).and(identity::set_ids(&[a])),
             setreuid | setregid => identity::set_ids(&[a, b]),
             setresuid | setresgid => identity::set_ids(&[a, b, c]),
@@ -163,7 +165,9 @@ impl Process {
             times => self.times(a.into()),
 
             // Scheduling.
-            sched_getscheduler | sched_getparam | sched_getattr | sched_rr_get_interval if first < 0 => Err(EINVAL),
+            sched_getscheduler | sched_getparam | sched_getattr | sched_rr_get_interval if first < 0 => {
+                Err(EINVAL)
+            }
             sched_setscheduler | sched_setparam | sched_setattr if first < 0 => Err(EINVAL),
             sched_getscheduler => self.with_scheduling(first, |it| Ok(it.policy as u64)),
             sched_setscheduler => self.set_scheduler(first, Some(second), c.into()),
@@ -174,7 +178,9 @@ impl Process {
             sched_setattr => self.sched_setattr(first, b.into(), c as u32),
             sched_get_priority_min => Ok(scheduling::priorities(first)?[0]),
             sched_get_priority_max => Ok(scheduling::priorities(first)?[1]),
-            sched_rr_get_interval => self.with_scheduling(first, |_| UserPtr::new(b).write(Timespec::of(SLICE)).and(Ok(0))),
+            sched_rr_get_interval => {
+                self.with_scheduling(first, |_| UserPtr::new(b).write(Timespec::of(SLICE)).and(Ok(0)))
+            }
             sched_getaffinity => self.sched_getaffinity(first, b as u32, c.into()),
             sched_setaffinity => self.sched_setaffinity(first, b as u32, c.into()),
             getpriority => self.getpriority(first, second),

@@ -2,16 +2,30 @@
 
 use alloc::{collections::BTreeMap, format, vec::Vec};
 
-use super::{counters, decoded, ensure, limits::{Rusage, line, with_spare_descriptors}, signals::Siginfo, vfork::Snapshot};
+use super::{
+    counters, decoded, ensure,
+    limits::{Rusage, line, with_spare_descriptors},
+    signals::Siginfo,
+    vfork::Snapshot,
+};
 use crate::{
     abi::{
         errno::*,
         files::{O_CLOEXEC, O_NONBLOCK},
         process::*,
-        threads::{CLONE_CHILD_CLEARTID, CLONE_CHILD_SETTID, CLONE_DETACHED, CLONE_PARENT_SETTID, CLONE_PIDFD, CLONE_SETTLS, CLONE_VM},
+        threads::{
+            CLONE_CHILD_CLEARTID, CLONE_CHILD_SETTID, CLONE_DETACHED, CLONE_PARENT_SETTID, CLONE_PIDFD,
+            CLONE_SETTLS, CLONE_VM,
+        },
     },
     line::{NEVER, ProcessMessage, ProcessRow, Signal, Usage},
-    program::{Process, clones::CloneArgs, io::descriptors::{Kind, socket_pair}, kernel::{Answer, syscall}, user::UserPtr},
+    program::{
+        Process,
+        clones::CloneArgs,
+        io::descriptors::{Kind, socket_pair},
+        kernel::{Answer, syscall},
+        user::UserPtr,
+    },
 };
 
 /// What a process knows of its relatives. A child begins without any of it.
@@ -29,16 +43,24 @@ pub struct Family {
 
 impl Process {
     pub fn clone_process(&mut self, it: &CloneArgs) -> Answer {
-        const SIMULATED: u64 = CLONE_VFORK | CLONE_PIDFD | CLONE_PARENT | CLONE_SETTLS | CLONE_PARENT_SETTID
-            | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | CLONE_CLEAR_SIGHAND;
+        const SIMULATED: u64 = CLONE_VFORK
+            | CLONE_PIDFD
+            | CLONE_PARENT
+            | CLONE_SETTLS
+            | CLONE_PARENT_SETTID
+            | CLONE_CHILD_SETTID
+            | CLONE_CHILD_CLEARTID
+            | CLONE_CLEAR_SIGHAND;
         // Harmless: no process is traced, the disk has no I/O scheduler, and Linux ignores `CLONE_DETACHED`.
         const HARMLESS: u64 = CLONE_PTRACE | CLONE_UNTRACED | CLONE_IO | CLONE_DETACHED;
         let has = |flag: u64| it.flags & flag != 0;
         if self.call().is_repeated {
             return self.await_vfork();
         }
-        if let other @ 1.. = it.flags & !(SIMULATED | HARMLESS | if has(CLONE_VFORK) { CLONE_VM } else { 0 }) {
-            return Err(self.refuse(&format!("clone of a process with shared state or namespaces ({other:#x})"), EPERM));
+        if let other @ 1.. = it.flags & !(SIMULATED | HARMLESS | if has(CLONE_VFORK) { CLONE_VM } else { 0 })
+        {
+            return Err(self
+                .refuse(&format!("clone of a process with shared state or namespaces ({other:#x})"), EPERM));
         }
         if has(CLONE_PIDFD) {
             ensure(!has(CLONE_PARENT_SETTID) || it.pidfd.address() != it.parent_tid.address(), EINVAL)?;
@@ -77,7 +99,10 @@ impl Process {
         let (exit_signal, is_sibling) = (it.exit_signal as i32, it.flags & CLONE_PARENT != 0);
         let limit = self.limit(RLIMIT_NPROC);
         let reply = forked.and_then(|id| {
-            self.line.reply_to(ProcessMessage::Fork { real_id: id as i32, exit_signal, is_sibling, limit }, Some(pair[1]))
+            self.line.reply_to(
+                ProcessMessage::Fork { real_id: id as i32, exit_signal, is_sibling, limit },
+                Some(pair[1]),
+            )
         });
         let _ = close_pair();
         Ok(Some(reply?.result as i32))
@@ -92,7 +117,8 @@ impl Process {
         self.memory.after_fork();
         self.family.snapshot = has(CLONE_VFORK).then(|| self.snapshot(has(CLONE_VM)));
         let thread = self.thread();
-        (thread.spent, thread.id_address) = (0, if has(CLONE_CHILD_CLEARTID) { it.child_tid.address() } else { 0 });
+        (thread.spent, thread.id_address) =
+            (0, if has(CLONE_CHILD_CLEARTID) { it.child_tid.address() } else { 0 });
         thread.scheduling.policy &= !SCHED_RESET_ON_FORK;
         if it.stack != 0 {
             thread.context.set_stack_pointer(it.stack.wrapping_add(it.stack_size));
@@ -127,9 +153,19 @@ impl Process {
     }
 
     /// The id and the status of a child that has changed.
-    fn wait(&mut self, process: i32, options: u32, usage: UserPtr<Rusage>) -> Result<Option<(i32, i32)>, Stop> {
+    fn wait(
+        &mut self,
+        process: i32,
+        options: u32,
+        usage: UserPtr<Rusage>,
+    ) -> Result<Option<(i32, i32)>, Stop> {
         // Harmless: `__WNOTHREAD` matters only if another thread of the process has a child that fits.
-        ensure(options & !(WNOHANG | WSTOPPED | WEXITED | WCONTINUED | WNOWAIT | __WNOTHREAD | __WALL | __WCLONE) == 0, EINVAL)?;
+        ensure(
+            options
+                & !(WNOHANG | WSTOPPED | WEXITED | WCONTINUED | WNOWAIT | __WNOTHREAD | __WALL | __WCLONE)
+                == 0,
+            EINVAL,
+        )?;
         let reply = self.line.reply_to(ProcessMessage::Wait { process, options }, None)?;
         if reply.result == 0 {
             return self.wait_for_news(if options & WNOHANG != 0 { 0 } else { NEVER }, Ok(0)).and(Ok(None));
@@ -141,13 +177,26 @@ impl Process {
         usage.write_optional(Rusage::of(&used)).and(Ok(Some((reply.result as i32, reply.status))))
     }
 
-    pub(super) fn wait4(&mut self, process: i32, to: UserPtr<i32>, options: u32, usage: UserPtr<Rusage>) -> Answer {
+    pub(super) fn wait4(
+        &mut self,
+        process: i32,
+        to: UserPtr<i32>,
+        options: u32,
+        usage: UserPtr<Rusage>,
+    ) -> Answer {
         ensure(options & (WEXITED | WNOWAIT) == 0, EINVAL)?;
         let changed = self.wait(process, options | WEXITED, usage)?;
         changed.map_or(Ok(0), |(child, status)| to.write_optional(status).and(Ok(child as u64)))
     }
 
-    pub(super) fn waitid(&mut self, by: i32, id: i32, to: UserPtr<Siginfo>, options: u32, usage: UserPtr<Rusage>) -> Answer {
+    pub(super) fn waitid(
+        &mut self,
+        by: i32,
+        id: i32,
+        to: UserPtr<Siginfo>,
+        options: u32,
+        usage: UserPtr<Rusage>,
+    ) -> Answer {
         ensure(options & (WEXITED | WSTOPPED | WCONTINUED) != 0, EINVAL)?;
         let process = match (by, id, self.descriptors.kind(id)) {
             (P_ALL, ..) => -1,

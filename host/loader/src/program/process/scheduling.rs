@@ -8,7 +8,11 @@ use super::{ensure, memory::pages_of};
 use crate::{
     abi::{errno::*, process::*},
     line::{INIT, Question, Scheduling, USER},
-    program::{Process, kernel::Answer, user::{PAGE, UserPtr}},
+    program::{
+        Process,
+        kernel::Answer,
+        user::{PAGE, UserPtr},
+    },
 };
 
 pod! {
@@ -48,7 +52,12 @@ fn numa_policy(mode: i32, mask: UserPtr<u64>, bits: u64) -> Result<i32, Stop> {
 }
 
 impl Process {
-    pub(super) fn scheduling_in(&mut self, process: i32, thread: i32, new: Option<Scheduling>) -> Result<Scheduling, Stop> {
+    pub(super) fn scheduling_in(
+        &mut self,
+        process: i32,
+        thread: i32,
+        new: Option<Scheduling>,
+    ) -> Result<Scheduling, Stop> {
         if [process, thread] == [INIT; 2] && new.is_none() {
             return Ok(Scheduling::default());
         }
@@ -56,7 +65,11 @@ impl Process {
     }
 
     /// Reads or changes the scheduling of a thread of this process, or of the first thread of another. 0 is the caller.
-    pub(super) fn with_scheduling(&mut self, thread: i32, work: impl FnOnce(&mut Scheduling) -> Answer) -> Answer {
+    pub(super) fn with_scheduling(
+        &mut self,
+        thread: i32,
+        work: impl FnOnce(&mut Scheduling) -> Answer,
+    ) -> Answer {
         let thread = if thread == 0 { self.thread().id } else { thread };
         let old = self.scheduling_in(thread, thread, None)?;
         let mut new = old.clone();
@@ -77,7 +90,9 @@ impl Process {
             _ => return Err(EINVAL),
         };
         let mut living = rows.iter().filter(|it| it.id != INIT && !it.is_zombie);
-        living.try_fold(None, |most, it| Ok(Some(self.with_scheduling(it.id, &work)?).max(most)))?.ok_or(ESRCH)
+        living
+            .try_fold(None, |most, it| Ok(Some(self.with_scheduling(it.id, &work)?).max(most)))?
+            .ok_or(ESRCH)
     }
 
     pub(super) fn getpriority(&mut self, which: i32, who: i32) -> Answer {
@@ -93,22 +108,41 @@ impl Process {
             let Some(new) = new else { return Ok(it.io_priority as u64) };
             let class = new >> IOPRIO_CLASS_SHIFT;
             ensure(class != IOPRIO_CLASS_RT, EPERM)?;
-            ensure(new == 0 || matches!(class, IOPRIO_CLASS_BE | IOPRIO_CLASS_IDLE), EINVAL).inspect(|_| it.io_priority = new)
+            ensure(new == 0 || matches!(class, IOPRIO_CLASS_BE | IOPRIO_CLASS_IDLE), EINVAL)
+                .inspect(|_| it.io_priority = new)
         })
     }
 
-    pub(super) fn set_scheduler(&mut self, thread: i32, policy: Option<i32>, priority: UserPtr<i32>) -> Answer {
+    pub(super) fn set_scheduler(
+        &mut self,
+        thread: i32,
+        policy: Option<i32>,
+        priority: UserPtr<i32>,
+    ) -> Answer {
         let priority = priority.read_optional()?.ok_or(EINVAL)?;
         self.with_scheduling(thread, |it| set_policy(it, policy.unwrap_or(it.policy), priority))
     }
 
-    pub(super) fn sched_getattr(&mut self, thread: i32, to: UserPtr<SchedAttr>, room: u32, flags: u32) -> Answer {
+    pub(super) fn sched_getattr(
+        &mut self,
+        thread: i32,
+        to: UserPtr<SchedAttr>,
+        room: u32,
+        flags: u32,
+    ) -> Answer {
         let size = size_of::<SchedAttr>() as u32;
         ensure(!to.is_null() && (size..=PAGE as u32).contains(&room) && flags == 0, EINVAL)?;
         self.with_scheduling(thread, |it| {
             let sched_policy = it.policy & !SCHED_RESET_ON_FORK;
             let sched_flags = if sched_policy != it.policy { SCHED_FLAG_RESET_ON_FORK } else { 0 };
-            to.write(SchedAttr { size, sched_policy, sched_flags, sched_nice: it.nice, ..SchedAttr::default() }).and(Ok(0))
+            to.write(SchedAttr {
+                size,
+                sched_policy,
+                sched_flags,
+                sched_nice: it.nice,
+                ..SchedAttr::default()
+            })
+            .and(Ok(0))
         })
     }
 
@@ -120,7 +154,11 @@ impl Process {
             _ => return Err(self.refuse("sched_setattr with sched_flags", EINVAL)),
         };
         self.with_scheduling(thread, |it| {
-            set_policy(it, new.sched_policy | reset, new.sched_priority).and(set_nice(it, new.sched_nice, EPERM))
+            set_policy(it, new.sched_policy | reset, new.sched_priority).and(set_nice(
+                it,
+                new.sched_nice,
+                EPERM,
+            ))
         })
     }
 
@@ -155,10 +193,19 @@ impl Process {
     pub(super) fn mbind(&mut self, [at, size, mode, mask, bits, flags]: [u64; 6]) -> Answer {
         let (policy, range) = (numa_policy(mode as i32, mask.into(), bits)?, pages_of(at, size, EINVAL)?);
         ensure(u64::from(flags as u32) & !(MPOL_MF_STRICT | MPOL_MF_MOVE) == 0, EINVAL)?;
-        self.memory.check_mapped(range.clone(), EFAULT).inspect(|_| self.memory.mappings.change(range, |it| it.policy = policy))
+        self.memory
+            .check_mapped(range.clone(), EFAULT)
+            .inspect(|_| self.memory.mappings.change(range, |it| it.policy = policy))
     }
 
-    pub(super) fn get_mempolicy(&mut self, mode: UserPtr<i32>, mask: UserPtr<u64>, bits: u64, at: u64, flags: u64) -> Answer {
+    pub(super) fn get_mempolicy(
+        &mut self,
+        mode: UserPtr<i32>,
+        mask: UserPtr<u64>,
+        bits: u64,
+        at: u64,
+        flags: u64,
+    ) -> Answer {
         ensure(mask.is_null() || (1..=8 * PAGE).contains(&bits), EINVAL)?;
         let policy = match flags {
             0 if at == 0 => self.thread().scheduling.numa_policy,

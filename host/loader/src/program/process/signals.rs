@@ -4,9 +4,20 @@ use alloc::{collections::BTreeMap, vec::Vec};
 
 use super::ensure;
 use crate::{
-    abi::{errno::*, nr, process::*, threads::{FUTEX_CLOCK_REALTIME, FUTEX_LOCK_PI, FUTEX_LOCK_PI2, FUTEX_PRIVATE_FLAG, TIMER_ABSTIME}},
+    abi::{
+        errno::*,
+        nr,
+        process::*,
+        threads::{FUTEX_CLOCK_REALTIME, FUTEX_LOCK_PI, FUTEX_LOCK_PI2, FUTEX_PRIVATE_FLAG, TIMER_ABSTIME},
+    },
     line::{NEVER, ProcessMessage, Signal, USER},
-    program::{Process, clocks::Timespec, kernel::Answer, threads::Thread, user::{Pod, UserPtr}},
+    program::{
+        Process,
+        clocks::Timespec,
+        kernel::Answer,
+        threads::Thread,
+        user::{Pod, UserPtr},
+    },
 };
 
 const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
@@ -29,7 +40,14 @@ pod! {
 impl Siginfo {
     pub fn of(it: &Signal) -> Siginfo {
         let si_uid = if it.code == SI_TIMER || it.sender == 0 { it.overrun as u32 } else { USER };
-        Siginfo { si_signo: it.number, si_code: it.code, si_pid: it.sender, si_uid, si_value: it.value, ..Siginfo::default() }
+        Siginfo {
+            si_signo: it.number,
+            si_code: it.code,
+            si_pid: it.sender,
+            si_uid,
+            si_value: it.value,
+            ..Siginfo::default()
+        }
     }
 }
 
@@ -201,7 +219,10 @@ impl Process {
     }
 
     fn report_bad_frame(&mut self) {
-        self.handle_fault(SIGSEGV, cast(Siginfo { si_signo: SIGSEGV, si_code: SI_KERNEL, ..Siginfo::default() }));
+        self.handle_fault(
+            SIGSEGV,
+            cast(Siginfo { si_signo: SIGSEGV, si_code: SI_KERNEL, ..Siginfo::default() }),
+        );
     }
 
     /// A fault of the current thread: a real signal.
@@ -241,21 +262,37 @@ impl Process {
 
     /// Gives the thread another mask until its call ends, unless the pointer is null.
     pub fn mask_during_call(&mut self, mask: impl Into<UserPtr<u64>>) -> Answer {
-        if !self.call().is_repeated && let Some(mask) = mask.into().read_optional()? {
+        if !self.call().is_repeated
+            && let Some(mask) = mask.into().read_optional()?
+        {
             let former = core::mem::replace(&mut self.thread().mask, blockable(mask));
             self.call().former_mask = Some(former);
         }
         Ok(0)
     }
 
-    pub(super) fn sigaction(&mut self, signal: i32, new: UserPtr<Sigaction>, old: UserPtr<Sigaction>) -> Answer {
-        const FLAGS: u64 =
-            SA_NOCLDSTOP | SA_NOCLDWAIT | SA_SIGINFO | SA_RESTORER | SA_ONSTACK | SA_RESTART | SA_NODEFER | SA_RESETHAND;
+    pub(super) fn sigaction(
+        &mut self,
+        signal: i32,
+        new: UserPtr<Sigaction>,
+        old: UserPtr<Sigaction>,
+    ) -> Answer {
+        const FLAGS: u64 = SA_NOCLDSTOP
+            | SA_NOCLDWAIT
+            | SA_SIGINFO
+            | SA_RESTORER
+            | SA_ONSTACK
+            | SA_RESTART
+            | SA_NODEFER
+            | SA_RESETHAND;
         let (new, former) = (new.read_optional()?, self.signals.action(signal));
         ensure((1..=_NSIG).contains(&signal), EINVAL)?;
         if let Some(new) = new {
             ensure(blockable(bit(signal)) != 0, EINVAL)?;
-            self.set_action(signal, Sigaction { sa_mask: blockable(new.sa_mask), sa_flags: new.sa_flags & FLAGS, ..new });
+            self.set_action(
+                signal,
+                Sigaction { sa_mask: blockable(new.sa_mask), sa_flags: new.sa_flags & FLAGS, ..new },
+            );
             if self.signals.ignores(signal) {
                 self.signals.pending.retain(|it| it.number != signal);
                 self.update_signal_descriptors();
@@ -265,7 +302,9 @@ impl Process {
     }
 
     fn set_action(&mut self, signal: i32, new: Sigaction) {
-        let reaps = |it: Sigaction| signal == SIGCHLD && (it.sa_handler == SIG_IGN || it.sa_flags & SA_NOCLDWAIT != 0);
+        let reaps = |it: Sigaction| {
+            signal == SIGCHLD && (it.sa_handler == SIG_IGN || it.sa_flags & SA_NOCLDWAIT != 0)
+        };
         if self.signals.actions.insert(signal, new).is_some_and(reaps) != reaps(new) {
             self.line.tell(ProcessMessage::Reaps { at_once: reaps(new) });
         }

@@ -7,10 +7,19 @@ use crate::{
     abi::{
         errno::*,
         process::*,
-        threads::{CLOCK_BOOTTIME, CLOCK_BOOTTIME_ALARM, CLOCK_MONOTONIC, CLOCK_MONOTONIC_COARSE, CLOCK_MONOTONIC_RAW, CLOCK_REALTIME, CLOCK_REALTIME_ALARM, CLOCK_REALTIME_COARSE, TIMER_ABSTIME},
+        threads::{
+            CLOCK_BOOTTIME, CLOCK_BOOTTIME_ALARM, CLOCK_MONOTONIC, CLOCK_MONOTONIC_COARSE,
+            CLOCK_MONOTONIC_RAW, CLOCK_REALTIME, CLOCK_REALTIME_ALARM, CLOCK_REALTIME_COARSE, TIMER_ABSTIME,
+        },
     },
     line::{NEVER, ProcessMessage, Signal},
-    program::{Process, clocks::{ClockKind, SECOND, Timespec, Timeval, UPTIME}, io::descriptors::Kind, kernel::Answer, user::UserPtr},
+    program::{
+        Process,
+        clocks::{ClockKind, SECOND, Timespec, Timeval, UPTIME},
+        io::descriptors::Kind,
+        kernel::Answer,
+        user::UserPtr,
+    },
 };
 
 pod! {
@@ -53,7 +62,16 @@ struct Timer {
 
 impl Timer {
     fn new(clock: ClockKind, signal: Option<Signal>) -> Timer {
-        Timer { clock, signal, due: NEVER, interval: 0, follows_wall_clock: false, wants_cancel: false, overrun: 0, is_shared: false }
+        Timer {
+            clock,
+            signal,
+            due: NEVER,
+            interval: 0,
+            follows_wall_clock: false,
+            wants_cancel: false,
+            overrun: 0,
+            is_shared: false,
+        }
     }
 
     fn counts_cpu_time(&self) -> bool {
@@ -133,7 +151,8 @@ impl Process {
         (timer.due, timer.interval) = (due, interval);
         match (id, timer.signal.clone()) {
             (TimerId::Descriptor(number), _) => {
-                let Some((descriptor, _)) = self.descriptors.all().find(|it| it.1 == Kind::Timer(number)) else {
+                let Some((descriptor, _)) = self.descriptors.all().find(|it| it.1 == Kind::Timer(number))
+                else {
                     self.line.touched |= timer.is_shared;
                     return drop(self.timers.all.remove(&id));
                 };
@@ -217,7 +236,12 @@ impl Process {
         to.write(self.setting_of(id)?.map(Timeval::of)).and(Ok(0))
     }
 
-    pub(super) fn setitimer(&mut self, which: i32, new: UserPtr<Itimerval>, old: UserPtr<Itimerval>) -> Answer {
+    pub(super) fn setitimer(
+        &mut self,
+        which: i32,
+        new: UserPtr<Itimerval>,
+        old: UserPtr<Itimerval>,
+    ) -> Answer {
         let [interval, value] = new.read_optional()?.unwrap_or_default().map(Timeval::nanoseconds);
         let id = self.interval_timer(which)?;
         old.write_optional(self.arm(id, 0, [interval?, value?])?.map(Timeval::of)).and(Ok(0))
@@ -251,7 +275,13 @@ impl Process {
         to.write(self.setting_of(id)?.map(Timespec::of)).and(Ok(0))
     }
 
-    pub(super) fn timer_settime(&mut self, id: i32, flags: u64, new: UserPtr<Itimerspec>, old: UserPtr<Itimerspec>) -> Answer {
+    pub(super) fn timer_settime(
+        &mut self,
+        id: i32,
+        flags: u64,
+        new: UserPtr<Itimerspec>,
+        old: UserPtr<Itimerspec>,
+    ) -> Answer {
         let [interval, value] = new.read_optional()?.ok_or(EINVAL)?.map(Timespec::nanoseconds);
         let former = self.arm(TimerId::Posix(id), flags & TIMER_ABSTIME, [interval?, value?])?;
         old.write_optional(former.map(Timespec::of)).and(Ok(0))
@@ -282,7 +312,13 @@ impl Process {
         }
     }
 
-    pub(super) fn timerfd_settime(&mut self, descriptor: i32, flags: u64, new: UserPtr<Itimerspec>, old: UserPtr<Itimerspec>) -> Answer {
+    pub(super) fn timerfd_settime(
+        &mut self,
+        descriptor: i32,
+        flags: u64,
+        new: UserPtr<Itimerspec>,
+        old: UserPtr<Itimerspec>,
+    ) -> Answer {
         let [interval, value] = new.read()?.map(Timespec::nanoseconds);
         ensure(flags & !(TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) == 0, EINVAL)?;
         let (setting, id) = ([interval?, value?], self.timer_of(descriptor)?);

@@ -8,7 +8,10 @@
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::{decoded, mappings::{Mapping, Mappings}};
+use super::{
+    decoded,
+    mappings::{Mapping, Mappings},
+};
 use crate::{
     abi::errno::*,
     line::{NEVER, Patch, ProcessMessage},
@@ -52,7 +55,8 @@ impl Words {
 
 impl Process {
     pub(super) fn snapshot(&self, shares_memory: bool) -> Snapshot {
-        let (pointer, all) = (self.threads[self.current].context.stack_pointer() / 8 * 8, &self.memory.mappings);
+        let (pointer, all) =
+            (self.threads[self.current].context.stack_pointer() / 8 * 8, &self.memory.mappings);
         let Some((stack, _)) = all.at(pointer).filter(|_| shares_memory) else { return Snapshot::default() };
         let stack = Words::of(stack.start.max(pointer - RED_ZONE)..stack.end.min(pointer + MOST_STACK));
         if all.size(Mapping::is_data) > MOST_DATA {

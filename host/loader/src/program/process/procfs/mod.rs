@@ -8,9 +8,17 @@ mod task;
 mod system;
 mod settings;
 
-use alloc::{format, string::{String, ToString}, vec::Vec};
+use alloc::{
+    format,
+    string::{String, ToString},
+    vec::Vec,
+};
 
-use crate::{abi::errno::*, line::{Question, RemoteEntry}, program::Process};
+use crate::{
+    abi::errno::*,
+    line::{Question, RemoteEntry},
+    program::Process,
+};
 
 /// What is at a path.
 pub enum ProcEntry {
@@ -107,7 +115,9 @@ impl Process {
             ProcEntry::File(bytes) => RemoteEntry::File { bytes },
             ProcEntry::Directory(names) => RemoteEntry::Directory { names },
             ProcEntry::Link(target) => RemoteEntry::Link { target },
-            ProcEntry::Descriptor(descriptor) => RemoteEntry::Link { target: self.descriptor_path(descriptor)? },
+            ProcEntry::Descriptor(descriptor) => {
+                RemoteEntry::Link { target: self.descriptor_path(descriptor)? }
+            }
         })
     }
 

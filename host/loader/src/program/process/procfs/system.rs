@@ -6,12 +6,22 @@ use super::{Found, file, split};
 use crate::{
     abi::errno::*,
     line::ProcessMessage,
-    program::{Process, clocks::{SECOND, UPTIME}, process::{decoded, identity::{FREE_MEMORY, RELEASE, TOTAL_MEMORY, VERSION}, limits::TICK}, user::PAGE},
+    program::{
+        Process,
+        clocks::{SECOND, UPTIME},
+        process::{
+            decoded,
+            identity::{FREE_MEMORY, RELEASE, TOTAL_MEMORY, VERSION},
+            limits::TICK,
+        },
+        user::PAGE,
+    },
 };
 
 pub const NAMES: &str = "cgroups cmdline cpuinfo diskstats filesystems loadavg meminfo mounts net partitions self stat \
     swaps sys thread-self uptime version vmstat";
-const MISSING: &str = "buddyinfo devices interrupts iomem kallsyms locks misc softirqs sysvipc timer_list zoneinfo";
+const MISSING: &str =
+    "buddyinfo devices interrupts iomem kallsyms locks misc softirqs sysvipc timer_list zoneinfo";
 /// x86-64-v3, as `cpuid` tells it.
 const CPU_FLAGS: &str = "fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 clflush mmx fxsr sse sse2 \
     ht syscall nx rdtscp lm constant_tsc nonstop_tsc cpuid pni pclmulqdq ssse3 fma cx16 sse4_1 sse4_2 movbe popcnt aes \
@@ -69,12 +79,15 @@ fn cpuinfo(cpu: u32, cpus: u32) -> String {
 impl Process {
     /// The seed of the machine's start, its CPU time, and the last process id.
     pub(super) fn boot(&mut self) -> Result<[u64; 3], Stop> {
-        decoded::<Vec<u64>>(&self.line.reply_to(ProcessMessage::Boot, None)?.data)?.try_into().map_err(|_| EIO)
+        decoded::<Vec<u64>>(&self.line.reply_to(ProcessMessage::Boot, None)?.data)?
+            .try_into()
+            .map_err(|_| EIO)
     }
 
     pub(super) fn system_file(&mut self, name: &str) -> Found {
         let (cpus, uptime) = (self.setup.cpus, UPTIME + self.clock.now);
-        let zeros = |names: &str, rest: &str| names.split(' ').flat_map(|name| [name, rest]).collect::<String>();
+        let zeros =
+            |names: &str, rest: &str| names.split(' ').flat_map(|name| [name, rest]).collect::<String>();
         file(match name {
             "cpuinfo" => (0..cpus).map(|cpu| cpuinfo(cpu, cpus)).collect(),
             "meminfo" => meminfo(""),
@@ -88,9 +101,14 @@ impl Process {
             "stat" => {
                 let [_, busy, forks] = self.boot()?;
                 let times = |busy: u64, cpus: u32| {
-                    format!("{} 0 0 {} 0 0 0 0 0 0\n", busy / TICK, (uptime * u64::from(cpus)).saturating_sub(busy) / TICK)
+                    format!(
+                        "{} 0 0 {} 0 0 0 0 0 0\n",
+                        busy / TICK,
+                        (uptime * u64::from(cpus)).saturating_sub(busy) / TICK
+                    )
                 };
-                let each = (0..cpus).map(|cpu| format!("cpu{cpu} {}", times(if cpu == 0 { busy } else { 0 }, 1)));
+                let each =
+                    (0..cpus).map(|cpu| format!("cpu{cpu} {}", times(if cpu == 0 { busy } else { 0 }, 1)));
                 format!(
                     "cpu  {}{}intr 0\nctxt 0\nbtime {}\nprocesses {forks}\nprocs_running 1\nprocs_blocked 0\nsoftirq{}\n",
                     times(busy, cpus),
@@ -100,13 +118,21 @@ impl Process {
                 )
             }
             "vmstat" => {
-                let events = zeros("nr_dirty nr_writeback pgpgin pgpgout pswpin pswpout pgfault pgmajfault oom_kill", " 0\n");
+                let events = zeros(
+                    "nr_dirty nr_writeback pgpgin pgpgout pswpin pswpout pgfault pgmajfault oom_kill",
+                    " 0\n",
+                );
                 format!("nr_free_pages {}\n{events}", FREE_MEMORY / PAGE)
             }
             "cgroups" => {
-                format!("#subsys_name\thierarchy\tnum_cgroups\tenabled\n{}", zeros("cpuset cpu cpuacct blkio memory pids", "\t0\t1\t1\n"))
+                format!(
+                    "#subsys_name\thierarchy\tnum_cgroups\tenabled\n{}",
+                    zeros("cpuset cpu cpuacct blkio memory pids", "\t0\t1\t1\n")
+                )
             }
-            "filesystems" => MOUNTS.map(|it| [if it[2] == "/" { "\t" } else { "nodev\t" }, it[3], "\n"].concat()).concat(),
+            "filesystems" => {
+                MOUNTS.map(|it| [if it[2] == "/" { "\t" } else { "nodev\t" }, it[3], "\n"].concat()).concat()
+            }
             "swaps" => "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n".into(),
             "diskstats" => format!("   8       1 sda1{}\n", " 0".repeat(17)),
             "partitions" => "major minor  #blocks  name\n\n   8        1   67108864 sda1\n".into(),
