@@ -84,6 +84,15 @@ static void look_at_thread(void) {
 
 CASE(threads) { in_thread(look_at_thread); }
 
+CASE(writes) {
+  pthread_t thread;
+  pthread_create(&thread, 0, (void *)pause, 0), SHOW(pthread_setname_np(thread, "named"));
+  SHOW(pthread_getname_np(thread, text, 16)), puts(text);
+  SHOW(dprintf(open("/proc/self/comm", O_WRONLY), "a name that is too long")), puts(load("/proc/self/comm"));
+  int file = open("/proc/self/oom_score_adj", O_WRONLY | O_TRUNC);
+  SHOW(write(file, "x", 1)), SHOW(write(file, "1001", 4)), SHOW(write(file, "1000\n", 5)), puts(load("/proc/self/oom_score_adj"));
+}
+
 CASE(other_processes) {
   pid_t child = CHILD(prctl(PR_SET_NAME, "child"), dup2(creat("file", 0600), 30), raise(SIGSTOP));
   SHOW(atoi(load(PATH("/proc/%d/stat", child))) == child), waitpid(child, 0, WUNTRACED), SHOW(lists("/proc", child));

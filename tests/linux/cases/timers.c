@@ -25,6 +25,9 @@ CASE(cpu_time) {
   timer_t timer;
   signal(SIGVTALRM, catch), signal(SIGPROF, catch), signal(SIGALRM, catch);
   setitimer(ITIMER_VIRTUAL, &it, 0), compute(), setitimer(ITIMER_PROF, &it, 0), compute();
+  setitimer(ITIMER_PROF, &it, 0);
+  while (!caught) {}
+  caught = 0;
   SHOW(timer_create(CLOCK_PROCESS_CPUTIME_ID, 0, &timer)), timer_settime(timer, 0, &soon, 0), compute();
   SHOW(timer_create(CLOCK_THREAD_CPUTIME_ID, 0, &timer)), timer_settime(timer, 0, &soon, 0), compute();
 }

@@ -7,8 +7,6 @@ use crate::abi::process::{CLD_CONTINUED, CLD_EXITED, CLD_KILLED, CLD_STOPPED, SI
 
 /// The id of the process that adopts orphans. It runs no program.
 pub const INIT: i32 = 1;
-/// How many living processes a machine can have.
-pub const MOST_PROCESSES: usize = 256;
 /// The low byte of the wait status of a stopped child.
 pub const W_STOPPED: i32 = 0x7f;
 /// The wait status of a child that has continued.

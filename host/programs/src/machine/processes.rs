@@ -4,13 +4,16 @@ use rustix::io::Errno;
 use trial_loader::{
     abi::process::*,
     line::{
-        INIT, MOST_PROCESSES, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal,
-        Turn, W_CONTINUED, W_STOPPED, to_data,
+        INIT, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal, Turn, W_CONTINUED,
+        W_STOPPED, to_data,
     },
 };
 
 use super::Machine;
 use crate::{Exit, Refusal, Report, Stage, Trouble, process::Process};
+
+/// How many living processes a machine can have.
+const MOST_PROCESSES: usize = 256;
 
 /// A process of a machine, or a zombie.
 pub(super) struct Member {

@@ -107,6 +107,11 @@ impl Process {
     }
 
     pub(super) fn pwritev2(&mut self, descriptor: i32, it: &Transfer, offset: Option<u64>, flags: u64) -> Answer {
+        if let Some(file) = self.file(descriptor).filter(|it| may_write(it.flags.get()))
+            && let Origin::MadeUp(path) = &file.origin
+        {
+            return self.write_proc_file(path, it);
+        }
         self.write_with(descriptor, it.length(), offset, transfer_flags(flags)?, |length| {
             let parts = it.window(0, length).parts;
             syscall!(pwritev2, descriptor, &parts[..], parts.len(), offset.unwrap_or(AT_POSITION), 0, flags & RWF_APPEND)

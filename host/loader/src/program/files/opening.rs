@@ -141,6 +141,7 @@ impl Process {
             S_IFDIR => {}
             _ if flags & O_DIRECTORY != 0 => return Err(ENOTDIR),
             S_IFLNK if flags & O_PATH == 0 => return Err(ELOOP),
+            _ if self.writable_proc_file(&path).is_some() => {}
             // Only root may write the others on Linux.
             _ if writes && status.owner != 0 => {
                 let name = String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());

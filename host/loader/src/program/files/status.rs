@@ -21,6 +21,7 @@ use crate::{
 /// The devices of the file systems that are not the simulator's.
 const PROC: u64 = 0x16;
 const SYS: u64 = 0x17;
+const CGROUP: u64 = 0x1b;
 const ANONYMOUS: u64 = 0xe;
 /// The unit of `st_blocks`.
 const SECTOR: u64 = 512;
@@ -103,7 +104,11 @@ pub fn made_up_status(path: &[u8], entry: &ProcEntry) -> FileStatus {
         ProcEntry::Link(_) | ProcEntry::Descriptor(_) => (S_IFLNK | 0o777, 1),
     };
     let owner = if let Some([b'0'..=b'9', ..]) = path.strip_prefix(b"/proc/") { USER } else { 0 };
-    let device = if path.starts_with(b"/sys") { SYS } else { PROC };
+    let device = match path {
+        _ if path.starts_with(b"/sys/fs/cgroup") => CGROUP,
+        _ if path.starts_with(b"/sys") => SYS,
+        _ => PROC,
+    };
     FileStatus { owner, links, size: 0, allocated: 0, ..FileStatus::new(device, inode_below(0, path), mode, LONG_AGO) }
 }
 
@@ -203,6 +208,7 @@ let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock
         let f_type = match (status.device, status.kind()) {
             (DISK, _) => EXT4_SUPER_MAGIC,
             (PROC, _) => PROC_SUPER_MAGIC,
+            (CGROUP, _) => crate::abi::process::CGROUP2_SUPER_MAGIC,
             (SYS, _) => SYSFS_MAGIC,
             (ANONYMOUS, S_IFIFO) => PIPEFS_MAGIC,
             (ANONYMOUS, S_IFSOCK) => SOCKFS_MAGIC,

@@ -24,13 +24,14 @@ pod! {
     }
 }
 
-/// What `prctl` and `personality` set. Harmless: it only reads back. No process dumps core or gains a privilege, there are
-/// no huge pages, addresses are never random, and a sleep may always last longer.
+/// Settings of a process. Harmless: it only reads back. No process dumps core or gains a privilege, there are
+/// no huge pages, addresses are never random, memory never runs out, and a sleep may always last longer.
 #[derive(Default)]
 pub struct Attributes {
     pub is_undumpable: bool,
     pub keeps_capabilities: bool,
     pub has_no_new_privileges: bool,
+    pub oom_score_adj: i32,
     avoids_huge_pages: bool,
     timer_slack: u64,
     personality: u32,

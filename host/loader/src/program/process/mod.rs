@@ -23,7 +23,6 @@ pub mod limits;
 mod scheduling;
 pub mod procfs;
 
-pub use self::procfs::ProcEntry;
 use self::timers::TimerId;
 use super::{Process, clocks::Timespec, clones::CloneArgs, kernel::Answer, threads::SLICE, user::UserPtr};
 use crate::{

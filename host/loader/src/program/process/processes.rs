@@ -159,7 +159,9 @@ impl Process {
         options: u32,
         usage: UserPtr<Rusage>,
     ) -> Result<Option<(i32, i32)>, Stop> {
-        // Harmless: `__WNOTHREAD` matters only if another thread of the process has a child that fits.
+        if options & __WNOTHREAD != 0 && self.threads.len() > 1 {
+            return Err(self.refuse("wait with __WNOTHREAD", EINVAL));
+        }
         ensure(
             options
                 & !(WNOHANG | WSTOPPED | WEXITED | WCONTINUED | WNOWAIT | __WNOTHREAD | __WALL | __WCLONE)

@@ -15,9 +15,14 @@ use alloc::{
 };
 
 use crate::{
-    abi::errno::*,
+    abi::{errno::*, process::OOM_SCORE_ADJ_MAX},
     line::{Question, RemoteEntry},
-    program::Process,
+    program::{
+        Process,
+        io::transfer::Transfer,
+        kernel::Answer,
+        process::{ensure, identity::TASK_COMM_LEN},
+    },
 };
 
 /// What is at a path.
@@ -97,6 +102,30 @@ impl Process {
                 _ => self.system_file(inside),
             },
         }
+    }
+
+    /// The thread's index and the name of a file that this process can write. `path` has no symlinks.
+    pub fn writable_proc_file<'a>(&self, path: &'a [u8]) -> Option<(usize, &'a str)> {
+        let (process, rest) = split(str::from_utf8(path).ok()?.strip_prefix("/proc/")?);
+        let (thread, name) = rest.strip_prefix("task/").map_or((process, rest), split);
+        let index = self.threads.iter().position(|it| number(thread) == Ok(it.id))?;
+        (self.is_own(number(process).ok()?) && matches!(name, "comm" | "oom_score_adj"))
+            .then_some((index, name))
+    }
+
+    pub fn write_proc_file(&mut self, path: &[u8], it: &Transfer) -> Answer {
+        let mut text = it.window(0, TASK_COMM_LEN as u64 - 1).gathered()?;
+        text.truncate(text.iter().position(|byte| *byte == 0).unwrap_or(usize::MAX));
+        match self.writable_proc_file(path).ok_or(EINVAL)? {
+            (thread, "comm") => self.threads[thread].name = text,
+            _ => {
+                let score = String::from_utf8_lossy(&text).trim().parse().map_err(|_| EINVAL)?;
+                ensure((-OOM_SCORE_ADJ_MAX..=OOM_SCORE_ADJ_MAX).contains(&score), EINVAL)?;
+                ensure(score >= 0, EACCES)?;
+                self.attributes.oom_score_adj = score;
+            }
+        }
+        Ok(it.length())
     }
 
     fn entry_of_other(&mut self, process: i32, path: &str) -> Found {

@@ -27,13 +27,14 @@ const CPU_FLAGS: &str = "fpu vme de pse tsc msr pae mce cx8 apic sep mtrr pge mc
     ht syscall nx rdtscp lm constant_tsc nonstop_tsc cpuid pni pclmulqdq ssse3 fma cx16 sse4_1 sse4_2 movbe popcnt aes \
     xsave avx f16c lahf_lm abm 3dnowprefetch bmi1 avx2 bmi2 erms adx xsaveopt xsavec";
 /// The device number, the source, the mount point, the type and the options.
-const MOUNTS: [[&str; 5]; 6] = [
+const MOUNTS: [[&str; 5]; 7] = [
     ["8:1", "/dev/sda1", "/", "ext4", "rw,relatime"],
-    ["0:2", "proc", "/proc", "proc", "rw,nosuid,nodev,noexec,relatime"],
-    ["0:3", "sysfs", "/sys", "sysfs", "ro,nosuid,nodev,noexec,relatime"],
-    ["0:4", "cgroup2", "/sys/fs/cgroup", "cgroup2", "ro,nosuid,nodev,noexec,relatime"],
-    ["0:5", "devtmpfs", "/dev", "devtmpfs", "rw,nosuid,relatime"],
-    ["0:6", "tmpfs", "/dev/shm", "tmpfs", "rw,nosuid,nodev,relatime"],
+    ["0:22", "proc", "/proc", "proc", "rw,nosuid,nodev,noexec,relatime"],
+    ["0:23", "sysfs", "/sys", "sysfs", "ro,nosuid,nodev,noexec,relatime"],
+    ["0:27", "cgroup2", "/sys/fs/cgroup", "cgroup2", "ro,nosuid,nodev,noexec,relatime"],
+    ["0:25", "tmpfs", "/dev", "tmpfs", "rw,nosuid,relatime"],
+    ["0:25", "tmpfs", "/run", "tmpfs", "rw,nosuid,nodev,relatime"],
+    ["0:25", "tmpfs", "/dev/shm", "tmpfs", "rw,nosuid,nodev,relatime"],
 ];
 
 pub fn mounts(is_mountinfo: bool) -> String {
@@ -130,9 +131,7 @@ impl Process {
                     zeros("cpuset cpu cpuacct blkio memory pids", "\t0\t1\t1\n")
                 )
             }
-            "filesystems" => {
-                MOUNTS.map(|it| [if it[2] == "/" { "\t" } else { "nodev\t" }, it[3], "\n"].concat()).concat()
-            }
+            "filesystems" => "nodev\tsysfs\nnodev\ttmpfs\nnodev\tproc\nnodev\tcgroup2\n\text4\n".into(),
             "swaps" => "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n".into(),
             "diskstats" => format!("   8       1 sda1{}\n", " 0".repeat(17)),
             "partitions" => "major minor  #blocks  name\n\n   8        1   67108864 sda1\n".into(),

@@ -33,10 +33,10 @@ use crate::{
     },
 };
 
-const NAMES: &str = "auxv cgroup cmdline comm cpuset cwd environ exe fd fdinfo limits maps mountinfo mounts net ns oom_adj \
+const NAMES: &str = "auxv cgroup cmdline comm cpuset cwd environ exe fd fdinfo limits maps mountinfo mounts net ns \
     oom_score oom_score_adj root schedstat smaps smaps_rollup stat statm status io wchan";
 const MISSING: &str =
-    "clear_refs map_files mem mountstats numa_maps pagemap personality syscall timerslack_ns";
+    "clear_refs map_files mem mountstats numa_maps oom_adj pagemap personality syscall timerslack_ns";
 /// The inode numbers of the first namespaces are constants of Linux.
 const NAMESPACES: [(&str, u32); 7] = [
     ("cgroup", 0xefff_fffb),
@@ -156,7 +156,8 @@ impl Process {
             "comm" => file([&self.threads[thread].name[..], b"\n"].concat()),
             "cgroup" => file("0::/\n"),
             "cpuset" => file("/\n"),
-            "oom_adj" | "oom_score" | "oom_score_adj" => file("0\n"),
+            "oom_score" => file("0\n"),
+            "oom_score_adj" => file(format!("{}\n", self.attributes.oom_score_adj)),
             "wchan" => file("0"),
             // Nothing is counted, so that a run stays the same when a library reads one file more.
             "io" => file(
