@@ -187,17 +187,29 @@ impl Link {
     }
 
     pub(super) fn send_segment(&mut self, wire: &mut Wire<'_>, end: StreamEnd, segment: Segment) {
-        let found = match end {
-            StreamEnd::Client(channel) => self.ours(channel),
-            StreamEnd::Server(connection) => self.find(connection, true),
-        };
-        if let Some(at) = found {
+        if let Some(at) = self.find_end(end) {
             self.submit(
                 wire,
                 at,
                 OutgoingData::Message(CorrelationId(0), Message::Segment(Box::new(segment))),
             );
         }
+    }
+
+    pub(super) fn keep_alive(&mut self, wire: &mut Wire<'_>, end: StreamEnd) -> bool {
+        let idle = self.find_end(end).filter(|at| !self.connections[*at].is_outstanding());
+        if let Some(at) = idle {
+            self.send_bare(wire, at, Body::KeepAlive);
+        }
+        idle.is_some()
+    }
+
+    pub(super) fn abort(&mut self, wire: &mut Wire<'_>, end: StreamEnd) {
+        let Some(at) = self.find_end(end) else { return };
+        if self.connections[at].state == State::Open {
+            self.send_bare(wire, at, Body::Rst);
+        }
+        self.connections.remove(at);
     }
 
     /// Closes this machine's connection for a channel.
@@ -237,6 +249,13 @@ impl Link {
     /// Drops all connections without a message to the peer.
     pub(super) fn forget_all(&mut self) {
         self.connections.clear();
+    }
+
+    fn find_end(&self, end: StreamEnd) -> Option<usize> {
+        match end {
+            StreamEnd::Client(channel) => self.ours(channel),
+            StreamEnd::Server(connection) => self.find(connection, true),
+        }
     }
 
     fn ours(&self, channel: Channel) -> Option<usize> {
@@ -423,7 +442,11 @@ impl Link {
             Body::Syn => drop(self.send_bare(wire, at, Body::SynAck)),
             Body::SynAck => self.opened(wire, at),
             Body::Probe => drop(self.send_bare(wire, at, Body::Ack)),
-            Body::Ack => {}
+            Body::KeepAlive => drop(self.send_bare(wire, at, Body::Alive)),
+            Body::Alive if self.connections[at].state == State::Open => {
+                self.connections[at].pass_on(wire, Segment::Alive)
+            }
+            Body::Ack | Body::Alive => {}
             Body::Fin => return self.end(wire, at, DisconnectReason::Closed),
             Body::Rst => {
                 let is_connecting = matches!(self.connections[at].state, State::Connecting { .. });
@@ -476,10 +499,11 @@ impl Link {
                 self.connections.push(Connection::new(id, channel_of(id), true, State::Open));
                 self.send_bare(wire, self.connections.len() - 1, Body::SynAck);
             }
-            Body::Syn | Body::SynAck | Body::Data(..) | Body::Probe => {
+            Body::Data(_, message) if message.is_ack() => {}
+            Body::Syn | Body::SynAck | Body::Data(..) | Body::Probe | Body::KeepAlive => {
                 self.send_stray(wire, id, !to_server, Body::Rst);
             }
-            Body::Ack | Body::Fin | Body::Rst => {}
+            Body::Ack | Body::Alive | Body::Fin | Body::Rst => {}
         }
     }
 
@@ -491,6 +515,10 @@ impl Link {
         message: Message,
     ) -> Option<Input> {
         if self.connections[at].state == State::Closing {
+            if message.is_ack() {
+                self.connections[at].received += 1;
+                return None;
+            }
             // The process does not read any more. A reset tells the peer.
             let gone = self.connections.remove(at);
             self.send_stray(wire, gone.id, !gone.is_server, Body::Rst);
@@ -513,7 +541,13 @@ impl Link {
                 Input::Response { from: wire.peer, channel: connection.channel, correlation, response }
             }
             Message::Segment(segment) => {
-                connection.pass_on(wire, *segment);
+                match *segment {
+                    Segment::WantsAck(sent) if !wire.programs.contains(wire.me) => {
+                        let end = StreamEnd::Server(connection.id);
+                        self.send_segment(wire, end, Segment::Ack(sent));
+                    }
+                    segment => connection.pass_on(wire, segment),
+                }
                 return None;
             }
             Message::Framed(_) => unreachable!("frames only arrive where there is a codec"),
@@ -574,8 +608,11 @@ impl Link {
         None
     }
 
-    fn end(&mut self, wire: &Wire<'_>, at: usize, why: DisconnectReason) -> Option<Input> {
+    fn end(&mut self, wire: &mut Wire<'_>, at: usize, why: DisconnectReason) -> Option<Input> {
         let told = self.connections[at].ending(wire, why);
+        if matches!(told, Some(Input::Closed { .. })) && wire.programs.contains(wire.me) {
+            self.connections[at].pass_on(wire, Segment::Ends(why));
+        }
         self.connections.remove(at);
         told
     }
@@ -592,6 +629,11 @@ impl OutgoingData {
 }
 
 impl Message {
+    /// An acknowledgement is no data, so a closed end does not answer it with a reset.
+    fn is_ack(&self) -> bool {
+        matches!(self, Message::Segment(segment) if matches!(**segment, Segment::Ack(_)))
+    }
+
     /// Size in bytes by the model's estimate, and the kind of the message.
     fn shape(&self) -> (usize, Option<(ApiKey, MessageSide)>) {
         match self {

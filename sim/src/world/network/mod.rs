@@ -276,6 +276,21 @@ impl Network {
         link.send_segment(&mut wire, end, segment);
     }
 
+    /// Sends a keepalive probe, which [`Segment::Alive`] answers. Returns false if TCP still waits for the acknowledgement
+    /// of a message: it sends no probe then.
+    pub fn keep_alive(&mut self, now: Instant, from: NodeId, to: NodeId, end: StreamEnd) -> bool {
+        let (me, peer) = (self.place(from), self.place(to));
+        let (link, mut wire) = self.link(now, me, peer);
+        link.keep_alive(&mut wire, end)
+    }
+
+    /// Ends a connection with a reset. Neither the reset nor a lost message is sent again.
+    pub fn abort(&mut self, now: Instant, from: NodeId, to: NodeId, end: StreamEnd) {
+        let (me, peer) = (self.place(from), self.place(to));
+        let (link, mut wire) = self.link(now, me, peer);
+        link.abort(&mut wire, end);
+    }
+
     /// All times in which a link was full.
     pub fn full_links(&self) -> Vec<FullLink> {
         let links = self.machines.iter().flat_map(|it| it.links.iter().flatten());

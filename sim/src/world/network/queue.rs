@@ -37,6 +37,10 @@ pub(super) enum Body {
     Syn,
     /// Accepts the connection.
     SynAck,
+    /// A keepalive probe of a program's socket.
+    KeepAlive,
+    /// Answers `KeepAlive`.
+    Alive,
     /// Carries a message.
     Data(CorrelationId, Message),
     /// Asks for an acknowledgement.

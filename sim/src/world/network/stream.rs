@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use trial_model::{
-    machine::{Channel, ConnectionId},
+    machine::{Channel, ConnectionId, DisconnectReason},
     protocol::ApiKey,
     units::NodeId,
 };
@@ -36,6 +36,14 @@ pub enum Segment {
     Finished,
     /// A whole request or response of Kafka's protocol, to or from a real server.
     Frame(Option<(ApiKey, MessageSide)>, Bytes),
+    /// The sender has sent so many bytes, and wants an `Ack`. The network answers for a node that is no program.
+    WantsAck(u64),
+    /// So many bytes have entered the receive buffer.
+    Ack(u64),
+    /// The peer's machine has answered a keepalive probe.
+    Alive,
+    /// Why a connection ends that a program has accepted. `Input::Closed` follows.
+    Ends(DisconnectReason),
 }
 
 /// A segment that has reached a machine.

@@ -153,6 +153,8 @@ impl Connections {
         let socket = match report {
             Report::Connects(socket, to) => return self.connect(socket, to, sockets, around),
             Report::Sent(socket, _) | Report::StoppedSending(socket) | Report::Closed(socket) => socket,
+            Report::WantsAck(socket, _) | Report::Acknowledges(socket, _) => socket,
+            Report::KeepsAlive(socket) | Report::Resets(socket) => socket,
             _ => return,
         };
         let Some((&key, connection)) = self.all.iter_mut().find(|(_, it)| it.socket == socket) else {
@@ -170,6 +172,27 @@ impl Connections {
             (Report::Sent(_, bytes), Link::Broker(link)) => {
                 let taken = link.take(&bytes, self.keys.as_ref(), &mut self.observer, effects, around);
                 self.finish_turn(key, taken, sockets, effects, around);
+            }
+            (Report::WantsAck(_, sent), _) => send(Segment::WantsAck(sent)),
+            (Report::Acknowledges(_, taken), _) => send(Segment::Ack(taken)),
+            (Report::KeepsAlive(_), _) => {
+                if !around.network.keep_alive(around.now, self.node, key.0, key.1) {
+                    sockets.restart_keepalive(socket);
+                }
+            }
+            // A request of this step would open the connection again. So it is closed behind the request.
+            (Report::Resets(_), _)
+                if effects
+                    .mail
+                    .iter()
+                    .any(|it| matches!(it, Outgoing::Request { to, .. } if *to == key.0)) =>
+            {
+                self.close(key, effects, around);
+            }
+            (Report::Resets(_), _) => {
+                self.all.remove(&key);
+                self.closing.push(key);
+                around.network.abort(around.now, self.node, key.0, key.1);
             }
             // A broker closes a connection whose client sends no more.
             _ => {
@@ -262,6 +285,7 @@ impl Connections {
                     return around.network.send(around.now, self.node, Outgoing::Close { connection });
                 };
                 self.all.insert((peer, end), Connection { socket, is_open: true, link: Link::Program });
+                sockets.expect_acks(socket);
                 self.observer.facts.push(WireFact::HasPeer);
                 around.network.send_segment(around.now, self.node, peer, end, Segment::Opened);
             }
@@ -272,12 +296,20 @@ impl Connections {
                     .facts
                     .extend(matches!(connection.link, Link::Program).then_some(WireFact::HasPeer));
                 sockets.opened(connection.socket);
+                sockets.expect_acks(connection.socket);
             }
             (Segment::Bytes(bytes), Some(connection), _) => sockets.receive(connection.socket, &bytes),
             (Segment::Frame(_, bytes), Some(Connection { socket, link: Link::Kafka(link), .. }), _) => {
                 sockets.receive(*socket, &bytes);
                 link.hear(&bytes, &mut self.observer, &mut self.heard, around);
             }
+            (Segment::WantsAck(sent), Some(connection), _) => {
+                let taken = sockets.acknowledge(connection.socket, sent);
+                around.network.send_segment(around.now, self.node, peer, end, Segment::Ack(taken));
+            }
+            (Segment::Ack(taken), Some(connection), _) => sockets.acknowledged(connection.socket, taken),
+            (Segment::Alive, Some(connection), _) => sockets.restart_keepalive(connection.socket),
+            (Segment::Ends(why), Some(connection), _) => sockets.end(connection.socket, ending_of(why)),
             (Segment::Finished, Some(connection), _) => sockets.end(connection.socket, Ending::HalfClosed),
             _ => {}
         }
