@@ -31,6 +31,14 @@ CASE(unconnected) {
   }
 }
 
+CASE(vectors) {
+  int s[2];
+  struct iovec parts[] = {{buffer, 2}, {0, 0}, {buffer + 2, 3}};
+  socketpair(AF_UNIX, SOCK_STREAM, 0, s);
+  SHOW(pwritev2(s[0], parts, 3, -1, 0)); SHOW(writev(s[0], parts, 1)); SHOW(preadv2(s[1], parts, 3, -1, 0));
+  SHOW(readv(s[1], parts, 3)); SHOW(pread(s[1], buffer, 1, 0)); SHOW(syscall(SYS_writev, s[0], buffer, 1025));
+}
+
 CASE(paths) {
   int server = local(SOCK_STREAM), s = local(SOCK_STREAM), second = local(SOCK_STREAM | SOCK_NONBLOCK);
   struct stat status;

@@ -3,6 +3,8 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod tcp;
+
 use std::{
     fs,
     net::TcpListener,

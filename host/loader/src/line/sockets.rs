@@ -85,8 +85,8 @@ structs! {
     Right {
         /// The id of a socket, or 0.
         socket: u64,
-        /// What the receiver cannot see from the real descriptor.
-        kind: Vec<u64>,
+        /// What any other descriptor is to the loader.
+        kind: u8,
     }
 
     /// The result of a [`SocketCall`].

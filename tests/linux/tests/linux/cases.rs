@@ -28,6 +28,10 @@ fn each_case_agrees_with_linux() {
     let seeds = if std::env::var_os("TRIAL_LONG").is_some() { 30 } else { 3 };
     for (file, case) in &cases {
         let linux = natively(file, &[case]);
+        if linux[0].starts_with("skipped: ") {
+            println!("{file}/{case} {}", linux[0]);
+            continue;
+        }
         compared += linux.len() - 1;
         if linux.len() < 2 || linux[linux.len() - 1] != "Code(0)" {
             failures.push(format!("{file}/{case} must print and end well on Linux: {linux:#?}\n"));

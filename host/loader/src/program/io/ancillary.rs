@@ -104,8 +104,8 @@ impl Process {
         status_flags(descriptor)?;
         let kind = self.descriptors.kind(descriptor);
         match (kind, PORTABLE.iter().position(|it| *it == kind)) {
-            (Kind::Socket(socket), _) => Ok(Right { socket, kind: Vec::new() }),
-            (_, Some(nth)) => Ok(Right { socket: 0, kind: vec![nth as u64] }),
+            (Kind::Socket(socket), _) => Ok(Right { socket, kind: 0 }),
+            (_, Some(nth)) => Ok(Right { socket: 0, kind: nth as u8 }),
             _ => {
                 Err(self
                     .refuse("SCM_RIGHTS with a descriptor that is no file, pipe, eventfd or socket", EINVAL))
@@ -137,7 +137,7 @@ impl Process {
             )?;
             self.descriptors.set(
                 descriptor,
-                right.kind.first().map_or(Kind::Socket(right.socket), |nth| PORTABLE[*nth as usize]),
+                if right.socket == 0 { PORTABLE[usize::from(right.kind)] } else { Kind::Socket(right.socket) },
             );
             self.descriptors.share(descriptor);
             adopted.push(descriptor as i32);

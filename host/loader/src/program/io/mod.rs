@@ -66,7 +66,11 @@ impl Process {
             readv => self.read(descriptor, &Transfer::of_list(b, c)?),
             write => self.write(descriptor, &Transfer::of(b, c)?),
             writev => self.write(descriptor, &Transfer::of_list(b, c)?),
-            sendfile => self.sendfile(descriptor, b as i32, c.into(), d),
+            preadv2 | pwritev2 if d as i64 == -1 && self.kind_in_call(descriptor) != Kind::Plain => match f {
+0 => self.dispatch_io(if number == preadv2 { readv } else { writev }, arguments),
+_ => Err(self.refuse("flags of preadv2 or pwritev2 on a pipe or a socket", EOPNOTSUPP)),
+},
+sendfile => self.sendfile(descriptor, b as i32, c.into(), d),
             splice => self.splice((descriptor, b.into()), (c as i32, d.into()), e, f as u32),
             tee => self.between_pipes(descriptor, b as i32, c, d as u32, true),
             vmsplice => self.vmsplice(descriptor, &Transfer::of_list(b, c)?, d as u32),

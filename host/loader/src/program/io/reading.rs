@@ -1,6 +1,6 @@
 //! `read` and `write`. The real kernel is never let wait: the thread waits here.
 
-use alloc::vec;
+
 
 use super::{
     descriptors::{Kind, line, is_blocking, status_flags},
@@ -12,7 +12,7 @@ use crate::line::{Message, NEVER};
 use crate::program::{
     Process,
     kernel::{Answer, syscall},
-    user::PAGE,
+    
 };
 
 impl Process {
@@ -49,11 +49,6 @@ impl Process {
             Kind::Socket(_) if it.length() == 0 => Ok(0),
             Kind::Socket(_) => self.receive(descriptor, it, 0).map(|outcome| outcome.result as u64),
             Kind::Epoll(_) | Kind::Pidfd(_) => Err(EINVAL),
-            Kind::Random => (0..it.length()).step_by(PAGE as usize).try_fold(0, |_, done| {
-                let mut bytes = vec![0; PAGE.min(it.length() - done) as usize];
-                self.entropy.fill(&mut bytes);
-                Ok(done + it.window(done, PAGE).scatter(&bytes)?)
-            }),
             Kind::Signals(set) => self.read_signal(descriptor, set, it),
             Kind::Pipe | Kind::Timer(_) => match self
                 .on_pipe(descriptor, || syscall!(readv, descriptor, &it.parts[..], it.parts.len()))
