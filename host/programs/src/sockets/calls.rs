@@ -30,6 +30,8 @@ impl Sockets {
                 (socket, SocketCall::Receive { room: length, flags: MSG_DONTWAIT, continues: true }, false)
             }
             SocketMessage::Sent { socket, bytes } => {
+                // An earlier write of this turn may have caused a reset. Its error is left for the program.
+                self.all.get(&SocketId(socket)).filter(|it| it.error.is_none())?;
                 let (flags, to, controls, rights) = Default::default();
                 (socket, SocketCall::Send { bytes, flags, to, controls, rights }, false)
             }

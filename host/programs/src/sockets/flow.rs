@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use rustix::io::{Errno, Result};
 use trial_loader::abi::io::*;
 
-use super::{Edge, Ending, Packet, SECOND, Socket, SocketId, Sockets, State};
+use super::{Edge, Ending, Packet, Protocol, SECOND, Socket, SocketId, Sockets, State};
 use crate::Report;
 
 /// Linux takes so many bytes as one packet. It may end a non-blocking write after each.
@@ -97,7 +97,14 @@ impl Sockets {
     /// How much can be sent without a change that a process could see.
     pub(super) fn room_without_asking(&self, id: SocketId) -> usize {
         let it = self.get(id);
-        if !it.tcp.is_remote || it.tcp.is_peer_closed || it.options.linger().is_some() {
+        let is_unseen = |twin| {
+            let is_elsewhere = self.viewers(twin).iter().all(|process| !it.holders.contains(process));
+            it.protocol == Protocol::Tcp && (is_elsewhere || !self.get(twin).tcp.flow.late.is_empty())
+        };
+        if !self.twin(id).map_or(it.tcp.is_remote, is_unseen)
+            || it.tcp.is_peer_closed
+            || it.options.linger().is_some()
+        {
             return 0;
         }
         (it.send_buffer() * 2 / 3).saturating_sub(self.unacknowledged(id)).min(LARGEST_PACKET)

@@ -169,6 +169,7 @@ impl Sockets {
         let caller = self.caller;
         self.at(id).holders.insert(caller);
         self.changed(id);
+        self.twin(id).into_iter().for_each(|twin| self.changed(twin));
     }
 
     fn release(&mut self, id: SocketId, process: i32) {

@@ -261,8 +261,8 @@ impl Sockets {
         };
         self.may_send(id, to)?;
         if self.get(to).is_read_shut {
-// Linux has made the packet already. Freeing it wakes writers.
-self.wake(id, Edge::Output);
+            // Linux has made the packet already. Freeing it wakes writers.
+            self.wake(id, Edge::Output);
             return Err(Errno::PIPE);
         }
         if self.is_crowded(to, id) {

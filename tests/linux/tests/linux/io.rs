@@ -47,7 +47,8 @@ fn a_blocked_read_keeps_its_socket_open() {
 fn a_real_unix_socket_is_out_of_reach() {
     let folder = Scratch::new();
     let listener = UnixListener::bind(folder.0.join("real")).unwrap();
-    let mut bench = Bench::new(&folder.0, &[&crate::harness::program("io_choices")[..], "connect_to_path", "real"]);
+    let mut bench =
+        Bench::new(&folder.0, &[&crate::harness::program("io_choices")[..], "connect_to_path", "real"]);
     bench.start(1);
     let lines = lines(&bench.run_until(SECOND));
     assert!(matches!(results(&lines)[..], ["ECONNREFUSED" | "ENOENT" | "EACCES"]), "{lines:?}");

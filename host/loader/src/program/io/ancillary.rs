@@ -73,13 +73,7 @@ fn unpack(socket: Temporary, most: usize, flags: i32) -> Result<Vec<Temporary>, 
 }
 
 /// The kinds that mean the same in every process.
-const PORTABLE: [Kind; 5] = [
-    Kind::Plain,
-    Kind::Pipe,
-    Kind::Random,
-    Kind::Output,
-    Kind::Assertions,
-];
+const PORTABLE: [Kind; 5] = [Kind::Plain, Kind::Pipe, Kind::Random, Kind::Output, Kind::Assertions];
 
 impl Process {
     /// Describes descriptors for their receiver, and puts them into a parcel.
@@ -137,7 +131,11 @@ impl Process {
             )?;
             self.descriptors.set(
                 descriptor,
-                if right.socket == 0 { PORTABLE[usize::from(right.kind)] } else { Kind::Socket(right.socket) },
+                if right.socket == 0 {
+                    PORTABLE[usize::from(right.kind)]
+                } else {
+                    Kind::Socket(right.socket)
+                },
             );
             self.descriptors.share(descriptor);
             adopted.push(descriptor as i32);

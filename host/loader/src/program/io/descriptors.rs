@@ -17,7 +17,7 @@ pub enum Kind {
     /// A file, a directory, or a descriptor that is not open.
     #[default]
     Plain,
-    
+
     /// A pipe or an eventfd.
     Pipe,
     /// A socket, with its id in the simulator. The real descriptor only keeps the place and the flags.

@@ -261,7 +261,7 @@ impl Process {
             return Ok(Outcome { result: length as i64, ..Outcome::default() });
         }
         let has_time = self.clock.now < self.call().deadline;
-let flags = if has_time && self.may_block(descriptor, flags) { flags } else { flags | MSG_DONTWAIT };
+        let flags = if has_time && self.may_block(descriptor, flags) { flags } else { flags | MSG_DONTWAIT };
         let call = SocketCall::Receive { room: it.length(), flags, continues: self.call().done > 0 };
         let outcome = self.ask_socket(descriptor, call)?;
         it.scatter(&outcome.bytes)

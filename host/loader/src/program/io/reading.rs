@@ -1,7 +1,5 @@
 //! `read` and `write`. The real kernel is never let wait: the thread waits here.
 
-
-
 use super::{
     descriptors::{Kind, line, is_blocking, status_flags},
     messages::Envelope,
@@ -12,7 +10,6 @@ use crate::line::{Message, NEVER};
 use crate::program::{
     Process,
     kernel::{Answer, syscall},
-    
 };
 
 impl Process {

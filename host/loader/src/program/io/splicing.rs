@@ -149,7 +149,8 @@ impl Process {
             }
             _ => {
                 let start = offset_at(offset)?.map_or_else(|| syscall!(lseek, from, 0, SEEK_CUR), Ok)?;
-                self.read_file_bytes(from, &mut bytes, start).map_err(|it| if it == EIO { it } else { EINVAL })?
+                self.read_file_bytes(from, &mut bytes, start)
+                    .map_err(|it| if it == EIO { it } else { EINVAL })?
             }
         };
         bytes.truncate(read as usize);
