@@ -1,1 +1,43 @@
-//! Seeds, faults and limits: threads.
+//! What the seed chooses among threads, and loops without a system call.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use trial_linux::SECOND;
+
+use crate::harness::{bench, inside, lines};
+
+#[test]
+fn the_seed_chooses_which_waiter_wakes() {
+    let woken: BTreeSet<String> = (1..=12).map(|seed| inside("threads", &["wake_one_of_three"], seed).join(" ")).collect();
+    assert_eq!(Vec::from_iter(woken), ["a Code(0)", "b Code(0)", "c Code(0)"]);
+}
+
+#[test]
+fn a_spin_ends_in_the_same_state_whenever_the_loader_looks() {
+    let runs: BTreeSet<_> = (0..4).map(|_| inside("threads", &["spin_through_phases"], 1)).collect();
+    assert!(runs.len() == 1 && runs.iter().all(|it| it[4] == "Code(0)"), "{runs:?}");
+}
+
+#[test]
+fn a_loop_that_ends_by_itself_is_no_spin() {
+    assert_eq!(inside("threads", &["count_in_memory"], 1), ["flag = 0", "Code(0)"]);
+}
+
+#[test]
+fn an_endless_loop_is_named_and_keeps_its_output() {
+    for arguments in [&["spin_for_ever"][..], &["spin_for_ever", "and count"]] {
+        let mut bench = bench("threads", arguments);
+        bench.machine.launch_mut().patience = Duration::from_secs(1);
+        bench.start(1);
+        assert_eq!(lines(&bench.run_until(60 * SECOND)), ["last words", "NeverRests"]);
+        assert_eq!(bench.machine.stuck_in, "case_spin_for_ever of case-threads");
+    }
+}
+
+#[test]
+fn random_instructions_are_hidden_if_the_processor_traps_cpuid() {
+    let shown = inside("threads", &["cpu_features"], 1);
+    let traps = std::fs::read_to_string("/proc/cpuinfo").unwrap().contains("cpuid_fault");
+    let hidden = ["rdrand 0, cpu 0", "rdseed 0, avx512 0", "Code(0)"];
+    assert!(shown == hidden || !traps && shown.len() == 3, "{shown:?}");
+}
