@@ -56,7 +56,7 @@ class Simulation:
         words += [*options, "--", os.fspath(next((it for it in beside if it.is_file()), scenario))]
         ended = subprocess.run(
             [*program.command(), *words],
-            env={**os.environ, **_variables()},
+            env={**os.environ, **_variables(), "TRIAL_ENDS_WITH_PARENT": "1"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -16,9 +16,26 @@ pub fn listen() {
                 std::process::exit(i32::from(trial_library::exit::Exit::Interrupted.code()));
             }
         });
+        #[cfg(unix)]
+        if std::env::var_os("TRIAL_ENDS_WITH_PARENT").is_some() {
+            interrupt_when_orphaned();
+        }
         if let Err(error) = heard {
             tracing::warn!("cannot handle ctrl-c, which will end the program without saving: {error}");
         }
+    });
+}
+
+/// A campaign must not outlive the test that has started it.
+#[cfg(unix)]
+fn interrupt_when_orphaned() {
+    use std::{os::unix::process::parent_id, thread, time::Duration};
+    let parent = parent_id();
+    thread::spawn(move || {
+        while parent_id() == parent {
+            thread::sleep(Duration::from_millis(200));
+        }
+        INTERRUPTED.store(true, Ordering::Relaxed);
     });
 }
 

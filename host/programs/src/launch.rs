@@ -87,6 +87,10 @@ let (seen, text) = (|path: &Path| relocation.seen(path), |it: &String| relocatio
 let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().into_owned()).collect();
         let usual = [
             ("ANTITHESIS_SDK_LOCAL_OUTPUT", ASSERTIONS),
+            // For a processor that cannot trap `cpuid`, libraries are told to do without `rdrand`, AVX-512 and TSX.
+            ("DOTNET_EnableAVX512", "0"),
+            ("GLIBC_TUNABLES", "glibc.cpu.hwcaps=-AVX512F,-AVX512CD,-AVX512BW,-AVX512DQ,-AVX512VL,-RTM"),
+            ("OPENSSL_ia32cap", "~0x4000000000000000:~0xc0270000"),
             ("HOME", "/trial/home"),
             ("HOSTNAME", &self.name),
             ("LANG", "C.UTF-8"),

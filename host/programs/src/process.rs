@@ -12,16 +12,18 @@ use std::{
     path::PathBuf,
     process::{Command, Stdio},
     sync::OnceLock,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use rustix::{
     fs::{MemfdFlags, memfd_create},
-    io::retry_on_intr,
+    io::{Errno, retry_on_intr},
     net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, recvmsg, send},
     process::{Pid, WaitOptions, kill_process, waitpid},
 };
 use trial_loader::line::{Field, Message, first_frame};
+
+const LONG_TURN: Duration = Duration::from_millis(300);
 
 /// A real process that runs under the loader. Dropping it ends it.
 pub struct Process {
@@ -34,6 +36,8 @@ pub struct Process {
     descriptors: VecDeque<OwnedFd>,
     /// Where the code of Go begins, if it has any.
     pub go_text: u64,
+    /// The real time at which its turn began.
+    pub waiting_since: Instant,
 }
 
 /// A path of the loader. It is a file in memory, so no directory need allow executable files.
@@ -59,13 +63,16 @@ impl Process {
     /// Takes over a process that the loader has forked.
     pub fn adopt(id: i32, line: OwnedFd) -> io::Result<Process> {
         let id = Pid::from_raw(id.max(0)).ok_or(io::ErrorKind::InvalidData)?;
+        let line = UnixStream::from(line);
+        line.set_read_timeout(Some(LONG_TURN))?;
         Ok(Process {
             id,
-            line: line.into(),
+            line,
             received: Vec::new(),
             taken: 0,
             descriptors: VecDeque::new(),
             go_text: 0,
+            waiting_since: Instant::now(),
         })
     }
 
@@ -79,12 +86,21 @@ impl Process {
         Ok(())
     }
 
-    /// Waits for the next message.
-    pub fn receive(&mut self) -> io::Result<Message> {
+    /// Waits for the next message. Fails if `keeps_waiting` says no, which a long turn asks now and then.
+    pub fn receive(
+        &mut self,
+        keeps_waiting: Option<&(dyn Fn() -> bool + Send + Sync)>,
+    ) -> io::Result<Message> {
         loop {
             if let Some(mut frame) = first_frame(&self.received[self.taken..]) {
                 self.taken += frame.len() + 4;
                 return Message::read(&mut frame).ok_or(io::ErrorKind::InvalidData.into());
+            }
+            if self.waiting_since.elapsed() >= LONG_TURN {
+                self.waiting_since = Instant::now();
+                if keeps_waiting.is_some_and(|it| !it()) {
+                    return Err(io::ErrorKind::Interrupted.into());
+                }
             }
             self.received.drain(..std::mem::take(&mut self.taken));
             let (mut part, mut space) =
@@ -93,7 +109,10 @@ impl Process {
             let mut read = || {
                 recvmsg(&self.line, &mut [IoSliceMut::new(&mut part)], &mut control, RecvFlags::CMSG_CLOEXEC)
             };
-            let length = retry_on_intr(&mut read)?.bytes;
+            let length = match read() {
+                Err(Errno::INTR | Errno::AGAIN) => continue,
+                read => read?.bytes,
+            };
             if length == 0 {
                 return Err(io::Error::other("its process has ended without a word"));
             }

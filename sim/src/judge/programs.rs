@@ -117,7 +117,7 @@ pub fn how_it_ends(status: i32) -> String {
     }
 }
 
-/// Whether a refusal is that of a system call.
+/// Whether a refusal is that of a system call, or of one of its flags or files.
 pub(crate) fn is_of_system_call(refusal: &str) -> bool {
-    refusal.starts_with("makes system call")
+    refusal.ends_with("which is not simulated")
 }

@@ -57,6 +57,9 @@ pub struct Program {
     /// The most real CPU time that it may use without a wait. Default: `"20s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub computes: Option<Span>,
+    /// How many CPUs it sees, from 1 to 64. Its threads still run one at a time. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpus: Option<u32>,
 }
 
 /// A command that judges the result of the programs. It runs when they are idle, and meets no faults. The run
@@ -98,6 +101,7 @@ impl Verify {
             may_fail: false,
             memory: None,
             computes: None,
+            cpus: None,
         }
     }
 }

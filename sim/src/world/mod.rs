@@ -117,6 +117,7 @@ pub struct World {
     scribe: Option<CauseRecorder>,
     progress: Option<Box<dyn FnMut(Progress) -> bool + Send>>,
     next_progress: Instant,
+    progress_interval: std::time::Duration,
     agenda: Agenda,
     instant: ThisInstant,
     /// Steps that observers have not seen yet.
@@ -207,6 +208,7 @@ impl World {
             scribe: None,
             progress,
             next_progress: Instant::ZERO,
+            progress_interval: std::time::Duration::from_millis(100),
             instant: ThisInstant::default(),
             batch: Batch::default(),
             named: Vec::new(),
@@ -571,13 +573,21 @@ impl World {
             if !progress(Progress { at: self.now, phase, phase_ends }) {
                 self.ended = true;
             }
-            self.next_progress = self.now + std::time::Duration::from_millis(100);
+            self.next_progress = self.now + self.progress_interval;
         }
     }
 
     /// Ends the run, because a program cannot go on. `why` is a sentence with advice.
     fn give_up_programs(&mut self, node: Option<NodeId>, why: String) {
-        self.of_programs.trouble.get_or_insert((node, why));
+        // An interruption kills a process that computes. That is no trouble of the program.
+        let (phase, phase_ends) = self.director.phase();
+        if self
+            .progress
+            .as_mut()
+            .is_none_or(|progress| progress(Progress { at: self.now, phase, phase_ends }))
+        {
+            self.of_programs.trouble.get_or_insert((node, why));
+        }
         self.ended = true;
     }
 

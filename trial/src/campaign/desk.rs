@@ -87,6 +87,16 @@ impl RunExecutor<'_> {
             {
                 tried.failure = None;
             }
+            // Programs can escape the seed. A failing run is repeated anyway.
+            if proposal.nth == 0
+                && tried.failure.is_none()
+                && proposal.scenario.starts_commands()
+                && let Some((again, _)) = self.try_one(&mut worker, proposal)?
+                && matches!(again.failure, None | Some(Failure::Broken { .. }))
+                && again.digest != tried.digest
+            {
+                tried.failure = Some(Failure::Differs(again.digest));
+            }
             self.name_cause(&mut worker, &mut tried, &findings);
             Ok(Some(tried))
         }
@@ -311,6 +321,9 @@ impl RunExecutor<'_> {
                     self.report(&mut worker, &mut bucket, summary, &repro);
                 }
             }
+            Failure::Differs(second) => {
+                bucket.parts = vec![("first".into(), best.digest.clone()), ("then".into(), second.clone())];
+            }
             _ => {
                 let proposal = Proposal {
                     index: best.index,
@@ -323,6 +336,17 @@ impl RunExecutor<'_> {
                 let tried = self.try_one(&mut worker, &proposal).ok().flatten();
                 bucket.confirmed = tried.and_then(|(it, _)| it.failure).is_some_and(|it| it.kind() == kind);
             }
+        }
+        if !bucket.parts.is_empty() && repro.starts_commands() {
+            let files = self
+                .judge(&mut worker, &repro, bucket.seed, JudgeEngine::Direct)
+                .map(|it| it.0.files_read)
+                .unwrap_or_default();
+            let cause = match crate::report::files::written_since(&repro, &files, self.began) {
+                Some(file) => format!("{} has changed", file.shown()),
+                None => crate::report::machine::likely_cause().into(),
+            };
+            bucket.report += &format!("  likely cause of the two traces: {cause}\n");
         }
         if !self.campaign.scenarios.is_empty() {
             let times = bucket.times.get(&bucket.scenario).copied().unwrap_or(0);

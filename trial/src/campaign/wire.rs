@@ -138,7 +138,7 @@ impl RunOutcome {
             }
             Some(Failure::TooLong) => (None, true),
             // Only the parent process reports these two failures, because it sees the worker die.
-            Some(Failure::Memory(_) | Failure::Crashed(_)) | None => (None, false),
+            Some(Failure::Memory(_) | Failure::Crashed(_) | Failure::Differs(_)) | None => (None, false),
         };
         RunOutcome {
             steps: tried.steps,

@@ -218,6 +218,10 @@ fn result_text(
     let head =
         format!(" ✗ {}  seed {seed}  {} differs from {}\n", scenario.name, second.name(), first.name());
     match difference {
+        Some(difference) if scenario.starts_commands() => {
+            let events = difference.show_with((first.name(), second.name()), false);
+            format!("{head}{events}     likely cause: {}\n", crate::report::machine::likely_cause())
+        }
         Some(difference) => head + &difference.show((first.name(), second.name())),
         None => {
             head + "     both runs were repeated, and the traces were equal: the difference does not occur every time\n"

@@ -28,7 +28,7 @@ use crate::{
     report::{
         Build, Summary, Verdict, ci,
         commands::{NextSteps, path, program},
-        human, origin,
+        human, machine, origin,
         repository::path_in_repository,
         test_report::{Outcome, TestCase, TestReport},
         words::seconds,
@@ -212,6 +212,9 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
         false if recording.may_have_other_variables() => {
             (Outcome::Skipped, "the variables of `pass_env` may have other values")
         }
+        false if recording.other_conditions().is_some() => {
+            (Outcome::Skipped, "the programs run under other conditions")
+        }
         false if !recording.is_by_this_build() => (Outcome::Skipped, "another build has made the recording"),
         false => (Outcome::Failed, "the same seed gave another trace"),
     };
@@ -277,7 +280,17 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
 impl Recording {
     /// Whether Trial and the user's programs are those that have made the recording.
     fn is_of_this_code(&self) -> bool {
-        self.is_by_this_build() && self.changed_files.is_empty() && !self.may_have_other_variables()
+        self.is_by_this_build()
+            && self.changed_files.is_empty()
+            && !self.may_have_other_variables()
+            && self.other_conditions().is_none()
+    }
+
+    /// Why the same programs may give another trace now.
+    fn other_conditions(&self) -> Option<String> {
+        let was_cut_short = self.scenario.starts_commands() && self.interrupted_at().is_some();
+        machine::difference(&self.scenario)
+            .or(was_cut_short.then(|| "the recording was interrupted while a program computed".into()))
     }
 
     /// A repro has only the names of the variables in `pass_env`.
@@ -407,6 +420,9 @@ fn comparison_text(
         Some(false) if recording.may_have_other_variables() => {
             "a new run with the same faults: the variables of `pass_env` may have other values".to_string()
         }
+        Some(false) if let Some(why) = recording.other_conditions() => {
+            format!("a new run with the same faults: {why}")
+        }
         Some(false) => {
             let recorded = recording.digest.as_deref().unwrap_or_default();
             format!("NOT identical to the recording, {}", recorded.get(..8).unwrap_or(recorded))
@@ -414,10 +430,14 @@ fn comparison_text(
         None => "no recorded trace to compare with".to_string(),
     };
     let mut out = format!("{build}   trace {}  {verdict}\n", summary.short_digest());
+    // Another program or a changed scenario explains the difference already.
+    let cause = recording.is_of_this_code() && !recording.changed;
+    let has_programs = recording.scenario.starts_commands();
     if let Some(difference) = difference {
-        // Another program or a changed scenario explains the difference already.
-        let cause = recording.is_of_this_code() && !recording.changed;
-        out.push_str(&difference.show_with(("recorded", "now"), cause));
+        out.push_str(&difference.show_with(("recorded", "now"), cause && !has_programs));
+    }
+    if same == Some(false) && cause && has_programs {
+        out.push_str(&format!("     likely cause: {}\n", machine::likely_cause()));
     }
     let then = recording.build.as_ref().filter(|build| !build.modified && build.commit != now.commit);
     if let (Some(false), Some(commit)) = (same, then.and_then(|build| build.commit.as_ref())) {

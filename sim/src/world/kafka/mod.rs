@@ -62,7 +62,10 @@ impl World {
     /// logs are written to `keep`.
     pub fn add_kafka(&mut self, scenario: &Scenario, seed: u64, keep: Option<&Path>) {
         match prepare_kafka(scenario, &mut |_| ()).and_then(|_| setup::cluster(scenario, seed, keep, false)) {
-            Ok(cluster) => self.run_on(cluster),
+            Ok(mut cluster) => {
+                self.let_interrupt(&mut cluster.shared.stage);
+                self.run_on(cluster);
+            }
             Err(why) => self.give_up_programs(None, why),
         }
     }

@@ -105,9 +105,11 @@ impl Guest {
             server: None,
             name,
         };
+        let mut machine = Machine::new(stage, launch.clone());
+        machine.cpus = program.cpus.unwrap_or(1);
         Guest {
             node,
-            machine: Machine::new(stage, launch.clone()),
+            machine,
             launch,
             seed,
             lives: 0,
@@ -320,8 +322,9 @@ impl Guest {
                 "{name} cannot start `{command}`: {why}; it must be an executable program for Linux on x86-64, or a script whose first line names one"
             ),
             Trouble::NeverRests => format!(
-                "{name} has computed for {} without a wait, so simulated time stands still; put a sleep into its loop, or raise `computes`",
-                Span(self.launch.patience)
+                "{name} has computed for {} without a wait, in {}; if that is no endless loop, raise `computes`",
+                Span(self.launch.patience),
+                printable(&self.machine.stuck_in)
             ),
             Trouble::TooMuchMemory => {
                 format!(

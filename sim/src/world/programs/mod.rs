@@ -9,6 +9,7 @@
 //! - `observer`: what the requests and responses tell about the program.
 //! - `assertions`: the lines that Antithesis' SDKs write.
 //! - `activity`, `ending`: whether the programs are idle, and what follows then.
+//! - `interruption`: ctrl-c while a program computes.
 
 mod addresses;
 mod guest;
@@ -21,6 +22,7 @@ mod observer;
 mod assertions;
 mod activity;
 mod ending;
+mod interruption;
 
 use std::path::{Path, PathBuf};
 
@@ -94,7 +96,7 @@ impl World {
         }
         let addresses = Addresses::of(scenario);
         let folder = scenario.real_folder();
-        let stage = match Stage::new(&folder, &addresses.hosts) {
+        let mut stage = match Stage::new(&folder, &addresses.hosts) {
             Ok(stage) => stage,
             Err(error) => {
                 let why = format!(
@@ -104,6 +106,7 @@ impl World {
                 return self.give_up_programs(None, why);
             }
         };
+        self.let_interrupt(&mut stage);
         let of_workload =
             scenario.clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
                 Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),

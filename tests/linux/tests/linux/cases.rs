@@ -1,13 +1,16 @@
 //! Every `CASE` of `cases/*.c` prints the same on Linux and in the loader. `CASES=a,b` selects those whose `file/case`
 //! begins with one of these.
 
-use std::{fs, process::Command};
+use std::{collections::BTreeSet, fs, process::Command, sync::mpsc};
 
-use crate::harness::{differences, inside, natively, program, sources};
+use trial_linux::SECOND;
+use trial_loader::abi::nr;
+use trial_programs::{Refusal, Report};
+
+use crate::harness::{bench, differences, inside, lines, natively, program, sources};
 
 /// The files and the names of the selected cases.
-fn selected() -> Vec<(String, String)> {
-    let wanted = std::env::var("CASES").unwrap_or_default();
+fn selected(wanted: &str) -> Vec<(String, String)> {
     let names = fs::read_dir(sources()).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
     let files = names.filter_map(|name| name.strip_suffix(".c").map(str::to_owned));
     let mut cases = Vec::new();
@@ -24,7 +27,8 @@ fn selected() -> Vec<(String, String)> {
 
 #[test]
 fn each_case_agrees_with_linux() {
-    let (cases, mut failures, mut compared) = (selected(), Vec::new(), 0);
+    let (cases, mut failures, mut compared) =
+        (selected(&std::env::var("CASES").unwrap_or_default()), Vec::new(), 0);
     let seeds = if std::env::var_os("TRIAL_LONG").is_some() { 30 } else { 3 };
     for (file, case) in &cases {
         let linux = natively(file, &[case]);
@@ -43,4 +47,37 @@ fn each_case_agrees_with_linux() {
     }
     println!("{} cases with {compared} observations", cases.len());
     assert!(failures.is_empty(), "{} of {} cases differ\n{}", failures.len(), cases.len(), failures.concat());
+}
+
+#[test]
+fn each_system_call_has_a_case_or_is_refused_by_name() {
+    let (tell, told) = mpsc::channel();
+    for (file, case) in selected("") {
+        let (mut bench, tell) = (bench(&file, &[&case]), tell.clone());
+        bench.machine.trace_calls(move |call| tell.send(call.number).unwrap());
+        bench.start(1);
+        bench.run_until(60 * SECOND);
+    }
+    // `exit_group` does not return, so it is never traced. The simulated kernel has no `rseq`, and nothing after 5.15.
+    let made: BTreeSet<u64> = told.try_iter().chain([nr::exit_group]).collect();
+    let others: Vec<_> = nr::ALL.iter().filter(|it| !made.contains(&it.0)).collect();
+    let numbers: Vec<String> = others.iter().map(|it| it.0.to_string()).collect();
+    let mut bench = bench(
+        "threads",
+        &Vec::from_iter(["calls_by_number"].into_iter().chain(numbers.iter().map(String::as_str))),
+    );
+    bench.start(1);
+    let reports = bench.run_until(60 * SECOND);
+    let is_refused = |number: u64| {
+        number > nr::process_mrelease
+            || number == nr::rseq
+            || reports.contains(&Report::Refused(Refusal::Call(number)))
+    };
+    let untested: Vec<&str> = others.iter().filter(|it| !is_refused(it.0)).map(|it| it.1).collect();
+    assert_eq!((untested, lines(&reports)), (vec![], vec!["Code(0)".to_owned()]));
+    println!(
+        "{} calls have cases; refused: {:?}",
+        nr::ALL.len() - others.len(),
+        Vec::from_iter(others.iter().map(|it| it.1))
+    );
 }

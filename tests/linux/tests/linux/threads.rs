@@ -8,7 +8,8 @@ use crate::harness::{bench, inside, lines};
 
 #[test]
 fn the_seed_chooses_which_waiter_wakes() {
-    let woken: BTreeSet<String> = (1..=12).map(|seed| inside("threads", &["wake_one_of_three"], seed).join(" ")).collect();
+    let woken: BTreeSet<String> =
+        (1..=12).map(|seed| inside("threads", &["wake_one_of_three"], seed).join(" ")).collect();
     assert_eq!(Vec::from_iter(woken), ["a Code(0)", "b Code(0)", "c Code(0)"]);
 }
 

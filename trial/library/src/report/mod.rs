@@ -10,6 +10,7 @@ mod mirror;
 pub mod failure;
 pub mod excused;
 pub mod files;
+pub mod machine;
 mod goals;
 pub mod waits;
 pub mod words;

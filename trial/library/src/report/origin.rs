@@ -12,6 +12,7 @@ const SCENARIO: &str = "scenario";
 pub fn build_entries(build: &Build, scenario: &Scenario) -> BTreeMap<String, String> {
     let mut entries = build.entries();
     entries.insert(SCENARIO.into(), hash(scenario));
+    entries.extend(super::machine::entries(scenario));
     entries
 }
 

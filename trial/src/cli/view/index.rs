@@ -86,7 +86,9 @@ fn bucket_run(
     common: &Common,
     output: &mut Output,
 ) -> Result<(view::ViewedPage, BucketRun), String> {
-    if [campaign::RUN_TIMEOUT, campaign::RUN_MEMORY, campaign::RUN_CRASH].contains(&bucket.check()) {
+    if [campaign::RUN_TIMEOUT, campaign::RUN_MEMORY, campaign::RUN_CRASH, campaign::RUN_DIFFERS]
+        .contains(&bucket.check())
+    {
         return Err("A run that exceeds a limit or crashes cannot be shown.".into());
     }
     let repro = dir.join(&bucket.repro);

@@ -42,6 +42,8 @@ pub const RUN_TIMEOUT: &str = "run_timeout";
 pub const RUN_MEMORY: &str = "run_memory";
 /// The kind of failure of a run that crashed its process.
 pub const RUN_CRASH: &str = "run_crash";
+/// The kind of failure of a run with programs that passes, and gives another trace the second time.
+pub const RUN_DIFFERS: &str = "run_differs";
 
 /// The base of a campaign as people type it: the number of a run or a date is decimal, a commit hexadecimal.
 pub fn base_text(base: Seed) -> String {
@@ -544,7 +546,9 @@ impl Bucket {
     pub fn next_steps(&self, program: &str, dir: impl AsRef<Path>, without: &[CheckName]) -> NextSteps {
         if self.repro.is_empty() {
             NextSteps::default()
-        } else if without.is_empty() && ![RUN_TIMEOUT, RUN_MEMORY, RUN_CRASH].contains(&self.check()) {
+        } else if without.is_empty()
+            && ![RUN_TIMEOUT, RUN_MEMORY, RUN_CRASH, RUN_DIFFERS].contains(&self.check())
+        {
             NextSteps::of_repro(program, dir).after_violation_of(self.check())
         } else {
             NextSteps::of_file(program, joined(dir, "repro.json"), without)

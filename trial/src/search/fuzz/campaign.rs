@@ -31,7 +31,7 @@ use trial_sim::{check::Violation, judge::excuse::Excused};
 
 use crate::{
     explain::LaterFailure,
-    report::campaign::{RUN_CRASH, RUN_MEMORY, RUN_TIMEOUT},
+    report::campaign::{RUN_CRASH, RUN_DIFFERS, RUN_MEMORY, RUN_TIMEOUT},
     scenario::Scenario,
     search::{bucket::Signature, shrink::mend::count_faults},
 };
@@ -161,6 +161,8 @@ pub enum Failure {
     Memory(String),
     /// It ended its worker process.
     Crashed(String),
+    /// It gave this other digest the second time.
+    Differs(String),
 }
 
 impl Failure {
@@ -172,6 +174,7 @@ impl Failure {
             Failure::TooLong => RUN_TIMEOUT.into(),
             Failure::Memory(_) => RUN_MEMORY.into(),
             Failure::Crashed(_) => RUN_CRASH.into(),
+            Failure::Differs(_) => RUN_DIFFERS.into(),
         }
     }
 
@@ -182,6 +185,7 @@ impl Failure {
             Failure::TooLong => RUN_TIMEOUT,
             Failure::Memory(_) => RUN_MEMORY,
             Failure::Crashed(_) => RUN_CRASH,
+            Failure::Differs(_) => RUN_DIFFERS,
         }
     }
 
@@ -192,6 +196,7 @@ impl Failure {
                 headline
             }
             Failure::TooLong => "the run did not end in time",
+            Failure::Differs(_) => "the same seed gave two traces, so a failure may not replay",
         }
     }
 }

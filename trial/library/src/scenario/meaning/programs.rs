@@ -46,6 +46,9 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     if program.until.is_some_and(|until| until.0 <= program.from.0) {
         it.report_at(at.key("until"), format!("`{name}` would never run"), "must be later than `from`");
     }
+    if let Some(cpus @ (0 | 65..)) = program.cpus {
+        it.report_at(at.key("cpus"), format!("`{name}` cannot have {cpus} CPUs"), "from 1 to 64");
+    }
     if program.computes.is_some_and(|computes| computes.0.as_secs() == 0) {
         it.report_at(at.key("computes"), format!("`{name}` has no time to compute"), "at least 1s");
     }

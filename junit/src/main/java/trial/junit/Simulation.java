@@ -84,6 +84,7 @@ public final class Simulation {
             builder.environment().merge("PATH", own, (path, first) -> first + File.pathSeparator + path);
             String typed = "PATH=" + Program.typed(List.of(own)) + ":\"$PATH\" " + Program.typed(Program.with(List.of()));
             builder.environment().put("TRIAL_COMMAND", typed);
+            builder.environment().put("TRIAL_ENDS_WITH_PARENT", "1");
             Process process = builder.start();
             String report = new String(process.getInputStream().readAllBytes(), UTF_8);
             if (process.onExit().join().exitValue() != 0) {

@@ -1,0 +1,78 @@
+//! What a run with programs takes from the real machine, besides files. A repro records it, to say why a trace differs.
+
+use std::{collections::BTreeMap, env, fs, path::Path};
+
+use crate::{scenario::Scenario, shown::ShowPath};
+
+/// Raise it when the loader changes the runs of ordinary programs.
+const LOADER: &str = "2";
+/// The CPU of a machine on which the loader answers `cpuid` in full.
+const SIMULATED: &str = "simulated";
+
+/// The CPU that programs see.
+fn cpu(cpuinfo: &str) -> &str {
+    let field = |name| {
+        cpuinfo.lines().find_map(|it| Some(it.strip_prefix(name)?.split_once(": ")?.1)).unwrap_or("unknown")
+    };
+    let is_hidden = ["cpuid_fault", "avx2", "adx", "xsavec"]
+        .iter()
+        .all(|flag| field("flags").split(' ').any(|it| it == *flag));
+    if is_hidden { SIMULATED } else { field("model name") }
+}
+
+fn this_cpu() -> String {
+    cpu(&fs::read_to_string("/proc/cpuinfo").unwrap_or_default()).into()
+}
+
+/// The file that `PATH` gives for each command, from the scenario's folder.
+fn commands(scenario: &Scenario) -> String {
+    let (path, folder) = (env::var_os("PATH").unwrap_or_default(), scenario.real_folder());
+    let folder = folder.canonicalize().unwrap_or(folder);
+    let runs = scenario.programs().map(|it| &it.run).chain(scenario.verify.iter().map(|it| &it.run));
+    let found = runs.filter_map(|run| {
+        let command = run.first().filter(|it| !it.contains('/'))?;
+        let file = env::split_paths(&path).map(|it| it.join(command)).find(|it| it.is_file())?;
+        Some(file.strip_prefix(&folder).unwrap_or(&file).to_string_lossy().into_owned())
+    });
+    Vec::from_iter(found.collect::<std::collections::BTreeSet<_>>()).join(", ")
+}
+
+/// More entries for `origin.build`.
+pub fn entries(scenario: &Scenario) -> BTreeMap<String, String> {
+    if !scenario.starts_commands() {
+        return BTreeMap::new();
+    }
+    [("loader".into(), LOADER.into()), ("cpu".into(), this_cpu()), ("commands".into(), commands(scenario))]
+        .into()
+}
+
+/// Why the programs of a repro run differently here than where it was made, as the end of a sentence.
+pub fn difference(scenario: &Scenario) -> Option<String> {
+    let (then, now) = (&scenario.origin.as_ref()?.build, entries(scenario));
+    if then.get("loader") != Some(now.get("loader")?) {
+        return Some("this version of Trial schedules threads, files and sockets differently".into());
+    }
+    [("cpu", "the CPU was"), ("commands", "`PATH` led to")].into_iter().find_map(|(key, words)| {
+        let (then, now) = then.get(key).zip(now.get(key)).filter(|(then, now)| then != now)?;
+        Some(format!("{words} {}, and now {}", Path::new(then).shown(), Path::new(now).shown()))
+    })
+}
+
+/// The likely cause, if the same programs give two traces on this machine.
+pub fn likely_cause() -> &'static str {
+    if this_cpu() == SIMULATED {
+        "a program runs `rdrand` without asking `cpuid`, or reads a real file or directory that changes"
+    } else {
+        "a program uses `rdrand`, as C++'s `random_device` does, and this CPU cannot hide it; or it reads a real file that changes"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_cpu_is_named_unless_the_loader_hides_it() {
+        let text = "model\t: 1\nmodel name\t: EPYC\nflags\t\t: avx2 adx xsavec";
+        assert_eq!(super::cpu(text), "EPYC");
+        assert_eq!(super::cpu(&format!("{text} cpuid_fault")), "simulated");
+    }
+}
