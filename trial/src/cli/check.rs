@@ -152,7 +152,7 @@ fn valid(scenario: &Scenario) -> String {
         let variables = it.env.iter().map(|(name, value)| format!("{name}={value}"));
         let variables = it.pass_env.iter().map(|name| format!("{name}=${name}")).chain(variables);
         let words: Vec<String> =
-            variables.chain(it.run.iter().cloned()).map(crate::report::commands::path).collect();
+            variables.chain(it.run.iter().cloned()).map(|it| crate::report::commands::quoted(&it)).collect();
         format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
     };
     let commands: String = scenario.programs().chain(&verify).map(command).collect();
