@@ -36,6 +36,8 @@ pub struct Stage {
     pub(crate) folder: PathBuf,
     pub(crate) files: FileSystem,
     pub(crate) processor_time: Duration,
+    /// Asked while a process keeps its turn for long. If it says no, the machine is stopped as broken.
+    pub keeps_waiting: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Tells other runs that the directory is in use.
     _lock: File,
 }
@@ -70,7 +72,7 @@ stage.hide(&stage.folder.join("target/trial"));
         let files = FileSystem::new(root.join("inodes"))?;
         let folder = root.join("folder");
         let stage =
-            Stage { root, folder, files, processor_time: Duration::ZERO, _lock: lock };
+            Stage { root, folder, files, processor_time: Duration::ZERO, keeps_waiting: None, _lock: lock };
         fs::create_dir_all(stage.working_directory())?;
         system_files::write(&stage.root, hosts)?;
         Ok(stage)

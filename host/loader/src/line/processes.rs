@@ -131,6 +131,10 @@ enums! {
         2 Wait { process: i32, options: u32 },
         /// Asks for rows of the process table.
         3 Rows { process: i32 },
+        /// Asks for the id of a new thread.
+        30 NewThread,
+        /// The process wakes a shared futex at this offset in its page. No reply.
+        31 FutexWake { offset: u64 },
         /// `setpgid`.
         4 SetGroup { process: i32, group: i32 },
         /// `setsid`.
@@ -171,6 +175,8 @@ enums! {
         1 Ended { process: i32 },
         /// The turn is only for this question. The program does not run, and no time passes.
         2 Asked { question: Question },
+        /// See `ProcessMessage::FutexWake`.
+        3 FutexWake { offset: u64 },
     }
 
     /// What only a process itself knows. A list has a new value, or is empty. The answer is the old value.

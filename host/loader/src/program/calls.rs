@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Process, descriptors::Kind, kernel::*, user::UserPtr};
+use super::{Process, kernel::*, user::UserPtr};
 use crate::{
     abi::{
         nr::*,
@@ -97,12 +97,6 @@ impl Process {
         self.line.tell(Message::Refused { name: name.into() });
         error
     }
-}
-
-/// Ends a call whose result is a value in the program's memory.
-pub fn answer_with<T>(address: u64, value: T) -> Answer {
-    put(address, value);
-    Ok(0)
 }
 
 /// The first path among the arguments of the usual calls, for a trace.

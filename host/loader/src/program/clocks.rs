@@ -243,38 +243,3 @@ pub extern "C" fn quick_gettimeofday(to: UserPtr<Timeval>, zone: UserPtr<[i32; 2
 pub extern "C" fn quick_time(to: UserPtr<u64>) -> i64 {
     quick(|process| process.time(to))
 }
-
-// The untyped forms. Use those above.
-use super::kernel::optional;
-pub fn is_wall(clock: u64) -> bool {
-    matches!(clock as i32, 0 | 5 | 8 | 11)
-}
-pub fn to_timespec(nanoseconds: u64) -> [u64; 2] {
-    [nanoseconds / SECOND, nanoseconds % SECOND]
-}
-
-pub fn to_timeval(nanoseconds: u64) -> [u64; 2] {
-    [nanoseconds / SECOND, nanoseconds % SECOND / 1000]
-}
-
-pub fn from_timespec([seconds, nanoseconds]: [u64; 2]) -> u64 {
-    seconds.saturating_mul(SECOND).saturating_add(nanoseconds)
-}
-
-pub fn from_timeval([seconds, microseconds]: [u64; 2]) -> u64 {
-    from_timespec([seconds, microseconds.saturating_mul(1000)])
-}
-
-/// The length of the `timespec` at an address. Null is for ever.
-pub fn span(address: u64) -> u64 {
-    optional(address).map_or(NEVER, from_timespec)
-}
-
-/// When a clock shows the `timespec` at an address. Null is never.
-pub fn absolute(clock: &Clock, is_wall: bool, address: u64) -> u64 {
-    let shown = if is_wall { clock.wall() } else { UPTIME + clock.now };
-    match span(address) {
-        NEVER => NEVER,
-        wanted => clock.now.saturating_add(wanted.saturating_sub(shown)),
-    }
-}

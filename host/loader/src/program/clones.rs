@@ -6,11 +6,9 @@ use super::{
     threads::Thread,
     user::{PAGE, Pod, USER_END, UserPtr},
 };
-use crate::abi::threads::*;
+use crate::{abi::threads::*, line::ProcessMessage};
 
 const MOST_THREADS: usize = 4096;
-/// Ids of threads begin here, above those of processes.
-const FIRST_ID: i32 = 1_000_000;
 
 pod! {
     /// `struct clone_args`. The child's stack pointer is `stack + stack_size`, unless that is 0.
@@ -87,8 +85,7 @@ impl Process {
         if self.threads.len() >= MOST_THREADS {
             return Err(self.refuse("more than 4,096 threads in a process", EAGAIN));
         }
-        self.scheduler.threads_started += 1;
-        let id = FIRST_ID + self.scheduler.threads_started;
+        let id = self.line.ask(ProcessMessage::NewThread)? as i32;
         let parent = self.thread();
         let mut child = Thread {
             id,

@@ -7,15 +7,19 @@ use super::{
     clocks::{Timespec, timeout},
     kernel::{Answer, EAGAIN, EDEADLK, EINVAL, ENOSYS, EPERM, ESRCH, ETIMEDOUT, Stop},
     threads::Call,
-    user::UserPtr,
+    user::{PAGE, UserPtr},
 };
-use crate::{abi::threads::*, line::NEVER};
+use crate::{
+    abi::threads::*,
+    line::{NEVER, ProcessMessage},
+};
 
 /// What a thread waits for.
 #[derive(Clone, Copy)]
 pub struct Waiter {
     address: u64,
     bitset: u32,
+    is_shared: bool,
 }
 
 pod! {
@@ -62,14 +66,16 @@ impl Process {
             (operation & FUTEX_PRIVATE_FLAG == 0, operation & FUTEX_CLOCK_REALTIME != 0);
         let (count, second_count) = (value as i32, time as i32);
         let wake = |process: &mut Process, address: u64, bitset: u32, most: i32| {
-            process.line.touched |= is_shared;
+            if is_shared {
+                process.line.tell(ProcessMessage::FutexWake { offset: address % PAGE });
+            }
             process.wake(address, bitset, most)
         };
         match operation & !(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME) {
             FUTEX_WAIT_BITSET | FUTEX_WAKE_BITSET if third == 0 => Err(EINVAL),
             FUTEX_WAIT_BITSET => {
                 let deadline = self.futex_deadline(is_wall, time.into())?;
-                self.futex_wait(Waiter { address, bitset: third }, value as u32, is_shared, deadline)
+                self.futex_wait(Waiter { address, bitset: third, is_shared }, value as u32, deadline)
             }
             FUTEX_LOCK_PI2 => self.lock_pi(word, is_shared, Some((is_wall, time.into()))),
             FUTEX_WAIT_REQUEUE_PI | FUTEX_CMP_REQUEUE_PI => {
@@ -79,9 +85,8 @@ impl Process {
             FUTEX_WAIT => {
                 let deadline = self.clock.now.saturating_add(timeout(time.into())?);
                 self.futex_wait(
-                    Waiter { address, bitset: FUTEX_BITSET_MATCH_ANY },
+                    Waiter { address, bitset: FUTEX_BITSET_MATCH_ANY, is_shared },
                     value as u32,
-                    is_shared,
                     deadline,
                 )
             }
@@ -118,18 +123,16 @@ impl Process {
         Ok(self.clock.when_shows(is_wall, timeout(time)?))
     }
 
-    fn futex_wait(&mut self, waiter: Waiter, expected: u32, is_shared: bool, deadline: u64) -> Answer {
-        let has_changed = || UserPtr::<u32>::new(waiter.address).read().map(|it| it != expected);
+    fn futex_wait(&mut self, waiter: Waiter, expected: u32, deadline: u64) -> Answer {
         let call = self.call();
-        // Another process cannot wake this thread by the address. Its wake is news, and the value tells the rest.
-        if call.is_woken || call.is_repeated && is_shared && has_changed()? {
+        if call.is_woken {
             return Ok(0);
         }
         if !call.is_repeated {
-            if has_changed()? {
+            if UserPtr::<u32>::new(waiter.address).read()? != expected {
                 return Err(EAGAIN);
             }
-            (call.futex, call.waits_for_news) = (Some(waiter), is_shared);
+            call.futex = Some(waiter);
         }
         self.wait_until(deadline, Err(ETIMEDOUT))
     }
@@ -151,8 +154,8 @@ impl Process {
         }
         wait.ok_or(EAGAIN)?;
         let call = self.call();
-        call.futex = Some(Waiter { address: word.address(), bitset: FUTEX_BITSET_MATCH_ANY });
-        (call.is_woken, call.waits_for_news) = (false, is_shared);
+        call.futex = Some(Waiter { address: word.address(), bitset: FUTEX_BITSET_MATCH_ANY, is_shared });
+        call.is_woken = false;
         self.wait_until(deadline, Err(ETIMEDOUT))
     }
 
@@ -171,6 +174,14 @@ impl Process {
 
     pub fn wake(&mut self, address: u64, bitset: u32, most: i32) -> u64 {
         self.with_waiters(address, bitset, most, |call| (call.futex, call.is_woken) = (None, true))
+    }
+
+    /// Another process has woken a futex. It may have the page at another address, so every shared futex at that offset
+    /// wakes. Linux allows spurious wake-ups.
+    pub fn wake_shared(&mut self, offset: u64) {
+        for call in self.threads.iter_mut().filter_map(|thread| thread.call.as_mut()) {
+            call.is_woken |= call.futex.take_if(|it| it.is_shared && it.address % PAGE == offset).is_some();
+        }
     }
 
     pub fn set_robust_list(&mut self, head: UserPtr<RobustListHead>, size: u64) -> Answer {
@@ -201,7 +212,7 @@ impl Process {
                 && value & FUTEX_TID_MASK == id as u32
             {
                 let _ = word.write(value & FUTEX_WAITERS | FUTEX_OWNER_DIED);
-                self.line.touched = true;
+                self.line.tell(ProcessMessage::FutexWake { offset: word.address() % PAGE });
                 self.wake(word.address(), FUTEX_BITSET_MATCH_ANY, 1);
             }
         }

@@ -1,13 +1,8 @@
-//! Calls of the real kernel, their results, and the program's memory.
-//!
-//! Addresses come from the program, and the loader follows them as a kernel does. A bad one ends the process with SIGSEGV.
+//! Calls of the real kernel, and their results.
 
 use alloc::vec::Vec;
 
-use super::{
-    user::Pod,
-    x86_64::{Stat, system_call},
-};
+use super::{user::Pod, x86_64::system_call};
 
 pub use crate::abi::errno::*;
 
@@ -23,14 +18,6 @@ pub fn answer(result: i64) -> Answer {
 pub fn pass(number: u64, arguments: &[u64]) -> Answer {
     answer(system_call(number, core::array::from_fn(|nth| arguments.get(nth).copied().unwrap_or(0))))
 }
-
-/// Makes a system call of the real kernel, by its name.
-macro_rules! real {
-    ($name:ident $(, $argument:expr)*) => {
-        $crate::program::kernel::pass($crate::program::x86_64::nr::$name, &[$($argument as u64),*])
-    };
-}
-pub(super) use real;
 
 /// An argument of a real system call: a number, the program's memory, or a borrowed value of the loader.
 pub trait Argument {
@@ -86,78 +73,23 @@ macro_rules! syscall {
 }
 pub(super) use syscall;
 
-pub fn get<T: Copy>(address: u64) -> T {
-    // SAFETY: see the first lines of this file. All types that are read have no invalid values.
-    unsafe { (address as *const T).read_unaligned() }
-}
-
-/// The value at an address that may be null.
-pub fn optional<T: Copy>(address: u64) -> Option<T> {
-    (address != 0).then(|| get(address))
-}
-
-/// Writes a value, unless the address is null.
-pub fn put<T>(address: u64, value: T) {
-    if address != 0 {
-        // SAFETY: see the first lines of this file.
-        unsafe { (address as *mut T).write_unaligned(value) }
-    }
-}
-
-pub fn bytes(address: u64, length: u64) -> &'static [u8] {
-    bytes_mut(address, length)
-}
-
-pub fn bytes_mut(address: u64, length: u64) -> &'static mut [u8] {
-    if length == 0 {
-        return &mut [];
-    }
-    // SAFETY: see the first lines of this file. The program does not run while the loader has the bytes.
-    unsafe { core::slice::from_raw_parts_mut(address as *mut u8, length as usize) }
-}
-
-/// A C string of the program, without its zero.
-pub fn text(address: u64) -> Result<&'static [u8], Stop> {
-    if address == 0 {
-        return Err(EFAULT);
-    }
-    Ok(bytes(address, (0..).find(|at| get::<u8>(address + at) == 0).unwrap_or(0)))
-}
-
-/// Copies as much of `from` as fits. Returns how much that is.
-pub fn copy_out(from: &[u8], to: u64, room: u64) -> u64 {
-    let length = room.min(from.len() as u64);
-    bytes_mut(to, length).copy_from_slice(&from[..length as usize]);
-    length
-}
-
 /// A C string for the real kernel.
 pub fn with_zero(text: &[u8]) -> Vec<u8> {
     [text, &[0]].concat()
 }
 
-pub const TYPE_BITS: u32 = 0o170000;
-pub const TYPE_PIPE: u32 = 0o010000;
-pub const TYPE_DIRECTORY: u32 = 0o040000;
-pub const TYPE_FILE: u32 = 0o100000;
-pub const TYPE_SOCKET: u32 = 0o140000;
-
-pub fn status(descriptor: i32) -> Result<Stat, Stop> {
-    let mut it = Stat::default();
-    real!(fstat, descriptor, &raw mut it).map(|_| it)
+pod! {
+    /// `struct pollfd`.
+    struct Polled {
+        fd: i32,
+        events: u16,
+        revents: u16,
+    }
 }
 
-pub const READABLE: u16 = 1;
-pub const WRITABLE: u16 = 4;
-pub const HUNG_UP: u16 = 16;
-
-/// `struct pollfd`.
-#[repr(C)]
-struct Polled(i32, u16, u16);
-
-/// Which of `events`, or which troubles, a descriptor has now.
-pub fn events_of(descriptor: i32, events: u16) -> u16 {
-    let (mut polled, no_time) = (Polled(descriptor, events, 0), [0_u64; 2]);
-    let _ = real!(ppoll, &raw mut polled, 1, &raw const no_time, 0);
-    polled.2
+/// Which of `events`, or which errors, a descriptor has now.
+pub fn events_of(fd: i32, events: u16) -> u16 {
+    let mut polled = Polled { fd, events, revents: 0 };
+    let _ = syscall!(ppoll, &mut polled, 1, &mut [0_u64; 2], 0);
+    polled.revents
 }

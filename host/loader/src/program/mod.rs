@@ -42,7 +42,7 @@ use alloc::vec::Vec;
 
 use self::{
     
-    io::{descriptors, transfer},
+    io::descriptors,
     process::{identity, image, memory, signals, timers},
 };
 use crate::line::Setup;

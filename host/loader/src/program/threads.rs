@@ -20,6 +20,8 @@ pub const SLICE: u64 = 1_000_000;
 const SHORT_SLEEP: u64 = 100_000;
 /// So many calls in a row that take no time are a loop that polls, such as for a file.
 const FREE_CALLS: u64 = 50_000;
+/// So are this many with the same arguments, unless they read.
+const EQUAL_CALLS: u64 = 1_000;
 /// From then on, so many of them take a slice.
 const CALLS_PER_SLICE: u64 = 100;
 
@@ -84,8 +86,10 @@ pub struct Scheduler {
     busy: u64,
     /// The calls since the last turning point.
     free_calls: u64,
+    /// The last call, and how often it was repeated.
+    last_call: (u64, [u64; 6]),
+    repeats: u64,
     ends_turn: bool,
-    pub threads_started: i32,
     /// An empty list whose memory is used again.
     able: Vec<usize>,
 }
@@ -98,6 +102,12 @@ impl Scheduler {
 
     pub fn draw(&mut self, below: u64) -> u64 {
         self.order.next() % below
+    }
+
+    fn count_call(&mut self, number: u64, arguments: [u64; 6]) {
+        let is_repeat = self.free_calls > 0 && number != nr::read && self.last_call == (number, arguments);
+        (self.last_call, self.repeats) = ((number, arguments), if is_repeat { self.repeats + 1 } else { 0 });
+        self.free_calls = (self.free_calls + 1).max(if self.repeats >= EQUAL_CALLS { FREE_CALLS } else { 0 });
     }
 
     /// What a turning point costs. It grows while the process does not rest, so that a loop which polls is not slower
@@ -122,7 +132,7 @@ impl Process {
         let (number, arguments) = self.thread().context.call();
         self.thread().call = Some(Call { deadline: NEVER, began: self.clock.now, ..Call::default() });
         self.thread().spun = 0;
-        self.scheduler.free_calls += 1;
+        self.scheduler.count_call(number, arguments);
         let mut gives_way = false;
         let changes_file = self.changes_file(number, arguments);
 if changes_file || self.is_turning_point(number, arguments) {

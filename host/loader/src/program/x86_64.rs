@@ -20,32 +20,6 @@ pub const NAME: &[u8] = b"x86_64";
 
 pub use crate::abi::nr;
 
-/// Flags of `open` whose values differ between processors.
-pub const O_DIRECT: u64 = 0o40000;
-pub const O_DIRECTORY: u64 = 0o200000;
-pub const O_NOFOLLOW: u64 = 0o400000;
-
-/// `struct stat`.
-#[derive(Clone, Copy, Default)]
-#[repr(C)]
-pub struct Stat {
-    pub device: u64,
-    pub inode: u64,
-    pub links: u64,
-    pub mode: u32,
-    pub user: u32,
-    pub group: u32,
-    padding: u32,
-    pub special: u64,
-    pub size: u64,
-    pub block_size: u64,
-    pub blocks: u64,
-    pub accessed: [u64; 2],
-    pub modified: [u64; 2],
-    pub changed: [u64; 2],
-    reserved: [u64; 3],
-}
-
 global_asm!(
     ".globl _start",
     "_start: mov rdi, rsp",

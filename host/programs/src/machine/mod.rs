@@ -212,9 +212,10 @@ files: self.begin_file_turn(stage, now, wall_offset),
 
     fn give_turn(&mut self, stage: &mut Stage, turn: &Turn) -> Result<(), Trouble> {
         let id = turn.process;
+        self.process(id).waiting_since = std::time::Instant::now();
         self.process(id).send(turn)?;
         loop {
-            match self.process(id).receive()? {
+            match self.process(id).receive(stage.keeps_waiting.as_deref())? {
                 Message::Rest { now, until, touched } => {
                     (self.busy_until, self.member(id).due) = (self.busy_until.max(now), until);
                     self.processes

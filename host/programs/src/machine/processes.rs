@@ -70,6 +70,10 @@ impl Machine {
                     .inspect(|child| self.files_of(stage, id).forked(*child))
                     .map(number)
             }
+            ProcessMessage::NewThread => {
+                self.last_id += 1;
+                Ok(number(self.last_id))
+            }
             ProcessMessage::Kill { process, signal } => self.kill(id, process, &signal).map(number),
             ProcessMessage::Wait { process, options } => self.wait(id, process, options),
             ProcessMessage::Rows { process } => {
@@ -136,6 +140,13 @@ impl Machine {
                 for other in self.processes.values_mut().filter(|it| it.row.id != turn.process) {
                     other.notices.retain(|it| !matches!(it, Notice::Timer { id: older, .. } if *older == id));
                     other.notices.push(Notice::Timer { id, due, interval });
+                }
+            }
+            ProcessMessage::FutexWake { offset } => {
+                let notice = Notice::FutexWake { offset };
+                for other in self.processes.values_mut().filter(|it| it.row.id != turn.process) {
+                    other.notices.extend((!other.notices.contains(&notice)).then(|| notice.clone()));
+                    other.due = 0;
                 }
             }
             ProcessMessage::Attached { segments } => self.ipc.attach(turn, segments),

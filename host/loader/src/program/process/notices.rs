@@ -22,6 +22,7 @@ impl Process {
                     let pidfds = self.descriptors.all().filter(|it| it.1 == Kind::Pidfd(process));
                     pidfds.for_each(|(descriptor, _)| counters::add(descriptor, 1));
                 }
+                Notice::FutexWake { offset } => self.wake_shared(offset),
                 Notice::Asked { .. } => {}
             }
         }
