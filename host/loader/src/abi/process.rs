@@ -61,6 +61,7 @@ pub const IPC_NOWAIT: u32 = 0o4000;
 pub const IPC_RMID: i32 = 0;
 pub const IPC_SET: i32 = 1;
 pub const IPC_STAT: i32 = 2;
+pub const IPC_INFO: i32 = 3;
 pub const SHM_DEST: u32 = 0o1000;
 pub const SHM_HUGETLB: u32 = 0o4000;
 pub const SHM_RDONLY: u32 = 0o10000;

@@ -42,7 +42,7 @@ pub struct Machine {
     pub sockets: Sockets,
     /// The faults of its disk.
     pub disk: Disk,
-files: files::MachineFiles,
+    files: files::MachineFiles,
     /// The bytes after the last line of output, and of assertions.
     unfinished: [Vec<u8>; 2],
     printed: u64,
@@ -67,15 +67,15 @@ impl Machine {
             own: stage.root.join(format!("machine-{}", launch.address)),
             sockets: Sockets::new(launch.address),
             disk: Disk::default(),
-files: Default::default(),
+            files: Default::default(),
             launch,
             processes: BTreeMap::new(),
             first: 0,
             last_id: 100,
             ipc: Ipc::default(),
-seed: 0,
-chance: 0,
-busy: 0,
+            seed: 0,
+            chance: 0,
+            busy: 0,
             busy_until: 0,
             unfinished: Default::default(),
             printed: 0,
@@ -101,7 +101,7 @@ busy: 0,
         self.stop(stage);
         (self.seed, self.chance, self.first) = (seed, seed, self.last_id + 1);
         self.rescan_files();
-let mut start = || -> Result<Process, Trouble> {
+        let mut start = || -> Result<Process, Trouble> {
             self.files_of(stage, 0);
             crate::system_files::write_own(&self.own, &self.launch)?;
             let mut setup = self.launch.setup(stage, &self.own, self.files.bell.clone())?;
@@ -129,7 +129,7 @@ let mut start = || -> Result<Process, Trouble> {
             .for_each(|process| stage.processor_time += process.processor_time());
         self.sockets.forget_all();
         self.ipc = Ipc::default();
-self.files_of(stage, 0).stopped();
+        self.files_of(stage, 0).stopped();
         if !self.unfinished[0].is_empty() {
             self.take_lines(0, b"\n");
         }
@@ -150,7 +150,10 @@ self.files_of(stage, 0).stopped();
     /// When each living process wants its next turn.
     fn wishes(&self) -> impl Iterator<Item = (i32, u64)> {
         self.processes.iter().filter(|(_, it)| it.process.is_ok() && !it.row.is_stopped).map(|(id, it)| {
-            let is_called = it.has_news || self.files.bell.has_rung() || !it.signals.is_empty() || self.sockets.woken.contains(id);
+            let is_called = it.has_news
+                || self.files.bell.has_rung()
+                || !it.signals.is_empty()
+                || self.sockets.woken.contains(id);
             (*id, if is_called { 0 } else { it.due })
         })
     }
@@ -165,7 +168,9 @@ self.files_of(stage, 0).stopped();
     /// Gives one process its turn, if one is due. `wall_offset` is the wall clock minus the monotonic one.
     pub fn run(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) {
         self.sockets.advance(now);
-if self.files.bell.take() { self.processes.values_mut().for_each(|it| it.has_news = true); }
+        if self.files.bell.take() {
+            self.processes.values_mut().for_each(|it| it.has_news = true);
+        }
         let due: Vec<i32> = self.wishes().filter(|(_, due)| *due <= now).map(|(id, _)| id).collect();
         if due.is_empty() || now < self.busy_until {
             return;
@@ -181,11 +186,11 @@ if self.files.bell.take() { self.processes.values_mut().for_each(|it| it.has_new
             wall_offset,
             has_news,
             signals: std::mem::take(&mut member.signals),
-notices: std::mem::take(&mut member.notices),
+            notices: std::mem::take(&mut member.notices),
             process: id,
             seed,
             sockets: self.sockets.news_for(id),
-files: self.begin_file_turn(stage, now, wall_offset),
+            files: self.begin_file_turn(stage, now, wall_offset),
         };
         if let Err(trouble) = self.give_turn(stage, &turn) {
             self.stop(stage);

@@ -24,8 +24,8 @@ pod! {
     }
 }
 
-/// Settings of a process. Harmless: it only reads back. No process dumps core or gains a privilege, there are
-/// no huge pages, addresses are never random, memory never runs out, and a sleep may always last longer.
+/// Settings of a process. Harmless: they only read back. No process dumps core or gains a privilege, there are no huge
+/// pages and no OOM killer, addresses are never random, and a sleep may always last longer.
 #[derive(Default)]
 pub struct Attributes {
     pub is_undumpable: bool,

@@ -106,7 +106,7 @@ impl Process {
             }
             // Harmless: the machine has no swap.
             SHM_LOCK | SHM_UNLOCK if kind == IpcKind::Segment => self.ipc_status(kind, id).and(Ok(0)),
-            0..=SEM_STAT_ANY => Err(self.refuse(&format!("System V IPC command {command}"), EINVAL)),
+            IPC_INFO..=SEM_STAT_ANY => Err(self.refuse(&format!("System V IPC command {command}"), EINVAL)),
             _ => Err(EINVAL),
         }
     }

@@ -154,7 +154,8 @@ impl Process {
                 let Some((descriptor, _)) = self.descriptors.all().find(|it| it.1 == Kind::Timer(number))
                 else {
                     self.line.touched |= timer.is_shared;
-                    return drop(self.timers.all.remove(&id));
+                    self.timers.all.remove(&id);
+                    return;
                 };
                 if timer.is_shared {
                     self.line.touched = true;
