@@ -49,6 +49,10 @@ PROGRAM(connect_to_path) {
   SHOW(connect_to(socket(AF_UNIX, SOCK_STREAM, 0), it));
 }
 
+PROGRAM(dual_stack) {
+  connect_to(socket(AF_INET6, SOCK_STREAM, 0), ip(arguments[2], 9092));
+}
+
 PROGRAM(sender) {
   int s = dial();
   set(s, IPPROTO_TCP, TCP_USER_TIMEOUT, atoi(arguments[2]));

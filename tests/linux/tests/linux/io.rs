@@ -62,11 +62,19 @@ fn connected(arguments: &[&str]) -> (Bench, SocketId) {
     bench.start(1);
     loop {
         assert!(bench.step(SECOND));
-        if let Some(Report::Connects(socket, _)) = bench.machine.take_reports().pop() {
+        if let Some(Report::Connects(socket, to)) = bench.machine.take_reports().pop() {
+            assert_eq!(to.to_string(), "127.0.0.1:9092");
             bench.machine.sockets.opened(socket);
             bench.machine.sockets.expect_acks(socket);
             return (bench, socket);
         }
+    }
+}
+
+#[test]
+fn an_ipv6_socket_reaches_the_broker_at_localhost() {
+    for address in ["::1", "::ffff:127.0.0.1"] {
+        assert_eq!(lines(&connected(&["dual_stack", address]).0.run_until(SECOND)), ["Code(0)"]);
     }
 }
 
