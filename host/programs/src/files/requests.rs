@@ -2,7 +2,7 @@
 
 use trial_loader::{
     abi::{errno::*, files::*},
-    line::{FileAction, FileRequest, FileOutcome, PathAt},
+    line::{DiskOperation, FileAction, FileRequest, FileOutcome, PathAt},
 };
 
 use super::{FileSystem, Result, inode::blocks_of, require};
@@ -17,11 +17,11 @@ fn bytes(bytes: Vec<u8>) -> FileOutcome {
 }
 
 impl FileSystem {
-    /// The machine takes the requests that need its real process or its random numbers.
-    pub fn carry_out(&mut self, request: FileRequest, disk: &Disk) -> Result<FileOutcome> {
+    /// The machine takes the requests that need its real process. `drawn` is a random number.
+    pub fn carry_out(&mut self, request: FileRequest, disk: &Disk, drawn: u64) -> Result<FileOutcome> {
         use FileRequest::*;
         match request {
-            At { at, action } => return self.act(&at, action, disk),
+            At { at, action } => return self.act(&at, action, disk, drawn),
             Opened { description, directory, name } => {
                 let inode = self.child(self.known(directory)?, &name)?.ok_or(ENOENT)?;
                 self.opened(description, inode, O_RDONLY);
@@ -32,7 +32,8 @@ impl FileSystem {
                 return Ok(number(*self.anonymous.entry((self.caller.machine, device, inode)).or_insert(next)));
             }
             AwaitsPeer { description } => self.await_peer(description)?,
-            Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime),
+            UsesDisk { inode, operation } => return self.use_disk(inode, operation, disk, drawn).map(number),
+Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime),
             WillWrite { inode, offset, length } => self.save(self.known(inode)?, blocks_of(offset, length))?,
             Wrote { inode, offset, length } => self.wrote(self.known(inode)?, offset, length),
             Mapped { inode, offset, length } => self.mapped(self.known(inode)?, offset, length)?,
@@ -45,19 +46,22 @@ impl FileSystem {
             Unwatch { description, watch } => self.inotify(description)?.unwatch(watch)?,
             TakeEvents { description, room } => return self.inotify(description)?.take(room).map(bytes),
             QueuedEvents { description } => return Ok(number(self.inotify(description)?.queued())),
-            Received { .. } | UsesDisk { .. } | SyncedMemory { .. } | NewInotify { .. } => return Err(EINVAL),
+            Received { .. }  | SyncedMemory { .. } | NewInotify { .. } => return Err(EINVAL),
         }
         Ok(FileOutcome::Done)
     }
 
-    fn act(&mut self, at: &PathAt, action: FileAction, disk: &Disk) -> Result<FileOutcome> {
+    fn act(&mut self, at: &PathAt, action: FileAction, disk: &Disk, drawn: u64) -> Result<FileOutcome> {
         use FileAction::*;
         let creates = matches!(action, Open { flags, .. } if flags & O_CREAT != 0);
         let at = self.walk(at, creates || matches!(action, Make { .. } | Remove { .. } | Rename { .. }))?;
         if let Some(path) = at.redirected {
             return Ok(FileOutcome::Redirected { path });
         }
-        let (inode, done) = (at.existing(), |()| FileOutcome::Done);
+        if let (Some(inode), Remove { .. } | Rename { .. } | Truncate { .. }) = (at.inode, &action) && disk.has(|_| true) {
+self.use_disk(inode, DiskOperation::Write { offset: 0, length: 0 }, disk, drawn)?;
+}
+let (inode, done) = (at.existing(), |()| FileOutcome::Done);
         match action {
             Shortcut => Ok(self.shortcut(inode?).map_or(FileOutcome::Done, |shortcut| FileOutcome::Shortcut { shortcut })),
             Stat => Ok(FileOutcome::Status { status: self.inode(inode?).stat() }),

@@ -7,7 +7,7 @@ use std::{
 
 use trial_loader::{
     abi::errno::Stop,
-    line::{Field, FileMessage, FileNews, FileReply, FileRequest, FileTime, FileOutcome, Reply, Turn},
+    line::{Field, FileMessage, FileNews, FileReply, FileRequest, FileTime, FileOutcome, Reply, Turn, hash_name},
 };
 
 use super::Machine;
@@ -65,20 +65,19 @@ impl Machine {
         if message.is_question {
             files.write_back_what_is_due();
         }
-        let outcome = match message.request {
-            FileRequest::UsesDisk { inode, operation } => {
-                let drawn = self.draw();
-                files.use_disk(inode, operation, &self.disk, drawn).map(|value| FileOutcome::Number { value })
-            }
+        // It is not taken from the stream, so that reading one more file does not change the run.
+let drawn = hash_name(turn.seed, &message.now.to_le_bytes());
+let outcome = match message.request {
+            
             FileRequest::SyncedMemory { address, length } => {
-                let (maps, drawn) = (self.process(id).maps(), self.draw());
+                let maps = self.process(id).maps();
                 files.sync_memory(&maps, address..address.saturating_add(length), &self.disk, drawn).map(done)
             }
             FileRequest::Received { description, descriptor, flags } => {
                 files.received(description, &self.process(id).open_file(descriptor).read_link()?, flags)
             }
             FileRequest::NewInotify { description } => files.new_inotify(description, self.process(id).descriptor()?).map(done),
-            request => files.carry_out(request, &self.disk),
+            request => files.carry_out(request, &self.disk, drawn),
         };
         let is_server = self.launch.server.is_some();
         self.reports.extend(files.reports.drain(..).filter(|it| !(is_server && matches!(it, Report::Wrote(_)))));

@@ -5,6 +5,7 @@
 mod harness;
 mod cases;
 mod files;
+mod disks;
 mod io;
 mod process;
 mod threads;

@@ -29,6 +29,9 @@ use crate::{
 /// The offset that stands for the file's position.
 const AT_POSITION: u64 = u64::MAX;
 
+/// How many nanoseconds a read from a faulty disk takes.
+const READ_TIME: u64 = 2_000;
+
 fn position(descriptor: i32, offset: Option<u64>) -> Answer {
     offset.map_or_else(|| syscall!(lseek, descriptor, 0, SEEK_CUR), Ok)
 }
@@ -83,6 +86,8 @@ impl Process {
             check_alignment(&file, position(descriptor, offset)?, length)?;
         }
         if self.files.news.has_read_faults && file.is_upper() {
+// The time decides whether a read fails, so it must pass.
+self.spend(READ_TIME);
             self.ask_files(FileRequest::UsesDisk { inode: file.inode(), operation: DiskOperation::Read })?;
         }
         let (done, status) = (read(at)?, file.status.get());

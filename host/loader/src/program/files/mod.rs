@@ -80,7 +80,7 @@ impl Process {
             openat => c & (O_CREAT | O_TRUNC) != 0,
             creat | truncate | ftruncate | fallocate | copy_file_range | mkdir | mkdirat | mknod | mknodat | rmdir => true,
             unlink | unlinkat | rename | renameat | renameat2 | link | linkat | symlink | symlinkat => true,
-            chmod | fchmod | fchmodat | utime | utimes | futimesat | utimensat => true,
+            fsync | fdatasync | chmod | fchmod | fchmodat | utime | utimes | futimesat | utimensat => true,
             setxattr | lsetxattr | fsetxattr | removexattr | lremovexattr | fremovexattr => true,
             _ => false,
         }

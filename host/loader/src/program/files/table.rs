@@ -166,7 +166,7 @@ impl Process {
     pub fn descriptor_call(&mut self, number: u64, arguments @ [a, b, c, ..]: [u64; 6]) -> Answer {
         self.give_up_interrupted_open();
         let (descriptor, command) = (a as i32, u64::from(b as u32));
-        let is_about_descriptor = matches!(number, nr::read | nr::readv | nr::fcntl | nr::ioctl | nr::dup | nr::dup2 | nr::dup3);
+        let is_about_descriptor = matches!(number, nr::read | nr::readv | nr::write | nr::fcntl | nr::ioctl | nr::dup | nr::dup2 | nr::dup3);
         let file = is_about_descriptor.then(|| self.files.open.get(&descriptor).cloned()).flatten();
         let is_plain = |file: &OpenFile| matches!(file.kind(), S_IFREG | S_IFDIR);
         let answer = match (number, command, file) {
@@ -182,7 +182,8 @@ impl Process {
             }
             (nr::read, _, Some(file)) if file.origin == Origin::Inotify => self.read_events(descriptor, &Transfer::of(b, c)?),
             (nr::readv, _, Some(file)) if file.origin == Origin::Inotify => self.read_events(descriptor, &Transfer::of_list(b, c)?),
-            (nr::ioctl, FIONREAD, Some(file)) if file.origin == Origin::Inotify => {
+            (nr::write, _, Some(file)) if file.origin == Origin::Inotify => Err(EBADF),
+(nr::ioctl, FIONREAD, Some(file)) if file.origin == Origin::Inotify => {
                 let queued = self.ask_files(FileRequest::QueuedEvents { description: file.description })?;
                 UserPtr::new(c).write(queued.number() as i32).and(Ok(0))
             }
