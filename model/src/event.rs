@@ -1750,6 +1750,11 @@ pub enum Event {
         /// The file.
         file: String,
     } = 204,
+    /// `program.write`: A program has changed a file or its name. The seed picks these among all changes.
+    ProgramWrote {
+        /// The file.
+        file: String,
+    } = 225,
     /// `program.refuse`: The simulation refuses a program something.
     ProgramRefused {
         /// The end of a sentence about the program.

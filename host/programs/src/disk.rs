@@ -28,10 +28,11 @@ pub enum DiskFault {
     Full,
     /// Syncs succeed, and keep nothing.
     Lying,
-/// Reads of the files that the run has written fail with `EIO`.
-ReadErrors {
-/// The probability, as a fraction.
-chance: (u64, u64) },
+    /// Reads of the files that the run has written fail with `EIO`.
+    ReadErrors {
+        /// The probability, as a fraction.
+        chance: (u64, u64),
+    },
 }
 
 /// The faults that a disk has now.
@@ -56,18 +57,23 @@ impl Disk {
     }
 
     pub(crate) fn has(&self, is_meant: impl Fn(DiskFault) -> bool) -> bool {
-self.faults.values().flatten().any(|it| is_meant(it.1))
-}
+        self.faults.values().flatten().any(|it| is_meant(it.1))
+    }
 
-/// How much longer an operation takes, unless it fails. `drawn` is a random number.
-pub(crate) fn access(&self, file: &Path, operation: DiskOperation, drawn: u64) -> Option<u64> {
-use DiskOperation::{Read, Sync, Write};
-self.of(file).try_fold(0_u64, |takes, fault| match (fault, operation) {
-(DiskFault::Slow { write: more, .. }, Write { .. }) | (DiskFault::Slow { sync: more, .. }, Sync) => Some(takes.saturating_add(more)),
-(DiskFault::Errors { of_sync: false, chance }, Write { .. }) | (DiskFault::Errors { of_sync: true, chance }, Sync) | (DiskFault::ReadErrors { chance }, Read) => (drawn % chance.1.max(1) >= chance.0).then_some(takes),
-_ => Some(takes),
-})
-}
+    /// How much longer an operation takes, unless it fails. `drawn` is a random number.
+    pub(crate) fn access(&self, file: &Path, operation: DiskOperation, drawn: u64) -> Option<u64> {
+        use DiskOperation::{Read, Sync, Write};
+        self.of(file).try_fold(0_u64, |takes, fault| match (fault, operation) {
+            (DiskFault::Slow { write: more, .. }, Write { .. })
+            | (DiskFault::Slow { sync: more, .. }, Sync) => Some(takes.saturating_add(more)),
+            (DiskFault::Errors { of_sync: false, chance }, Write { .. })
+            | (DiskFault::Errors { of_sync: true, chance }, Sync)
+            | (DiskFault::ReadErrors { chance }, Read) => {
+                (drawn % chance.1.max(1) >= chance.0).then_some(takes)
+            }
+            _ => Some(takes),
+        })
+    }
 }
 
 #[cfg(test)]
@@ -78,7 +84,7 @@ mod tests {
     fn a_fault_hits_the_files_below_its_directory_until_it_ends() {
         let mut disk = Disk::default();
         let write = DiskOperation::Write { offset: 0, length: 1 };
-disk.begin(1, "/a".into(), DiskFault::Errors { of_sync: false, chance: (1, 1) });
+        disk.begin(1, "/a".into(), DiskFault::Errors { of_sync: false, chance: (1, 1) });
         disk.begin(2, "/".into(), DiskFault::Slow { write: 3, sync: 70 });
         assert_eq!(disk.access(Path::new("/a/log"), write, 0), None);
         assert_eq!(disk.access(Path::new("/a/log"), DiskOperation::Sync, 0), Some(70));

@@ -4,7 +4,8 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::File, io::Read,
+    fs::File,
+    io::Read,
     net::Ipv4Addr,
     os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{Path, PathBuf},
@@ -13,10 +14,13 @@ use std::{
 
 use trial_loader::line::Setup;
 
-use crate::{Stage, Trouble, WORKING_DIRECTORY, files::Bell, mounts::{self, ASSERTIONS}};
+use crate::{
+    Stage, Trouble, WORKING_DIRECTORY,
+    files::Bell,
+    mounts::{self, ASSERTIONS},
+};
 
 const USUAL_PATH: [&str; 3] = ["/usr/local/bin", "/usr/bin", "/bin"];
-
 
 /// What a machine runs.
 #[derive(Clone, Debug)]
@@ -67,8 +71,8 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 impl Launch {
     /// Mounts the machine's files, and returns what the first process is told. `own` has its private directories.
-pub(crate) fn setup(&self, stage: &mut Stage, own: &Path, bell: Bell) -> Result<Setup, Trouble> {
-let command = self.run.first().ok_or(Trouble::NoCommand)?;
+    pub(crate) fn setup(&self, stage: &mut Stage, own: &Path, bell: Bell) -> Result<Setup, Trouble> {
+        let command = self.run.first().ok_or(Trouble::NoCommand)?;
         let path = self.search_path(&stage.folder);
         let program = match command.contains('/') {
             true => {
@@ -78,13 +82,15 @@ let command = self.run.first().ok_or(Trouble::NoCommand)?;
         };
         let program = program.ok_or(Trouble::NoCommand)?;
         let real = [stage.folder.clone(), program.clone(), program.canonicalize().unwrap_or_default()];
-let in_texts = self.run.iter().chain(self.environment.values()).flat_map(|it| words(it)).map(PathBuf::from);
-let named: Vec<PathBuf> = real.into_iter().chain(path.clone()).chain(in_texts).collect();
-let table = mounts::table(self, stage, own, &named);
-let directory = stage.files.mount_all(&table, bell)?;
-let relocation = &stage.files.relocation;
-let (seen, text) = (|path: &Path| relocation.seen(path), |it: &String| relocation.of_text(it.as_bytes()));
-let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().into_owned()).collect();
+        let in_texts =
+            self.run.iter().chain(self.environment.values()).flat_map(|it| words(it)).map(PathBuf::from);
+        let named: Vec<PathBuf> = real.into_iter().chain(path.clone()).chain(in_texts).collect();
+        let table = mounts::table(self, stage, own, &named);
+        let directory = stage.files.mount_all(&table, bell)?;
+        let relocation = &stage.files.relocation;
+        let (seen, text) =
+            (|path: &Path| relocation.seen(path), |it: &String| relocation.of_text(it.as_bytes()));
+        let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().into_owned()).collect();
         let usual = [
             ("ANTITHESIS_SDK_LOCAL_OUTPUT", ASSERTIONS),
             // For a processor that cannot trap `cpuid`, libraries are told to do without `rdrand`, AVX-512 and TSX.
@@ -110,9 +116,9 @@ let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().int
             host_name: bytes(&self.name),
             address: self.address.to_bits(),
             announces_writes: self.may_lose_power,
-            
+
             has_busy_threads: self.server.is_some(),
-            
+
             memory_limit: self.memory_limit,
             patience: self.patience.as_secs(),
             ..Setup::default()
@@ -145,5 +151,3 @@ let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().int
         unusual.chain(USUAL_PATH.map(PathBuf::from)).collect()
     }
 }
-
-

@@ -46,12 +46,18 @@ pub fn inside(own: &Path, seen: &Path) -> PathBuf {
 pub fn table(launch: &Launch, stage: &mut Stage, own: &Path, named: &[PathBuf]) -> Vec<Mount> {
     let mount = |seen: &str, source| Mount(seen.into(), source);
     let private = |seen: &Path, mode| {
-        Mount(Path::new(WORKING_DIRECTORY).join(seen), Source::Volume { mirror: inside(own, seen), lower: None, mode })
+        Mount(
+            Path::new(WORKING_DIRECTORY).join(seen),
+            Source::Volume { mirror: inside(own, seen), lower: None, mode },
+        )
     };
     let lower = Some(stage.folder.clone()).filter(|it| it.exists());
     let mut table = vec![mount("/", Source::Real("/".into()))];
     table.extend(["/dev", "/trial"].map(|seen| mount(seen, Source::Empty)));
-    table.push(mount(WORKING_DIRECTORY, Source::Volume { mirror: stage.working_directory(), lower, mode: 0o755 }));
+    table.push(mount(
+        WORKING_DIRECTORY,
+        Source::Volume { mirror: stage.working_directory(), lower, mode: 0o755 },
+    ));
     table.extend(PRIVATE.map(|(seen, mode)| private(seen.as_ref(), mode)));
     table.extend(["/run", "/dev/shm"].map(|seen| mount(seen, Source::Tmpfs)));
     table.extend(OF_THE_PROCESS.map(|seen| mount(seen, Source::OfTheProcess)));
@@ -63,8 +69,12 @@ pub fn table(launch: &Launch, stage: &mut Stage, own: &Path, named: &[PathBuf]) 
 
     let environments = named.iter().filter_map(|path| stage.files.relocation.place_environment(path));
     table.extend(environments.map(|(real, seen)| Mount(seen, Source::Environment(real))));
-    let in_tmp = |path: &PathBuf| Some(Path::new("/tmp").join(path.strip_prefix("/tmp").ok()?.iter().next()?));
-    let needed = named.iter().filter_map(in_tmp).filter(|it| it.file_name().is_some_and(|it| it != "tmp") && it.exists());
+    let in_tmp =
+        |path: &PathBuf| Some(Path::new("/tmp").join(path.strip_prefix("/tmp").ok()?.iter().next()?));
+    let needed = named
+        .iter()
+        .filter_map(in_tmp)
+        .filter(|it| it.file_name().is_some_and(|it| it != "tmp") && it.exists());
     table.extend(needed.collect::<BTreeSet<_>>().into_iter().map(|it| Mount(it.clone(), Source::Real(it))));
 
     if let Some(server) = &launch.server {

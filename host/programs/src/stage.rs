@@ -11,12 +11,11 @@ use std::{
     time::Duration,
 };
 
-use crate::{system_files, files::FileSystem};
+use crate::{files::FileSystem, system_files};
 
 /// The working directory, as programs see it.
 pub const WORKING_DIRECTORY: &str = "/trial/work";
 const PREFIX: &str = "trial-programs-";
-
 
 /// A machine of the simulated network, as `/etc/hosts` has it.
 #[derive(Clone, Debug)]
@@ -48,7 +47,7 @@ impl Stage {
         let mut stage = Stage::empty(hosts)?;
         stage.folder = folder.canonicalize()?;
         stage.files.relocation.add(stage.folder.clone(), WORKING_DIRECTORY.into());
-stage.hide(&stage.folder.join("target/trial"));
+        stage.hide(&stage.folder.join("target/trial"));
         Ok(stage)
     }
 
@@ -89,20 +88,29 @@ stage.hide(&stage.folder.join("target/trial"));
     }
 
     /// Sets the seed that orders the entries of directories. Call it before a machine starts.
-pub fn set_seed(&mut self, seed: u64) {
-self.files.seed = seed;
-}
+    pub fn set_seed(&mut self, seed: u64) {
+        self.files.seed = seed;
+    }
 
-/// Hides a real path in the folder, which need not exist yet. Call it before a machine starts.
-pub fn hide(&mut self, real: &Path) {
-let real = std::path::absolute(real).unwrap_or_default();
-let without_symlinks = real.ancestors().find_map(|top| Some(top.canonicalize().ok()?.join(real.strip_prefix(top).ok()?)));
-self.files.hidden.extend(without_symlinks.filter(|it| it.starts_with(&self.folder) && *it != self.folder));
-}
+    /// Hides a real path in the folder, which need not exist yet. Call it before a machine starts.
+    pub fn hide(&mut self, real: &Path) {
+        let real = std::path::absolute(real).unwrap_or_default();
+        let without_symlinks = real
+            .ancestors()
+            .find_map(|top| Some(top.canonicalize().ok()?.join(real.strip_prefix(top).ok()?)));
+        self.files
+            .hidden
+            .extend(without_symlinks.filter(|it| it.starts_with(&self.folder) && *it != self.folder));
+    }
 
-/// The files that programs have read or executed, and that were there before the run. Those of the folder count from it.
+    /// The files that programs have read or executed, and that were there before the run. Those of the folder count from it.
     pub fn files_read(&self) -> BTreeSet<PathBuf> {
-        self.files.read.iter().filter(|path| !path.starts_with(&self.root)).map(|path| path.strip_prefix(&self.folder).unwrap_or(path).to_owned()).collect()
+        self.files
+            .read
+            .iter()
+            .filter(|path| !path.starts_with(&self.root))
+            .map(|path| path.strip_prefix(&self.folder).unwrap_or(path).to_owned())
+            .collect()
     }
 
     /// Copies what programs have written to the working directory.

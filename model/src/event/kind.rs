@@ -269,6 +269,7 @@ kinds! {
     AdminStep = "admin.step" by Client, "An operator goes on with work that takes several requests. `admin.done` ends it.";
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
     Halted = "node.halt" by Server, "A process ends itself.";
+    ProgramWrote = "program.write" by Client, "A program has changed a file or its name. The seed picks these among all changes.";
 }
 
 #[cfg(test)]

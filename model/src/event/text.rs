@@ -561,6 +561,7 @@ impl fmt::Display for EventText<'_> {
             Event::ProgramEnded { status, .. } => write!(f, "with exit code {status}"),
             Event::ProgramPrinted { line: text }
             | Event::ProgramSynced { file: text }
+            | Event::ProgramWrote { file: text }
             | Event::ProgramRefused { what: text } => f.write_str(text),
             Event::ProgramAsserted { message, holds, .. } => write!(f, "{message}: {holds}"),
             Event::ProgramFetched { partition, from, to, .. } => {

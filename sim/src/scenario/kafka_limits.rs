@@ -160,7 +160,8 @@ impl Scenario {
         }
         for (nth, fault) in self.faults.iter().enumerate() {
             let (nth, id) = (nth.to_string(), &fault.id);
-            if matches!(&fault.act, Action::DiskError(it) if it.kind == DiskErrorKind::Read) {
+            if matches!(&fault.act, Action::DiskError(it) if it.kind == DiskErrorKind::Read && !self.names_program(&it.node))
+            {
                 all.push(refused(
                     &["faults", &nth, "do"],
                     format!("the read errors of `{id}`"),

@@ -28,6 +28,7 @@ pub mod security;
 pub mod processor;
 pub mod share_consumer;
 pub mod program;
+pub mod results;
 pub mod variables;
 pub mod kafka;
 pub mod kafka_limits;

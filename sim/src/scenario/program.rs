@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     file::{Actor, Scenario, one},
-    values::{Size, Span},
+    node_sets::SetKind,
+    values::{Selector, Size, Span},
 };
 
 /// Stands in `folder` for the root of the git repository, so that a repro works in every checkout.
@@ -123,6 +124,18 @@ impl Scenario {
     /// Whether a run of the scenario starts commands.
     pub fn starts_commands(&self) -> bool {
         self.verify.is_some() || self.programs().next().is_some()
+    }
+
+    /// Whether a selector names a program, or all instances of one.
+    pub fn names_program(&self, selector: &Selector) -> bool {
+        match selector {
+            Selector::Client(name) => self
+                .clients()
+                .iter()
+                .any(|it| it.name == *name && matches!(self.workload[it.actor], Actor::Program(_))),
+            Selector::Set(SetKind::App, name) => self.programs().any(|it| it.name == *name),
+            _ => false,
+        }
     }
 
     /// The real folder that the paths of programs count from.

@@ -29,7 +29,7 @@ impl World {
 
     pub(super) fn apply(&mut self, control: Control) {
         let now = self.now;
-        if self.kafka.is_some() && self.apply_to_kafka(&control) {
+        if self.kafka.is_some() && self.apply_to_kafka(&control) || self.apply_to_program(&control) {
             return;
         }
         match control {

@@ -18,6 +18,10 @@ impl World {
         false
     }
 
+    pub(super) fn apply_to_program(&mut self, _: &super::director::Control) -> bool {
+        false
+    }
+
     pub(super) fn step_programs(&mut self) {}
 
     pub(super) fn program_ended(&mut self, _: NodeIndex, _: Stop) {}

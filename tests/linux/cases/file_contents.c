@@ -74,11 +74,14 @@ CASE(files_in_memory) {
   SHOW(memfd_create(BAD, 0)), SHOW(memfd_create("name", 0x100));
 }
 
+static volatile int signals;
+static void count(int signal) { signals++; }
+
 CASE(size_limit) {
   int fd = creat("f", 0644);
-  setrlimit(RLIMIT_FSIZE, &(struct rlimit){MIB, MIB}), signal(SIGXFSZ, note);
+  setrlimit(RLIMIT_FSIZE, &(struct rlimit){MIB, MIB}), signal(SIGXFSZ, count);
   SHOW(pwrite(fd, "abc", 3, MIB - 2)), SHOW(pwrite(fd, "a", 1, MIB)), SHOW(ftruncate(fd, MIB + 1));
-  setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}), signal(SIGXFSZ, SIG_DFL), SHOW(truncate("f", 2 * MIB));
+  SHOW(truncate("f", 2 * MIB)), SHOW(signals);
 }
 
 CASE(devices) {

@@ -176,13 +176,14 @@ fn no_connection_reaches_a_listener_of_the_real_machine() {
 fn a_program_changes_only_its_copy_of_the_folder() {
     let folder = folder(
         "files",
-        json!([script("echo new >> data/old; rm gone; cat data/old; echo x > $REAL/leak; true")]),
+        json!([script("echo new >> data/old; rm gone; cat data/old; echo x > $(cat place)/leak; true")]),
         json!({}),
     );
     fs::create_dir(folder.0.join("data")).unwrap();
     folder.write("data/old", "old\n");
     folder.write("gone", "");
-    let text = folder.run(0, &format!("--set workload.0.program.env.REAL={}", folder.0.display()));
+    folder.write("place", &folder.0.to_string_lossy());
+    let text = folder.run(0, "");
     assert_has(&text, &["but app may not change", "/leak"]);
     assert_eq!(folder.kept("data/old").unwrap(), "old\nnew\n");
     assert_eq!(fs::read_to_string(folder.0.join("data/old")).unwrap(), "old\n");
@@ -190,16 +191,52 @@ fn a_program_changes_only_its_copy_of_the_folder() {
 }
 
 #[test]
-fn a_crash_keeps_all_files_and_a_loss_of_power_only_what_was_synced() {
+fn a_crash_keeps_all_files_and_a_loss_of_power_at_least_what_was_synced() {
     let text = "[ -f a ] && exit; echo 1 > a; echo 1 > b; sync a b; echo 2 >> a; echo 2 > b; mv b c; echo 1 > d; sleep 100";
-    let files = |lose_unsynced: bool| {
+    let files = |lose_unsynced: bool, seed: u64| {
         let crash = fault("5s", json!({ "crash": { "node": "app", "lose_unsynced": lose_unsynced } }), "1s");
         let folder = folder("power", json!([script(text)]), json!({ "faults": [crash] }));
-        folder.run(0, "");
+        folder.run(0, &format!("--seed {seed}"));
         ["a", "b", "c", "d"].map(|file| folder.kept(file).unwrap_or("none".into()))
     };
-    assert_eq!(files(false), ["1\n2\n", "none", "2\n", "1\n"]);
-    assert_eq!(files(true), ["1\n", "1\n", "none", "none"]);
+    assert_eq!(files(false, 1), ["1\n2\n", "none", "2\n", "1\n"]);
+    let states: std::collections::BTreeSet<_> = (1..=6).map(|seed| files(true, seed)).collect();
+    assert!(states.len() > 1, "{states:?}");
+    for [a, b, c, _] in states {
+        assert!(
+            a.starts_with("1\n") && (c == "none" && b != "none" || b == "none" && c == "2\n"),
+            "{a} {b} {c}"
+        );
+    }
+}
+
+#[test]
+fn a_crash_can_follow_a_change_of_a_file() {
+    let crash = json!({ "id": "f", "when": { "event": { "kind": "program.write", "node": "app" } }, "do": { "crash": { "node": "app" } }, "for": "1s" });
+    let folder = folder("torn", json!([script("[ -f a ] || echo 1 > a")]), json!({ "faults": [crash] }));
+    assert_has(&folder.run(0, ""), &["program.write a"]);
+    assert_eq!(folder.kept("a").unwrap(), "");
+}
+
+#[test]
+fn a_full_disk_hits_a_program_and_bit_rot_is_rejected() {
+    let with = |act: Value| {
+        let text = "for n in 1 2 3; do echo $n | cat >> log; sleep 4; done";
+        folder("full-disk", json!([script(text)]), json!({ "faults": [fault("2s", act, "4s")] }))
+    };
+    let folder = with(json!({ "full_disk": { "node": "app" } }));
+    assert_has(&folder.run(0, ""), &["No space left"]);
+    assert_eq!(folder.kept("log").unwrap(), "1\n3\n");
+    let (_, text) = with(json!({ "bit_rot": { "node": "app" } })).trial("check it.scenario.json");
+    assert_has(&text, &["`bit_rot` cannot hit a program"]);
+}
+
+#[test]
+fn a_program_waits_for_the_lock_of_another() {
+    let waiter = json!({ "name": "waiter", "run": ["sh", "-c", "sleep 1; flock lock date +%S > when"] });
+    let folder = folder("lock", json!([script("flock lock sleep 7"), waiter]), json!({}));
+    folder.run(0, "");
+    assert_eq!(folder.kept("when").unwrap(), "07\n");
 }
 
 #[test]

@@ -99,6 +99,9 @@ impl Worker {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
+        if let Some(out) = trial_sim::scenario::results::directory() {
+            command.arg("--out").arg(std::path::Path::new(".").join(out));
+        }
         command.env_remove("RUST_LOG");
         command.envs(trial_sim::scenario::variables::for_child_process());
         // The allocator reserves a gibibyte at once. The limit of memory must count only what is used of it.

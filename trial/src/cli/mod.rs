@@ -287,6 +287,7 @@ fn take_suffixes(command: &mut Command) -> Result<(), String> {
 
 fn dispatch(cli: &Cli, output: &mut Output) -> Exit {
     let common = &cli.common;
+    trial_sim::scenario::results::set_directory(&common.out);
     match &cli.command {
         Command::Run(it) => run::main(it, common, output),
         Command::Replay(it) => replay::main(it, common, output),

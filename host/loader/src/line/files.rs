@@ -253,7 +253,8 @@ pub const OF_THE_PROCESS: [&str; 3] = ["/proc", "/sys", "/dev/pts"];
 /// A hash of a name: FNV-1a, with the last step of SplitMix64.
 pub fn hash_name(seed: u64, name: &[u8]) -> u64 {
     let bytes = seed.to_le_bytes().into_iter().chain(name.iter().copied());
-    let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
+    let hash = bytes
+        .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3));
     let hash = (hash ^ hash >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     hash ^ hash >> 31
 }
@@ -275,11 +276,29 @@ impl FileStatus {
     pub fn new(device: u64, inode: u64, mode: u32, time: FileTime) -> FileStatus {
         let size = if mode & S_IFMT == S_IFDIR { BLOCK } else { 0 };
         let [atime, mtime, ctime, btime] = [time; 4];
-        FileStatus { device, inode, mode, links: 1, owner: 0, rdev: 0, size, allocated: size, atime, mtime, ctime, btime }
+        FileStatus {
+            device,
+            inode,
+            mode,
+            links: 1,
+            owner: 0,
+            rdev: 0,
+            size,
+            allocated: size,
+            atime,
+            mtime,
+            ctime,
+            btime,
+        }
     }
 
     /// How the program sees a real file with this mode, size and time. The real owner, umask and times do not show.
-    pub fn of_real(directory: u64, name: &[u8], is_users: bool, (mode, size, mtime): (u32, u64, i64)) -> FileStatus {
+    pub fn of_real(
+        directory: u64,
+        name: &[u8],
+        is_users: bool,
+        (mode, size, mtime): (u32, u64, i64),
+    ) -> FileStatus {
         let shown = if mode & S_IFMT == S_IFLNK { 0o777 } else { 0o755 };
         let mut it = FileStatus::new(DISK, inode_below(directory, name), mode & (S_IFMT | shown), LONG_AGO);
         if is_users || mode & S_IROTH == 0 {

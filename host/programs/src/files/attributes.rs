@@ -64,7 +64,8 @@ impl FileSystem {
         const DAY: i64 = 86_400;
         let now = self.caller.wall;
         let status = &mut self.inode_mut(inode).status;
-        let is_due = status.atime <= status.mtime.max(status.ctime) || now.seconds - status.atime.seconds >= DAY;
+        let is_due =
+            status.atime <= status.mtime.max(status.ctime) || now.seconds - status.atime.seconds >= DAY;
         if is_due && !keeps_atime && status.ctime != trial_loader::line::LONG_AGO {
             status.atime = now;
         }
@@ -87,7 +88,13 @@ impl FileSystem {
     }
 
     /// Sets an attribute, or removes it.
-    pub(super) fn set_xattr(&mut self, inode: u64, name: Vec<u8>, value: Option<Vec<u8>>, flags: u64) -> Result<()> {
+    pub(super) fn set_xattr(
+        &mut self,
+        inode: u64,
+        name: Vec<u8>,
+        value: Option<Vec<u8>>,
+        flags: u64,
+    ) -> Result<()> {
         /// What ext4 needs for an attribute besides its name and its value.
         const OVERHEAD: usize = 12;
         self.check_xattr(inode, &name, W_OK)?;
@@ -97,7 +104,10 @@ impl FileSystem {
             None => require(flags & XATTR_REPLACE == 0, ENODATA)?,
         }
         xattrs.extend(value.map(|value| (name, value)));
-        require(xattrs.iter().map(|it| OVERHEAD + it.0.len() + it.1.len()).sum::<usize>() <= BLOCK as usize, ENOSPC)?;
+        require(
+            xattrs.iter().map(|it| OVERHEAD + it.0.len() + it.1.len()).sum::<usize>() <= BLOCK as usize,
+            ENOSPC,
+        )?;
         self.change_attributes(inode, IN_ATTRIB)?;
         self.inode_mut(inode).xattrs = xattrs;
         Ok(())

@@ -8,7 +8,9 @@ use trial_loader::{
     line::{BLOCK, DiskOperation, LARGEST_FILE},
 };
 
-use super::{FileSystem, Result, attributes::drop_privileges, errno, inode::blocks_of, require, upper::extents};
+use super::{
+    FileSystem, Result, attributes::drop_privileges, errno, inode::blocks_of, require, upper::extents,
+};
 use crate::{Disk, DiskFault, Report};
 
 /// Every disk has 32 GiB free, unless a fault fills it.
@@ -18,14 +20,18 @@ const FREE_BLOCKS: u64 = 1 << 23;
 fn zero(file: &File, bytes: Range<u64>) -> io::Result<()> {
     let punch = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
     fallocate(file, punch, bytes.start, bytes.end - bytes.start).or_else(|_| {
-        let mut parts = extents(file, bytes).flat_map(|it| it.clone().step_by(BLOCK as usize).map(move |at| (at, it.end - at)));
-        parts.try_for_each(|(at, left)| file.write_all_at(&[0; BLOCK as usize][..left.min(BLOCK) as usize], at))
+        let mut parts = extents(file, bytes)
+            .flat_map(|it| it.clone().step_by(BLOCK as usize).map(move |at| (at, it.end - at)));
+        parts.try_for_each(|(at, left)| {
+            file.write_all_at(&[0; BLOCK as usize][..left.min(BLOCK) as usize], at)
+        })
     })
 }
 
 impl FileSystem {
     fn has_fault(&self, inode: u64, disk: &Disk, fault: DiskFault) -> bool {
-        disk.has(|it| it == fault) && self.mirrored(inode).is_some_and(|path| disk.of(&path).any(|it| it == fault))
+        disk.has(|it| it == fault)
+            && self.mirrored(inode).is_some_and(|path| disk.of(&path).any(|it| it == fault))
     }
 
     pub(super) fn is_full(&self, inode: u64, disk: &Disk) -> bool {
@@ -95,7 +101,7 @@ impl FileSystem {
         let lost = lost.start..lost.end.min(before);
         if size != before || !lost.is_empty() {
             self.before_reshape(inode, &file, lost.clone())?;
-                file.set_len(size).map_err(errno)?;
+            file.set_len(size).map_err(errno)?;
             if lost.start < lost.end.min(size) {
                 zero(&file, lost).map_err(errno)?;
             }
@@ -110,7 +116,14 @@ impl FileSystem {
     }
 
     /// `fallocate`. The real file stays sparse.
-    pub(super) fn allocate(&mut self, inode: u64, mode: u64, offset: u64, length: u64, disk: &Disk) -> Result<()> {
+    pub(super) fn allocate(
+        &mut self,
+        inode: u64,
+        mode: u64,
+        offset: u64,
+        length: u64,
+        disk: &Disk,
+    ) -> Result<()> {
         let end = offset.checked_add(length).filter(|end| *end <= LARGEST_FILE).ok_or(EFBIG)?;
         let (it, punches) = (self.inode(inode), mode & FALLOC_FL_PUNCH_HOLE != 0);
         let needed: u64 = it.allocated.gaps(blocks_of(offset, length)).map(|it| it.end - it.start).sum();
@@ -129,7 +142,8 @@ impl FileSystem {
     pub(super) fn seek(&self, inode: u64, offset: u64, whence: u64) -> Result<u64> {
         let it = self.inode(inode);
         require(offset < it.status.size, ENXIO)?;
-        let (blocks, start) = (blocks_of(offset, it.status.size - offset), |it: Range<u64>| offset.max(it.start * BLOCK));
+        let (blocks, start) =
+            (blocks_of(offset, it.status.size - offset), |it: Range<u64>| offset.max(it.start * BLOCK));
         match whence {
             SEEK_DATA => it.written.within(blocks).next().map(start).ok_or(ENXIO),
             _ => Ok(it.written.gaps(blocks).next().map_or(it.status.size, start)),

@@ -50,10 +50,10 @@ impl Descriptions {
     }
 
     pub fn is_open_for_writing(&self, inode: u64) -> bool {
-self.of(inode).any(|it| it.1.flags & O_ACCMODE != O_RDONLY)
-}
+        self.of(inode).any(|it| it.1.flags & O_ACCMODE != O_RDONLY)
+    }
 
-pub fn is_open(&self, inode: u64) -> bool {
+    pub fn is_open(&self, inode: u64) -> bool {
         self.of(inode).next().is_some()
     }
 }
@@ -69,10 +69,22 @@ impl FileSystem {
 
     pub(super) fn content(&self, inode: u64, has_changed: bool) -> FileOutcome {
         let it = self.inode(inode);
-        FileOutcome::File { status: it.stat(), real: as_bytes(&self.real(inode)).into(), layer: it.layer(), has_changed }
+        FileOutcome::File {
+            status: it.stat(),
+            real: as_bytes(&self.real(inode)).into(),
+            layer: it.layer(),
+            has_changed,
+        }
     }
 
-    pub(super) fn open(&mut self, at: &Walked, description: u64, flags: u64, mode: u32, disk: &Disk) -> Result<FileOutcome> {
+    pub(super) fn open(
+        &mut self,
+        at: &Walked,
+        description: u64,
+        flags: u64,
+        mode: u32,
+        disk: &Disk,
+    ) -> Result<FileOutcome> {
         let creates = flags & O_CREAT != 0;
         require(!(creates && at.has_slash && at.has_plain_name()), EISDIR)?;
         let inode = match at.inode {
@@ -122,7 +134,9 @@ impl FileSystem {
 
     pub(super) fn add_description(&mut self, description: u64, inode: u64, flags: u64) {
         let (id, process) = ((self.caller.machine, description), self.process());
-        self.descriptions.all.insert(id, Description { inode, flags, holders: 1, lock: LOCK_UN, has_met_peer: false });
+        self.descriptions
+            .all
+            .insert(id, Description { inode, flags, holders: 1, lock: LOCK_UN, has_met_peer: false });
         self.descriptions.by_inode.insert((inode, id));
         self.descriptions.by_process.entry(process).or_default().insert(description);
         self.inodes.entry(inode).and_modify(|it| it.references += 1);
@@ -136,7 +150,8 @@ impl FileSystem {
         self.note_read(inode);
         self.notify(inode, IN_OPEN);
         let has_other_than = |mode| self.descriptions.of(inode).any(|it| it.1.flags & O_ACCMODE != mode);
-        if self.inode(inode).status.kind() == S_IFIFO && has_other_than(O_RDONLY) && has_other_than(O_WRONLY) {
+        if self.inode(inode).status.kind() == S_IFIFO && has_other_than(O_RDONLY) && has_other_than(O_WRONLY)
+        {
             for id in self.descriptions.of(inode).map(|it| it.0).collect::<Vec<_>>() {
                 self.descriptions.all.entry(id).and_modify(|it| it.has_met_peer = true);
             }
@@ -146,8 +161,15 @@ impl FileSystem {
 
     /// A descriptor of a real file has come from another process. That of a directory is a memfd with its inode number.
     pub fn received(&mut self, description: u64, real: &Path, flags: u64) -> Result<FileOutcome> {
-        let of_directory = || self.known(real.to_str()?.strip_prefix("/memfd:inode ")?.split(' ').next()?.parse().ok()?).ok();
-        let of_lower = || self.inodes.iter().find(|it| it.1.lower.as_ref().is_some_and(|it| it.real == real)).map(|it| *it.0);
+        let of_directory = || {
+            self.known(real.to_str()?.strip_prefix("/memfd:inode ")?.split(' ').next()?.parse().ok()?).ok()
+        };
+        let of_lower = || {
+            self.inodes
+                .iter()
+                .find(|it| it.1.lower.as_ref().is_some_and(|it| it.real == real))
+                .map(|it| *it.0)
+        };
         let inode = self.inode_stored_at(real).or_else(of_directory).or_else(of_lower).ok_or(ENOENT)?;
         self.add_description(description, inode, flags);
         Ok(self.content(inode, false))
@@ -155,7 +177,8 @@ impl FileSystem {
 
     pub(super) fn closed(&mut self, description: u64) {
         let (id, process) = ((self.caller.machine, description), self.process());
-        let was_held = self.descriptions.by_process.get_mut(&process).is_some_and(|it| it.remove(&description));
+        let was_held =
+            self.descriptions.by_process.get_mut(&process).is_some_and(|it| it.remove(&description));
         let Some(it) = self.descriptions.all.get_mut(&id).filter(|_| was_held) else { return };
         it.holders -= 1;
         let Description { inode, flags, holders, .. } = *it;
@@ -210,7 +233,12 @@ impl FileSystem {
     /// Those who wait for a file try again.
     pub(super) fn wake(&mut self, inode: u64) {
         self.descriptions.blocked_by.retain(|_, it| it.0 != inode);
-        self.descriptions.sleepers.remove(&inode).iter().flatten().for_each(|it| self.namespaces[it].bell.ring());
+        self.descriptions
+            .sleepers
+            .remove(&inode)
+            .iter()
+            .flatten()
+            .for_each(|it| self.namespaces[it].bell.ring());
     }
 
     pub(super) fn await_peer(&mut self, description: u64) -> Result<()> {
@@ -227,7 +255,10 @@ impl FileSystem {
         }
         // Each machine has its own copy of a read-only file.
         let is_shared = self.inodes.get(&inode).is_some_and(|it| it.is_writable);
-        let others = self.descriptions.of(inode).filter(|(id, it)| it.lock != LOCK_UN && (is_shared || id.0 == self.caller.machine));
+        let others = self
+            .descriptions
+            .of(inode)
+            .filter(|(id, it)| it.lock != LOCK_UN && (is_shared || id.0 == self.caller.machine));
         if others.map(|it| it.1.lock).any(|lock| lock == LOCK_EX || wanted == LOCK_EX) && wanted != LOCK_UN {
             return if operation & LOCK_NB == 0 { self.sleep_on(inode) } else { Err(EAGAIN) };
         }

@@ -43,12 +43,20 @@ fn read_block(file: &File, block: u64) -> io::Result<Block> {
 }
 
 fn blocks_with_data(file: &File, blocks: Range<u64>) -> impl Iterator<Item = u64> {
-    extents(file, blocks.start * BLOCK..blocks.end * BLOCK).flat_map(|it| blocks_of(it.start, it.end - it.start))
+    extents(file, blocks.start * BLOCK..blocks.end * BLOCK)
+        .flat_map(|it| blocks_of(it.start, it.end - it.start))
 }
 
 impl Dirty {
     pub fn new(status: &FileStatus, since: u64) -> Dirty {
-        Dirty { since, size: status.size, mtime: status.mtime, sizes: Vec::new(), changed: Ranges::default(), saved: BTreeMap::new() }
+        Dirty {
+            since,
+            size: status.size,
+            mtime: status.mtime,
+            sizes: Vec::new(),
+            changed: Ranges::default(),
+            saved: BTreeMap::new(),
+        }
     }
 
     pub fn saved_blocks(&self) -> usize {
@@ -113,11 +121,18 @@ impl Dirty {
         match draw(b"share", 5) {
             0 | 1 => self.lose_all(file, inode),
             2 => Ok(()),
-            _ => self.restore(file, inode, size, |at| at < kept_from && draw(&(at / unit).to_le_bytes(), 2) == 0),
+            _ => self
+                .restore(file, inode, size, |at| at < kept_from && draw(&(at / unit).to_le_bytes(), 2) == 0),
         }
     }
 
-    fn restore(&self, file: &File, inode: &mut Inode, size: u64, is_lost: impl Fn(u64) -> bool) -> io::Result<()> {
+    fn restore(
+        &self,
+        file: &File,
+        inode: &mut Inode,
+        size: u64,
+        is_lost: impl Fn(u64) -> bool,
+    ) -> io::Result<()> {
         let present = self.changed.within(0..u64::MAX).flat_map(|it| blocks_with_data(file, it));
         for block in present.chain(self.saved.keys().copied()).collect::<BTreeSet<u64>>() {
             let (old, new) = (self.saved.get(&block).map_or(&ZEROS, |it| it), read_block(file, block)?);

@@ -80,7 +80,8 @@ impl Inode {
     }
 
     pub fn stat(&self) -> FileStatus {
-        let allocated = if self.is_regular() { self.allocated.count() * BLOCK } else { self.status.allocated };
+        let allocated =
+            if self.is_regular() { self.allocated.count() * BLOCK } else { self.status.allocated };
         FileStatus { allocated, ..self.status }
     }
 
@@ -119,7 +120,11 @@ impl FileSystem {
     /// A new file of the program, without a link and without content.
     pub(super) fn new_inode(&mut self, device: u64, mode: u32) -> u64 {
         self.last_inode += 1;
-        let status = FileStatus { owner: USER, links: 0, ..FileStatus::new(device, self.last_inode, mode, self.caller.wall) };
+        let status = FileStatus {
+            owner: USER,
+            links: 0,
+            ..FileStatus::new(device, self.last_inode, mode, self.caller.wall)
+        };
         self.inodes.insert(self.last_inode, Inode { status, is_writable: true, ..Inode::default() });
         self.last_inode
     }
@@ -146,7 +151,8 @@ impl FileSystem {
 
     /// Ends the shortcut to a directory.
     pub(super) fn diverge(&mut self, directory: u64) {
-        if let Some(it) = self.inodes.get_mut(&directory).filter(|it| it.lower.is_some() && !it.has_diverged) {
+        if let Some(it) = self.inodes.get_mut(&directory).filter(|it| it.lower.is_some() && !it.has_diverged)
+        {
             it.has_diverged = true;
             self.generation += 1;
         }

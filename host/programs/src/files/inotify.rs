@@ -32,7 +32,8 @@ impl Inotify {
             return self.push(-1, IN_Q_OVERFLOW, 0, b"");
         }
         let length = if name.is_empty() { 0 } else { (name.len() + 1).next_multiple_of(HEADER) };
-        let mut event = [[watch as u32, mask, cookie, length as u32].map(u32::to_ne_bytes).as_flattened(), name].concat();
+        let mut event =
+            [[watch as u32, mask, cookie, length as u32].map(u32::to_ne_bytes).as_flattened(), name].concat();
         event.resize(HEADER + length, 0);
         if self.events.back() != Some(&event) {
             self.events.push_back(event);
@@ -115,7 +116,9 @@ impl FileSystem {
     /// Tells the watches of a file and of its directory.
     pub(super) fn notify(&mut self, inode: u64, event: u32) {
         let (event, it) = (self.with_type(inode, event), &self.inodes[&inode]);
-        for (_, inotify) in self.inotifies.iter_mut().filter(|(id, _)| it.is_writable || id.0 == self.caller.machine) {
+        for (_, inotify) in
+            self.inotifies.iter_mut().filter(|(id, _)| it.is_writable || id.0 == self.caller.machine)
+        {
             inotify.hear(it.entry.0, event, 0, &it.entry.1, it.status.links == 0);
             inotify.hear(inode, event, 0, b"", it.status.links == 0);
         }

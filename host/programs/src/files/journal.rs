@@ -26,17 +26,29 @@ const MOST_SAVED: usize = 8192;
 
 /// A change that is not committed, with what is needed to take it back.
 pub enum Record {
-    Entries { before: Vec<(EntryKey, Option<u64>)>, after: Vec<(EntryKey, Option<u64>)> },
-    Attributes { status: FileStatus, xattrs: Xattrs },
+    Entries {
+        before: Vec<(EntryKey, Option<u64>)>,
+        after: Vec<(EntryKey, Option<u64>)>,
+    },
+    Attributes {
+        status: FileStatus,
+        xattrs: Xattrs,
+    },
     /// The `data` that was written so far reaches the disk with this record. Then a truncation may follow.
-    Content { inode: u64, data: Option<Dirty>, truncation: Option<Dirty> },
+    Content {
+        inode: u64,
+        data: Option<Dirty>,
+        truncation: Option<Dirty>,
+    },
 }
 
 impl Record {
     fn inodes(&self) -> Vec<u64> {
         match self {
             Record::Entries { before, after } => before.iter().chain(after).filter_map(|it| it.1).collect(),
-            Record::Attributes { status: FileStatus { inode, .. }, .. } | Record::Content { inode, .. } => vec![*inode],
+            Record::Attributes { status: FileStatus { inode, .. }, .. } | Record::Content { inode, .. } => {
+                vec![*inode]
+            }
         }
     }
 }
@@ -107,7 +119,9 @@ impl FileSystem {
         };
         if is_too_much {
             // Mapped files would fill the memory again.
-            journal.mapped.retain(|inode| journal.dirty.get(inode).is_none_or(|it| it.saved_blocks() < MOST_SAVED / 8));
+            journal
+                .mapped
+                .retain(|inode| journal.dirty.get(inode).is_none_or(|it| it.saved_blocks() < MOST_SAVED / 8));
             return self.write_back_all();
         }
         if now.saturating_sub(journal.since) >= COMMIT_INTERVAL.min(write_back) {
@@ -116,7 +130,9 @@ impl FileSystem {
         let journal = self.journal();
         if now.saturating_sub(journal.oldest) >= write_back {
             // The flusher takes the files that are nearly due, too.
-            let due = journal.dirty.extract_if(.., |_, it| now.saturating_sub(it.since) >= write_back - write_back / 30);
+            let due = journal
+                .dirty
+                .extract_if(.., |_, it| now.saturating_sub(it.since) >= write_back - write_back / 30);
             let due: Vec<u64> = due.map(|it| it.0).collect();
             journal.oldest = journal.dirty.values().map(|it| it.since).min().unwrap_or(now);
             due.into_iter().for_each(|inode| _ = self.save_if_mapped(inode));
@@ -148,7 +164,8 @@ impl FileSystem {
     fn dirty(&mut self, inode: u64) -> Option<&mut Dirty> {
         self.take_over(inode);
         let (status, now) = (self.inode(inode).status, self.caller.now);
-        self.is_journaled(inode).then(|| self.journal().dirty.entry(inode).or_insert_with(|| Dirty::new(&status, now)))
+        self.is_journaled(inode)
+            .then(|| self.journal().dirty.entry(inode).or_insert_with(|| Dirty::new(&status, now)))
     }
 
     pub(super) fn note_write(&mut self, inode: u64, end: u64) {
@@ -236,7 +253,9 @@ impl FileSystem {
     /// Leaves the caller's files in one of the states that ext4 allows.
     pub fn lose_power(&mut self, seed: u64) {
         self.write_back_what_is_due();
-        let Some(Journal { records, mut dirty, .. }) = self.journals.remove(&self.caller.machine) else { return };
+        let Some(Journal { records, mut dirty, .. }) = self.journals.remove(&self.caller.machine) else {
+            return;
+        };
         let held: Vec<u64> = records.iter().flat_map(Record::inodes).collect();
         let committed = match hash_name(seed, b"journal") % 4 {
             0 => 0,
@@ -254,7 +273,8 @@ impl FileSystem {
                 }
                 Record::Content { inode, data, truncation } => {
                     for lost in dirty.remove(&inode).into_iter().chain(truncation) {
-                        let _ = self.open_stored(inode).map(|file| lost.lose_all(&file, self.inode_mut(inode)));
+                        let _ =
+                            self.open_stored(inode).map(|file| lost.lose_all(&file, self.inode_mut(inode)));
                     }
                     dirty.extend(data.map(|it| (inode, it)));
                 }
@@ -263,16 +283,22 @@ impl FileSystem {
         held.into_iter().for_each(|inode| self.release(inode));
         for (inode, data) in dirty {
             let seed = hash_name(seed, &inode.to_le_bytes());
-            let _ = self.known(inode).and_then(|it| self.open_stored(it)).map(|file| data.lose_some(&file, self.inode_mut(inode), seed));
+            let _ = self
+                .known(inode)
+                .and_then(|it| self.open_stored(it))
+                .map(|file| data.lose_some(&file, self.inode_mut(inode), seed));
         }
         self.generation += 1;
     }
 
     fn can_take_back(&self, before: &[(EntryKey, Option<u64>)], after: &[(EntryKey, Option<u64>)]) -> bool {
         let is_as_left = |(entry, inode): &(EntryKey, Option<u64>)| {
-            let may_go = |inode: u64| self.inode(inode).entries.is_empty() || before.iter().any(|it| it.1 == Some(inode));
+            let may_go = |inode: u64| {
+                self.inode(inode).entries.is_empty() || before.iter().any(|it| it.1 == Some(inode))
+            };
             self.entry(entry) == *inode && self.inode(entry.0).status.links > 0 && inode.is_none_or(may_go)
         };
-        after.iter().all(is_as_left) && before.iter().all(|(entry, inode)| inode.is_none_or(|it| !self.is_within(entry.0, it)))
+        after.iter().all(is_as_left)
+            && before.iter().all(|(entry, inode)| inode.is_none_or(|it| !self.is_within(entry.0, it)))
     }
 }

@@ -25,8 +25,16 @@ impl FileSystem {
 
     pub(super) fn shortcut(&self, inode: u64) -> Option<Shortcut> {
         let (it, Lower { real, is_users, .. }) = (self.inode(inode), self.unloaded(inode)?);
-        let differs = it.has_diverged || !it.status.permits(X_OK) || self.leads_to_hidden(real) || *is_users && relocation::may_rewrite_in(real);
-        (!differs).then(|| Shortcut { inode, real: as_bytes(real).into(), is_users: *is_users, is_writable: it.is_writable })
+        let differs = it.has_diverged
+            || !it.status.permits(X_OK)
+            || self.leads_to_hidden(real)
+            || *is_users && relocation::may_rewrite_in(real);
+        (!differs).then(|| Shortcut {
+            inode,
+            real: as_bytes(real).into(),
+            is_users: *is_users,
+            is_writable: it.is_writable,
+        })
     }
 
     fn leads_to_hidden(&self, real: &Path) -> bool {
@@ -35,18 +43,30 @@ impl FileSystem {
 
     /// A directory with nothing but hidden paths is hidden, too: the first run makes `target` for `target/trial`.
     fn is_hidden(&self, real: &Path, name: &[u8], is_users: bool) -> bool {
-        let has_only_hidden = |mut entries: fs::ReadDir| entries.all(|it| it.is_ok_and(|it| self.is_hidden(&it.path(), b"", false)));
-        is_users && (LEFT_OUT.contains(&name) && !relocation::is_cache_of_packages(real) || relocation::is_cache_with_paths(name))
-            || self.leads_to_hidden(real) && (self.hidden.iter().any(|it| it == real) || fs::read_dir(real).is_ok_and(has_only_hidden))
+        let has_only_hidden = |mut entries: fs::ReadDir| {
+            entries.all(|it| it.is_ok_and(|it| self.is_hidden(&it.path(), b"", false)))
+        };
+        is_users
+            && (LEFT_OUT.contains(&name) && !relocation::is_cache_of_packages(real)
+                || relocation::is_cache_with_paths(name))
+            || self.leads_to_hidden(real)
+                && (self.hidden.iter().any(|it| it == real) || fs::read_dir(real).is_ok_and(has_only_hidden))
     }
 
-    pub(super) fn read_lower(&self, directory: u64, name: &[u8], real: PathBuf, is_users: bool) -> io::Result<Inode> {
+    pub(super) fn read_lower(
+        &self,
+        directory: u64,
+        name: &[u8],
+        real: PathBuf,
+        is_users: bool,
+    ) -> io::Result<Inode> {
         let it = real.symlink_metadata()?;
         let status = FileStatus::of_real(directory, name, is_users, (it.mode(), it.len(), it.mtime()));
         let mut inode = Inode { status, ..Inode::default() };
         if it.is_symlink() {
             let target = real.read_link()?;
-            inode.target = as_bytes(&if is_users { self.relocation.of_symlink(&real, target) } else { target }).into();
+            inode.target =
+                as_bytes(&if is_users { self.relocation.of_symlink(&real, target) } else { target }).into();
             inode.status.size = inode.target.len() as u64;
         } else if it.is_file() {
             if is_users && let Some(content) = self.relocation.rewritten(&real) {
@@ -104,7 +124,11 @@ impl FileSystem {
     pub(super) fn note_read(&mut self, inode: u64) {
         let it = &self.inodes[&inode];
         if let Some(lower) = it.lower.as_ref().filter(|_| it.is_regular()) {
-            self.read.extend(if it.is_stored { relocation::source_of_cache(&lower.real) } else { Some(lower.real.clone()) });
+            self.read.extend(if it.is_stored {
+                relocation::source_of_cache(&lower.real)
+            } else {
+                Some(lower.real.clone())
+            });
         }
     }
 }

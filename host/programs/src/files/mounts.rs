@@ -21,7 +21,11 @@ pub enum Source {
     /// The same for a virtual environment. Its real path does not show.
     Environment(PathBuf),
     /// A directory on a disk, with the real directory that mirrors it. It may begin as a copy of `lower`.
-    Volume { mirror: PathBuf, lower: Option<PathBuf>, mode: u32 },
+    Volume {
+        mirror: PathBuf,
+        lower: Option<PathBuf>,
+        mode: u32,
+    },
     /// A directory that is empty after each start.
     Tmpfs,
     /// An empty, read-only directory.
@@ -53,7 +57,7 @@ impl FileSystem {
     }
 
     /// Gives the caller's machine a new name space. The first mount is the root. A later one covers an earlier one.
-/// Returns the inode of the working directory.
+    /// Returns the inode of the working directory.
     pub fn mount_all(&mut self, mounts: &[Mount], bell: Bell) -> io::Result<u64> {
         let former = std::mem::replace(self.namespace_mut(), Namespace { bell, ..Namespace::default() });
         for root in former.mount_points.into_keys() {
@@ -62,8 +66,8 @@ impl FileSystem {
             }
         }
         mounts.iter().try_for_each(|mount| self.mount(mount))?;
-let at = PathAt { start: 0, path: crate::WORKING_DIRECTORY.into(), follows: true };
-Ok(self.walk(&at, false).ok().and_then(|it| it.inode).ok_or(io::ErrorKind::NotFound)?)
+        let at = PathAt { start: 0, path: crate::WORKING_DIRECTORY.into(), follows: true };
+        Ok(self.walk(&at, false).ok().and_then(|it| it.inode).ok_or(io::ErrorKind::NotFound)?)
     }
 
     fn mount(&mut self, mount @ Mount(seen, _): &Mount) -> io::Result<()> {
@@ -119,10 +123,16 @@ Ok(self.walk(&at, false).ok().and_then(|it| it.inode).ok_or(io::ErrorKind::NotFo
                 it
             }
             Source::Tmpfs => {
-                let status = FileStatus { owner: USER, links: 2, ..FileStatus::new(TMPFS, own, S_IFDIR | 0o1777, LONG_AGO) };
+                let status = FileStatus {
+                    owner: USER,
+                    links: 2,
+                    ..FileStatus::new(TMPFS, own, S_IFDIR | 0o1777, LONG_AGO)
+                };
                 Inode { status, is_writable: true, ..Inode::default() }
             }
-            Source::Empty => made_up(if as_path(seen).starts_with("/dev") { TMPFS } else { DISK }, S_IFDIR | 0o755),
+            Source::Empty => {
+                made_up(if as_path(seen).starts_with("/dev") { TMPFS } else { DISK }, S_IFDIR | 0o755)
+            }
             Source::OfTheProcess => Inode { target: seen.into(), ..made_up(TMPFS, S_IFDIR | 0o555) },
             Source::Symlink(target) => {
                 let mut it = made_up(TMPFS, S_IFLNK | 0o777);

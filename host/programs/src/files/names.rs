@@ -58,7 +58,10 @@ impl FileSystem {
     }
 
     /// Gives entries other inodes, in one step. Returns those that they had.
-    pub(super) fn set_entries(&mut self, changes: &[(EntryKey, Option<u64>)]) -> Vec<(EntryKey, Option<u64>)> {
+    pub(super) fn set_entries(
+        &mut self,
+        changes: &[(EntryKey, Option<u64>)],
+    ) -> Vec<(EntryKey, Option<u64>)> {
         let before: Vec<_> = changes.iter().map(|(entry, _)| (entry.clone(), self.detach(entry))).collect();
         for (entry, inode) in &before {
             inode.iter().for_each(|inode| self.remove_from_mirror(entry, *inode));
@@ -91,7 +94,10 @@ impl FileSystem {
 
     fn may_remove(&mut self, at: &Walked, is_directory: bool) -> Result<()> {
         self.may_change(at)?;
-        require(self.inode(at.existing()?).is_directory() == is_directory, if is_directory { ENOTDIR } else { EISDIR })
+        require(
+            self.inode(at.existing()?).is_directory() == is_directory,
+            if is_directory { ENOTDIR } else { EISDIR },
+        )
     }
 
     fn check_empty(&mut self, inode: u64) -> Result<()> {
@@ -129,7 +135,10 @@ impl FileSystem {
             (b"..", _) => return Err(ENOTEMPTY),
             _ => at.existing()?,
         };
-        require(is_directory || !at.has_slash, if self.inode(inode).is_directory() { EISDIR } else { ENOTDIR })?;
+        require(
+            is_directory || !at.has_slash,
+            if self.inode(inode).is_directory() { EISDIR } else { ENOTDIR },
+        )?;
         self.may_remove(at, is_directory)?;
         self.check_empty(inode)?;
         self.change_entries(vec![(at.key(), None)]);
@@ -179,7 +188,8 @@ impl FileSystem {
         let inode = from.existing()?;
         require(flags != RENAME_NOREPLACE || to.inode.is_none(), EEXIST)?;
         let exchanged = (flags == RENAME_EXCHANGE).then(|| to.existing()).transpose()?;
-        let [moves_directory, hits_directory] = [inode, exchanged.unwrap_or(inode)].map(|it| self.inode(it).is_directory());
+        let [moves_directory, hits_directory] =
+            [inode, exchanged.unwrap_or(inode)].map(|it| self.inode(it).is_directory());
         require((moves_directory || !from.has_slash) && (hits_directory || !to.has_slash), ENOTDIR)?;
         require(!self.is_within(to.directory, inode), EINVAL)?;
         let replaces_ancestor = to.inode.is_some_and(|it| self.is_within(from.directory, it));

@@ -27,7 +27,8 @@ impl Ranges {
 
     pub fn remove(&mut self, range: Range<u64>) {
         while !range.is_empty()
-            && let Some((&start, &end)) = self.ends.range(..range.end).next_back().filter(|it| *it.1 > range.start)
+            && let Some((&start, &end)) =
+                self.ends.range(..range.end).next_back().filter(|it| *it.1 > range.start)
         {
             self.ends.remove(&start);
             self.count -= end.min(range.end) - start.max(range.start);

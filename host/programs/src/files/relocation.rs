@@ -39,7 +39,9 @@ pub fn is_cache_with_paths(name: &[u8]) -> bool {
 /// Whether a directory may have files that are rewritten.
 pub fn may_rewrite_in(directory: &Path) -> bool {
     let name = name_of(directory);
-    matches!(name, b"__pycache__" | b"site-packages" | b"bin") || name.ends_with(b".dist-info") || is_environment(directory)
+    matches!(name, b"__pycache__" | b"site-packages" | b"bin")
+        || name.ends_with(b".dist-info")
+        || is_environment(directory)
 }
 
 /// `a/b.py` for `a/__pycache__/b.cpython-311.pyc`.
@@ -62,7 +64,8 @@ impl Relocation {
         const PLACE: &str = "/trial/venv";
         let named = path.ancestors().find(|it| it.is_absolute() && is_environment(it))?;
         let real = named.canonicalize().ok()?;
-        let places = (1..u32::MAX).map(|nth| PathBuf::from(if nth == 1 { PLACE.into() } else { format!("{PLACE}-{nth}") }));
+        let places = (1..u32::MAX)
+            .map(|nth| PathBuf::from(if nth == 1 { PLACE.into() } else { format!("{PLACE}-{nth}") }));
         if self.seen(&real) == real {
             let free = places.into_iter().find(|place| self.0.iter().all(|it| it.1 != *place))?;
             self.add(real.clone(), free);
@@ -83,7 +86,9 @@ impl Relocation {
         let ups = target.components().take_while(|it| *it == Component::ParentDir).count();
         match link.ancestors().nth(ups + 1) {
             _ if target.is_absolute() => self.seen(&target),
-            Some(top) if ups > 0 && self.seen(top) == top => self.seen(&top.join(target.iter().skip(ups).collect::<PathBuf>())),
+            Some(top) if ups > 0 && self.seen(top) == top => {
+                self.seen(&top.join(target.iter().skip(ups).collect::<PathBuf>()))
+            }
             _ => target,
         }
     }
@@ -117,7 +122,9 @@ impl Relocation {
                 File::open(real).ok()?.read_exact(&mut start).ok()?;
                 start == *b"#!" || name.starts_with(b"activate")
             }
-            b"site-packages" => name.ends_with(b".pth") || name.ends_with(b".egg-link") || name.starts_with(b"__editable__"),
+            b"site-packages" => {
+                name.ends_with(b".pth") || name.ends_with(b".egg-link") || name.starts_with(b"__editable__")
+            }
             other => name == b"pyvenv.cfg" || name == b"direct_url.json" && other.ends_with(b".dist-info"),
         };
         let text = has_paths.then(|| fs::read(real))?.ok()?;
@@ -135,9 +142,13 @@ impl Relocation {
         let packages = source.ancestors().find(|it| name_of(it) == b"site-packages")?;
         let tail = &as_bytes(source)[as_bytes(packages.parent()?).len()..];
         let ends = bytes.windows(tail.len()).enumerate().filter(|it| it.1[0] == b'/' && it.1 == tail);
-        if let Some((start, end)) = ends.map(|it| it.0 + tail.len()).find_map(|end| Some((start_of_string(&bytes[..end])?, end))) {
+        if let Some((start, end)) =
+            ends.map(|it| it.0 + tail.len()).find_map(|end| Some((start_of_string(&bytes[..end])?, end)))
+        {
             let seen = self.seen(source);
-            let head = [b'u' | bytes[start] & FLAG_REF].into_iter().chain((as_bytes(&seen).len() as u32).to_le_bytes());
+            let head = [b'u' | bytes[start] & FLAG_REF]
+                .into_iter()
+                .chain((as_bytes(&seen).len() as u32).to_le_bytes());
             bytes.splice(start..end, head.chain(as_bytes(&seen).iter().copied()));
         }
         Some(bytes)
@@ -152,8 +163,13 @@ fn start_of_string(bytes: &[u8]) -> Option<usize> {
     let candidates = (1..bytes.len().min(4096)).map(|length| bytes.split_at(bytes.len() - length));
     let mut paths = candidates.take_while(|(_, text)| text[0] != 0).filter(|(_, text)| text[0] == b'/');
     paths.find_map(|(before, text)| match *before {
-        [.., kind, length] if b"zZ".contains(&(kind & !FLAG_REF)) && usize::from(length) == text.len() => Some(before.len() - 2),
-        [.., kind, low, high, 0, 0] if b"aAut".contains(&(kind & !FLAG_REF)) && usize::from(u16::from_le_bytes([low, high])) == text.len() => {
+        [.., kind, length] if b"zZ".contains(&(kind & !FLAG_REF)) && usize::from(length) == text.len() => {
+            Some(before.len() - 2)
+        }
+        [.., kind, low, high, 0, 0]
+            if b"aAut".contains(&(kind & !FLAG_REF))
+                && usize::from(u16::from_le_bytes([low, high])) == text.len() =>
+        {
             Some(before.len() - 5)
         }
         _ => None,

@@ -2,7 +2,7 @@
 
 use trial_loader::{
     abi::{errno::*, files::*},
-    line::{DiskOperation, FileAction, FileRequest, FileOutcome, PathAt},
+    line::{DiskOperation, FileAction, FileOutcome, FileRequest, PathAt},
 };
 
 use super::{FileSystem, Result, inode::blocks_of, require};
@@ -29,16 +29,22 @@ impl FileSystem {
             Closed { description } => self.closed(description),
             Anonymous { device, inode } => {
                 let next = self.anonymous.len() as u64 + 1;
-                return Ok(number(*self.anonymous.entry((self.caller.machine, device, inode)).or_insert(next)));
+                return Ok(number(
+                    *self.anonymous.entry((self.caller.machine, device, inode)).or_insert(next),
+                ));
             }
             AwaitsPeer { description } => self.await_peer(description)?,
             UsesDisk { inode, operation } => return self.use_disk(inode, operation, disk, drawn).map(number),
-Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime),
-            WillWrite { inode, offset, length } => self.save(self.known(inode)?, blocks_of(offset, length))?,
+            Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime),
+            WillWrite { inode, offset, length } => {
+                self.save(self.known(inode)?, blocks_of(offset, length))?
+            }
             Wrote { inode, offset, length } => self.wrote(self.known(inode)?, offset, length),
             Mapped { inode, offset, length } => self.mapped(self.known(inode)?, offset, length)?,
             Synced { inode } => self.synced(inode, 0..u64::MAX, disk)?,
-            PausesAfterChange => self.reports.push(Report::Wrote(self.shown(self.last_change.0, &self.last_change.1))),
+            PausesAfterChange => {
+                self.reports.push(Report::Wrote(self.shown(self.last_change.0, &self.last_change.1)))
+            }
             Flock { description, operation } => self.flock(description, operation)?,
             LocksChanged { inode } => self.wake(inode),
             Holder { real_id } => return Ok(number(self.holder(real_id) as u64)),
@@ -46,7 +52,7 @@ Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime)
             Unwatch { description, watch } => self.inotify(description)?.unwatch(watch)?,
             TakeEvents { description, room } => return self.inotify(description)?.take(room).map(bytes),
             QueuedEvents { description } => return Ok(number(self.inotify(description)?.queued())),
-            Received { .. }  | SyncedMemory { .. } | NewInotify { .. } => return Err(EINVAL),
+            Received { .. } | SyncedMemory { .. } | NewInotify { .. } => return Err(EINVAL),
         }
         Ok(FileOutcome::Done)
     }
@@ -58,20 +64,29 @@ Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime)
         if let Some(path) = at.redirected {
             return Ok(FileOutcome::Redirected { path });
         }
-        if let (Some(inode), Remove { .. } | Rename { .. } | Truncate { .. }) = (at.inode, &action) && disk.has(|_| true) {
-self.use_disk(inode, DiskOperation::Write { offset: 0, length: 0 }, disk, drawn)?;
-}
-let (inode, done) = (at.existing(), |()| FileOutcome::Done);
+        if let (Some(inode), Remove { .. } | Rename { .. } | Truncate { .. }) = (at.inode, &action)
+            && disk.has(|_| true)
+        {
+            self.use_disk(inode, DiskOperation::Write { offset: 0, length: 0 }, disk, drawn)?;
+        }
+        let (inode, done) = (at.existing(), |()| FileOutcome::Done);
         match action {
-            Shortcut => Ok(self.shortcut(inode?).map_or(FileOutcome::Done, |shortcut| FileOutcome::Shortcut { shortcut })),
+            Shortcut => Ok(self
+                .shortcut(inode?)
+                .map_or(FileOutcome::Done, |shortcut| FileOutcome::Shortcut { shortcut })),
             Stat => Ok(FileOutcome::Status { status: self.inode(inode?).stat() }),
             Access { mode } => {
                 let it = self.inode(inode?);
                 self.check(inode?, mode)?;
-                require(mode & W_OK == 0 || it.is_writable || !(it.is_regular() || it.is_directory()), EROFS)?;
+                require(
+                    mode & W_OK == 0 || it.is_writable || !(it.is_regular() || it.is_directory()),
+                    EROFS,
+                )?;
                 Ok(FileOutcome::Status { status: it.stat() })
             }
-            ReadLink => Some(self.inode(inode?).target.clone()).filter(|it| !it.is_empty()).map(bytes).ok_or(EINVAL),
+            ReadLink => {
+                Some(self.inode(inode?).target.clone()).filter(|it| !it.is_empty()).map(bytes).ok_or(EINVAL)
+            }
             Path => {
                 let suffix: &[u8] = if self.inode(inode?).status.links == 0 { b" (deleted)" } else { b"" };
                 Ok(bytes([&self.path_of(inode?), suffix].concat()))
@@ -105,7 +120,9 @@ let (inode, done) = (at.existing(), |()| FileOutcome::Done);
             Truncate { length, is_open } => self.truncate(inode?, length, is_open).map(done),
             Allocate { mode, offset, length } => self.allocate(inode?, mode, offset, length, disk).map(done),
             GetXattr { name } => self.xattr(inode?, &name).map(bytes),
-            ListXattrs => Ok(bytes(self.inode(inode?).xattrs.keys().flat_map(|it| it.iter().copied().chain([0])).collect())),
+            ListXattrs => Ok(bytes(
+                self.inode(inode?).xattrs.keys().flat_map(|it| it.iter().copied().chain([0])).collect(),
+            )),
             SetXattr { name, value, flags } => self.set_xattr(inode?, name, Some(value), flags).map(done),
             RemoveXattr { name } => self.set_xattr(inode?, name, None, XATTR_REPLACE).map(done),
         }

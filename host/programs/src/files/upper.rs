@@ -112,7 +112,11 @@ impl FileSystem {
 
     pub(super) fn remove_from_mirror(&self, entry: &EntryKey, inode: u64) {
         if let Some(path) = self.mirrored_entry(entry) {
-            let _ = if self.inode(inode).is_directory() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+            let _ = if self.inode(inode).is_directory() {
+                fs::remove_dir_all(path)
+            } else {
+                fs::remove_file(path)
+            };
         }
     }
 
@@ -123,8 +127,13 @@ impl FileSystem {
         while let Some((directory, mirror)) = left.pop() {
             let real = fs::read_dir(&mirror).into_iter().flatten().flatten();
             let mut names: BTreeSet<Vec<u8>> = real.map(|it| it.file_name().into_encoded_bytes()).collect();
-            let is_mirrored = |inode: u64| self.inode(inode).lower.is_none() && matches!(self.inode(inode).status.kind(), S_IFREG | S_IFDIR);
-            names.extend(self.inode(directory).entries.iter().filter(|it| is_mirrored(*it.1)).map(|it| it.0.clone()));
+            let is_mirrored = |inode: u64| {
+                self.inode(inode).lower.is_none()
+                    && matches!(self.inode(inode).status.kind(), S_IFREG | S_IFDIR)
+            };
+            names.extend(
+                self.inode(directory).entries.iter().filter(|it| is_mirrored(*it.1)).map(|it| it.0.clone()),
+            );
             for name in names {
                 let path = mirror.join(as_path(&name));
                 if self.volumes.values().all(|it| *it != path)
@@ -182,7 +191,8 @@ impl FileSystem {
 
     /// Copies the regular files that have changed in the volume with this mirror.
     pub fn keep_written(&self, mirror: &Path, to: &Path) -> io::Result<()> {
-        let mut left: Vec<_> = self.volumes.iter().filter(|it| it.1 == mirror).map(|it| (*it.0, to.to_owned())).collect();
+        let mut left: Vec<_> =
+            self.volumes.iter().filter(|it| it.1 == mirror).map(|it| (*it.0, to.to_owned())).collect();
         while let Some((inode, to)) = left.pop() {
             let it = self.inode(inode);
             left.extend(it.entries.iter().map(|(name, child)| (*child, to.join(as_path(name)))));

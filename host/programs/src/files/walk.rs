@@ -46,7 +46,8 @@ impl FileSystem {
         let (mut path, mut done, mut links, mut directory) = (at.path.clone(), 0, 0, at.start);
         loop {
             if done == 0 {
-                directory = if path.starts_with(b"/") { self.namespace().root } else { self.known(directory)? };
+                directory =
+                    if path.starts_with(b"/") { self.namespace().root } else { self.known(directory)? };
             }
             done += path[done..].iter().take_while(|byte| **byte == b'/').count();
             let length = path[done..].iter().take_while(|byte| **byte != b'/').count();
@@ -68,7 +69,9 @@ impl FileSystem {
                     (path, done, links) = ([&it.target, rest].concat(), 0, links + 1);
                 }
                 Some(it) if has_slash && !is_entry && !it.is_directory() => return Err(ENOTDIR),
-                _ if is_last => return Ok(Walked { directory, name: name.into(), inode, has_slash, redirected: None }),
+                _ if is_last => {
+                    return Ok(Walked { directory, name: name.into(), inode, has_slash, redirected: None });
+                }
                 _ => (directory, done) = (inode.ok_or(ENOENT)?, done + length),
             }
         }
@@ -83,7 +86,9 @@ impl FileSystem {
         if let Some(root) = self.namespace().mounts.get(&directory).and_then(|it| it.get(name)) {
             return Ok(*root);
         }
-        let Some(&inode) = self.inode(directory).entries.get(name) else { return self.look_up_lower(directory, name) };
+        let Some(&inode) = self.inode(directory).entries.get(name) else {
+            return self.look_up_lower(directory, name);
+        };
         let entry = &mut self.inode_mut(inode).entry;
         if entry.0 != directory || entry.1 != name {
             *entry = (directory, name.into());
@@ -131,12 +136,19 @@ impl FileSystem {
         let mut all: BTreeMap<Vec<u8>, (u64, u32)> = self.list_lower(directory)?.into_iter().collect();
         all.extend(it.entries.iter().map(|(name, inode)| (name.clone(), described(*inode))));
         // What shows through a private directory has a name of the real machine.
-        for (name, root) in self.namespace().mounts.get(&directory).filter(|_| !it.is_writable).into_iter().flatten() {
+        for (name, root) in
+            self.namespace().mounts.get(&directory).filter(|_| !it.is_writable).into_iter().flatten()
+        {
             all.remove(name);
             all.extend(root.map(|root| (name.clone(), described(root))));
         }
         all.extend([(b".".into(), described(directory)), (b"..".into(), described(self.parent(directory)))]);
-        let entry = |(name, (inode, kind)): (Vec<u8>, _)| Dirent { cookie: hash_name(self.seed, &name) >> 2, inode, kind, name };
+        let entry = |(name, (inode, kind)): (Vec<u8>, _)| Dirent {
+            cookie: hash_name(self.seed, &name) >> 2,
+            inode,
+            kind,
+            name,
+        };
         let mut entries: Vec<Dirent> = all.into_iter().map(entry).collect();
         entries.sort_by_key(|it| it.cookie);
         self.note_access(directory, false);

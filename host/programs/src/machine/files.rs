@@ -7,7 +7,9 @@ use std::{
 
 use trial_loader::{
     abi::errno::Stop,
-    line::{Field, FileMessage, FileNews, FileReply, FileRequest, FileTime, FileOutcome, Reply, Turn, hash_name},
+    line::{
+        Field, FileMessage, FileNews, FileOutcome, FileReply, FileRequest, FileTime, Reply, Turn, hash_name,
+    },
 };
 
 use super::Machine;
@@ -31,8 +33,10 @@ impl Machine {
     /// The run's files, for what a process of this machine does.
     pub(super) fn files_of<'a>(&self, stage: &'a mut Stage, process: i32) -> &'a mut FileSystem {
         let MachineFiles { now, wall_offset, .. } = self.files;
-        let (machine, wall) = (self.launch.address.to_bits(), FileTime::from_nanos(now.wrapping_add(wall_offset)));
-        stage.files.caller = Caller { machine, process, now, wall, may_lose_power: self.launch.may_lose_power };
+        let (machine, wall) =
+            (self.launch.address.to_bits(), FileTime::from_nanos(now.wrapping_add(wall_offset)));
+        stage.files.caller =
+            Caller { machine, process, now, wall, may_lose_power: self.launch.may_lose_power };
         &mut stage.files
     }
 
@@ -56,7 +60,12 @@ impl Machine {
         }
     }
 
-    pub(super) fn handle_files(&mut self, stage: &mut Stage, turn: &Turn, message: FileMessage) -> io::Result<()> {
+    pub(super) fn handle_files(
+        &mut self,
+        stage: &mut Stage,
+        turn: &Turn,
+        message: FileMessage,
+    ) -> io::Result<()> {
         let (id, done) = (turn.process, |()| FileOutcome::Done);
         self.files.now = message.now;
         let files = self.files_of(stage, id);
@@ -66,9 +75,8 @@ impl Machine {
             files.write_back_what_is_due();
         }
         // It is not taken from the stream, so that reading one more file does not change the run.
-let drawn = hash_name(turn.seed, &message.now.to_le_bytes());
-let outcome = match message.request {
-            
+        let drawn = hash_name(turn.seed, &message.now.to_le_bytes());
+        let outcome = match message.request {
             FileRequest::SyncedMemory { address, length } => {
                 let maps = self.process(id).maps();
                 files.sync_memory(&maps, address..address.saturating_add(length), &self.disk, drawn).map(done)
@@ -76,15 +84,20 @@ let outcome = match message.request {
             FileRequest::Received { description, descriptor, flags } => {
                 files.received(description, &self.process(id).open_file(descriptor).read_link()?, flags)
             }
-            FileRequest::NewInotify { description } => files.new_inotify(description, self.process(id).descriptor()?).map(done),
+            FileRequest::NewInotify { description } => {
+                files.new_inotify(description, self.process(id).descriptor()?).map(done)
+            }
             request => files.carry_out(request, &self.disk, drawn),
         };
         let is_server = self.launch.server.is_some();
-        self.reports.extend(files.reports.drain(..).filter(|it| !(is_server && matches!(it, Report::Wrote(_)))));
+        self.reports
+            .extend(files.reports.drain(..).filter(|it| !(is_server && matches!(it, Report::Wrote(_)))));
         if !message.is_question {
             return Ok(());
         }
-        let outcome = outcome.unwrap_or_else(|stop| if let Stop::Error(error) = stop { FileOutcome::Failed { error } } else { FileOutcome::Done });
+        let outcome = outcome.unwrap_or_else(|stop| {
+            if let Stop::Error(error) = stop { FileOutcome::Failed { error } } else { FileOutcome::Done }
+        });
         let mut data = Vec::new();
         FileReply { news: self.file_news(files), outcome }.write(&mut data);
         self.reply(id, Ok(Reply { data, ..Reply::default() }))

@@ -1,5 +1,5 @@
 //! How the nemesis aims at the user's programs. A bug of a program seldom waits for a random time: it needs a crash right
-//! after a commit, an acknowledgement or a synced file.
+//! after a commit, an acknowledgement or a changed file.
 
 use trial_model::{event::EventKind, rng::Rng, units::Ratio};
 
@@ -10,11 +10,12 @@ use crate::scenario::{
 };
 
 /// The events after which a program is hit, each with its weight and the largest number of the occurrence.
-const MOMENTS: [(EventKind, u64, u64); 6] = [
+const MOMENTS: [(EventKind, u64, u64); 7] = [
     (EventKind::ProgramCommitted, 4, 32),
     (EventKind::RecordAcked, 2, 512),
     (EventKind::ProgramFetched, 1, 256),
     (EventKind::ProgramSynced, 2, 128),
+    (EventKind::ProgramWrote, 2, 128),
     (EventKind::ProgramPrinted, 1, 64),
     (EventKind::ProgramRebalances, 1, 8),
 ];
@@ -56,6 +57,8 @@ pub(super) fn moment(scenario: &Scenario, rng: &mut Rng, act: &Action) -> Option
     // Early occurrences are likelier, because a late one may never come.
     let limit = most >> rng.below(4);
     let nth = Some(rng.between(1, limit.max(1)) as u32);
-    let delay = Span::millis(*rng.pick(&[0, 0, 0, 1, 2, 10, 50])?);
+    // The next change of a file follows within microseconds.
+    let delays: &[u64] = if kind == EventKind::ProgramWrote { &[0] } else { &[0, 0, 0, 1, 2, 10, 50] };
+    let delay = Span::millis(*rng.pick(delays)?);
     Some(When::on(EventPattern { node: Some(node.clone()), nth, ..EventPattern::of(kind) }, delay))
 }

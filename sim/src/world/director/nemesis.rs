@@ -187,13 +187,15 @@ impl NemesisDraw<'_> {
         }
     }
 
-    /// Programs get most faults of clients, and some of those that would hit a server's network or clock. Only
-    /// `client_restart` ends their processes.
+    /// Programs get most faults of clients, and some of those that would hit a server's network, clock or disk.
+    /// Only `client_restart` ends their processes.
     fn on_program(&mut self, kind: NemesisKind) -> Option<Action> {
         use NemesisKind as Kind;
         let chance = match kind {
             Kind::ClientRestart | Kind::ClientPause => Ratio(7, 8),
-            Kind::Cut | Kind::OneWayCut | Kind::Reset | Kind::SlowLink | Kind::ClockJump => Ratio(1, 3),
+            Kind::Cut | Kind::OneWayCut | Kind::Reset | Kind::SlowLink | Kind::SlowDisk | Kind::ClockJump => {
+                Ratio(1, 3)
+            }
             _ => return None,
         };
         let (node, all) =
@@ -207,6 +209,9 @@ impl NemesisDraw<'_> {
                 Action::Cut(Cut { sides: vec![vec![Selector::Rest], vec![node]], one_way: true })
             }
             Kind::Reset => Action::Reset(BetweenNodes { from: node, to: all }),
+            Kind::SlowDisk => {
+                Action::SlowDisk(SlowNode { node, by: Spread::fixed(Span::millis(self.rng.between(5, 200))) })
+            }
             Kind::SlowLink => {
                 let by = Spread::fixed(Span::millis(self.rng.between(5, 500)));
                 Action::SlowLink(SlowLink { from: node, to: all, one_way: false, by })

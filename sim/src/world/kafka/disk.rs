@@ -23,6 +23,7 @@ use crate::{
         director::Control,
         disk::{Damageable, DamagedLogs, DiskFault, FileDamage, OpKind, RotIn, damage_now},
         network::FaultId,
+        programs::machine_fault,
     },
 };
 
@@ -129,21 +130,9 @@ impl Disks {
     }
 
     fn real(&self, fault: DiskFault) -> Result<RealFault, String> {
-        Ok(match fault {
-            DiskFault::Errors { on: on @ (OpKind::Write | OpKind::Flush), chance } => {
-                RealFault::Errors { of_sync: on == OpKind::Flush, chance: (chance.0, chance.1) }
-            }
-            DiskFault::Full => RealFault::Full,
-            DiskFault::Slow { add, .. } => {
-                RealFault::Slow { write: add.as_nanos() as u64, sync: add.as_nanos() as u64 }
-            }
-            DiskFault::LyingFlush => RealFault::Lying,
-            _ => {
-                return Err(format!(
-                    "on Apache Kafka the reads of {} cannot fail: leave that fault out",
-                    self.node
-                ));
-            }
+        let real = machine_fault(fault).filter(|it| !matches!(it, RealFault::ReadErrors { .. }));
+        real.ok_or_else(|| {
+            format!("on Apache Kafka the reads of {} cannot fail: leave that fault out", self.node)
         })
     }
 

@@ -157,6 +157,7 @@ pub fn cluster(
         nodes.iter().map(|it| Host { address: address_of(*it), names: vec![it.to_string()] }).collect();
     let mut stage =
         Stage::empty(&hosts).map_err(|error| format!("the temporary directory cannot be used: {error}"))?;
+    stage.set_seed(seed);
     topology.disk.writeback.into_iter().for_each(|it| stage.write_back_after(it.0));
     keep.map_or(Ok(()), fs::create_dir_all)
         .map_err(|error| format!("the servers' logs cannot be kept: {error}"))?;

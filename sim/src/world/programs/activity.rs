@@ -83,7 +83,9 @@ impl Activity {
         }
         for event in events {
             let is_periodic = match event {
-                Event::ProgramPrinted { .. } | Event::ProgramAsserted { .. } => continue,
+                Event::ProgramPrinted { .. } | Event::ProgramAsserted { .. } | Event::ProgramWrote { .. } => {
+                    continue;
+                }
                 Event::ProgramSynced { .. } => {
                     let rhythm = self.syncs.entry(node).or_default();
                     rhythm.beats(now);

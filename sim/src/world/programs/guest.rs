@@ -213,7 +213,7 @@ impl Guest {
                     .note(Event::ProgramPrinted { line: printable(&line.replace('\t', "    ")).into() }),
                 Report::Asserted(line) => effects.events.extend(assertions::event_of(&line)),
                 Report::Synced(file) => effects.note(Event::ProgramSynced { file: printable(&file).into() }),
-                Report::Wrote(_) => {}
+                Report::Wrote(file) => effects.note(Event::ProgramWrote { file: printable(&file).into() }),
                 Report::Refused(refusal) => self.connections.refused.extend(told(refusal)),
                 Report::Ended(exit) => self.ended(exit, local, effects, around),
                 Report::Broken(trouble) => result = Err(self.advice(trouble)),
@@ -261,6 +261,7 @@ impl Guest {
     }
 
     fn write_keys(&mut self) {
+        self.machine.rescan_files();
         let written = self
             .connections
             .keys

@@ -93,13 +93,7 @@ impl Keys {
             ("client.properties", java),
             ("client.conf", native),
         ];
-        // The program may have replaced `/tmp`, the folder or a file by a symlink to the user's real files.
-        let directories = folder.parent().into_iter().chain([folder]).map(Path::to_path_buf);
-        let paths = directories.chain(files.iter().map(|(name, _)| folder.join(name)));
-        let written = paths
-            .filter(|it| it.is_symlink())
-            .try_for_each(fs::remove_file)
-            .and_then(|()| fs::create_dir_all(folder))
+        let written = fs::create_dir_all(folder)
             .and_then(|()| files.iter().try_for_each(|(name, text)| fs::write(folder.join(name), text)));
         written.map_err(|error| format!("{FOLDER} cannot be written: {error}"))
     }

@@ -2,6 +2,7 @@
 //!
 //! - `addresses`: the addresses and host names of the nodes.
 //! - `guest`: one program under its supervisor.
+//! - `disk`: the faults of its disk.
 //! - `connections`: its sockets on the simulated network.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
 //! - `handshakes`, `keys`: TLS and SASL on that connection, and the files that the program needs for them.
@@ -13,6 +14,7 @@
 
 mod addresses;
 mod guest;
+mod disk;
 mod connections;
 mod broker_link;
 mod handshakes;
@@ -38,6 +40,7 @@ use self::{addresses::Addresses, ending::Ending, guest::Guest};
 pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
+    disk::machine_fault,
 };
 use super::{NodeIndex, NodeSecurity, World, network::Network};
 use crate::{
@@ -107,6 +110,8 @@ impl World {
             }
         };
         self.let_interrupt(&mut stage);
+        stage.set_seed(seed);
+        crate::scenario::results::paths().for_each(|it| stage.hide(&it));
         let of_workload =
             scenario.clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
                 Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
@@ -167,6 +172,15 @@ impl World {
             self.step_program(&mut programs, index);
         }
         self.programs = Some(programs);
+        self.pass_on_file_news();
+    }
+
+    /// A program may wait for a lock or a file of another one.
+    fn pass_on_file_news(&mut self) {
+        let woken = self.programs.iter().flat_map(|it| &it.guests).filter(|it| it.machine.has_file_news());
+        for node in woken.map(|it| it.node).collect::<Vec<_>>() {
+            self.look_at(self.index_of(node), self.now + super::TICK);
+        }
     }
 
     fn surroundings<'a>(
@@ -228,6 +242,7 @@ impl World {
                 self.now,
                 (how == Stop::PowerLoss).then_some(local),
             );
+            self.pass_on_file_news();
         }
     }
 

@@ -142,7 +142,8 @@ n = db.execute("select count(*) from t").fetchone()[0]
 while True:
     print(n)
     with db: db.execute("insert into t values(?, randomblob(3000))", [n := n + 1])"#;
-    let python = std::process::Command::new("python3").args(["-c", "import sys; print(end=sys.executable)"]).output();
+    let python =
+        std::process::Command::new("python3").args(["-c", "import sys; print(end=sys.executable)"]).output();
     let python = String::from_utf8(python.unwrap().stdout).unwrap();
     for mode in ["delete", "truncate", "wal"] {
         let (mut bench, mut committed) = (fragile(&[]), 0);
@@ -150,7 +151,8 @@ while True:
         for seed in 0..if is_long() { 60 } else { 4 } {
             bench.start(seed);
             let printed = lines(&bench.run_until(bench.now + SECOND / 12));
-            let counts: Vec<u64> = printed.iter().map(|it| it.parse().unwrap_or_else(|_| panic!("{printed:?}"))).collect();
+            let counts: Vec<u64> =
+                printed.iter().map(|it| it.parse().unwrap_or_else(|_| panic!("{printed:?}"))).collect();
             assert!(counts[0] >= committed, "{mode}, seed {seed}: {} of {committed}", counts[0]);
             committed = counts[counts.len() - 1];
             lose_power(&mut bench, 0);
@@ -171,7 +173,8 @@ fn write_much() {
         lose_power(&mut bench, 0);
     }
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let peak: u64 = status.split("VmHWM:").nth(1).unwrap().split_whitespace().next().unwrap().parse().unwrap();
+    let peak: u64 =
+        status.split("VmHWM:").nth(1).unwrap().split_whitespace().next().unwrap().parse().unwrap();
     assert!(peak < 128 << 10, "{peak} KiB");
 }
 
@@ -179,7 +182,8 @@ fn write_much() {
 fn many_files_and_rewrites_need_few_descriptors_and_little_memory() {
     crate::harness::program("file_faults");
     let script = "ulimit -n 1024; ulimit -t 60; exec \"$0\" --ignored --exact disks::write_much";
-    let output = std::process::Command::new("sh").args(["-c", script]).arg(std::env::current_exe().unwrap()).output();
+    let output =
+        std::process::Command::new("sh").args(["-c", script]).arg(std::env::current_exe().unwrap()).output();
     let text = String::from_utf8(output.unwrap().stdout).unwrap();
     assert!(text.contains("1 passed"), "{text}");
 }

@@ -60,7 +60,8 @@ fn random_calls_agree_with_linux_and_never_change_the_folder() {
         };
         bench.machine.launch_mut().may_lose_power = seed % 4 < 2;
         bench.start(seed);
-        let found = differences(&natively("file_sequences", &["sequence", &text]), &lines(&bench.run_until(SECOND)));
+        let found =
+            differences(&natively("file_sequences", &["sequence", &text]), &lines(&bench.run_until(SECOND)));
         assert!(found.is_empty(), "seed {seed}\n{found}");
         bench.machine.lose_power(&mut bench.stage, bench.now);
         assert_eq!(shell(&mut bench, 0, "chmod -R u+rwx . && rm -rf ./* && ls -A"), "", "seed {seed}");
@@ -88,7 +89,8 @@ fn symlinks_of_the_folder_lead_to_its_copy_and_a_reader_follows_the_copy_up() {
     on_linux(&top.0, "mkdir -p app/v1; echo out > shared; cd app; echo 1 > v1/f; ln -s ../shared up");
     let folder = top.0.join("app");
     symlink(folder.join("./v1"), folder.join("current")).unwrap();
-    let script = "exec 3< v1/f; echo 2 >> current/f; cat - up <&3; rm current; (echo x > up) 2> /dev/null; ls";
+    let script =
+        "exec 3< v1/f; echo 2 >> current/f; cat - up <&3; rm current; (echo x > up) 2> /dev/null; ls";
     assert_eq!(shell(&mut view(&folder), 1, script), "1 2 out up v1");
     assert_eq!(on_linux(&folder, "cat current/f up"), "1\nout\n");
 }
@@ -153,7 +155,10 @@ fn the_simulator_reads_and_writes_private_files_by_their_real_paths() {
     let mut bench = view(&folder.0);
     shell(&mut bench, 1, "cd /tmp; mkdir d; echo 1 | tee d/a d/b d/c /run/gone; mv d e; ln -s e link");
     let real = bench.machine.real_path("/tmp".as_ref());
-    assert_eq!(on_linux(&real, "ls; cd e; cat a; echo 2 >> a; rm b c; echo 3 > c; mkdir n; echo 4 > n/f"), "e\n1\n");
+    assert_eq!(
+        on_linux(&real, "ls; cd e; cat a; echo 2 >> a; rm b c; echo 3 > c; mkdir n; echo 4 > n/f"),
+        "e\n1\n"
+    );
     assert_eq!(shell(&mut bench, 1, "cd /tmp/link; ls; ls /run; stat -c %s a; cat c n/f"), "a c n 4 3 4");
 }
 
@@ -165,7 +170,10 @@ fn a_sparse_file_stays_sparse() {
     assert_eq!(shell(&mut bench, 1, "echo >> old; fallocate -l 1G new; echo >> new; cat unchanged"), "");
     bench.stage.keep_written(&kept.0).unwrap();
     let files = fs::read_dir(&kept.0).unwrap().map(|it| it.unwrap().metadata().unwrap());
-    assert_eq!(files.map(|it| (it.len(), it.blocks() < 8192)).collect::<Vec<_>>(), [((1 << 30) + 1, true); 2]);
+    assert_eq!(
+        files.map(|it| (it.len(), it.blocks() < 8192)).collect::<Vec<_>>(),
+        [((1 << 30) + 1, true); 2]
+    );
 }
 
 #[test]
@@ -192,7 +200,10 @@ print([hash(open(it, "rb").read()) for it in (library.__cached__, sys.prefix + "
             bench.start(1);
             (go_on(&mut bench), bench.now)
         });
-        assert!(one.0.starts_with("compiles own.py /trial/work/src/own.py /trial/") && one.0.ends_with(']'), "{one:?}");
+        assert!(
+            one.0.starts_with("compiles own.py /trial/work/src/own.py /trial/") && one.0.ends_with(']'),
+            "{one:?}"
+        );
         assert_eq!(one, other);
     }
 }

@@ -29,6 +29,7 @@ pub(super) fn entries(case: &Case, room: usize) -> Vec<usize> {
                 }
                 Event::ProgramCommitted { .. }
                 | Event::ProgramSynced { .. }
+                | Event::ProgramWrote { .. }
                 | Event::ProgramPrinted { .. }
                 | Event::RecordAcked { .. } => {
                     last.get_mut(node).into_iter().for_each(|work| work.extend([(event.kind().name(), nth)]));

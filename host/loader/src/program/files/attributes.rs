@@ -33,12 +33,16 @@ impl Times {
     }
 
     pub fn of_timespecs(times: UserPtr<[Timespec; 2]>) -> Result<Times, Stop> {
-        Ok(Times(times.read_optional()?.map(|it| it.map(|it| FileTime { seconds: it.tv_sec, nanos: it.tv_nsec }))))
+        Ok(Times(
+            times.read_optional()?.map(|it| it.map(|it| FileTime { seconds: it.tv_sec, nanos: it.tv_nsec })),
+        ))
     }
 }
 
 fn xattr_name(name: UserPtr) -> Result<Vec<u8>, Stop> {
-    Some(name.read_text(XATTR_NAME_MAX + 1)?).filter(|it| (1..=XATTR_NAME_MAX).contains(&it.len())).ok_or(ERANGE)
+    Some(name.read_text(XATTR_NAME_MAX + 1)?)
+        .filter(|it| (1..=XATTR_NAME_MAX).contains(&it.len()))
+        .ok_or(ERANGE)
 }
 
 impl Process {
@@ -59,7 +63,10 @@ impl Process {
             0 if directory as i32 != AT_FDCWD => only(0, flags).and(self.target_of_open(directory as i32))?,
             _ => self.target(directory, path, flags)?,
         };
-        require(times.iter().all(|it| matches!(it.nanos, 0..1_000_000_000 | UTIME_NOW | UTIME_OMIT)), EINVAL)?;
+        require(
+            times.iter().all(|it| matches!(it.nanos, 0..1_000_000_000 | UTIME_NOW | UTIME_OMIT)),
+            EINVAL,
+        )?;
         self.change_file(target, FileAction::SetTimes { atime, mtime })
     }
 
@@ -68,7 +75,9 @@ impl Process {
         let is_own = matches!(Stat::of_real(descriptor)?.st_mode & S_IFMT, S_IFREG | S_IFIFO | S_IFSOCK);
         match *action {
             FileAction::Truncate { length, .. } => syscall!(ftruncate, descriptor, length),
-            FileAction::Allocate { mode, offset, length } => syscall!(fallocate, descriptor, mode, offset, length),
+            FileAction::Allocate { mode, offset, length } => {
+                syscall!(fallocate, descriptor, mode, offset, length)
+            }
             FileAction::Chmod { mode } if is_own => syscall!(fchmod, descriptor, mode),
             FileAction::Chown { user: USER | u32::MAX, group: USER | u32::MAX } => Ok(0),
             // Harmless: servers do this to their log, which may be standard output. No other user could open it.
@@ -78,7 +87,14 @@ impl Process {
         }
     }
 
-    pub(super) fn setxattr(&mut self, target: Target, name: UserPtr, value: UserPtr, size: u64, flags: u64) -> Answer {
+    pub(super) fn setxattr(
+        &mut self,
+        target: Target,
+        name: UserPtr,
+        value: UserPtr,
+        size: u64,
+        flags: u64,
+    ) -> Answer {
         let (flags, name) = (only(XATTR_CREATE | XATTR_REPLACE, flags)?, xattr_name(name)?);
         require(size <= XATTR_SIZE_MAX, E2BIG)?;
         self.change_file(target, FileAction::SetXattr { name, value: value.read_all(size)?, flags })
@@ -89,9 +105,20 @@ impl Process {
     }
 
     /// Without a name it is `listxattr`.
-    pub(super) fn getxattr(&mut self, target: Target, name: Option<UserPtr>, to: UserPtr, room: u64) -> Answer {
-        let action = name.map(xattr_name).transpose()?.map_or(FileAction::ListXattrs, |name| FileAction::GetXattr { name });
-        let Reached::Done(outcome) = self.reach(target, &action)? else { return require(name.is_none(), EOPNOTSUPP).and(Ok(0)) };
+    pub(super) fn getxattr(
+        &mut self,
+        target: Target,
+        name: Option<UserPtr>,
+        to: UserPtr,
+        room: u64,
+    ) -> Answer {
+        let action = name
+            .map(xattr_name)
+            .transpose()?
+            .map_or(FileAction::ListXattrs, |name| FileAction::GetXattr { name });
+        let Reached::Done(outcome) = self.reach(target, &action)? else {
+            return require(name.is_none(), EOPNOTSUPP).and(Ok(0));
+        };
         let bytes = outcome.bytes();
         require(room == 0 || bytes.len() as u64 <= room, ERANGE)?;
         to.write_up_to(room, &bytes).and(Ok(bytes.len() as u64))

@@ -61,14 +61,28 @@ impl Process {
     /// `read_file` into bytes of the loader.
     pub fn read_file_bytes(&mut self, descriptor: i32, bytes: &mut [u8], offset: u64) -> Answer {
         let length = bytes.len() as u64;
-        self.read_with(descriptor, length, Some(offset), |at| syscall!(pread64, descriptor, bytes, length, at))
+        self.read_with(descriptor, length, Some(offset), |at| {
+            syscall!(pread64, descriptor, bytes, length, at)
+        })
     }
 
-    pub(super) fn preadv2(&mut self, descriptor: i32, it: &Transfer, offset: Option<u64>, flags: u64) -> Answer {
+    pub(super) fn preadv2(
+        &mut self,
+        descriptor: i32,
+        it: &Transfer,
+        offset: Option<u64>,
+        flags: u64,
+    ) -> Answer {
         transfer_flags(flags).and_then(|_| self.read_file(descriptor, it, offset))
     }
 
-    fn read_with(&mut self, descriptor: i32, length: u64, offset: Option<u64>, read: impl FnOnce(u64) -> Answer) -> Answer {
+    fn read_with(
+        &mut self,
+        descriptor: i32,
+        length: u64,
+        offset: Option<u64>,
+        read: impl FnOnce(u64) -> Answer,
+    ) -> Answer {
         let at = offset.unwrap_or(AT_POSITION);
         let Some(file) = self.file(descriptor).filter(|it| may_read(it.flags.get())) else { return read(at) };
         require(file.kind() != S_IFDIR, EISDIR)?;
@@ -76,7 +90,13 @@ impl Process {
             && position(descriptor, offset)? == 0
             && let ProcEntry::File(bytes) = self.made_up_entry(path).or(Err(ESRCH))?
         {
-            syscall!(ftruncate, descriptor, 0).and(syscall!(pwrite64, descriptor, &bytes[..], bytes.len(), 0))?;
+            syscall!(ftruncate, descriptor, 0).and(syscall!(
+                pwrite64,
+                descriptor,
+                &bytes[..],
+                bytes.len(),
+                0
+            ))?;
         }
         if file.layer.get() == Layer::ReadOnly {
             return read(at);
@@ -86,8 +106,8 @@ impl Process {
             check_alignment(&file, position(descriptor, offset)?, length)?;
         }
         if self.files.news.has_read_faults && file.is_upper() {
-// The time decides whether a read fails, so it must pass.
-self.spend(READ_TIME);
+            // The time decides whether a read fails, so it must pass.
+            self.spend(READ_TIME);
             self.ask_files(FileRequest::UsesDisk { inode: file.inode(), operation: DiskOperation::Read })?;
         }
         let (done, status) = (read(at)?, file.status.get());
@@ -111,7 +131,13 @@ self.spend(READ_TIME);
         })
     }
 
-    pub(super) fn pwritev2(&mut self, descriptor: i32, it: &Transfer, offset: Option<u64>, flags: u64) -> Answer {
+    pub(super) fn pwritev2(
+        &mut self,
+        descriptor: i32,
+        it: &Transfer,
+        offset: Option<u64>,
+        flags: u64,
+    ) -> Answer {
         if let Some(file) = self.file(descriptor).filter(|it| may_write(it.flags.get()))
             && let Origin::MadeUp(path) = &file.origin
         {
@@ -119,14 +145,31 @@ self.spend(READ_TIME);
         }
         self.write_with(descriptor, it.length(), offset, transfer_flags(flags)?, |length| {
             let parts = it.window(0, length).parts;
-            syscall!(pwritev2, descriptor, &parts[..], parts.len(), offset.unwrap_or(AT_POSITION), 0, flags & RWF_APPEND)
+            syscall!(
+                pwritev2,
+                descriptor,
+                &parts[..],
+                parts.len(),
+                offset.unwrap_or(AT_POSITION),
+                0,
+                flags & RWF_APPEND
+            )
         })
     }
 
     /// `write` gets the number of bytes that it may write.
-    fn write_with(&mut self, descriptor: i32, length: u64, offset: Option<u64>, flags: u64, write: impl FnOnce(u64) -> Answer) -> Answer {
+    fn write_with(
+        &mut self,
+        descriptor: i32,
+        length: u64,
+        offset: Option<u64>,
+        flags: u64,
+        write: impl FnOnce(u64) -> Answer,
+    ) -> Answer {
         require(!matches!(self.descriptors.kind(descriptor), Kind::Output | Kind::Assertions), ESPIPE)?;
-        let Some(file) = self.file(descriptor).filter(|it| it.kind() != S_IFIFO) else { return write(length) };
+        let Some(file) = self.file(descriptor).filter(|it| it.kind() != S_IFIFO) else {
+            return write(length);
+        };
         require(may_write(file.flags.get()), EBADF)?;
         require(file.status.get().rdev != devices::FULL, ENOSPC)?;
         if file.kind() != S_IFREG || length == 0 {
@@ -142,14 +185,21 @@ self.spend(READ_TIME);
         }
         check_alignment(&file, offset, length)?;
         let syncs = file.has(O_DSYNC) || flags & (RWF_DSYNC | RWF_SYNC) != 0;
-        self.wait_for_disk(inode, &[DiskOperation::Write { offset, length }, DiskOperation::Sync][..1 + usize::from(syncs)])?;
+        self.wait_for_disk(
+            inode,
+            &[DiskOperation::Write { offset, length }, DiskOperation::Sync][..1 + usize::from(syncs)],
+        )?;
         if self.setup.announces_writes && !appends && offset < size()? {
             self.ask_files(FileRequest::WillWrite { inode, offset, length })?;
         }
         let length = write(length)?;
         self.files.version += 1;
         self.tell_files(FileRequest::Wrote { inode, offset, length });
-        if syncs { self.report_sync(inode) } else { self.pause_after_change() }
+        if syncs {
+            self.report_sync(inode)
+        } else {
+            self.pause_after_change()
+        }
         Ok(length)
     }
 
@@ -159,12 +209,19 @@ self.spend(READ_TIME);
     }
 
     /// The arrays have the source first. Linux may copy less than it is asked to.
-    pub(super) fn copy_file_range(&mut self, ends: [i32; 2], offsets: [UserPtr<u64>; 2], length: u64, flags: u64) -> Answer {
+    pub(super) fn copy_file_range(
+        &mut self,
+        ends: [i32; 2],
+        offsets: [UserPtr<u64>; 2],
+        length: u64,
+        flags: u64,
+    ) -> Answer {
         const MOST: u64 = 1 << 20;
         let (from_flags, to_flags) = (self.status_flags(ends[0])?, self.status_flags(ends[1])?);
         let given = [offsets[0].read_optional()?, offsets[1].read_optional()?];
         only(0, flags)?;
-        let (from, to) = (self.status_of(Target::Descriptor(ends[0]))?, self.status_of(Target::Descriptor(ends[1]))?);
+        let (from, to) =
+            (self.status_of(Target::Descriptor(ends[0]))?, self.status_of(Target::Descriptor(ends[1]))?);
         require(from.kind() != S_IFDIR && to.kind() != S_IFDIR, EISDIR)?;
         require(from.kind() == S_IFREG && to.kind() == S_IFREG, EINVAL)?;
         require(may_read(from_flags) && may_write(to_flags) && to_flags & O_APPEND == 0, EBADF)?;
@@ -176,20 +233,31 @@ self.spend(READ_TIME);
         let read = self.read_file_bytes(ends[0], &mut bytes, starts[0])?;
         let copied = self.write_file_bytes(ends[1], &bytes[..read as usize], Some(starts[1]))?;
         for ((end, offset), start) in ends.into_iter().zip(offsets).zip(starts) {
-            if offset.is_null() { syscall!(lseek, end, start + copied, SEEK_SET).map(drop) } else { offset.write(start + copied) }?;
+            if offset.is_null() {
+                syscall!(lseek, end, start + copied, SEEK_SET).map(drop)
+            } else {
+                offset.write(start + copied)
+            }?;
         }
         Ok(copied)
     }
 
     pub(super) fn lseek(&mut self, descriptor: i32, offset: u64, whence: u64) -> Answer {
         require(!self.descriptors.kind(descriptor).is_socket(), ESPIPE)?;
-let is_regular = |it: &alloc::rc::Rc<OpenFile>| it.origin == Origin::Inode && it.kind() == S_IFREG && !it.has(O_PATH);
+        let is_regular = |it: &alloc::rc::Rc<OpenFile>| {
+            it.origin == Origin::Inode && it.kind() == S_IFREG && !it.has(O_PATH)
+        };
         if let Some(file) = self.file(descriptor).filter(is_regular) {
             self.follow_copy_up(descriptor, &file, false)?;
             require(whence != SEEK_SET || offset <= LARGEST_FILE, EINVAL)?;
             // Where the real file has holes depends on the real file system.
             if let SEEK_DATA | SEEK_HOLE = whence {
-                return syscall!(lseek, descriptor, self.ask_inode(file.inode(), FileAction::Seek { offset, whence })?.number(), SEEK_SET);
+                return syscall!(
+                    lseek,
+                    descriptor,
+                    self.ask_inode(file.inode(), FileAction::Seek { offset, whence })?.number(),
+                    SEEK_SET
+                );
             }
         }
         syscall!(lseek, descriptor, offset, whence)
@@ -212,8 +280,12 @@ let is_regular = |it: &alloc::rc::Rc<OpenFile>| it.origin == Origin::Inode && it
         require(unsigned(offset).and(unsigned(length))? > 0, EINVAL)?;
         match (mode & !FALLOC_FL_KEEP_SIZE, mode & FALLOC_FL_KEEP_SIZE != 0) {
             (0 | FALLOC_FL_ZERO_RANGE, _) | (FALLOC_FL_PUNCH_HOLE, true) => {}
-            (FALLOC_FL_COLLAPSE_RANGE, false) => return Err(self.refuse("fallocate FALLOC_FL_COLLAPSE_RANGE", EOPNOTSUPP)),
-            (FALLOC_FL_INSERT_RANGE, false) => return Err(self.refuse("fallocate FALLOC_FL_INSERT_RANGE", EOPNOTSUPP)),
+            (FALLOC_FL_COLLAPSE_RANGE, false) => {
+                return Err(self.refuse("fallocate FALLOC_FL_COLLAPSE_RANGE", EOPNOTSUPP));
+            }
+            (FALLOC_FL_INSERT_RANGE, false) => {
+                return Err(self.refuse("fallocate FALLOC_FL_INSERT_RANGE", EOPNOTSUPP));
+            }
             _ => return Err(EOPNOTSUPP),
         }
         require(may_write(flags), EBADF)?;

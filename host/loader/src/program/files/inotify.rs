@@ -14,8 +14,16 @@ use crate::{
 impl Process {
     pub(super) fn inotify_init(&mut self, flags: u64) -> Answer {
         let (descriptor, description) = (syscall!(eventfd2, 0, flags)? as i32, self.new_description());
-        self.ask_files_with(FileRequest::NewInotify { description }, Some(descriptor)).inspect_err(|_| _ = syscall!(close, descriptor))?;
-        self.add_file(descriptor, description, Origin::Inotify, O_RDONLY, Layer::ReadOnly, FileStatus::default());
+        self.ask_files_with(FileRequest::NewInotify { description }, Some(descriptor))
+            .inspect_err(|_| _ = syscall!(close, descriptor))?;
+        self.add_file(
+            descriptor,
+            description,
+            Origin::Inotify,
+            O_RDONLY,
+            Layer::ReadOnly,
+            FileStatus::default(),
+        );
         self.files.watches = true;
         Ok(self.add_descriptor(descriptor as u64, Kind::Pipe))
     }
@@ -30,7 +38,11 @@ impl Process {
         const BOTH: u32 = IN_MASK_ADD | IN_MASK_CREATE;
         require(mask != 0 && mask & BOTH != BOTH, EINVAL)?;
         let description = self.inotify(descriptor)?;
-        let target = self.target(AT_FDCWD as u64, path, if mask & IN_DONT_FOLLOW == 0 { 0 } else { AT_SYMLINK_NOFOLLOW })?;
+        let target = self.target(
+            AT_FDCWD as u64,
+            path,
+            if mask & IN_DONT_FOLLOW == 0 { 0 } else { AT_SYMLINK_NOFOLLOW },
+        )?;
         match self.reach(target, &FileAction::Watch { description, mask })? {
             Reached::Done(outcome) => Ok(outcome.number()),
             _ => Err(self.refuse("inotify of /proc, /sys or a pipe", EACCES)),
@@ -45,7 +57,9 @@ impl Process {
     pub(super) fn read_events(&mut self, descriptor: i32, to: &Transfer) -> Answer {
         let description = self.inotify(descriptor)?;
         match self.ask_files(FileRequest::TakeEvents { description, room: to.length() }) {
-            Err(EAGAIN) if self.status_flags(descriptor)? & O_NONBLOCK == 0 => self.wait_for_news(NEVER, Ok(0)),
+            Err(EAGAIN) if self.status_flags(descriptor)? & O_NONBLOCK == 0 => {
+                self.wait_for_news(NEVER, Ok(0))
+            }
             events => to.scatter(&events?.bytes()),
         }
     }

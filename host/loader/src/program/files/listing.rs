@@ -21,7 +21,9 @@ use crate::{
 fn encoded(entry: &Dirent, is_old: bool) -> Vec<u8> {
     const WITHOUT_NAME: usize = 20;
     let (length, d_type) = ((WITHOUT_NAME + entry.name.len()).next_multiple_of(8), (entry.kind >> 12) as u8);
-    let mut bytes = [&entry.inode.to_ne_bytes()[..], &(entry.cookie + 1).to_ne_bytes(), &(length as u16).to_ne_bytes()].concat();
+    let mut bytes =
+        [&entry.inode.to_ne_bytes()[..], &(entry.cookie + 1).to_ne_bytes(), &(length as u16).to_ne_bytes()]
+            .concat();
     bytes.extend((!is_old).then_some(d_type));
     bytes.extend(&entry.name);
     bytes.resize(length - 1, 0);
@@ -59,7 +61,9 @@ impl Process {
         };
         let entry = |(cookie, name): (u64, Vec<u8>)| {
             let path = [&path[..], &name].join(&b'/');
-            let kind = self.made_up_entry(&path).map_or(S_IFDIR, |it| super::status::made_up_status(&path, &it).kind());
+            let kind = self
+                .made_up_entry(&path)
+                .map_or(S_IFDIR, |it| super::status::made_up_status(&path, &it).kind());
             Dirent { cookie, inode: inode_below(0, &path), kind, name }
         };
         Ok((0..).zip([b".".into(), b"..".into()].into_iter().chain(names)).map(entry).collect())

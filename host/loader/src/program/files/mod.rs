@@ -75,10 +75,13 @@ impl Process {
     pub fn changes_file(&self, number: u64, [a, b, c, ..]: [u64; 6]) -> bool {
         use nr::*;
         match number {
-            write | writev | pwrite64 | pwritev | pwritev2 | sendfile => self.files.open.get(&(a as i32)).is_some_and(|it| it.is_upper()),
+            write | writev | pwrite64 | pwritev | pwritev2 | sendfile => {
+                self.files.open.get(&(a as i32)).is_some_and(|it| it.is_upper())
+            }
             open => b & (O_CREAT | O_TRUNC) != 0,
             openat => c & (O_CREAT | O_TRUNC) != 0,
-            creat | truncate | ftruncate | fallocate | copy_file_range | mkdir | mkdirat | mknod | mknodat | rmdir => true,
+            creat | truncate | ftruncate | fallocate | copy_file_range | mkdir | mkdirat | mknod
+            | mknodat | rmdir => true,
             unlink | unlinkat | rename | renameat | renameat2 | link | linkat | symlink | symlinkat => true,
             fsync | fdatasync | chmod | fchmod | fchmodat | utime | utimes | futimesat | utimensat => true,
             setxattr | lsetxattr | fsetxattr | removexattr | lremovexattr | fremovexattr => true,
@@ -115,7 +118,9 @@ impl Process {
             preadv => self.read_file(descriptor, &Transfer::of_list(b, c)?, Some(unsigned(d)?)),
             pwrite64 => self.write_file(descriptor, &Transfer::of(b, c)?, Some(unsigned(d)?)),
             pwritev => self.write_file(descriptor, &Transfer::of_list(b, c)?, Some(unsigned(d)?)),
-            preadv2 | pwritev2 if position()?.is_none() && !self.file(descriptor).is_some_and(|it| it.is_upper()) => {
+            preadv2 | pwritev2
+                if position()?.is_none() && !self.file(descriptor).is_some_and(|it| it.is_upper()) =>
+            {
                 self.dispatch(if number == preadv2 { readv } else { writev }, arguments)
             }
             preadv2 => self.preadv2(descriptor, &Transfer::of_list(b, c)?, position()?, f),
@@ -129,24 +134,40 @@ impl Process {
             sync => self.sync_inode(0).or_else(|stop| require(stop != Stop::Waits, stop).and(Ok(0))),
             syncfs => self.target_of_open(descriptor).and_then(|_| self.sync_inode(0)),
             msync => self.msync(a.into(), b, c),
-            fadvise64 => self.advise_file(descriptor, ESPIPE, c as i64 >= 0 && u64::from(d as u32) <= POSIX_FADV_NOREUSE),
+            fadvise64 => self.advise_file(
+                descriptor,
+                ESPIPE,
+                c as i64 >= 0 && u64::from(d as u32) <= POSIX_FADV_NOREUSE,
+            ),
             readahead => self.advise_file(descriptor, EINVAL, true),
-            sync_file_range => self.advise_file(descriptor, ESPIPE, unsigned(b | c).and(only(SYNC_FILE_RANGE_WRITE_AND_WAIT, d)).is_ok()),
+            sync_file_range => self.advise_file(
+                descriptor,
+                ESPIPE,
+                unsigned(b | c).and(only(SYNC_FILE_RANGE_WRITE_AND_WAIT, d)).is_ok(),
+            ),
             flock => self.lock_file(descriptor, u64::from(b as u32)),
 
             stat => on!([HERE, a, 0].stat(b.into())),
             lstat => on!([HERE, a, OF_LINK].stat(b.into())),
             fstat => self.stat(Target::Descriptor(descriptor), b.into()),
             newfstatat => on!([a, b, only(USUAL | AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE, d)?].stat(c.into())),
-            statx => on!([a, b, only(USUAL | AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE, c)?].statx(c, d as u32, e.into())),
+            statx => on!([a, b, only(USUAL | AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE, c)?].statx(
+                c,
+                d as u32,
+                e.into()
+            )),
             access => on!([HERE, a, 0].access(b as u32)),
             faccessat => on!([a, b, 0].access(c as u32)),
             faccessat2 => on!([a, b, only(USUAL | AT_EACCESS, d)?].access(c as u32)),
             statfs => on!([HERE, a, 0].statfs(b.into())),
             fstatfs => self.statfs(Target::Descriptor(descriptor), b.into()),
             readlink => on!([HERE, a, OF_LINK].readlink(b.into(), c as i32)),
-            readlinkat => on!([a, b, if descriptor == AT_FDCWD { OF_LINK } else { USUAL }].readlink(c.into(), d as i32)),
-            getdents | getdents64 => self.getdents(descriptor, b.into(), c as u32 as usize, number == getdents),
+            readlinkat => {
+                on!([a, b, if descriptor == AT_FDCWD { OF_LINK } else { USUAL }].readlink(c.into(), d as i32))
+            }
+            getdents | getdents64 => {
+                self.getdents(descriptor, b.into(), c as u32 as usize, number == getdents)
+            }
             getcwd => self.getcwd(a.into(), b),
             chdir => on!([HERE, a, 0].chdir()),
             fchdir => self.chdir(Target::Descriptor(descriptor)),
@@ -160,8 +181,13 @@ impl Process {
             mknodat => on!([a, b, OF_LINK].mknod(c as u16)),
             symlink => on!([HERE, b, OF_LINK].symlink(a.into())),
             symlinkat => on!([b, c, OF_LINK].symlink(a.into())),
-            unlink | rmdir => on!([HERE, a, OF_LINK].change_file(FileAction::Remove { is_directory: number == rmdir })),
-            unlinkat => on!([a, b, OF_LINK].change_file(FileAction::Remove { is_directory: only(AT_REMOVEDIR, c)? != 0 })),
+            unlink | rmdir => {
+                on!([HERE, a, OF_LINK].change_file(FileAction::Remove { is_directory: number == rmdir }))
+            }
+            unlinkat => {
+                on!([a, b, OF_LINK]
+                    .change_file(FileAction::Remove { is_directory: only(AT_REMOVEDIR, c)? != 0 }))
+            }
             rename => on!([HERE, a, OF_LINK].rename([HERE, b], 0)),
             renameat => on!([a, b, OF_LINK].rename([c, d], 0)),
             renameat2 => on!([a, b, OF_LINK].rename([c, d], u64::from(e as u32))),

@@ -54,7 +54,11 @@ impl Process {
     }
 
     fn new_name(&mut self, [directory, path]: [u64; 2]) -> Result<PathAt, Stop> {
-        if let Target::Path(at) = self.target(directory, path, AT_SYMLINK_NOFOLLOW)? { Ok(at) } else { Err(ENOENT) }
+        if let Target::Path(at) = self.target(directory, path, AT_SYMLINK_NOFOLLOW)? {
+            Ok(at)
+        } else {
+            Err(ENOENT)
+        }
     }
 
     pub(super) fn rename(&mut self, from: Target, to: [u64; 2], flags: u64) -> Answer {
@@ -69,7 +73,11 @@ impl Process {
     pub(super) fn link(&mut self, [directory, path]: [u64; 2], to: [u64; 2], flags: u64) -> Answer {
         // Only root may use this flag.
         require(flags & AT_EMPTY_PATH == 0, ENOENT)?;
-        let from = self.target(directory, path, if flags & AT_SYMLINK_FOLLOW == 0 { AT_SYMLINK_NOFOLLOW } else { 0 })?;
+        let from = self.target(
+            directory,
+            path,
+            if flags & AT_SYMLINK_FOLLOW == 0 { AT_SYMLINK_NOFOLLOW } else { 0 },
+        )?;
         let to = self.new_name(to)?;
         self.change_file(from, FileAction::Link { to })
     }

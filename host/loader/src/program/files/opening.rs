@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     abi::{errno::*, files::*, nr},
-    line::{FileAction, FileRequest, FileStatus, Layer, FileOutcome, PathAt, devices},
+    line::{FileAction, FileOutcome, FileRequest, FileStatus, Layer, PathAt, devices},
     program::{
         Process,
         io::descriptors::Kind,
@@ -30,16 +30,19 @@ fn placeholder(inode: u64, flags: u64) -> Answer {
         return open_real(b"/dev/null\0", flags);
     }
     let name = format!("inode {inode}\0");
-    let descriptor = syscall!(memfd_create, name.as_bytes(), if flags & O_CLOEXEC == 0 { 0 } else { MFD_CLOEXEC })?;
+    let descriptor =
+        syscall!(memfd_create, name.as_bytes(), if flags & O_CLOEXEC == 0 { 0 } else { MFD_CLOEXEC })?;
     syscall!(fcntl, descriptor, F_SETFL, flags & REAL_FLAGS).and(Ok(descriptor))
 }
 
 /// Opens a real FIFO without waiting. A writer is its own reader for a moment.
 fn open_fifo(path: &[u8], flags: u64) -> Answer {
     let only_writes = flags & O_ACCMODE == O_WRONLY;
-    let descriptor = open_real(path, O_NONBLOCK | if only_writes { flags & !O_ACCMODE | O_RDWR } else { flags })?;
+    let descriptor =
+        open_real(path, O_NONBLOCK | if only_writes { flags & !O_ACCMODE | O_RDWR } else { flags })?;
     if only_writes {
-        let writer = open_real(path, O_WRONLY | O_NONBLOCK).inspect_err(|_| _ = syscall!(close, descriptor))?;
+        let writer =
+            open_real(path, O_WRONLY | O_NONBLOCK).inspect_err(|_| _ = syscall!(close, descriptor))?;
         replace_real(descriptor as i32, writer).and(syscall!(close, writer))?;
     }
     syscall!(fcntl, descriptor, F_SETFL, flags & REAL_FLAGS).and(Ok(descriptor))
@@ -56,16 +59,30 @@ impl Process {
             _ => flags & (O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
         };
         let has = |all: u64| flags & all == all;
-        require(!has(O_CREAT | O_DIRECTORY) && (!has(__O_TMPFILE) || has(O_TMPFILE) && flags & O_ACCMODE != O_RDONLY), EINVAL)?;
-        let target = self.target(directory, path, if has(O_NOFOLLOW) || has(O_CREAT | O_EXCL) { AT_SYMLINK_NOFOLLOW } else { 0 })?;
+        require(
+            !has(O_CREAT | O_DIRECTORY)
+                && (!has(__O_TMPFILE) || has(O_TMPFILE) && flags & O_ACCMODE != O_RDONLY),
+            EINVAL,
+        )?;
+        let target = self.target(
+            directory,
+            path,
+            if has(O_NOFOLLOW) || has(O_CREAT | O_EXCL) { AT_SYMLINK_NOFOLLOW } else { 0 },
+        )?;
         let description = self.new_description();
-        if flags & (O_ACCMODE | O_CREAT | O_TRUNC | O_PATH) == O_RDONLY && let Some(it) = self.unchanged(&target)? {
+        if flags & (O_ACCMODE | O_CREAT | O_TRUNC | O_PATH) == O_RDONLY
+            && let Some(it) = self.unchanged(&target)?
+        {
             return self.open_unchanged(it, description, flags);
         }
-        match self.reach(target, &FileAction::Open { description, flags, mode: mode as u32 & 0o7777 & !self.files.umask })? {
+        match self.reach(
+            target,
+            &FileAction::Open { description, flags, mode: mode as u32 & 0o7777 & !self.files.umask },
+        )? {
             Reached::Done(FileOutcome::File { status, real, layer, has_changed }) => {
                 let opened = self.open_content(&status, &with_zero(&real), flags);
-                let descriptor = opened.inspect_err(|_| self.tell_files(FileRequest::Closed { description }))?;
+                let descriptor =
+                    opened.inspect_err(|_| self.tell_files(FileRequest::Closed { description }))?;
                 self.add_file(descriptor as i32, description, Origin::Inode, flags, layer, status);
                 if has_changed {
                     self.pause_after_change();
@@ -80,7 +97,12 @@ impl Process {
         }
     }
 
-    fn open_unchanged(&mut self, Unchanged { directory, name, real, status }: Unchanged, description: u64, flags: u64) -> Answer {
+    fn open_unchanged(
+        &mut self,
+        Unchanged { directory, name, real, status }: Unchanged,
+        description: u64,
+        flags: u64,
+    ) -> Answer {
         require(flags & O_DIRECTORY == 0 || status.kind() == S_IFDIR, ENOTDIR)?;
         require(status.permits(R_OK), EACCES)?;
         let descriptor = self.open_content(&status, &real, flags)?;
@@ -97,7 +119,9 @@ impl Process {
 
     fn open_content(&mut self, status: &FileStatus, real: &[u8], flags: u64) -> Answer {
         let (descriptor, kind) = match (status.kind(), status.rdev) {
-            (kind, _) if kind == S_IFDIR || flags & O_PATH != 0 => (placeholder(status.inode, flags), Kind::Plain),
+            (kind, _) if kind == S_IFDIR || flags & O_PATH != 0 => {
+                (placeholder(status.inode, flags), Kind::Plain)
+            }
             (S_IFREG, _) => (open_real(real, flags), Kind::Plain),
             (S_IFIFO, _) => (open_fifo(real, flags), Kind::Pipe),
             (_, devices::NULL) => (open_real(b"/dev/null\0", flags), Kind::Plain),
@@ -125,7 +149,10 @@ impl Process {
     /// Closes the FIFOs for which no thread waits any more.
     pub(super) fn give_up_interrupted_open(&mut self) {
         for (id, descriptor) in self.files.opening.clone() {
-            let thread = self.threads.iter().find(|it| it.id == id && it.call.as_ref().is_some_and(|it| it.is_repeated));
+            let thread = self
+                .threads
+                .iter()
+                .find(|it| it.id == id && it.call.as_ref().is_some_and(|it| it.is_repeated));
             if !thread.is_some_and(|it| matches!(it.context.call().0, nr::open | nr::openat | nr::creat)) {
                 self.files.opening.remove(&id);
                 let _ = self.close(descriptor);
@@ -144,7 +171,8 @@ impl Process {
             _ if self.writable_proc_file(&path).is_some() => {}
             // Only root may write the others on Linux.
             _ if writes && status.owner != 0 => {
-                let name = String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
+                let name =
+                    String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
                 return Err(self.refuse(&format!("a write to /proc/self/{name}"), EACCES));
             }
             _ => require(!writes, EACCES)?,
@@ -163,7 +191,12 @@ impl Process {
         let link = real_link(descriptor);
         let new = match Stat::of_real(descriptor)?.st_mode & S_IFMT {
             S_IFIFO => open_fifo(&link, flags & !O_PATH)?,
-            S_IFREG | S_IFCHR => syscall!(openat, AT_FDCWD, &link[..], flags & (O_ACCMODE | O_CLOEXEC | O_TRUNC | REAL_FLAGS) | O_NOCTTY)?,
+            S_IFREG | S_IFCHR => syscall!(
+                openat,
+                AT_FDCWD,
+                &link[..],
+                flags & (O_ACCMODE | O_CLOEXEC | O_TRUNC | REAL_FLAGS) | O_NOCTTY
+            )?,
             _ => return Err(ENXIO),
         };
         Ok(self.add_descriptor(new, self.descriptors.kind(descriptor)))
@@ -180,11 +213,20 @@ impl Process {
     }
 
     /// A real descriptor, which the caller closes, and the file's path without symlinks. `flags` are those of `execveat`.
-    pub fn open_executable_at(&mut self, directory: i32, path: &[u8], flags: u64) -> Result<(i32, Vec<u8>), Stop> {
+    pub fn open_executable_at(
+        &mut self,
+        directory: i32,
+        path: &[u8],
+        flags: u64,
+    ) -> Result<(i32, Vec<u8>), Stop> {
         let target = self.target_at(directory, path.into(), flags)?;
         let (real, found) = match self.reach(target, &FileAction::Execute)? {
-            Reached::Done(FileOutcome::File { status, real, .. }) => (with_zero(&real), Target::Path(PathAt::inode(status.inode))),
-            Reached::Anonymous(it) if Stat::of_real(it)?.st_mode & S_IFMT == S_IFREG => (real_link(it), Target::Descriptor(it)),
+            Reached::Done(FileOutcome::File { status, real, .. }) => {
+                (with_zero(&real), Target::Path(PathAt::inode(status.inode)))
+            }
+            Reached::Anonymous(it) if Stat::of_real(it)?.st_mode & S_IFMT == S_IFREG => {
+                (real_link(it), Target::Descriptor(it))
+            }
             _ => return Err(EACCES),
         };
         let path = self.path_of(found)?;

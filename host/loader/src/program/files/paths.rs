@@ -5,7 +5,9 @@ use alloc::{format, rc::Rc, vec::Vec};
 use super::{require, status::Stat, table::Origin};
 use crate::{
     abi::{errno::*, files::*},
-    line::{FileAction, FileRequest, FileStatus, LEFT_OUT, Layer, OF_THE_PROCESS, FileOutcome, PathAt, Shortcut},
+    line::{
+        FileAction, FileOutcome, FileRequest, FileStatus, LEFT_OUT, Layer, OF_THE_PROCESS, PathAt, Shortcut,
+    },
     program::{
         Process,
         io::descriptors::Kind,
@@ -75,7 +77,11 @@ impl Process {
 
     pub(super) fn target_at(&mut self, directory: i32, path: Vec<u8>, flags: u64) -> Result<Target, Stop> {
         let follows = flags & AT_SYMLINK_NOFOLLOW == 0;
-        let start = if directory == AT_FDCWD { self.files.working_directory.clone() } else { Target::Descriptor(directory) };
+        let start = if directory == AT_FDCWD {
+            self.files.working_directory.clone()
+        } else {
+            Target::Descriptor(directory)
+        };
         let base = match (path.first(), start) {
             (None, start) => return require(flags & AT_EMPTY_PATH != 0, ENOENT).and(Ok(start)),
             (Some(b'/'), _) => PathAt::default(),
@@ -112,10 +118,12 @@ impl Process {
                     Ok(reached) => return Ok(reached),
                     Err(next) => next,
                 },
-                Target::Path(at @ PathAt { follows, .. }) => match self.ask_files(FileRequest::At { at, action: action.clone() })? {
-                    FileOutcome::Redirected { path } => Target::absolute(&path, follows),
-                    outcome => return Ok(Reached::Done(outcome)),
-                },
+                Target::Path(at @ PathAt { follows, .. }) => {
+                    match self.ask_files(FileRequest::At { at, action: action.clone() })? {
+                        FileOutcome::Redirected { path } => Target::absolute(&path, follows),
+                        outcome => return Ok(Reached::Done(outcome)),
+                    }
+                }
             };
         }
         Err(ELOOP)
@@ -131,11 +139,21 @@ impl Process {
             let follows = at.follows || !rest.is_empty();
             let is_passed = path.len() == top.len() && !rest.is_empty();
             match if is_passed { ProcEntry::Directory(Vec::new()) } else { self.made_up_entry(&path)? } {
-                ProcEntry::Link(target) if follows && target.starts_with(b"/") => return go_on(&[&target, rest]),
+                ProcEntry::Link(target) if follows && target.starts_with(b"/") => {
+                    return go_on(&[&target, rest]);
+                }
                 ProcEntry::Link(target) if follows => return go_on(&[parent, &target, rest]),
-                ProcEntry::Descriptor(it) if follows && rest.is_empty() => return Ok(Err(Target::Descriptor(it))),
+                ProcEntry::Descriptor(it) if follows && rest.is_empty() => {
+                    return Ok(Err(Target::Descriptor(it)));
+                }
                 ProcEntry::Descriptor(it) if follows => {
-                    return self.target_at(it, [b".", rest].concat(), if at.follows { 0 } else { AT_SYMLINK_NOFOLLOW }).map(Err);
+                    return self
+                        .target_at(
+                            it,
+                            [b".", rest].concat(),
+                            if at.follows { 0 } else { AT_SYMLINK_NOFOLLOW },
+                        )
+                        .map(Err);
                 }
                 entry if rest.is_empty() => return Ok(Ok(Reached::MadeUp(path, entry))),
                 ProcEntry::Directory(_) => {}
@@ -161,7 +179,8 @@ impl Process {
     /// Looks up a regular file or a directory in a directory with a shortcut. `None` leaves it to the simulator.
     pub(super) fn unchanged(&mut self, target: &Target) -> Result<Option<Unchanged>, Stop> {
         let Target::Path(at) = target else { return Ok(None) };
-        let (path, name) = at.path.split_at(at.path.iter().rposition(|byte| *byte == b'/').map_or(0, |it| it + 1));
+        let (path, name) =
+            at.path.split_at(at.path.iter().rposition(|byte| *byte == b'/').map_or(0, |it| it + 1));
         if matches!(name, b"" | b"." | b"..") || LEFT_OUT.contains(&name) || is_made_up(path) {
             return Ok(None);
         }
@@ -170,14 +189,25 @@ impl Process {
         let Some(directory) = known.map_or_else(|| self.ask_for_shortcut(key), Ok)? else { return Ok(None) };
         let (real, mut it) = ([&directory.real[..], b"/", name, b"\0"].concat(), Stat::default());
         syscall!(newfstatat, AT_FDCWD, &real[..], &mut it, AT_SYMLINK_NOFOLLOW)?;
-        let status = FileStatus::of_real(directory.inode, name, directory.is_users, (it.st_mode, it.st_size, it.st_mtim.tv_sec));
-        Ok(matches!(status.kind(), S_IFREG | S_IFDIR).then(|| Unchanged { directory, name: name.into(), real, status }))
+        let status = FileStatus::of_real(
+            directory.inode,
+            name,
+            directory.is_users,
+            (it.st_mode, it.st_size, it.st_mtim.tv_sec),
+        );
+        Ok(matches!(status.kind(), S_IFREG | S_IFDIR).then(|| Unchanged {
+            directory,
+            name: name.into(),
+            real,
+            status,
+        }))
     }
 
     fn ask_for_shortcut(&mut self, key: (u64, Vec<u8>)) -> Result<Option<Rc<Shortcut>>, Stop> {
         let at = PathAt { start: key.0, path: [&key.1[..], b"."].concat(), follows: true };
         let outcome = self.ask_files(FileRequest::At { at, action: FileAction::Shortcut })?;
-        let shortcut = if let FileOutcome::Shortcut { shortcut } = outcome { Some(Rc::new(shortcut)) } else { None };
+        let shortcut =
+            if let FileOutcome::Shortcut { shortcut } = outcome { Some(Rc::new(shortcut)) } else { None };
         if self.files.shortcuts.len() == MOST_SHORTCUTS {
             self.files.shortcuts.clear();
         }
@@ -204,7 +234,10 @@ impl Process {
 
     pub(super) fn getcwd(&mut self, to: UserPtr, room: u64) -> Answer {
         let path = self.working_directory()?;
-        require(!path.ends_with(DELETED) || self.status_of(self.files.working_directory.clone())?.links > 0, ENOENT)?;
+        require(
+            !path.ends_with(DELETED) || self.status_of(self.files.working_directory.clone())?.links > 0,
+            ENOENT,
+        )?;
         require((path.len() as u64) < room, ERANGE)?;
         to.write_up_to(room, &with_zero(&path))
     }
@@ -219,7 +252,8 @@ impl Process {
         let Some(file) = self.file(descriptor).filter(|it| it.layer.get() == Layer::ReadOnly) else {
             return self.path_of(Target::Descriptor(descriptor));
         };
-        let path = file.path.get().cloned().map_or_else(|| self.path_of(Target::Descriptor(descriptor)), Ok)?;
+        let path =
+            file.path.get().cloned().map_or_else(|| self.path_of(Target::Descriptor(descriptor)), Ok)?;
         Ok(file.path.get_or_init(|| path).clone())
     }
 

@@ -4,7 +4,9 @@ use alloc::vec::Vec;
 
 use crate::{
     abi::errno::*,
-    line::{Field, FileAction, FileMessage, FileNews, FileReply, FileRequest, FileStatus, FileOutcome, PathAt},
+    line::{
+        Field, FileAction, FileMessage, FileNews, FileOutcome, FileReply, FileRequest, FileStatus, PathAt,
+    },
     program::{Process, clocks::SECOND, kernel::Answer},
 };
 
@@ -43,10 +45,17 @@ impl Process {
         self.ask_files(FileRequest::At { at: PathAt::inode(inode), action })
     }
 
-    pub(super) fn ask_files_with(&mut self, request: FileRequest, descriptor: Option<i32>) -> Result<FileOutcome, Stop> {
-        let only_looks = matches!(request, FileRequest::At { action: FileAction::Stat | FileAction::Access { .. }, .. });
+    pub(super) fn ask_files_with(
+        &mut self,
+        request: FileRequest,
+        descriptor: Option<i32>,
+    ) -> Result<FileOutcome, Stop> {
+        let only_looks =
+            matches!(request, FileRequest::At { action: FileAction::Stat | FileAction::Access { .. }, .. });
         self.files.version += u64::from(!only_looks);
-        let reply = self.line.reply_to(FileMessage { now: self.clock.now, is_question: true, request }, descriptor)?;
+        let reply = self
+            .line
+            .reply_to(FileMessage { now: self.clock.now, is_question: true, request }, descriptor)?;
         let FileReply { news, outcome } = Field::read(&mut &reply.data[..]).ok_or(EIO)?;
         self.take_file_news(news);
         if let FileOutcome::Failed { error } = outcome { Err(Stop::Error(error)) } else { Ok(outcome) }

@@ -109,22 +109,31 @@ pub fn made_up_status(path: &[u8], entry: &ProcEntry) -> FileStatus {
         _ if path.starts_with(b"/sys") => SYS,
         _ => PROC,
     };
-    FileStatus { owner, links, size: 0, allocated: 0, ..FileStatus::new(device, inode_below(0, path), mode, LONG_AGO) }
+    FileStatus {
+        owner,
+        links,
+        size: 0,
+        allocated: 0,
+        ..FileStatus::new(device, inode_below(0, path), mode, LONG_AGO)
+    }
 }
 
 impl Process {
     pub(super) fn status_of(&mut self, target: Target) -> Result<FileStatus, Stop> {
         if let Target::Descriptor(descriptor) = target
-            && let Some(file) = self.file(descriptor).filter(|it| matches!(it.origin, Origin::Inode | Origin::MadeUp(_)))
+            && let Some(file) =
+                self.file(descriptor).filter(|it| matches!(it.origin, Origin::Inode | Origin::MadeUp(_)))
         {
-            let valid = [Validity::Version(self.files.version), Validity::Generation(self.files.news.generation)];
+            let valid =
+                [Validity::Version(self.files.version), Validity::Generation(self.files.news.generation)];
             if file.origin == Origin::Inode && !valid.contains(&file.validity.get()) {
                 file.status.set(self.ask_inode(file.inode(), FileAction::Stat)?.status()?);
                 file.validity.set(valid[0]);
             }
             return Ok(file.status.get());
         }
-        self.unchanged(&target)?.map_or_else(|| self.reach_status(target, &FileAction::Stat), |it| Ok(it.status))
+        self.unchanged(&target)?
+            .map_or_else(|| self.reach_status(target, &FileAction::Stat), |it| Ok(it.status))
     }
 
     fn reach_status(&mut self, target: Target, action: &FileAction) -> Result<FileStatus, Stop> {
@@ -138,15 +147,22 @@ impl Process {
     pub(super) fn anonymous_status(&mut self, descriptor: i32) -> Result<FileStatus, Stop> {
         let real = Stat::of_real(descriptor)?;
         let (device, inode, mode) = match self.descriptors.kind(descriptor) {
-Kind::Socket(id) => (0, id, S_IFSOCK | 0o777),
-// Standard input and output are one real file.
-Kind::Output => (1, 0, real.st_mode),
-_ => (real.st_dev, real.st_ino, real.st_mode),
-};
-let inode = self.ask_files(FileRequest::Anonymous { device, inode })?.number();
-let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock.wall_at_start));
+            Kind::Socket(id) => (0, id, S_IFSOCK | 0o777),
+            // Standard input and output are one real file.
+            Kind::Output => (1, 0, real.st_mode),
+            _ => (real.st_dev, real.st_ino, real.st_mode),
+        };
+        let inode = self.ask_files(FileRequest::Anonymous { device, inode })?.number();
+        let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock.wall_at_start));
         let (size, links) = (real.st_size, u32::from(it.kind() != S_IFREG));
-        Ok(FileStatus { owner: USER, links, rdev: real.st_rdev, size, allocated: size.next_multiple_of(BLOCK), ..it })
+        Ok(FileStatus {
+            owner: USER,
+            links,
+            rdev: real.st_rdev,
+            size,
+            allocated: size.next_multiple_of(BLOCK),
+            ..it
+        })
     }
 
     pub(super) fn stat(&mut self, target: Target, to: UserPtr<Stat>) -> Answer {
@@ -172,7 +188,8 @@ let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock
 
     pub(super) fn statx(&mut self, target: Target, flags: u64, mask: u32, to: UserPtr<Statx>) -> Answer {
         require(mask & STATX__RESERVED == 0 && flags & AT_STATX_SYNC_TYPE != AT_STATX_SYNC_TYPE, EINVAL)?;
-        let (it, numbers) = (self.status_of(target)?, |device: u64| [device as u32 >> 8, device as u32 & 0xff]);
+        let (it, numbers) =
+            (self.status_of(target)?, |device: u64| [device as u32 >> 8, device as u32 & 0xff]);
         to.write(Statx {
             stx_mask: STATX_BASIC_STATS | STATX_BTIME,
             stx_blksize: BLOCK as u32,
@@ -196,7 +213,11 @@ let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock
 
     pub(super) fn access(&mut self, target: Target, mode: u32) -> Answer {
         require(mode & !(R_OK | W_OK | X_OK) == 0, EINVAL)?;
-        let status = if mode & W_OK == 0 { self.status_of(target) } else { self.reach_status(target, &FileAction::Access { mode }) };
+        let status = if mode & W_OK == 0 {
+            self.status_of(target)
+        } else {
+            self.reach_status(target, &FileAction::Access { mode })
+        };
         require(status?.permits(mode), EACCES).and(Ok(0))
     }
 
@@ -215,10 +236,25 @@ let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock
             _ => TMPFS_MAGIC,
         };
         let (f_fsid, f_namelen, f_flags) = (status.device, NAME_MAX as u64, ST_VALID | ST_RELATIME);
-        let mut it = Statfs { f_type, f_bsize: BLOCK, f_frsize: BLOCK, f_fsid, f_namelen, f_flags, ..Statfs::default() };
+        let mut it = Statfs {
+            f_type,
+            f_bsize: BLOCK,
+            f_frsize: BLOCK,
+            f_fsid,
+            f_namelen,
+            f_flags,
+            ..Statfs::default()
+        };
         if let DISK | TMPFS = status.device {
             let free = self.ask_inode(status.inode, FileAction::FreeBlocks)?.number();
-            it = Statfs { f_blocks: 1 << 24, f_bfree: free, f_bavail: free, f_files: 1 << 22, f_ffree: 1 << 21, ..it };
+            it = Statfs {
+                f_blocks: 1 << 24,
+                f_bfree: free,
+                f_bavail: free,
+                f_files: 1 << 22,
+                f_ffree: 1 << 21,
+                ..it
+            };
         }
         to.write(it).and(Ok(0))
     }

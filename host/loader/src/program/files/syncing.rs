@@ -1,6 +1,10 @@
 //! The calls that wait for the disk, and files in memory.
 
-use super::{require, status::Stat, table::{Origin, may_write}};
+use super::{
+    require,
+    status::Stat,
+    table::{Origin, may_write},
+};
 use crate::{
     abi::{
         errno::*,
@@ -28,13 +32,15 @@ impl Process {
                     takes += SYNC.0 + self.scheduler.draw(SYNC.1);
                 }
                 if self.files.news.has_faults {
-                    takes = takes.saturating_add(self.ask_files(FileRequest::UsesDisk { inode, operation })?.number());
+                    takes = takes
+                        .saturating_add(self.ask_files(FileRequest::UsesDisk { inode, operation })?.number());
                 }
             }
             if takes == 0 {
                 return Ok(0);
             }
-            (self.call().deadline, self.call().is_uninterruptible) = (self.clock.now.saturating_add(takes), true);
+            (self.call().deadline, self.call().is_uninterruptible) =
+                (self.clock.now.saturating_add(takes), true);
         }
         require(self.clock.now >= self.call().deadline, Stop::Waits).and(Ok(0))
     }
@@ -42,7 +48,9 @@ impl Process {
     pub(super) fn fsync(&mut self, descriptor: i32) -> Answer {
         self.status_flags(descriptor)?;
         match self.file(descriptor) {
-            Some(file) if file.origin == Origin::Inode && matches!(file.kind(), S_IFREG | S_IFDIR) => self.sync_inode(file.inode()),
+            Some(file) if file.origin == Origin::Inode && matches!(file.kind(), S_IFREG | S_IFDIR) => {
+                self.sync_inode(file.inode())
+            }
             Some(file) if file.origin == Origin::Memfd => Ok(0),
             _ => Err(EINVAL),
         }

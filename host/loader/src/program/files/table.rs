@@ -6,7 +6,7 @@ use core::cell::{Cell, OnceCell, RefCell};
 use super::{Files, require, status::Stat};
 use crate::{
     abi::{errno::*, files::*, nr},
-    line::{Dirent, FileAction, FileRequest, FileStatus, Layer, FileOutcome},
+    line::{Dirent, FileAction, FileOutcome, FileRequest, FileStatus, Layer},
     program::{
         Process,
         io::{descriptors::Kind, transfer::Transfer},
@@ -89,7 +89,9 @@ impl Files {
     pub fn forget(&mut self, descriptor: i32) {
         self.closed.extend(self.open.remove(&descriptor).and_then(|file| match file.origin {
             Origin::MadeUp(_) => None,
-            _ if Rc::strong_count(&file) == 1 && file.origin != Origin::Memfd => Some(FileRequest::Closed { description: file.description }),
+            _ if Rc::strong_count(&file) == 1 && file.origin != Origin::Memfd => {
+                Some(FileRequest::Closed { description: file.description })
+            }
             // Any `close` releases the record locks of the process.
             _ => Some(FileRequest::LocksChanged { inode: file.inode() }),
         }));
@@ -103,7 +105,15 @@ impl Process {
         (self.id as u64) << 32 | u64::from(self.files.descriptions)
     }
 
-    pub(super) fn add_file(&mut self, descriptor: i32, description: u64, origin: Origin, flags: u64, layer: Layer, status: FileStatus) -> Rc<OpenFile> {
+    pub(super) fn add_file(
+        &mut self,
+        descriptor: i32,
+        description: u64,
+        origin: Origin,
+        flags: u64,
+        layer: Layer,
+        status: FileStatus,
+    ) -> Rc<OpenFile> {
         let file = Rc::new(OpenFile {
             description,
             origin,
@@ -124,7 +134,9 @@ impl Process {
         if let Some(file) = self.files.open.get(&descriptor) {
             return Some(file.clone());
         }
-        Stat::of_real(descriptor).ok().filter(|it| it.st_mode & S_IFMT == S_IFREG && self.descriptors.kind(descriptor) == Kind::Plain)?;
+        Stat::of_real(descriptor).ok().filter(|it| {
+            it.st_mode & S_IFMT == S_IFREG && self.descriptors.kind(descriptor) == Kind::Plain
+        })?;
         let (description, flags) = (self.new_description(), syscall!(fcntl, descriptor, F_GETFL).ok()?);
         Some(match self.ask_files(FileRequest::Received { description, descriptor, flags }) {
             Ok(FileOutcome::File { status, layer, .. }) => {
@@ -146,16 +158,31 @@ impl Process {
     }
 
     /// Moves the descriptors of a file of the user's folder to its copy, if there is one or `copies_up` asks for it.
-    pub(super) fn follow_copy_up(&mut self, descriptor: i32, file: &Rc<OpenFile>, copies_up: bool) -> Result<(), Stop> {
+    pub(super) fn follow_copy_up(
+        &mut self,
+        descriptor: i32,
+        file: &Rc<OpenFile>,
+        copies_up: bool,
+    ) -> Result<(), Stop> {
         let generation = self.files.news.generation;
-        if file.layer.get() != Layer::Lower || file.has(O_PATH) || file.checked.replace(generation) == generation && !copies_up {
+        if file.layer.get() != Layer::Lower
+            || file.has(O_PATH)
+            || file.checked.replace(generation) == generation && !copies_up
+        {
             return Ok(());
         }
-        if let FileOutcome::File { real, layer: Layer::Upper, .. } = self.ask_inode(file.inode(), FileAction::Content { copies_up })? {
-            let (position, flags) = (syscall!(lseek, descriptor, 0, SEEK_CUR)?, syscall!(fcntl, descriptor, F_GETFL)?);
+        if let FileOutcome::File { real, layer: Layer::Upper, .. } =
+            self.ask_inode(file.inode(), FileAction::Content { copies_up })?
+        {
+            let (position, flags) =
+                (syscall!(lseek, descriptor, 0, SEEK_CUR)?, syscall!(fcntl, descriptor, F_GETFL)?);
             let new = syscall!(openat, AT_FDCWD, &with_zero(&real)[..], flags & REAL_FLAGS)?;
             let _ = syscall!(lseek, new, position, SEEK_SET);
-            self.files.open.iter().filter(|it| Rc::ptr_eq(it.1, file)).for_each(|it| _ = replace_real(*it.0, new));
+            self.files
+                .open
+                .iter()
+                .filter(|it| Rc::ptr_eq(it.1, file))
+                .for_each(|it| _ = replace_real(*it.0, new));
             file.layer.set(Layer::Upper);
             syscall!(close, new)?;
         }
@@ -166,28 +193,36 @@ impl Process {
     pub fn descriptor_call(&mut self, number: u64, arguments @ [a, b, c, ..]: [u64; 6]) -> Answer {
         self.give_up_interrupted_open();
         let (descriptor, command) = (a as i32, u64::from(b as u32));
-        let is_about_descriptor = matches!(number, nr::read | nr::readv | nr::write | nr::fcntl | nr::ioctl | nr::dup | nr::dup2 | nr::dup3);
+        let is_about_descriptor = matches!(
+            number,
+            nr::read | nr::readv | nr::write | nr::fcntl | nr::ioctl | nr::dup | nr::dup2 | nr::dup3
+        );
         let file = is_about_descriptor.then(|| self.files.open.get(&descriptor).cloned()).flatten();
         let is_plain = |file: &OpenFile| matches!(file.kind(), S_IFREG | S_IFDIR);
         let answer = match (number, command, file) {
-            
-            (nr::dup | nr::dup2 | nr::dup3, _, Some(file)) | (nr::fcntl, F_DUPFD | F_DUPFD_CLOEXEC, Some(file)) => {
-                self.io_call(number, arguments).inspect(|copy| drop(self.files.open.insert(*copy as i32, file)))
-            }
+            (nr::dup | nr::dup2 | nr::dup3, _, Some(file))
+            | (nr::fcntl, F_DUPFD | F_DUPFD_CLOEXEC, Some(file)) => self
+                .io_call(number, arguments)
+                .inspect(|copy| drop(self.files.open.insert(*copy as i32, file))),
             (nr::fcntl, F_GETFL, Some(file)) if file.has(O_PATH) => Ok(file.flags.get()),
             (nr::fcntl, F_GETFL, Some(file)) if is_plain(&file) => self.status_flags(descriptor),
             (nr::fcntl, F_SETFL, Some(file)) if is_plain(&file) => {
                 const OWN: u64 = O_DIRECT | O_NOATIME;
-                syscall!(fcntl, descriptor, F_SETFL, c & REAL_FLAGS).inspect(|_| file.flags.set(file.flags.get() & !OWN | c & OWN))
+                syscall!(fcntl, descriptor, F_SETFL, c & REAL_FLAGS)
+                    .inspect(|_| file.flags.set(file.flags.get() & !OWN | c & OWN))
             }
-            (nr::read, _, Some(file)) if file.origin == Origin::Inotify => self.read_events(descriptor, &Transfer::of(b, c)?),
-            (nr::readv, _, Some(file)) if file.origin == Origin::Inotify => self.read_events(descriptor, &Transfer::of_list(b, c)?),
+            (nr::read, _, Some(file)) if file.origin == Origin::Inotify => {
+                self.read_events(descriptor, &Transfer::of(b, c)?)
+            }
+            (nr::readv, _, Some(file)) if file.origin == Origin::Inotify => {
+                self.read_events(descriptor, &Transfer::of_list(b, c)?)
+            }
             (nr::write, _, Some(file)) if file.origin == Origin::Inotify => Err(EBADF),
-(nr::ioctl, FIONREAD, Some(file)) if file.origin == Origin::Inotify => {
+            (nr::ioctl, FIONREAD, Some(file)) if file.origin == Origin::Inotify => {
                 let queued = self.ask_files(FileRequest::QueuedEvents { description: file.description })?;
                 UserPtr::new(c).write(queued.number() as i32).and(Ok(0))
             }
-            
+
             _ => self.io_call(number, arguments),
         };
         self.report_closed();

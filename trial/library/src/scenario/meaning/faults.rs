@@ -160,8 +160,22 @@ fn node(it: &mut Checker<'_>, fault: &Fault, selector: &Selector, at: JsonLocati
     }
 }
 
-/// Like [`node`], but also reports clients, because they have no disk.
+/// Like [`node`], but also reports built-in clients, because they have no disk.
 fn disk(it: &mut Checker<'_>, fault: &Fault, selector: &Selector, at: JsonLocation<'_>) {
+    if it.scenario.names_program(selector) {
+        if !matches!(
+            fault.act,
+            Action::FullDisk(_) | Action::SlowDisk(_) | Action::DiskError(_) | Action::LyingFlush(_)
+        ) {
+            let title = format!("`{}` cannot hit a program", fault.act.name());
+            it.report_at(
+                at,
+                title,
+                "its disk takes `full_disk`, `slow_disk`, `disk_error` and `lying_flush`",
+            );
+        }
+        return;
+    }
     if matches!(
         selector,
         Selector::Client(_)
