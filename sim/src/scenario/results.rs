@@ -6,7 +6,7 @@ use std::{
 };
 
 /// What Trial puts into that directory. It may have files of the user, too.
-const ENTRIES: [&str; 7] = ["runs", "latest", "fuzz", "sweep", "view", "explained", "plot.svg"];
+const ENTRIES: [&str; 7] = ["runs", "latest", "fuzz", "sweep", "view", "limit.txt", "plot.svg"];
 static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
 
 /// Names the directory of `--out`. Only the first call counts.

@@ -147,6 +147,6 @@ CASE(file_systems) {
   struct statfs it;
   int ends[2];
   SHOW(statfs(".", &it)), SHOW(it.f_namelen), SHOW(it.f_bavail > 0), SHOW(statfs("/proc/self", &it)), SHOW(it.f_type);
-  SHOW(pipe(ends)), SHOW(fstatfs(ends[0], &it)), SHOW(it.f_type), SHOW(fstatfs(99, &it));
+  SHOW(pipe(ends)), SHOW(fstatfs(ends[0], &it)), SHOW(it.f_type), SHOW(fstatfs(99, &it)), SHOW(statfs("/usr/share", &it));
   SHOW(status_of(ends[0]).st_ino == status_of(ends[1]).st_ino), describe(status_of(ends[0]));
 }

@@ -115,8 +115,9 @@ impl FileSystem {
                 fs::create_dir_all(mirror)?;
                 let mut it = made_up(DISK, S_IFDIR | mode);
                 it.lower = lower.clone().map(|real| Lower { real, is_users: true, is_loaded: false });
-                if lower.is_none() || self.inodes.contains_key(&it.status.inode) {
-                    (it.status.inode, it.status.links) = (own, if lower.is_none() { 2 } else { 1 });
+                it.status.links += u32::from(lower.is_none());
+                while self.inodes.contains_key(&it.status.inode) {
+                    it.status.inode = inode_below(it.status.inode ^ own, seen);
                 }
                 (it.is_writable, it.status.owner) = (true, USER);
                 self.volumes.insert(it.status.inode, mirror.clone());

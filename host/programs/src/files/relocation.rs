@@ -14,7 +14,7 @@ use trial_loader::line::LONG_AGO;
 
 use super::{as_bytes, as_path};
 
-/// Real directories, each with the path at which programs see it.
+/// Real directories, each with the path at which programs see it. The longest is the last.
 #[derive(Default)]
 pub struct Relocation(Vec<(PathBuf, PathBuf)>);
 
@@ -56,6 +56,7 @@ impl Relocation {
         // Every path begins with `/`.
         if real.parent().is_some() && self.0.iter().all(|it| it.0 != real) {
             self.0.push((real, seen));
+            self.0.sort_by_key(|it| as_bytes(&it.0).len());
         }
     }
 
@@ -98,10 +99,15 @@ impl Relocation {
         let is_of_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"._-".contains(byte);
         let (mut rest, mut new) = (text, Vec::new());
         while let Some((first, others)) = rest.split_first() {
-            let begins_path = *first == b'/' && !new.last().is_some_and(is_of_name);
+            // The host of a URL is no path.
+            let begins_path = *first == b'/' && !new.last().is_some_and(is_of_name) && !new.ends_with(b":/");
             let moved = self.0.iter().rev().filter(|_| begins_path).find_map(|(real, seen)| {
                 let after = rest.strip_prefix(as_bytes(real))?;
-                (!after.first().is_some_and(is_of_name)).then_some((as_bytes(seen), after))
+                // A name as short as `/app` or `/tmp` may mean something else.
+                let next = after.strip_prefix(b"/").and_then(|it| it.split(|byte| !is_of_name(byte)).next());
+                let is_meant =
+                    real.iter().count() > 2 || real.join(as_path(next.unwrap_or_default())).exists();
+                (is_meant && !after.first().is_some_and(is_of_name)).then_some((as_bytes(seen), after))
             });
             let (part, after) = moved.unwrap_or((&rest[..1], others));
             new.extend_from_slice(part);
@@ -185,4 +191,20 @@ fn with_plain_shebang(script: Vec<u8>) -> Vec<u8> {
         (python.starts_with('/') && !python.contains(' ')).then(|| format!("#!{python}{body}").into_bytes())
     };
     plain().unwrap_or(script)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_whole_paths_are_replaced() {
+        let mut relocation = Relocation::default();
+        relocation.add("/home/shop".into(), "/trial/work".into());
+        relocation.add("/usr".into(), "/trial/venv".into());
+        let kept = "/home/shop2 /old/home/shop http://home/shop /usr/no-such-file";
+        let text = format!("a=/home/shop:/usr/bin file:///home/shop/a {kept}");
+        let expected = format!("a=/trial/work:/trial/venv/bin file:///trial/work/a {kept}");
+        assert_eq!(String::from_utf8(relocation.of_text(text.as_bytes())), Ok(expected));
+    }
 }

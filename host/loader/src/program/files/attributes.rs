@@ -72,7 +72,8 @@ impl Process {
 
     /// Changes a pipe, a socket or a memfd. A device is one of the real machine, and must stay as it is.
     pub(super) fn change_anonymous(&mut self, descriptor: i32, action: &FileAction) -> Answer {
-        let is_own = matches!(Stat::of_real(descriptor)?.st_mode & S_IFMT, S_IFREG | S_IFIFO | S_IFSOCK);
+        let real = Stat::of_real(descriptor)?;
+        let is_own = real.is_unnamed_file() || matches!(real.st_mode & S_IFMT, S_IFIFO | S_IFSOCK);
         match *action {
             FileAction::Truncate { length, .. } => syscall!(ftruncate, descriptor, length),
             FileAction::Allocate { mode, offset, length } => {

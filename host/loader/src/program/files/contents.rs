@@ -196,7 +196,7 @@ impl Process {
         self.files.version += 1;
         self.tell_files(FileRequest::Wrote { inode, offset, length });
         if syncs {
-            self.report_sync(inode)
+            self.tell_files(FileRequest::Synced { inode })
         } else {
             self.pause_after_change()
         }

@@ -188,8 +188,9 @@ impl Process {
     /// Opens `/proc/self/fd/N` of a descriptor without a path.
     fn open_again(&mut self, descriptor: i32, flags: u64) -> Answer {
         require(flags & O_DIRECTORY == 0, ENOTDIR)?;
-        let link = real_link(descriptor);
-        let new = match Stat::of_real(descriptor)?.st_mode & S_IFMT {
+        let (link, real) = (real_link(descriptor), Stat::of_real(descriptor)?);
+        let new = match real.st_mode & S_IFMT {
+            S_IFREG if !real.is_unnamed_file() => return Err(EACCES),
             S_IFIFO => open_fifo(&link, flags & !O_PATH)?,
             S_IFREG | S_IFCHR => syscall!(
                 openat,

@@ -63,7 +63,9 @@ impl Process {
 
     /// The simulator hears of it before the next question, and before another process runs.
     pub(super) fn tell_files(&mut self, request: FileRequest) {
-        if self.files.watches {
+        // The simulator may save what a mapped file has now, so the program must not go on before.
+        let flushes = matches!(request, FileRequest::Synced { .. } | FileRequest::Closed { .. });
+        if self.files.watches || flushes && self.files.has_mapped && self.setup.announces_writes {
             let _ = self.ask_files(request);
         } else {
             self.line.note(FileMessage { now: self.clock.now, is_question: false, request });

@@ -84,6 +84,11 @@ pod! {
 }
 
 impl Stat {
+    /// Whether it is a regular file that no path of the real machine leads to.
+    pub fn is_unnamed_file(&self) -> bool {
+        self.st_mode & S_IFMT == S_IFREG && self.st_nlink == 0
+    }
+
     /// What the real kernel says. The program must not see it.
     pub fn of_real(descriptor: i32) -> Result<Stat, Stop> {
         let mut it = Stat::default();
@@ -225,7 +230,7 @@ impl Process {
     pub(super) fn statfs(&mut self, target: Target, to: UserPtr<Statfs>) -> Answer {
         const ST_VALID: u64 = 0x20;
         const ST_RELATIME: u64 = 0x1000;
-        let status = self.status_of(target)?;
+        let status = self.reach_status(target, &FileAction::Stat)?;
         let f_type = match (status.device, status.kind()) {
             (DISK, _) => EXT4_SUPER_MAGIC,
             (PROC, _) => PROC_SUPER_MAGIC,

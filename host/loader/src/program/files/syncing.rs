@@ -57,16 +57,8 @@ impl Process {
     }
 
     pub(super) fn sync_inode(&mut self, inode: u64) -> Answer {
-        self.wait_for_disk(inode, &[DiskOperation::Sync]).inspect(|_| self.report_sync(inode))
-    }
-
-    /// The simulator saves what a mapped file has now, so the program must not go on before.
-    pub(super) fn report_sync(&mut self, inode: u64) {
-        if self.files.has_mapped && self.setup.announces_writes {
-            let _ = self.ask_files(FileRequest::Synced { inode });
-        } else {
-            self.tell_files(FileRequest::Synced { inode });
-        }
+        self.wait_for_disk(inode, &[DiskOperation::Sync])
+            .inspect(|_| self.tell_files(FileRequest::Synced { inode }))
     }
 
     /// Harmless: these calls only advise the page cache. `sync_file_range` promises nothing after a power loss.

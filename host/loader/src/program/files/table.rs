@@ -134,7 +134,7 @@ impl Process {
         if let Some(file) = self.files.open.get(&descriptor) {
             return Some(file.clone());
         }
-        Stat::of_real(descriptor).ok().filter(|it| {
+        let real = Stat::of_real(descriptor).ok().filter(|it| {
             it.st_mode & S_IFMT == S_IFREG && self.descriptors.kind(descriptor) == Kind::Plain
         })?;
         let (description, flags) = (self.new_description(), syscall!(fcntl, descriptor, F_GETFL).ok()?);
@@ -143,6 +143,7 @@ impl Process {
                 let flags = if status.kind() == S_IFREG { flags } else { O_RDONLY };
                 self.add_file(descriptor, description, Origin::Inode, flags, layer, status)
             }
+            _ if !real.is_unnamed_file() => return None,
             _ => {
                 let status = self.anonymous_status(descriptor).ok()?;
                 self.add_file(descriptor, description, Origin::Memfd, flags, Layer::ReadOnly, status)
