@@ -62,6 +62,7 @@ structs! {
     }
 
     /// A path, as a system call has it.
+    #[derive(PartialOrd, Ord)]
     PathAt {
         /// The inode from which a relative path counts. An empty path means this inode.
         start: u64,
@@ -94,6 +95,8 @@ structs! {
     /// A real directory that the program sees unchanged. A process looks up its entries without the simulator.
     Shortcut {
         inode: u64,
+        /// Its path without symlinks, as the program sees it.
+        seen: Vec<u8>,
         real: Vec<u8>,
         /// Whether it belongs to the user's folder or to a virtual environment.
         is_users: bool,

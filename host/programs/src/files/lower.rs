@@ -31,6 +31,7 @@ impl FileSystem {
             || *is_users && relocation::may_rewrite_in(real);
         (!differs).then(|| Shortcut {
             inode,
+            seen: self.path_of(inode),
             real: as_bytes(real).into(),
             is_users: *is_users,
             is_writable: it.is_writable,

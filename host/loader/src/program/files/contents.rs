@@ -7,7 +7,7 @@ use super::{
     paths::Target,
     require,
     status::Stat,
-    table::{OpenFile, Origin, may_read, may_write},
+    table::{OpenFile, Origin, Validity, may_read, may_write},
     unsigned,
 };
 use crate::{
@@ -112,7 +112,10 @@ impl Process {
         }
         let (done, status) = (read(at)?, file.status.get());
         if done > 0 {
-            self.files.version += u64::from(status.atime <= status.mtime.max(status.ctime));
+            // An unchanged file of the folder keeps its access time.
+            if file.validity.get() != Validity::Generation(self.files.news.generation) {
+                self.files.next_version();
+            }
             self.tell_files(FileRequest::Read { inode: status.inode, keeps_atime: file.has(O_NOATIME) });
         }
         Ok(done)
@@ -193,7 +196,7 @@ impl Process {
             self.ask_files(FileRequest::WillWrite { inode, offset, length })?;
         }
         let length = write(length)?;
-        self.files.version += 1;
+        self.files.next_version();
         self.tell_files(FileRequest::Wrote { inode, offset, length });
         if syncs {
             self.tell_files(FileRequest::Synced { inode })

@@ -28,7 +28,7 @@ use self::{attributes::Times, paths::Target, table::OpenFile};
 use super::{Process, io::transfer::Transfer, kernel::Answer};
 use crate::{
     abi::{errno::*, files::*, nr},
-    line::{FileAction, FileNews, FileRequest, Shortcut},
+    line::{FileAction, FileNews, FileOutcome, FileRequest, PathAt, Shortcut},
 };
 
 #[derive(Default)]
@@ -46,6 +46,8 @@ pub struct Files {
     news: FileNews,
     /// It rises whenever any file may have changed.
     version: u64,
+    /// The outcomes of `Stat` in this version.
+    statuses: BTreeMap<PathAt, FileOutcome>,
     /// By the start and the path of a directory.
     shortcuts: BTreeMap<(u64, Vec<u8>), Option<Rc<Shortcut>>>,
     /// Whether the process has an inotify instance, which must hear of a change at once.
@@ -53,6 +55,13 @@ pub struct Files {
     /// Whether it has mapped a file for writing.
     has_mapped: bool,
     pauses: requests::Pauses,
+}
+
+impl Files {
+    fn next_version(&mut self) {
+        self.version += 1;
+        self.statuses.clear();
+    }
 }
 
 /// An offset or a length, which must not be negative.

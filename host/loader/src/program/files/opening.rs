@@ -112,6 +112,7 @@ impl Process {
             (true, _) => Layer::Upper,
         };
         let file = self.add_file(descriptor as i32, description, Origin::Inode, flags, layer, status);
+        file.path.get_or_init(|| [&directory.seen[..], &name].join(&b'/'));
         file.validity.set(Validity::Generation(self.files.news.generation));
         self.tell_files(FileRequest::Opened { description, directory: directory.inode, name });
         Ok(descriptor)

@@ -50,15 +50,27 @@ impl Process {
         request: FileRequest,
         descriptor: Option<i32>,
     ) -> Result<FileOutcome, Stop> {
-        let only_looks =
-            matches!(request, FileRequest::At { action: FileAction::Stat | FileAction::Access { .. }, .. });
-        self.files.version += u64::from(!only_looks);
+        use FileAction::{Access, Path, ReadLink, Shortcut, Stat};
+        const MOST_STATUSES: usize = 1024;
+        let result = |outcome| {
+            if let FileOutcome::Failed { error } = outcome { Err(Stop::Error(error)) } else { Ok(outcome) }
+        };
+        let mut key = None;
+        match &request {
+            FileRequest::At { at, action: Stat } => match self.files.statuses.get(at) {
+                Some(known) => return result(known.clone()),
+                None => key = (self.files.statuses.len() < MOST_STATUSES).then(|| at.clone()),
+            },
+            FileRequest::At { action: Access { .. } | Path | ReadLink | Shortcut, .. } => {}
+            _ => self.files.next_version(),
+        }
         let reply = self
             .line
             .reply_to(FileMessage { now: self.clock.now, is_question: true, request }, descriptor)?;
         let FileReply { news, outcome } = Field::read(&mut &reply.data[..]).ok_or(EIO)?;
         self.take_file_news(news);
-        if let FileOutcome::Failed { error } = outcome { Err(Stop::Error(error)) } else { Ok(outcome) }
+        self.files.statuses.extend(key.map(|at| (at, outcome.clone())));
+        result(outcome)
     }
 
     /// The simulator hears of it before the next question, and before another process runs.
@@ -74,7 +86,7 @@ impl Process {
 
     /// Other processes have run.
     pub fn begin_file_turn(&mut self, news: FileNews) {
-        self.files.version += 1;
+        self.files.next_version();
         self.take_file_news(news);
     }
 
