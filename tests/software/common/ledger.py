@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 import store
@@ -42,19 +43,25 @@ def verify() -> None:
     topics.expect_same(list(topics.read("orders")), set(retry(store.booked)))
 
 
-def natively() -> None:
-    """Needs no Kafka. Books each order twice, as a retry would."""
+def natively(*stops: str) -> None:
+    """Needs no Kafka. Books each order twice, as a retry would. A stop is `crash` or `shutdown`."""
     orders: list[str] = []
-    for start in range(2):
+    for start, stop in enumerate([*stops, "shutdown"]):
         with subprocess.Popen(["sh", "-e", "serve.sh"], start_new_session=True) as server:
             try:
                 for offset in range(20):
                     orders.append(f"{start}-{offset // 2}")
                     retry(store.book, orders[-1])
                 topics.expect_same(set(orders), set(retry(store.booked)))
+                if stop == "shutdown":
+                    server.terminate()
+                    # As in a run, an error code after SIGTERM is no failure. Consul and NATS exit with 1.
+                    assert server.wait(30) >= 0 or server.returncode == -signal.SIGTERM, server.returncode
             finally:
-                os.killpg(server.pid, signal.SIGKILL)
+                with suppress(ProcessLookupError):
+                    os.killpg(server.pid, signal.SIGKILL)
 
 
 if __name__ == "__main__":
-    {"consume": consume, "verify": verify, "natively": natively}[sys.argv[1]]()
+    commands: dict[str, Callable[..., None]] = {"consume": consume, "verify": verify, "natively": natively}
+    commands[sys.argv[1]](*sys.argv[2:])

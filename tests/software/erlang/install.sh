@@ -1,0 +1,3 @@
+# Erlang/OTP 25, gen_tcp and disk_log
+# shellcheck shell=bash
+debian 'erlang-base=1:25.*'

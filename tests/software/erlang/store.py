@@ -1,0 +1,1 @@
+../common/tcp_store.py

@@ -1,0 +1,3 @@
+# lighttpd 1.4 with CGI
+# shellcheck shell=bash
+debian 'lighttpd=1.4.69-*'

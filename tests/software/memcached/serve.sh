@@ -1,0 +1,3 @@
+#!/bin/sh
+python http_service.py "$LISTEN" 8080 &
+exec memcached --listen="$LISTEN"

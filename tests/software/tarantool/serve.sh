@@ -1,0 +1,2 @@
+#!/bin/sh
+exec tarantool shop.lua
