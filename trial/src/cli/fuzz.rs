@@ -7,24 +7,20 @@ mod watch;
 pub mod worker;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    path::{Path, PathBuf},
-    sync::{
-        Mutex, OnceLock,
-        atomic::{AtomicBool, Ordering},
-    },
+    collections::BTreeMap,
+    path::PathBuf,
+    sync::OnceLock,
     time::{Duration, Instant},
 };
 
 use clap::Args;
 use trial_model::printable::printable;
-use trial_sim::{check::CATALOGUE, simulate::looked_at};
 
 use super::{
     Common, Exit, Format, Output,
     arguments::SeedArg,
     campaign_reports,
-    findings::{CampaignDir, KEPT_RUNS, run_file, text, write_file},
+    findings::{CampaignDir, text},
     input, interrupt, planted, reports,
     require::RequireArgs,
     run_options::RunOptions,
@@ -32,16 +28,21 @@ use super::{
 };
 use crate::{
     campaign::{
-        bugs, causes, corpus_dir, desk, known, plan::Plan, pool, standstill, totals::CampaignTotals, wire,
+        bugs, causes, corpus_dir, desk, known,
+        plan::Plan,
+        pool,
+        runs::{self, CampaignEvent, save_draft},
+        standstill,
+        summary::{exit_code, summary},
+        totals::CampaignTotals,
+        wire,
     },
     report::{
-        Build,
-        campaign::{Bucket, CampaignSummary, FILE, FORMAT, Regression, ScenarioRuns, base_text, human},
-        repository::path_in_repository,
+        campaign::{CampaignSummary, Regression, base_text, human},
         words::counted,
     },
     scenario::values::{BugName, CheckName, Seed, Size, Span},
-    search::fuzz::{BestRun, FinishedRun, FoundFailure, InterestingRuns, Proposal, Shard, StrategyKind},
+    search::fuzz::{FinishedRun, InterestingRuns, Shard, StrategyKind},
     shown::ShowPath,
 };
 use causes::KnownCauses;
@@ -157,8 +158,6 @@ pub struct Fuzz {
     canary: bool,
 }
 
-/// How often the summary is saved while the campaign runs.
-const DRAFT_EVERY: Duration = Duration::from_secs(30);
 /// After ctrl-c, the time that remains to confirm and save the failures found so far.
 const GRACE: Duration = Duration::from_secs(5);
 
@@ -206,7 +205,17 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let mut seen = CampaignTotals { interesting, past, ..CampaignTotals::default() };
     // Without a failure, too, a campaign that is killed leaves what it has done.
     save_draft(&plan, &executor, &findings, &seen, &BTreeMap::new(), Duration::ZERO);
-    let mut found = runs(&plan, &executor, common, &findings, &mut watch, &mut seen, output)?;
+    let found = runs::run(&plan, &executor, &findings, watch.began, &mut seen, &mut |event| match event {
+        CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new, output),
+        CampaignEvent::Unsaved { kind, why, repro } => print_unsaved(kind, why, repro, common, output),
+        CampaignEvent::Finished { run, seen, found } => {
+            if common.format == Format::Jsonl {
+                output.say(&line(run));
+            }
+            watch.tried(seen, found, output);
+        }
+    });
+    let mut found = found.map_err(|why| output.fail(Exit::Internal, &why))?;
     bugs::uncover(&mut found, &mut seen, &executor, &plan, &findings, watch.took());
     save_draft(&plan, &executor, &findings, &seen, &found, watch.took());
     if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
@@ -227,120 +236,6 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     report_results(&plan, &summary, &examined, &findings, common, output)
 }
 
-/// Runs the campaign. Returns the failures, by kind.
-fn runs(
-    plan: &Plan,
-    executor: &RunExecutor<'_>,
-    common: &Common,
-    findings: &CampaignDir,
-    watch: &mut CampaignProgress,
-    seen: &mut CampaignTotals,
-    output: &mut Output,
-) -> Result<BTreeMap<String, FoundFailure>, Exit> {
-    let enough = AtomicBool::new(false);
-    let trouble = Mutex::new(None::<String>);
-    let new_runner = || {
-        let mut tries = executor.tries();
-        let (enough, trouble) = (&enough, &trouble);
-        move |proposal: &Proposal| match tries(&Proposal {
-            // Only a run whose coverage is measured can be kept in the corpus.
-            watched: proposal.watched || plan.corpus_dir.is_some(),
-            scenario: plan.with_requirements(&proposal.scenario),
-            ..proposal.clone()
-        }) {
-            Ok(tried) => tried,
-            Err(why) => {
-                enough.store(true, Ordering::Relaxed);
-                trouble.lock().ok()?.get_or_insert(why);
-                None
-            }
-        }
-    };
-    let going_on = || !interrupt::interrupted() && !enough.load(Ordering::Relaxed);
-    let mut unsaved = BTreeSet::new();
-    let mut drafted = Instant::now();
-    let is_new = |kind: &str, seen: &CampaignTotals| {
-        plan.is_new(kind, seen.noticed.get(kind).unwrap_or(&BTreeSet::new()))
-    };
-    let found = plan.campaign.run_by(new_runner, going_on, |tried, found| {
-        seen.add(tried);
-        if let Some(kind) = tried.kind() {
-            let is_first = found.get(&kind).is_some_and(|found| found.times == 1);
-            if is_first {
-                watch.found(&kind, tried, is_new(&kind, seen), output);
-            }
-            if let Err((why, repro)) = save_failure(plan, findings, &kind, tried, found)
-                && unsaved.insert(kind.clone())
-            {
-                print_unsaved(&kind, &why, &repro, common, output);
-            }
-            if is_first {
-                save_draft(plan, executor, findings, seen, found, watch.took());
-            }
-            if let Some(most) = plan.stop_after
-                && found.keys().filter(|kind| is_new(kind, seen) != Some(false)).count() >= most
-            {
-                enough.store(true, Ordering::Relaxed);
-            }
-        }
-        if drafted.elapsed() > DRAFT_EVERY {
-            drafted = Instant::now();
-            save_draft(plan, executor, findings, seen, found, watch.took());
-        }
-        if common.format == Format::Jsonl {
-            output.say(&line(tried));
-        }
-        watch.tried(seen, found, output);
-    });
-    match trouble.into_inner().ok().flatten() {
-        // The failures found so far are saved in their buckets.
-        Some(why) => Err(output.fail(Exit::Internal, &why)),
-        None => Ok(found),
-    }
-}
-
-/// Saves the summary as it is now, so that a campaign that is killed leaves one. It says that the campaign was interrupted.
-/// An error is ignored: the campaign itself goes on, and reports the same error at its end.
-fn save_draft(
-    plan: &Plan,
-    executor: &RunExecutor<'_>,
-    findings: &CampaignDir,
-    seen: &CampaignTotals,
-    found: &BTreeMap<String, FoundFailure>,
-    took: Duration,
-) {
-    let buckets = found.iter().map(|(kind, found)| executor.entry(kind, found, seen, plan)).collect();
-    let mut draft = summary(plan, seen, buckets, took);
-    draft.exit = exit_code(&draft).code();
-    draft.interrupted = true;
-    if draft.exit == 0 {
-        draft.exit = Exit::Interrupted.code();
-    }
-    let _ = draft.text().and_then(|text| write_file(&findings.place().join(FILE), &text));
-}
-
-/// Saves a failing run at once, so that an interrupted campaign keeps it. If it cannot be saved, returns the reason
-/// and the text of the repro.
-fn save_failure(
-    plan: &Plan,
-    findings: &CampaignDir,
-    kind: &str,
-    tried: &FinishedRun,
-    found: &BTreeMap<String, FoundFailure>,
-) -> Result<(), (String, String)> {
-    let found = found.get(kind);
-    let is_best = found.is_some_and(|it| it.best.index == tried.index);
-    let is_early = found.is_some_and(|it| it.times <= KEPT_RUNS);
-    let failure = tried.failure.as_ref().filter(|_| is_best || is_early);
-    let repro = failure.map(|it| text(&findings.repro(&plan.campaign, &BestRun::of(tried), it, kind)));
-    let keep = |is_kept: bool, name: &str| {
-        repro.as_ref().filter(|_| is_kept).map_or(Ok(()), |repro| findings.keep(kind, name, repro))
-    };
-    let kept = findings.note(kind, tried).and_then(|()| keep(is_best, "repro.json"));
-    let kept = kept.and_then(|()| keep(is_early, &run_file(tried.index)));
-    kept.map_err(|why| (why, repro.filter(|_| is_best).unwrap_or_default()))
-}
-
 /// Prints a repro that could not be saved, so that it is not lost.
 fn print_unsaved(kind: &str, why: &str, repro: &str, common: &Common, output: &mut Output) {
     output.note(&format!("{why}\nthe repro of {kind} follows; save it as a file for `trial replay`\n"));
@@ -357,27 +252,11 @@ fn canary(
     output: &mut Output,
 ) -> Result<(), Exit> {
     let (campaign, worker_command) = plan.canary(it).map_err(|why| output.fail(Exit::Internal, &why))?;
-    let worker_without_canary = Some(plan.worker_command.clone());
-    let executor = RunExecutor {
-        campaign: &campaign,
-        worker_command,
-        worker_without_canary,
-        shrink: Duration::ZERO,
-        keeps_waiting,
-        files: BTreeMap::new(),
-        causes: KnownCauses::default(),
-        began: std::time::SystemTime::now(),
-    };
-    let new_runner = || {
-        let mut tries = executor.tries();
-        move |proposal: &Proposal| tries(proposal).ok().flatten()
-    };
-    let mut tried = 0;
-    let found = campaign.run_by(new_runner, || !interrupt::interrupted(), |_, _| tried += 1);
-    if found.is_empty() && !interrupt::interrupted() {
+    let (is_found, tried) = runs::search_canary(plan, &campaign, worker_command, keeps_waiting);
+    if !is_found && !interrupt::interrupted() {
         return Err(output.fail(Exit::Failed, &canary_missed(tried)));
     }
-    if common.format == Format::Human && !common.quiet && !found.is_empty() {
+    if common.format == Format::Human && !common.quiet && is_found {
         output.say(&format!("canary {CANARY} found after {}\n", counted(tried, "run")));
     }
     Ok(())
@@ -385,90 +264,6 @@ fn canary(
 
 fn canary_missed(tried: usize) -> String {
     format!("the canary was missed: the planted bug {CANARY} was not found in {}", counted(tried, "run"))
-}
-
-fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: Duration) -> CampaignSummary {
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let mut summary = CampaignSummary {
-        format: FORMAT,
-        build: Build::this(),
-        what: plan.what.clone(),
-        of: plan.campaign.shard.of,
-        shards: vec![plan.campaign.shard.nth],
-        scenarios: ran(plan, seen),
-        runs: seen.runs,
-        simulated_ms: millis(seen.simulated),
-        took_ms: millis(took),
-        interrupted: interrupt::interrupted(),
-        folder: path_in_repository(Path::new(".")).unwrap_or_default(),
-        regressions: seen.past.fixed.clone(),
-        gone: seen.past.gone.clone(),
-        events: seen.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
-        assertions: seen.assertions.clone(),
-        unreached: seen
-            .landmarks
-            .iter()
-            .flat_map(|it| it.missing())
-            .map(|landmark| landmark.about().to_string())
-            .collect(),
-        buckets,
-        kinds: seen.kinds.clone(),
-        exit: 0,
-    };
-    for bucket in &mut summary.buckets {
-        let place = bucket.file.take();
-        bucket.file = place.and_then(|(file, line)| Some((path_in_repository(Path::new(&file))?, line)));
-    }
-    summary.rank();
-    summary.update_commands();
-    summary.exit = exit_code(&summary).code();
-    summary
-}
-
-/// The number of runs for each scenario, in the order of the command line.
-fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
-    let drawn = plan.campaign.scenarios.is_empty().then(|| {
-        let looks = |name: &str| !plan.campaign.without.contains(name);
-        let is_unconditional = |name| crate::fuzz::unconditional_checks().any(|it| it == name);
-        let all = CATALOGUE.iter().filter(|check| !plan.campaign.unlimited || is_unconditional(check.name));
-        let all = all.filter(|check| looks(check.name)).map(|check| check.name.to_string());
-        // A random cluster need not have work for each client.
-        ScenarioRuns { inconclusive: None, ..seen.ran("drawn", None, all.collect()) }
-    });
-    let mut given: Vec<ScenarioRuns> = Vec::new();
-    for scenario in &plan.campaign.scenarios {
-        if given.iter().all(|ran| ran.name != scenario.name) {
-            let file = plan.files.get(&scenario.name).map(|(file, _)| file.clone());
-            let checks = looked_at(scenario, &plan.campaign.without);
-            let checks = checks.into_iter().map(str::to_string).collect();
-            given.push(seen.ran(&scenario.name, file, checks));
-        }
-    }
-    drawn.into_iter().chain(given).collect()
-}
-
-/// The exit code of a campaign with these results.
-pub fn exit_code(summary: &CampaignSummary) -> Exit {
-    let parts = summary.buckets.iter().any(|bucket| !bucket.parts.is_empty());
-    let found = summary.counted().next().is_some();
-    match () {
-        () if parts => Exit::NotDeterministic,
-        () if summary.interrupted => Exit::Interrupted,
-        () if summary.what.canary => {
-            if found {
-                Exit::Ok
-            } else {
-                Exit::Failed
-            }
-        }
-        () if found || summary.regressed().any(|it| it.verdict == crate::report::Verdict::Fail) => {
-            Exit::Failed
-        }
-        // Without a single run there is no reason to report success.
-        () if summary.runs == 0 || summary.regressed().next().is_some() => Exit::Inconclusive,
-        () if summary.is_inconclusive() => Exit::Inconclusive,
-        () => Exit::Ok,
-    }
 }
 
 /// Writes the result files, and prints the result.

@@ -10,9 +10,10 @@ use clap::Args;
 use super::{
     Common, Exit, Format, Output, campaign_reports,
     findings::{is_run_file, write_file},
-    fuzz, reports, rundir, sweep,
+    reports, rundir, sweep,
 };
 use crate::{
+    campaign::summary::exit_code,
     json,
     report::campaign::{self, Bucket, CampaignSummary, FILE, Unreadable, human, join},
     shown::ShowPath,
@@ -78,11 +79,11 @@ fn merge(it: &Merge, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     let (mut whole, from) = join(&parts).map_err(|why| output.fail(Exit::Usage, &why.0))?;
     if whole.exit == Exit::Failed.code() && !whole.what.canary && whole.counted().next().is_none() {
         // A failure that was new in its shard may be another name of a known one.
-        whole.exit = fuzz::exit_code(&whole).code();
+        whole.exit = exit_code(&whole).code();
     }
     if whole.exit == Exit::Inconclusive.code() && whole.scenarios.iter().any(|it| it.inconclusive.is_some()) {
         // The runs of the other shards may have tested enough.
-        whole.exit = fuzz::exit_code(&whole).code();
+        whole.exit = exit_code(&whole).code();
     }
     let missing = whole.missing();
     if !missing.is_empty() && whole.exit == 0 {

@@ -31,7 +31,7 @@ pub struct CampaignProgress {
     bar: ProgressBar,
     /// Print lines instead of a bar.
     lines: bool,
-    began: Instant,
+    pub began: Instant,
     /// When the last line was printed.
     last_line: Instant,
     /// The number of runs to do; `None` if time limits the campaign.

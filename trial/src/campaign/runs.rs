@@ -1,0 +1,177 @@
+//! The loop of a campaign: runs what the search proposes, and saves each failure at once.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use trial_library::exit::Exit;
+
+use super::{
+    causes::KnownCauses,
+    desk::RunExecutor,
+    plan::Plan,
+    pool::WorkerCommand,
+    summary::{exit_code, summary},
+    totals::CampaignTotals,
+};
+use crate::{
+    interrupt,
+    report::campaign::FILE,
+    saved::findings::{CampaignDir, KEPT_RUNS, run_file, text, write_file},
+    search::fuzz::{BestRun, Campaign, FinishedRun, FoundFailure, Proposal},
+};
+
+/// How often the summary is saved while the campaign runs.
+const DRAFT_EVERY: Duration = Duration::from_secs(30);
+
+/// What a campaign reports while it runs.
+pub enum CampaignEvent<'a> {
+    /// The first failure of a kind. `is_new` is `None` without known failures to compare with.
+    Found { kind: &'a str, run: &'a FinishedRun, is_new: Option<bool> },
+    /// The repro of a failure could not be saved.
+    Unsaved { kind: &'a str, why: &'a str, repro: &'a str },
+    /// A run has ended, and is counted in `seen` and `found`.
+    Finished { run: &'a FinishedRun, seen: &'a CampaignTotals, found: &'a BTreeMap<String, FoundFailure> },
+}
+
+/// Runs the campaign. Returns the failures, by kind, or why a worker could not run.
+pub fn run(
+    plan: &Plan,
+    executor: &RunExecutor<'_>,
+    findings: &CampaignDir,
+    began: Instant,
+    seen: &mut CampaignTotals,
+    report: &mut dyn FnMut(CampaignEvent<'_>),
+) -> Result<BTreeMap<String, FoundFailure>, String> {
+    let enough = AtomicBool::new(false);
+    let trouble = Mutex::new(None::<String>);
+    let new_runner = || {
+        let mut tries = executor.tries();
+        let (enough, trouble) = (&enough, &trouble);
+        move |proposal: &Proposal| match tries(&Proposal {
+            // Only a run whose coverage is measured can be kept in the corpus.
+            watched: proposal.watched || plan.corpus_dir.is_some(),
+            scenario: plan.with_requirements(&proposal.scenario),
+            ..proposal.clone()
+        }) {
+            Ok(tried) => tried,
+            Err(why) => {
+                enough.store(true, Ordering::Relaxed);
+                trouble.lock().ok()?.get_or_insert(why);
+                None
+            }
+        }
+    };
+    let going_on = || !interrupt::interrupted() && !enough.load(Ordering::Relaxed);
+    let mut unsaved = BTreeSet::new();
+    let mut drafted = Instant::now();
+    let is_new = |kind: &str, seen: &CampaignTotals| {
+        plan.is_new(kind, seen.noticed.get(kind).unwrap_or(&BTreeSet::new()))
+    };
+    let found = plan.campaign.run_by(new_runner, going_on, |tried, found| {
+        seen.add(tried);
+        if let Some(kind) = tried.kind() {
+            let is_first = found.get(&kind).is_some_and(|found| found.times == 1);
+            if is_first {
+                report(CampaignEvent::Found { kind: &kind, run: tried, is_new: is_new(&kind, seen) });
+            }
+            if let Err((why, repro)) = save_failure(plan, findings, &kind, tried, found)
+                && unsaved.insert(kind.clone())
+            {
+                report(CampaignEvent::Unsaved { kind: &kind, why: &why, repro: &repro });
+            }
+            if is_first {
+                save_draft(plan, executor, findings, seen, found, began.elapsed());
+            }
+            if let Some(most) = plan.stop_after
+                && found.keys().filter(|kind| is_new(kind, seen) != Some(false)).count() >= most
+            {
+                enough.store(true, Ordering::Relaxed);
+            }
+        }
+        if drafted.elapsed() > DRAFT_EVERY {
+            drafted = Instant::now();
+            save_draft(plan, executor, findings, seen, found, began.elapsed());
+        }
+        report(CampaignEvent::Finished { run: tried, seen, found });
+    });
+    match trouble.into_inner().ok().flatten() {
+        // The failures found so far are saved in their buckets.
+        Some(why) => Err(why),
+        None => Ok(found),
+    }
+}
+
+/// Saves the summary as it is now, so that a campaign that is killed leaves one. It says that the campaign was interrupted.
+/// An error is ignored: the campaign itself goes on, and reports the same error at its end.
+pub fn save_draft(
+    plan: &Plan,
+    executor: &RunExecutor<'_>,
+    findings: &CampaignDir,
+    seen: &CampaignTotals,
+    found: &BTreeMap<String, FoundFailure>,
+    took: Duration,
+) {
+    let buckets = found.iter().map(|(kind, found)| executor.entry(kind, found, seen, plan)).collect();
+    let mut draft = summary(plan, seen, buckets, took);
+    draft.exit = exit_code(&draft).code();
+    draft.interrupted = true;
+    if draft.exit == 0 {
+        draft.exit = Exit::Interrupted.code();
+    }
+    let _ = draft.text().and_then(|text| write_file(&findings.place().join(FILE), &text));
+}
+
+/// Saves a failing run at once, so that an interrupted campaign keeps it. If it cannot be saved, returns the reason
+/// and the text of the repro.
+fn save_failure(
+    plan: &Plan,
+    findings: &CampaignDir,
+    kind: &str,
+    tried: &FinishedRun,
+    found: &BTreeMap<String, FoundFailure>,
+) -> Result<(), (String, String)> {
+    let found = found.get(kind);
+    let is_best = found.is_some_and(|it| it.best.index == tried.index);
+    let is_early = found.is_some_and(|it| it.times <= KEPT_RUNS);
+    let failure = tried.failure.as_ref().filter(|_| is_best || is_early);
+    let repro = failure.map(|it| text(&findings.repro(&plan.campaign, &BestRun::of(tried), it, kind)));
+    let keep = |is_kept: bool, name: &str| {
+        repro.as_ref().filter(|_| is_kept).map_or(Ok(()), |repro| findings.keep(kind, name, repro))
+    };
+    let kept = findings.note(kind, tried).and_then(|()| keep(is_best, "repro.json"));
+    let kept = kept.and_then(|()| keep(is_early, &run_file(tried.index)));
+    kept.map_err(|why| (why, repro.filter(|_| is_best).unwrap_or_default()))
+}
+
+/// Runs the campaign of the canary. Returns whether it found the planted bug, and the number of its runs.
+pub fn search_canary(
+    plan: &Plan,
+    campaign: &Campaign,
+    worker_command: WorkerCommand,
+    keeps_waiting: &(dyn Fn() -> bool + Sync),
+) -> (bool, usize) {
+    let worker_without_canary = Some(plan.worker_command.clone());
+    let executor = RunExecutor {
+        campaign,
+        worker_command,
+        worker_without_canary,
+        shrink: Duration::ZERO,
+        keeps_waiting,
+        files: BTreeMap::new(),
+        causes: KnownCauses::default(),
+        began: std::time::SystemTime::now(),
+    };
+    let new_runner = || {
+        let mut tries = executor.tries();
+        move |proposal: &Proposal| tries(proposal).ok().flatten()
+    };
+    let mut tried = 0;
+    let found = campaign.run_by(new_runner, || !interrupt::interrupted(), |_, _| tried += 1);
+    (!found.is_empty(), tried)
+}
