@@ -7,6 +7,10 @@ use std::path::{Path, PathBuf};
 
 use trial::{Engine, Options, Run, Scenario, trace::Golden};
 
+// Tests simulate with the program's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The root of the repository.
 pub fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))

@@ -43,3 +43,7 @@ pub use trial_sim::{
     engine, history, judge, latency, mirror, names, network, nth_seed, panics, require, run, simulate, trace,
     world, world_event,
 };
+
+#[cfg(test)]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -116,7 +116,7 @@ fn a_run_that_exceeds_its_memory_fails_alone() {
 
 #[test]
 fn a_run_that_exceeds_its_time_fails_alone() {
-    let headline = broken_limit("endless", "run_timeout", &["--run-timeout", "10s"]);
+    let headline = broken_limit("endless", "run_timeout", &["--run-timeout", "5s"]);
     assert_eq!(headline, "the run did not end in time");
 }
 
@@ -340,7 +340,7 @@ fn a_fixed_failure_runs_first() {
     fs::create_dir_all(dir.join("regressions")).expect("the test's directory can be created");
     // The program still has its bug.
     fs::copy(repro, dir.join("regressions/it.repro.json")).expect("the scenario file can be copied");
-    let output = trial(&dir, &["fuzz", "--seeds", "1", "--plant", "truncate-to-local-hw"]);
+    let output = trial(&dir, &[&PLANTED[..5], &["--seeds", "1"]].concat());
     assert_eq!(code(&output), 1, "{}", both(&output));
     assert!(
         stdout(&output).contains("(regressions: 1 of 1 FAILED)"),

@@ -254,6 +254,8 @@ fn a_harmless_decision_is_not_blamed_for_the_panic_of_another_bug() {
 fn a_known_bug_does_not_hide_another_one() {
     let it = Repository::new("hides");
     let (known, new) = ("unclean-election-any-replica", "stale-broker-epoch-joins-isr");
+    // Run 14 shows the known bug, and run 3 the new one.
+    let seeds = trial_tests::searched(35, 250).to_string();
     let code = |bugs: &[&str]| {
         let campaign = [
             "fuzz",
@@ -262,7 +264,7 @@ fn a_known_bug_does_not_hide_another_one() {
             "--strategy",
             "drill",
             "--seeds",
-            "250",
+            &seeds,
             "--shrink-time",
             "0s",
             "--no-progress",

@@ -63,7 +63,7 @@ fn a_loss_stands_against_a_pass_or_fails_the_run() {
     // The run knows what it requires.
     let (code, said) = trial(&dir, &["replay"]);
     assert!(code == 1 && said.contains("no_loss"), "{code} {said}");
-    let (code, said) = trial(&dir, &["explain"]);
+    let (code, said) = trial(&dir, &["explain", "--runs", "20", "--forks", "2"]);
     assert!(code == 0 && said.contains("no_loss"), "{code} {said}");
     let (code, said) = trial(&dir, &["story"]);
     assert!(
@@ -75,7 +75,7 @@ fn a_loss_stands_against_a_pass_or_fails_the_run() {
 #[test]
 fn a_campaign_puts_a_broken_requirement_into_a_bucket() {
     let dir = folder("fuzz");
-    let fuzz = ["fuzz", "blackout.scenario.json", "--seeds", "1", "--jobs", "1", "--shrink-time", "20s"];
+    let fuzz = ["fuzz", "blackout.scenario.json", "--seeds", "1", "--jobs", "1", "--shrink-time", "2s"];
     let (code, said) = trial(&dir, &fuzz);
     let words: Vec<&str> = said.split_whitespace().collect();
     assert!(code == 0 && words.join(" ").contains("acknowledged records are lost"), "{code} {said}");

@@ -11,7 +11,7 @@ use trial::{
     search::{
         fuzz::{
             Areas, Campaign, Corpus, DrawOptions, LAG, Limits, Proposal, RunFeedback, Search, Series, Shard,
-            StrategyKind, Watcher,
+            StrategyKind,
         },
         shrink::{self, ShrinkOptions, shrink},
     },
@@ -145,14 +145,8 @@ fn the_guided_strategy_reaches_features_that_uniform_does_not() {
         let mut search = campaign.search();
         let mut reached = BTreeSet::new();
         while let Some(proposal) = search.propose() {
-            let tried = campaign.try_one(&proposal);
-            let coverage = tried.coverage.clone().unwrap_or_else(|| {
-                let watcher = Watcher::of(&proposal.scenario);
-                let readers = vec![watcher.reader()];
-                let options = Options { engine: Engine::Direct, readers, ..Options::default() };
-                simulate(&proposal.scenario, proposal.seed, options);
-                watcher.seen()
-            });
+            let tried = campaign.try_one(&Proposal { watched: true, ..proposal.clone() });
+            let coverage = tried.coverage.as_ref().expect("the run was watched");
             reached.extend(coverage.moments.iter().map(|moment| moment.feature));
             search.told(&proposal, Some(RunFeedback::of(&tried)));
         }

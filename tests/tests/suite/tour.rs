@@ -8,7 +8,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use trial_tests::root;
+use trial_tests::{root, searched};
 
 /// A command of the tour: the words after `trial`.
 struct Shown {
@@ -106,10 +106,15 @@ fn each_command_of_the_tour_does_what_it_says() {
             other => panic!("the test does not know the command `{other}`: {text}"),
         };
         // A campaign of minutes is run for a second.
-        let words = match text.split_once("--time ") {
+        let mut words = match text.split_once("--time ") {
             Some((before, _)) => format!("{before}--time 1s").split(' ').map(str::to_string).collect(),
             None => words,
         };
+        // These search for up to a minute, which they get at night.
+        if searched(0, 1) == 0 && ["explain", "shrink"].contains(&words[0].as_str()) {
+            words.extend(["--runs=30".into(), "--time=0s".into()]);
+            words.extend((words[0] == "explain").then(|| "--forks=2".into()));
+        }
         let (code, said) = ended(&dir, &words);
         assert!(code == expected && said.contains(sign), "`{text}` ended with {code}:\n{said}");
     }

@@ -84,6 +84,9 @@ pub fn one_of(names: &[&str]) -> String {
 /// The names with the smallest edit distance from `wrong`, if that is small enough for a typo.
 pub(crate) fn similar<'a>(wrong: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let lower = wrong.to_lowercase();
+    // The distance is at least the difference of the lengths, which is cheaper.
+    let length = lower.chars().count();
+    let names = names.filter(|name| name.chars().count().abs_diff(length) <= 1 + name.chars().count() / 4);
     let near = names.map(|name| (strsim::damerau_levenshtein(&lower, &name.to_lowercase()), name));
     let near: Vec<_> = near.filter(|(distance, name)| *distance <= 1 + name.chars().count() / 4).collect();
     let least = near.iter().map(|it| it.0).min();

@@ -95,8 +95,8 @@ fn write(it: &Lessons, dir: &Path, output: &mut Output) -> Result<Option<Vec<Sit
 /// Refuses a directory with files of others.
 fn may_write(dir: &Path) -> Result<(), String> {
     let shown = path(dir);
-    if dir.exists() && !dir.is_dir() {
-        return Err(format!("{shown} is a file; --site needs a directory"));
+    if let Some(file) = dir.ancestors().find(|it| it.exists() && !it.is_dir()) {
+        return Err(format!("{} is a file; --site needs a directory", path(file)));
     }
     let is_empty = fs::read_dir(dir).map_or(true, |mut entries| entries.next().is_none());
     let is_own = fs::read_to_string(dir.join("index.html")).is_ok_and(|text| text.contains(MARK));
