@@ -327,7 +327,7 @@ pub enum Event {
         /// The in-sync replicas.
         isr: NodeSet,
     } = 15,
-    /// `isr.refuse`: An ISR proposal was refused or not answered.
+    /// `isr.refuse`: An ISR proposal was rejected or got no response.
     IsrProposalFailed {
         /// The partition.
         partition: TopicPartition,
@@ -338,7 +338,7 @@ pub enum Event {
         /// Whether the leader tries again.
         retried: bool,
     } = 16,
-    /// `produce.answer`: A leader answers a produce request for one partition.
+    /// `produce.answer`: A leader responds to a produce request for one partition.
     ProduceAnswered {
         /// The partition.
         partition: TopicPartition,
@@ -382,7 +382,7 @@ pub enum Event {
         /// The read limit: the high watermark for a consumer, the log end for a replica.
         bound: Offset,
     } = 19,
-    /// `fetch.refuse`: A broker refuses to read a partition for a fetch.
+    /// `fetch.refuse`: A broker rejects the fetch of a partition.
     FetchRefused {
         /// The partition.
         partition: TopicPartition,
@@ -664,7 +664,7 @@ pub enum Event {
         /// The record's timestamp.
         timestamp: Timestamp,
     } = 46,
-    /// `produce.ack`: A producer is told that a record was appended.
+    /// `produce.ack`: A producer receives the acknowledgement of a record.
     RecordAcked {
         /// The record.
         tag: RecordTag,
@@ -1081,7 +1081,7 @@ pub enum Event {
         /// The committed offset: the next one to read.
         offset: Offset,
     } = 71,
-    /// `commit.fail`: A consumer's commit failed, or was not answered.
+    /// `commit.fail`: A consumer's commit failed, or got no response.
     CommitFailed {
         /// The group.
         group: GroupId,
@@ -1204,7 +1204,7 @@ pub enum Event {
         /// Where the group goes on in the target.
         downstream: Offset,
     } = 116,
-    /// `mirror.fail`: A copy was refused. The mirror copies nothing more until it starts again.
+    /// `mirror.fail`: A copy was rejected. The mirror copies nothing more until it starts again.
     MirrorFailed {
         /// The topic in the source cluster.
         topic: TopicName,
@@ -1271,7 +1271,7 @@ pub enum Event {
         /// Who has asked for what.
         decision: Box<AccessDecision>,
     } = 140,
-    /// `acl.deny`: A server refuses a request, or a part of it, for lack of a right.
+    /// `acl.deny`: A server denies a request, or a part of it: authorization failed.
     AccessDenied {
         /// Who has asked for what.
         decision: Box<AccessDecision>,
@@ -1364,7 +1364,7 @@ pub enum Event {
         /// `share.delivery.count.limit`
         limit: u16,
     } = 210,
-    /// `share.change`: Records of a share group are acknowledged or given back. The leader begins to write that down.
+    /// `share.change`: Records of a share group are acknowledged or released. The leader begins to persist that.
     ShareChanged {
         /// The share group.
         group: GroupId,
@@ -1634,7 +1634,7 @@ pub enum Event {
         /// The disk that it was moved from.
         from: Option<DiskId>,
     } = 124,
-    /// `log.move`: A broker begins to copy a log to another of its directories, or gives the copy up.
+    /// `log.move`: A broker begins to copy a log to another of its directories, or cancels the copy.
     LogMoving {
         /// The partition.
         partition: TopicPartition,
@@ -1771,7 +1771,7 @@ pub enum Event {
         /// How many records these are.
         records: u32,
     } = 206,
-    /// `program.commit`: A program is told that another offset is committed.
+    /// `program.commit`: A program's commit of another offset is acknowledged.
     ProgramCommitted {
         /// The group.
         group: GroupId,
@@ -1780,12 +1780,12 @@ pub enum Event {
         /// The next offset to read.
         offset: Offset,
     } = 207,
-    /// `program.rebalance`: A program joins its group again, or is told other partitions.
+    /// `program.rebalance`: A program joins its group again, or is assigned other partitions.
     ProgramRebalances {
         /// The group.
         group: GroupId,
     } = 208,
-    /// `admin.done`: An operator's request was answered.
+    /// `admin.done`: An operator's request got its response.
     AdminDone {
         /// The request.
         what: String,
@@ -1799,7 +1799,7 @@ pub enum Event {
         /// The error.
         error: DiskError,
     } = 76,
-    /// `node.halt`: A process ends itself.
+    /// `node.halt`: A process exits: after a controlled shutdown, or on a fatal error.
     Halted {
         /// The reason.
         why: HaltReason,

@@ -157,7 +157,7 @@ museum! {
     /// KAFKA-16952: a broker that repeats its registration, because it got no answer, is treated as
     /// restarted.
     ReregisterBumpsBrokerEpoch = "reregister-bumps-broker-epoch", "KAFKA-16952", "epochs_increase",
-        "a live broker is fenced, and its requests with the old broker epoch are refused";
+        "a live broker is fenced, and its requests with the old broker epoch are rejected";
     /// KAFKA-18106: if a broker crashes and registers again within its session, its partitions keep their
     /// leader epochs and ISRs.
     UncleanReregisterNoEpochBump = "unclean-reregister-no-epoch-bump", "KAFKA-18106",
@@ -222,13 +222,13 @@ museum! {
     /// Bufstream 0.1.0 (Jepsen): a leader answers a duplicate batch with offset zero, instead of the offset
     /// of the first copy.
     SpuriousZeroOffset = "spurious-zero-offset", "Bufstream 0.1.0", "acked_offset_holds_the_record",
-        "a producer is told an offset that holds another record";
+        "a producer receives an offset that holds another record";
     /// KAFKA-19012: the producer reuses the buffer of an expired batch while the network is still sending it.
     BufferReusedWhileInFlight = "buffer-reused-while-in-flight", "KAFKA-19012", "no_phantom_records",
         "records of one partition are written to another";
     /// librdkafka #4686: a consumer that resumes a partition goes back to the start of its last fetch.
     ResumeAtStaleFetchPosition = "resume-at-stale-fetch-position", "librdkafka #4686", "reads_never_go_back",
-        "records are delivered again after a pause";
+        "records are redelivered after a pause";
     /// KAFKA-3410: a follower whose log is longer than the leader's stops its process.
     LogTruncationNotAllowed = "log-truncation-not-allowed", "KAFKA-3410", "no_panics",
         "a broker stops where it only had to truncate its log";
@@ -263,7 +263,7 @@ museum! {
         "a broker with an empty disk joins the ISR";
     /// KAFKA-12367: a leader takes a new ISR from metadata, but keeps the old partition epoch.
     PartitionEpochNotPropagated = "partition-epoch-not-propagated", "KAFKA-12367", "isr_is_full",
-        "the controller refuses all further ISR proposals of this leader as outdated";
+        "the controller rejects all further ISR proposals of this leader as outdated";
     /// KAFKA-13790: every metadata change of a partition makes the leader start over in the same epoch.
     PartitionUpdateResetsEpochState = "partition-update-resets-epoch-state", "KAFKA-13790",
         "leader_has_all_committed",
@@ -364,7 +364,7 @@ museum! {
     /// KAFKA-16371: if a commit is refused for one partition, the offsets of the others stay marked as
     /// pending.
     PendingCommitLeak = "pending-commit-leak", "KAFKA-16371", "consumers_reach_the_end",
-        "requests for the committed offsets of a group are refused forever";
+        "requests for the committed offsets of a group are rejected forever";
     /// KAFKA-14196: a member continues to return records while it commits its offsets for the last time
     /// before a rebalance.
     FetchContinuesDuringRevokeCommit = "fetch-continues-during-revoke-commit", "KAFKA-14196",
@@ -394,7 +394,7 @@ museum! {
     /// KAFKA-16249: when there is a newer target assignment, the coordinator ignores which partitions a
     /// member has given up.
     RevocationAckMissed = "revocation-ack-missed", "KAFKA-16249", "groups_become_stable",
-        "a group waits forever for partitions that were given up long ago";
+        "a group waits forever for partitions that were revoked long ago";
     /// KAFKA-17306: a coordinator expects a record about each member before the tombstone that removes it.
     ReplayAssumesRecordOrder = "replay-assumes-record-order", "KAFKA-17306", "coordinators_are_there",
         "a coordinator cannot load its log after a cleaning";
@@ -423,7 +423,7 @@ museum! {
         "a transaction never gets its remaining markers";
     /// KAFKA-5351: if the coordinator cannot write a new state, the transactional id stays marked as changing.
     PendingStateNotCleared = "pending-state-not-cleared", "KAFKA-5351", "no_hanging_transactions",
-        "all later requests for the transactional id are refused";
+        "all later requests for the transactional id are rejected";
     /// KAFKA-5131: a new coordinator does not go on with transactions whose outcome is decided.
     PrepareNotResumedOnFailover = "prepare-not-resumed-on-failover", "KAFKA-5131", "no_hanging_transactions",
         "a transaction never gets its markers";
@@ -537,7 +537,7 @@ museum! {
         "the other partitions are never read";
     /// A mutant: acks=all needs one replica more than `min.insync.replicas`.
     MinIsrOffByOne = "min-isr-off-by-one", "none: a mutant", "writes_complete",
-        "a partition with exactly enough in-sync replicas refuses acks=all writes";
+        "a partition with exactly enough in-sync replicas rejects acks=all writes";
     /// A mutant: every restart of a broker counts as a restart after a clean shutdown.
     UncleanRestartCountsAsClean = "unclean-restart-counts-as-clean", "none: a mutant", "unclean_replica_is_excluded",
         "a replica that lost records can still be elected";
@@ -766,7 +766,7 @@ museum! {
         "a transaction never ends in one partition";
     /// A mutant: the producer reports the base offset of a batch for each of its records.
     AckRepeatsBaseOffset = "ack-repeats-base-offset", "none: a mutant", "acked_offset_holds_the_record",
-        "the application is told an offset that holds another record";
+        "the application receives an offset that holds another record";
     /// A mutant: a leader backs off after a failed ISR proposal, but sets no timer.
     ProposalBackoffNeverEnds = "proposal-backoff-never-ends", "none: a mutant", "clients_make_progress",
         "the broker never sends an ISR proposal again";
@@ -844,13 +844,13 @@ museum! {
         "a client works on without a valid token";
     /// KAFKA-13649: a starting broker decides by the ACLs that it has read so far.
     AuthorizerDecidesBeforeLoading = "authorizer-decides-before-loading", "KAFKA-13649", "decisions_follow_acls",
-        "a restarted broker refuses clients that have the right";
+        "a restarted broker denies clients that are authorized";
     /// KAFKA-13889: a broker that gets the creation and the removal of an ACL together fails to apply them.
     AclCreatedAndRemovedInOneDelta = "acl-created-and-removed-in-one-delta", "KAFKA-13889", "servers_agree_on_acls",
         "one broker misses other changes of ACLs for good";
     /// KAFKA-13668: a producer whose InitProducerId is refused for lack of a right never asks again.
     RefusedProducerIdIsFatal = "refused-producer-id-is-fatal", "KAFKA-13668", "clients_make_progress",
-        "the producer stays dead although it has the right by now";
+        "the producer stays dead although it is authorized by now";
     /// KAFKA-13697: the authorizer compares the operation `All` like any other.
     AclForAllOperationsIgnored = "acl-for-all-operations-ignored", "KAFKA-13697", "decisions_follow_acls",
         "an ACL for all operations neither allows nor denies";
@@ -865,10 +865,10 @@ museum! {
         "a record that crashes its application is delivered without end";
     /// KAFKA-17541: records are always delivered again as the batch in which they were first acquired.
     SharePoisonTakesItsBatch = "share-poison-takes-its-batch", "KAFKA-17541", "last_delivery_is_alone",
-        "good records are given up with the one that always fails";
+        "good records are archived with the one that always fails";
     /// KAFKA-19632: a new leader fills a gap in its loaded state up to the end of a batch of the log.
     ShareNewBatchOverlapsLoadedState = "share-new-batch-overlaps-loaded-state", "KAFKA-19632", "shared_records_stay_done",
-        "acknowledged records are delivered again";
+        "acknowledged records are redelivered";
     /// KAFKA-17351: released records that compaction has removed stay available.
     ShareCompactedBatchStaysAvailable = "share-compacted-batch-stays-available", "KAFKA-17351", "share_groups_finish",
         "the group stops when its window of locks is full";

@@ -688,7 +688,7 @@ fn report(
         violations.insert(0, panic.into_violation(ended));
     }
     if let Some((at, node, why)) = programs.fatal.first().filter(|_| !options.without.contains("no_panics")) {
-        let headline = format!("{node} has ended itself: {why}");
+        let headline = format!("{node} has halted: {why}");
         violations
             .insert(0, Violation { at: *at, ..Violation::new(Finding::RunPanicked, headline).by(*node) });
     }

@@ -281,7 +281,7 @@ test('a cluster gets racks, and a click on a rack hits all its brokers', async (
   assert.deepEqual(await tab.value(`[...document.querySelectorAll('.in-rack')].map(it => it.textContent)`), ['eu', 'us', 'us']);
   const faults = {
     power: /^power loss of rack us \(broker-2, broker-3\)/,
-    cut: /^cut broker-2 broker-3 \| all others/,
+    cut: /^network partition between broker-2 broker-3 and all others/,
     slow: /^slow rack us \(broker-2, broker-3\)/,
   };
   for (const [tool, what] of Object.entries(faults)) {

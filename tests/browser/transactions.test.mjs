@@ -89,7 +89,7 @@ test('the transactional ids have the state of their coordinator, and a replaced 
     assert.equal(epoch, `${number} of producer ${producer}`);
   }
   await go(tab, 'billing-1 node.resume');
-  assert.match(await text(tab, 'transactions'), /billing-11 ✗ out of date: its records are refusednumber 2 is open/);
+  assert.match(await text(tab, 'transactions'), /billing-11 ✗ out of date: its records are rejectednumber 2 is open/);
   const link = '#transactions [data-event]';
   const event = await tab.value(`document.querySelector('${link}').dataset.event`);
   await tab.value(`document.querySelector('${link}').click()`);

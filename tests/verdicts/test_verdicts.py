@@ -62,6 +62,22 @@ def test_lag_fails_for_a_hung_consumer(trial):
     result.expect("FAIL", "FAIL lag", "had fetched the record, and did not commit it")
 
 
+@pytest.mark.parametrize(
+    ("stall", "limits", "verdict"),
+    [
+        (12, {"max": "10s"}, "INCONCLUSIVE"),
+        (12, {"p99": "2s"}, "INCONCLUSIVE"),
+        (12, {"max": "20s"}, "PASS"),
+        (0, {"p99": "2s"}, "PASS"),
+    ],
+)
+def test_the_wire_cannot_decide_lag_if_a_commit_is_later_than_the_limit_and_an_auto_commit(
+    trial, stall, limits, verdict
+):
+    result = trial(f"services.py stalls {stall}", require=[{"lag": limits}]).expect(verdict)
+    assert ("lag is undecided: ledger fetched records in time" in result.text) == (verdict != "PASS")
+
+
 @pytest.mark.parametrize(("required", "offset"), [("no_gaps", 40), ("no_repeats", 0), ("no_rewinds", 0)])
 def test_a_seek_breaks_a_requirement(trial, required, offset):
     trial(f"services.py seeks {offset}", require=[required]).expect("FAIL", f"FAIL {required}")

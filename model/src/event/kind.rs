@@ -118,11 +118,11 @@ kinds! {
     MarkerAppended(partition) = "txn.marker" by Server, "A leader appends the end of a transaction to a partition.";
     IsrProposed(partition) = "isr.propose" by Server, "A leader proposes another ISR to the controller.";
     IsrAdopted(partition) = "isr.adopt" by Server, "A leader learns of the ISR that the controller has committed.";
-    IsrProposalFailed(partition) = "isr.refuse" by Server, "An ISR proposal was refused or not answered.";
-    ProduceAnswered(partition) = "produce.answer" by Server, "A leader answers a produce request for one partition.";
-    DuplicateAnswered(partition) = "produce.duplicate" by Server, "A leader recognises a batch that it has already appended, and answers with the offsets of the first copy.";
+    IsrProposalFailed(partition) = "isr.refuse" by Server, "An ISR proposal was rejected or got no response.";
+    ProduceAnswered(partition) = "produce.answer" by Server, "A leader responds to a produce request for one partition.";
+    DuplicateAnswered(partition) = "produce.duplicate" by Server, "A leader recognises a batch that it has already appended, and responds with the offsets of the first copy.";
     ReadServed(partition) = "fetch.read" by Server, "A broker or controller returns records to a fetch.";
-    FetchRefused(partition) = "fetch.refuse" by Server, "A broker refuses to read a partition for a fetch.";
+    FetchRefused(partition) = "fetch.refuse" by Server, "A broker rejects the fetch of a partition.";
     DivergenceFound(partition) = "fetch.diverge" by Server, "A leader finds that a follower's log has diverged from its own.";
     BrokerStateChanged = "broker.state" by Server, "A broker changes its state.";
     BrokerEpochReceived = "broker.register" by Server, "A broker is registered and learns its broker epoch.";
@@ -152,7 +152,7 @@ kinds! {
     SnapshotWritten = "snapshot.write" by Server, "A metadata snapshot is complete and durable.";
     SnapshotLoaded = "snapshot.load" by Server, "A node loads a metadata snapshot.";
     RecordSent(partition) = "produce.send" by Client, "A producer adds a record to a batch.";
-    RecordAcked(partition) = "produce.ack" by Client, "A producer is told that a record was appended.";
+    RecordAcked(partition) = "produce.ack" by Client, "A producer receives the acknowledgement of a record.";
     RecordFailed(partition) = "produce.fail" by Client, "A producer reports to its application that a record failed.";
     BatchRetried(partition) = "produce.retry" by Client, "A producer sends a batch again.";
     ProducerEpochRaised = "producer.epoch" by Client, "A producer gets its id and epoch, or raises the epoch (KIP-360).";
@@ -191,7 +191,7 @@ kinds! {
     Processed(partition) = "consume.process" by Client, "A consumer's application has processed records.";
     CommitSent(partition group) = "commit.send" by Client, "A consumer commits an offset.";
     CommitAcked(partition group) = "commit.ack" by Client, "A consumer learns that its commit succeeded.";
-    CommitFailed(partition group) = "commit.fail" by Client, "A consumer's commit failed, or was not answered.";
+    CommitFailed(partition group) = "commit.fail" by Client, "A consumer's commit failed, or got no response.";
     CommittedAsked(group) = "commit.ask" by Client, "A consumer asks for the committed offsets of its group.";
     CommittedTold(partition group) = "commit.told" by Client, "A consumer gets the committed offset of its group.";
     RecordForwarded(partition) = "process.forward" by Client, "A processor has read a record and sends its result to the output topic.";
@@ -206,20 +206,20 @@ kinds! {
     ProgramSynced = "program.sync" by Client, "A program has synced a file.";
     ProgramRefused = "program.refuse" by Client, "The simulation refuses a program an address, a change of a file or a system call.";
     ProgramFetched(partition) = "program.fetch" by Client, "A program's client library gets records.";
-    ProgramCommitted(partition group) = "program.commit" by Client, "A program is told that another offset is committed.";
-    ProgramRebalances(group) = "program.rebalance" by Client, "A program joins its group again, or is told other partitions.";
+    ProgramCommitted(partition group) = "program.commit" by Client, "A program's commit of another offset is acknowledged.";
+    ProgramRebalances(group) = "program.rebalance" by Client, "A program joins its group again, or is assigned other partitions.";
     MirrorResumed = "mirror.resume" by Client, "A mirror begins to copy a partition.";
     RecordMirrored = "mirror.copy" by Client, "A mirror has read a record and sends its copy.";
     MirrorStored = "mirror.store" by Client, "A mirror stores how far it has copied a partition.";
     OffsetTranslated(group) = "mirror.checkpoint" by Client, "A mirror translates the committed offset of a group.";
-    MirrorFailed = "mirror.fail" by Client, "A copy was refused. The mirror copies nothing more until it starts again.";
+    MirrorFailed = "mirror.fail" by Client, "A copy was rejected. The mirror copies nothing more until it starts again.";
     RequestDone = "request.done" by Server, "A server with simulated threads has sent the response to a request.";
     QuotaChanged = "quota.change" by Server, "A committed metadata record sets or removes a quota.";
     QuotaUsed = "quota.use" by Server, "A broker counts a request of a client with a quota.";
     ClientThrottled = "quota.throttle" by Server, "A broker tells a client above its quota to wait, and reads nothing from its connection meanwhile.";
     AclChanged = "acl.change" by Server, "A committed metadata record adds or removes an ACL.";
     AccessAllowed = "acl.allow" by Server, "A server allows an operation, for the first time since its ACLs have changed.";
-    AccessDenied = "acl.deny" by Server, "A server refuses a request, or a part of it, for lack of a right.";
+    AccessDenied = "acl.deny" by Server, "A server denies a request, or a part of it: authorization failed.";
     PasswordChanged = "scram.change" by Server, "A committed metadata record sets or removes a password of SCRAM.";
     CredentialsInstalled = "auth.install" by Server, "A process starts with a certificate, a truststore and a password, or they change.";
     Authenticated = "auth.ok" by Server, "A server accepts a connection, or a new authentication on it.";
@@ -228,7 +228,7 @@ kinds! {
     SessionEnded = "auth.expire" by Server, "A server closes a connection, because a request comes after the end of its session.";
     SharePartitionLoaded(group partition) = "share.load" by Server, "A leader has read the state of a share group. It knows no locks.";
     ShareAcquired(group partition) = "share.acquire" by Server, "A leader locks records for a member of a share group.";
-    ShareChanged(group partition) = "share.change" by Server, "Records of a share group are acknowledged or given back. The leader begins to write that down.";
+    ShareChanged(group partition) = "share.change" by Server, "Records of a share group are acknowledged or released. The leader begins to persist that.";
     ShareWritten(group partition) = "share.write" by Server, "The share coordinator has written such a change, or the leader gives up on it.";
     ShareLockExpired(group partition) = "share.expire" by Server, "The lock of records in a share group has ended without an acknowledgement.";
     ShareRenewed(group partition) = "share.renew" by Server, "A member of a share group gets a new lock for records that it still works on.";
@@ -251,12 +251,12 @@ kinds! {
     ZooKeeperSessionChanged = "zk.session" by Server, "A client of ZooKeeper connects, loses its connection, or learns that its session has expired.";
     ZooKeeperAnswered = "zk.answer" by Server, "A client of ZooKeeper gets the result of an operation.";
     ZooKeeperWatchFired = "zk.watch" by Server, "A client of ZooKeeper learns that a znode which it watches has changed.";
-    ControlRequestHandled = "controller.request" by Server, "A broker on ZooKeeper carries out or refuses a LeaderAndIsr, UpdateMetadata or StopReplica.";
+    ControlRequestHandled = "controller.request" by Server, "A broker on ZooKeeper applies or rejects a LeaderAndIsr, UpdateMetadata or StopReplica.";
     LiveBrokersForgotten = "controller.forget" by Server, "A late UpdateMetadata makes a broker on ZooKeeper forget brokers that it knew as live.";
-    AdminDone = "admin.done" by Client, "An operator's request was answered.";
+    AdminDone = "admin.done" by Client, "An operator's request got its response.";
     ReplicaThrottled(partition) = "replica.throttle" by Server, "A replica waits for the quota of replication. Its leader or the replica itself reports it.";
     LogPlaced(partition) = "log.place" by Server, "A broker with several log directories has loaded or created a log in one of them, or has moved it there.";
-    LogMoving(partition) = "log.move" by Server, "A broker begins to copy a log to another of its directories, or gives the copy up.";
+    LogMoving(partition) = "log.move" by Server, "A broker begins to copy a log to another of its directories, or cancels the copy.";
     LogDirFailed = "dir.offline" by Server, "A log directory of a broker has failed, and the others go on.";
     ReplicaOffline(partition) = "replica.offline" by Server, "A replica is in a log directory that has failed.";
     DirectoryAssigned(partition) = "dir.assign" by Server, "A committed metadata record says in which log directory a broker has its replica.";
@@ -268,7 +268,7 @@ kinds! {
     VotersChanged = "quorum.voters" by Server, "A controller has other voters in its log, committed or not.";
     AdminStep = "admin.step" by Client, "An operator goes on with work that takes several requests. `admin.done` ends it.";
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
-    Halted = "node.halt" by Server, "A process ends itself.";
+    Halted = "node.halt" by Server, "A process exits: after a controlled shutdown, or on a fatal error.";
     ProgramWrote = "program.write" by Client, "A program has changed a file or its name. The seed picks these among all changes.";
 }
 

@@ -536,7 +536,7 @@ impl fmt::Display for EventText<'_> {
                 write!(f, "{} from {from} to {disk}", Named(n, partition))
             }
             Event::LogMoving { partition, to: Some(to) } => write!(f, "{} to {to}", Named(n, partition)),
-            Event::LogMoving { partition, to: None } => write!(f, "{} given up", Named(n, partition)),
+            Event::LogMoving { partition, to: None } => write!(f, "{} cancelled", Named(n, partition)),
             Event::LogDirFailed { disk } => write!(f, "{disk}"),
             Event::ReplicaOffline { partition, disk } => write!(f, "{} on {disk}", Named(n, partition)),
             Event::DirectoryAssigned { partition, broker, disk, .. } => {

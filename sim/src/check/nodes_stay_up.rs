@@ -13,7 +13,7 @@ use super::{Check, Finding, Found, Hears, Label, Scene, Unsettled, Violation, de
 
 declare! {
     liveness(nodes_stay_up, "L-up");
-    about "Once faults are over, no broker or controller ends itself again and again because its disk fails or is full.";
+    about "Once faults are over, no broker or controller halts again and again because its disk fails or is full.";
     judged_by Check: NodesStayUp::default();
     leads_to [];
     finds DiskFailsAfterEachStart "{node} ends itself after each start" as Noticed at [DiskFailed]
@@ -59,7 +59,7 @@ impl Check for NodesStayUp {
             .find(|(_, trouble)| trouble.last >= settling_since && scene.at.since(trouble.last) < HEALTHY)?;
         let DiskTrouble { last, times, file, error } = trouble;
         let violation =
-            Violation::new(Finding::DiskFailsAfterEachStart, format!("{node} ends itself after each start"));
+            Violation::new(Finding::DiskFailsAfterEachStart, format!("{node} halts after each start"));
         let line = format!("{file}: {error}, {times} times since faults are over, last at {last}s");
         Some(violation.because(format!("{error} on its disk")).by(*node).line(Label::File, line))
     }

@@ -64,7 +64,7 @@ impl Check for RefusedClientsRecover {
                 format!("{}s, {} lacked {} on {resource}", refused.at, peer.principal, operation.name());
             let wrong = Violation::new(
                 Finding::ProducerStaysRefused,
-                format!("{name} has the right by now, and its records still fail"),
+                format!("{name} is authorized by now, and its records still fail"),
             );
             Some(
                 wrong

@@ -1,16 +1,22 @@
 //! What a run leaves open about a program, because the wire does not show the inside of its process.
 
+use std::time::Duration;
+
 use trial_model::time::Instant;
 
 use super::{
-    ledger::Ledger,
-    require::{Requirement, WaitLimits},
+    ledger::{Ledger, ReaderKind},
+    require::{LagLimits, Requirement, WaitLimits, limit_note},
+    totals::Waits,
 };
 use crate::{
     scenario::Scenario,
     trace::names::VERIFY,
-    words::{moment, records},
+    words::{brief, moment, records},
 };
+
+/// The default `auto.commit.interval.ms`, and a second for the next poll and the request.
+const AUTO_COMMIT: Duration = Duration::from_secs(6);
 
 /// Why a run in which nothing has failed is no pass.
 pub(super) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<String> {
@@ -26,6 +32,7 @@ pub(super) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Stri
             Requirement::NoRepeats => redelivered(ledger),
             Requirement::NoGaps if scenario.verify.is_none() => left_behind(ledger),
             Requirement::Wait(limits) => held_back(ledger, limits),
+            Requirement::Lag(limits) => committed_late(ledger, limits),
             _ => None,
         };
         Some(format!("{} is undecided: {}", it.info().name, why?))
@@ -54,6 +61,23 @@ fn left_behind(ledger: &Ledger<'_>) -> Option<String> {
         (open > 0).then(|| {
             format!("{} restarted after {} without their commit. {advice}", reader.name, records(open))
         })
+    })
+}
+
+/// A program processes a record between its fetch and its commit, and `lag` has judged the fetch. A commit that is as prompt
+/// as an auto-commit raises no doubt: otherwise no consumer with default configs could pass a limit below five seconds.
+fn committed_late(ledger: &Ledger<'_>, limits: &LagLimits) -> Option<String> {
+    let groups = ledger.readers().filter(|it| it.kind == ReaderKind::ProgramGroup);
+    groups.filter(|it| limits.group.as_ref().is_none_or(|name| *name == it.name)).find_map(|reader| {
+        let latencies = ledger.consumed(&reader).filter_map(|it| {
+            let ((from, fetched), committed) = (it.latency?, it.handling.committed_at);
+            let until = if committed > fetched + AUTO_COMMIT { committed } else { fetched };
+            Some(until.0.saturating_sub(from.0))
+        });
+        let (what, took, limit) = limits.exceeded_by(Waits::of(latencies.collect())?)?;
+        let latency = format!("{what} {} {}", brief(took), limit_note(limit));
+        let doubt = "The wire does not show when it processed them";
+        Some(format!("{} fetched records in time, and committed them late: {latency}. {doubt}", reader.name))
     })
 }
 

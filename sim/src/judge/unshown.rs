@@ -191,7 +191,7 @@ impl Attempts {
         }
     }
 
-    /// An operator's request was answered. `what` describes the request.
+    /// An operator's request got its response. `what` describes the request.
     pub fn answered(&mut self, what: &str, error: Option<ErrorCode>) {
         if let (Some(topic), Some(error)) = (what.strip_prefix("create topic "), error) {
             self.refused.insert(topic.into(), error);

@@ -102,7 +102,7 @@ pub struct Scenario {
     /// file, or from `{repository}`, the root of the git repository. Default: the folder of this file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
-    /// Faults that begin at a given time or event: crashes, network cuts, slow disks and others.
+    /// Faults that begin at a given time or event: crashes, network partitions, slow disks and others.
     #[serde(default)]
     pub faults: Vec<Fault>,
     /// More faults, drawn at random from the seed.

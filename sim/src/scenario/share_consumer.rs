@@ -88,7 +88,7 @@ pub enum OnFailure {
     Restart,
     /// It releases the record for another attempt. This needs `"explicit"`.
     Release,
-    /// It rejects the record, which is then given up. This needs `"explicit"`.
+    /// It rejects the record, which is then archived. This needs `"explicit"`.
     Reject,
 }
 

@@ -1,11 +1,14 @@
-//! The `metadata.version` with which a cluster begins.
+//! The versions of Kafka that servers run, and the `metadata.version` with which a cluster begins.
+
+use std::collections::BTreeMap;
 
 use trial_model::{
     config::{ConfigValue, MetadataVersion, Release},
     units::NodeId,
 };
 
-use super::file::{Config, Topology};
+use super::file::{Action, Config, Scenario, Topology};
+use crate::simulate::AllNodes;
 
 const KAFKA_VERSION: &str = "kafka.version";
 
@@ -32,5 +35,29 @@ impl Topology {
         set.unwrap_or_else(|| {
             servers.map(|node| self.release_of(node)).min().unwrap_or_default().metadata_version()
         })
+    }
+}
+
+impl Scenario {
+    /// The version or folder of each Apache Kafka that a server runs at some time. Empty for a run of the model.
+    pub fn kafka_versions(&self) -> BTreeMap<Release, &str> {
+        let Some(kafka) = &self.kafka else { return BTreeMap::new() };
+        let first = AllNodes::of(self).servers.into_iter().map(|node| self.topology.release_of(node));
+        let later = self
+            .faults
+            .iter()
+            .filter_map(|fault| if let Action::Upgrade(it) = &fault.act { it.release() } else { None });
+        first.chain(later).map(|it| (it, last_release_of(it).unwrap_or(&kafka.version))).collect()
+    }
+}
+
+/// The release that runs where a scenario has an older `kafka.version` than the newest.
+fn last_release_of(release: Release) -> Option<&'static str> {
+    match release {
+        Release::V3_9 => Some("3.9.1"),
+        Release::V4_0 => Some("4.0.1"),
+        Release::V4_1 => Some("4.1.1"),
+        Release::V4_2 => Some("4.2.0"),
+        Release::V4_3 => None,
     }
 }

@@ -106,7 +106,7 @@ pub struct Producer {
     pub max_in_flight: Option<u32>,
     /// Records that each of the clients sends, such as `"400/s"`.
     pub rate: Rate,
-    /// How keys are drawn. If left out, records have no key.
+    /// How keys are chosen. If left out, records have no key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Keys>,
     /// Share of records that are tombstones: they have a key and no value, as compacted topics use to delete a key.
@@ -216,7 +216,7 @@ impl JsonSchema for Acks {
     }
 }
 
-/// How the keys of records are drawn. The keys are `k-0`, `k-1` …
+/// How the keys of records are chosen. The keys are `k-0`, `k-1` …
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Keys {
@@ -309,7 +309,7 @@ pub enum CommitPolicy {
     /// The application commits synchronously after it has processed the records of a poll. After a crash, records may
     /// be processed twice.
     After,
-    /// The application commits after it has processed the records of a poll, and does not wait for the answer.
+    /// The application commits after it has processed the records of a poll, and does not wait for the response.
     AfterAsync,
     /// The application does not commit. A `commit` step still does.
     Never,
@@ -375,7 +375,7 @@ pub enum ConsumerAction {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommitNow {
-    /// If true, the application waits for the answer (`commitSync`). Default: false (`commitAsync`).
+    /// If true, the application waits for the response (`commitSync`). Default: false (`commitAsync`).
     #[serde(default)]
     pub sync: bool,
 }

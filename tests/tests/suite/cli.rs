@@ -85,7 +85,7 @@ fn a_run_passes_and_leaves_its_directory() {
         text.starts_with("small   seed 0x1   1 controller, 3 brokers, 2 clients\n"),
         "unexpected output:\n{text}"
     );
-    assert!(text.contains("\nPASS   4 of 4 checks   "), "unexpected output:\n{text}");
+    assert!(text.contains("\nPASS   4 checks passed   "), "unexpected output:\n{text}");
     for name in ["scenario.json", "result.json", "report.txt", "trace.jsonl.zst"] {
         assert!(dir.join(name).is_file(), "{name}");
     }

@@ -559,3 +559,16 @@ fn explain_prints_the_chain_at_once_and_ends_when_interrupted() {
     assert!(rest.iter().any(|line| line.contains("◀ wrong")), "{rest:?}");
     assert_eq!(child.wait().expect("ends").code(), Some(130));
 }
+
+#[test]
+fn explain_counts_the_events_that_run_counts() {
+    let (project, name) =
+        (trial_tests::project!("counted-events"), "museum/truncate-to-local-hw+truncate-to-local-hw");
+    let count = |words: &str, after: &str| {
+        let text = project.trial(words).1;
+        let (before, _) = text.split_once(after).unwrap_or_else(|| panic!("{text}"));
+        before.rsplit(' ').next().map(str::to_owned)
+    };
+    let of_run = count(&format!("run {name}"), " events trace");
+    assert_eq!(count("explain --time 0s --runs 1 --forks 0", " events matter"), of_run);
+}

@@ -78,3 +78,19 @@ fn clients_that_wait_longer_send_less() {
     };
     assert_eq!(sent(0) - sent(2), 100);
 }
+
+#[test]
+fn the_header_names_the_versions_that_the_servers_run() {
+    let mut scenario = trial_tests::scenario("kafka/failover");
+    scenario.kafka = Some(trial::scenario::file::Kafka::of("4.3.0"));
+    let versions = |scenario: &trial::Scenario| {
+        let header = trial::report::human::head(scenario, trial::scenario::values::Seed(1));
+        header.split_once("on Apache Kafka ").unwrap().1.to_owned()
+    };
+    let old = || trial::scenario::values::Setting("3.9".into());
+    assert_eq!(versions(&scenario), "4.3.0");
+    scenario.topology.broker_config.insert("kafka.version".into(), old());
+    assert_eq!(versions(&scenario), "3.9.1 and 4.3.0");
+    scenario.topology.controller_config.insert("kafka.version".into(), old());
+    assert_eq!(versions(&scenario), "3.9.1");
+}

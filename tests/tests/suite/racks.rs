@@ -32,7 +32,10 @@ fn a_fault_takes_a_whole_rack() {
             "power loss of rack a (broker-1, broker-3, broker-5)",
         ),
         (r#"{ "pause": { "node": "all:rack-of:broker-2" } }"#, "pause broker-2, broker-4, broker-6"),
-        (r#"{ "cut": { "sides": [["rack:b"], ["rest"]] } }"#, "cut broker-2 broker-4 broker-6 | all others"),
+        (
+            r#"{ "cut": { "sides": [["rack:b"], ["rest"]] } }"#,
+            "network partition between broker-2 broker-4 broker-6 and all others",
+        ),
         (
             r#"{ "slow_node": { "node": "rack:b", "by": "5ms" } }"#,
             "slow rack b (broker-2, broker-4, broker-6)",

@@ -33,7 +33,7 @@ fn every_outage_has_a_remedy() {
         ("retention", "no_gaps", "retention.ms=604800000"),
         ("deployment", "lag", "group.instance.id for each member"),
         ("expired-certificates", "wait", "renew the certificates in time"),
-        ("session-ends", "wait", "a client library that authenticates again"),
+        ("session-ends", "wait", "a client library that re-authenticates"),
     ];
     for (name, requirement, remedy) in
         outages.into_iter().skip(searched(5, 0) as usize).step_by(searched(3, 1) as usize)

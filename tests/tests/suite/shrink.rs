@@ -340,3 +340,16 @@ fn bad_input_gives_one_clear_error() {
     }
     assert!(!root().join("sound.json").exists());
 }
+
+#[test]
+fn an_unexpected_violation_is_kept_although_an_expected_one_comes_first() {
+    let project = trial_tests::project!("shrink-unexpected");
+    for (words, exit, part) in [
+        ("run elections/unclean-election-loses-what-it-must --require no_loss", 1, "FAIL no_loss"),
+        ("shrink --time 0s --runs 12 -o small.repro.json", 0, "shrink no_loss/"),
+        ("replay small.repro.json", 1, "FAIL no_loss"),
+    ] {
+        let (code, text) = project.trial(words);
+        assert!(code == exit && text.contains(part), "{words}: exit code {code}: {text}");
+    }
+}

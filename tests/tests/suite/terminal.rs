@@ -276,7 +276,7 @@ fn an_inconclusive_run_tells_how_to_reach_its_goal() {
     let output = trial(&out, &["run", CLEAN, "--set", "faults=[]"]);
     let shown = text(&output.stdout);
     assert_eq!(output.status.code(), Some(3), "{shown}{}", text(&output.stderr));
-    let advice = "for isr.shrink, pause a follower or cut it off from its leader for longer than \
+    let advice = "for isr.shrink, pause a follower or isolate it from its leader for longer than \
                   replica.lag.time.max.ms, 1000 ms here";
     assert!(shown.split_whitespace().collect::<Vec<_>>().join(" ").contains(advice), "{shown}");
     let cut = trial(&out, &["run", CLEAN, "--until", "5s"]);

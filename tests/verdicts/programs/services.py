@@ -30,6 +30,13 @@ def hangs():
     time.sleep(1e6)
 
 
+def stalls(seconds: str) -> None:
+    """Hangs once, while its library goes on fetching."""
+    for nth, order in enumerate(records(consumer())):
+        time.sleep(int(seconds) if nth == 60 else 0)
+        book(order)
+
+
 def batches():
     reader = consumer(enable_auto_commit=False)
     while True:

@@ -27,7 +27,9 @@ use crate::{
         words::{counted, grouped, seconds, shortened, trigger},
     },
     scenario::values::{Seed, Span},
-    search::shrink::{Limits, Progress, Refusal, Rest, ShrinkOptions, Shrunk, shrink, written},
+    search::shrink::{
+        Limits, Progress, Refusal, Rest, ShrinkOptions, Shrunk, put_unexpected_first, shrink, written,
+    },
     shown::ShowPath,
 };
 
@@ -98,13 +100,14 @@ fn carry_out(it: &Shrink, common: &Common, output: &mut Output) -> Result<Exit, 
     let subject = subject::find_failure(it.what.as_deref(), is_changed, common, output)?;
     let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
-    let scenario = Scenario { seed: Some(seeded.seed), ..seeded.scenario };
+    let mut scenario = Scenario { seed: Some(seeded.seed), ..seeded.scenario };
     if let Some(path) = &it.output {
         writable(path).map_err(|why| output.fail(Exit::Usage, &why))?;
     }
     if it.time.0.is_zero() && it.runs.is_none() {
         return Err(output.fail(Exit::Usage, "--time 0s sets no time limit, so --runs is needed"));
     }
+    put_unexpected_first(&mut scenario, seeded.seed);
     interrupt::listen();
     let all = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let limits = Limits {

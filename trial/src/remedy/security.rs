@@ -133,7 +133,7 @@ pub(super) fn in_cluster(path: &[&str], value: &Value, scenario: &Scenario) -> O
         }
         ["topology", "security", "users", nth, _] => {
             format!(
-                "clients of {}: a library that authenticates again (KIP-368)",
+                "clients of {}: a library that re-authenticates (KIP-368)",
                 security.users.get(nth.parse::<usize>().ok()?)?.name
             )
         }

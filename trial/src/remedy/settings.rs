@@ -74,12 +74,12 @@ const fn risk(name: &'static str, price: &'static str, edit: fn(&mut Edit<'_>)) 
 /// All settings to try. Of two that hold equally well and cost the same, the first one is recommended. In a pair, the
 /// first one is set first.
 pub const REMEDIES: &[Remedy] = &[
-    remedy("grant the missing rights", REFUSED, "", |it| it.grant_rights()),
+    remedy("add the missing ACLs", REFUSED, "", |it| it.grant_rights()),
     remedy("the servers are super users", REFUSED, "all who share their principal may do everything", |it| {
         it.trust_servers()
     }),
     remedy("renew the certificates in time", REFUSED, "", |it| it.renew_certificates()),
-    remedy("a client library that authenticates again", REFUSED, "", |it| it.authenticate_again()),
+    remedy("a client library that re-authenticates", REFUSED, "", |it| it.authenticate_again()),
     remedy("connections.max.reauth.ms=0", REFUSED, "a connection outlives its password", |it| {
         it.let_sessions_last()
     }),

@@ -175,10 +175,9 @@ pub fn markdown(case: &Case<'_>) -> String {
         Verdict::Fail => "❌",
         Verdict::Inconclusive => "❔",
     };
-    let (kept, all) = summary.kept();
     let but = objection.map_or(String::new(), |objection| format!(", but {}", sentence(&objection)));
     let name = sentence(&summary.scenario);
-    let mut out = format!("### {mark} {name}: {kept} of {all} checks{}{but}\n\n", summary.leniencies());
+    let mut out = format!("### {mark} {name}: {}{but}\n\n", summary.check_counts());
     if let Some(because) = &summary.because {
         let _ = writeln!(out, "{}\n", sentence(because));
     }

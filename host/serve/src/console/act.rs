@@ -162,7 +162,7 @@ impl Cluster {
         {
             Ok(Ok(())) => Ok(what),
             Ok(Err(error)) => Err(format!("cannot {what}: {error}")),
-            Err(_) => Err(format!("cannot {what}: no answer in time")),
+            Err(_) => Err(format!("cannot {what}: the request timed out")),
         }
     }
 

@@ -33,19 +33,19 @@ use crate::{
 pub const HELP: &str = "\
   crash NODE...          kills nodes, like kill -9: data already written to files survives
   restart NODE...        starts nodes that are down
-  shutdown NODE...       shuts nodes down cleanly
+  shutdown NODE...       starts a controlled shutdown of nodes
   pause NODE...          freezes nodes; resume NODE... lets them continue
-  cut A [B]              breaks all links between A and B, or between A and everything else
-  cut A > B              breaks only the direction from A to B
+  cut A [B]              a network partition between A and B, or between A and everything else
+  cut A > B              a one-way network partition from A to B
   delay A B 200ms        delays all messages between A and B; with A > B only those from A to B
   reset A B              closes the connections between A and B
   slow_disk NODE 200ms   lets every disk operation of a node take this much longer
   next [N] API WHAT      gives clients an error, a late response or none for their next N requests; see below
   pending                lists what `next` has asked for, and how many requests it has hit
   clear [NUMBER]         ends everything that `next` has asked for, or one entry of the list
-  heal                   ends all cuts, delays and slow disks, resumes paused nodes, and does what clear does
-    settle                 heals, starts all servers that are down, and waits until all replicas are in sync
-  topic NAME [KEY=VALUE] creates a topic; keys are partitions, replication, and Kafka's settings of topics
+  heal                   ends network partitions, delays, slow disks and pauses, and does what clear does
+  settle                 heals, starts all servers that are down, and waits until all replicas are in sync
+  topic NAME [KEY=VALUE] creates a topic; keys are partitions, replication, and topic configs
   topics                 lists the topics
   who ROLE               names the nodes that have a role now, such as leader:orders-0
   status                 shows nodes, link faults, and the leader and ISR of partitions

@@ -22,15 +22,15 @@ use crate::{
 /// How each role is written, and what it means.
 const FORMS: [(&str, &str); 13] = [
     ("leader:orders-0", "the leader of a partition"),
-    ("follower:orders-0", "one of its followers, drawn"),
+    ("follower:orders-0", "a random one of its followers"),
     ("followers:orders-0", "all its followers"),
     ("isr:orders-0", "its in-sync replicas"),
     ("controller:active", "the active controller"),
-    ("controller:standby", "another controller, drawn"),
+    ("controller:standby", "a random other controller"),
     ("zookeeper:leader", "the leader of ZooKeeper"),
-    ("zookeeper:follower", "another of its servers, drawn"),
+    ("zookeeper:follower", "a random follower of ZooKeeper"),
     ("coordinator:billing", "the coordinator of a consumer group"),
-    ("any:broker", "one broker, drawn; also any:controller"),
+    ("any:broker", "a random broker; also any:controller"),
     ("all:brokers", "all brokers"),
     ("all:controllers", "all controllers"),
     ("all:zookeepers", "all servers of ZooKeeper"),
@@ -247,7 +247,7 @@ async fn coordinator(cluster: &Cluster, group: &str) -> Result<Vec<NodeId>, Stri
         let Some(Response::FindCoordinator(response)) =
             setup::ask_any(&cluster.shared.book, &cluster.awake_brokers(), &request).await
         else {
-            return Err("no broker answers".to_owned());
+            return Err("no broker responds".to_owned());
         };
         let found: Vec<NodeId> = response.coordinators.into_iter().filter_map(|(_, it)| it.ok()).collect();
         if !found.is_empty() || tokio::time::Instant::now() > until {

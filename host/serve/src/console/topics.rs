@@ -69,7 +69,7 @@ pub(crate) async fn create(cluster: &Cluster, topic: NewTopic) -> Result<String,
     match tokio::time::timeout(REQUEST_TIMEOUT, setup::create_topics(book, &brokers, &[topic])).await {
         Ok(Ok(())) => Ok(format!("created {name}")),
         Ok(Err((_, error))) => Err(format!("cannot create {name}: {error}")),
-        Err(_) => Err(format!("cannot create {name}: no answer in time")),
+        Err(_) => Err(format!("cannot create {name}: the request timed out")),
     }
 }
 

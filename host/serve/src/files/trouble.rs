@@ -112,7 +112,7 @@ fn lost(partition: &str, damage: &LogDamage) -> String {
     let verb = if damage.why == DamageReason::Corrupt { "cannot read" } else { "has lost" };
     match to.map(|to| to.0.saturating_sub(1)) {
         None if is_missing => format!("has lost {partition} from offset {first} on: {why}"),
-        None => format!("cut {partition} at offset {first}: {why}"),
+        None => format!("truncated {partition} at offset {first}: {why}"),
         Some(last) if last <= from.0 => format!("{verb} offset {first} of {partition}: {why}"),
         Some(last) => format!("{verb} offsets {first} to {} of {partition}: {why}", grouped(last)),
     }
@@ -166,7 +166,7 @@ mod tests {
         let cases = [
             (
                 damage(2_692, None, 23_112, DamageReason::Incomplete),
-                "cut topic#5-0 at offset 2,692: 23,112 bytes were damaged (incomplete batch)",
+                "truncated topic#5-0 at offset 2,692: 23,112 bytes were damaged (incomplete batch)",
             ),
             (
                 damage(1_000, Some(1_012), 46, DamageReason::Corrupt),

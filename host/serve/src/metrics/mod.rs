@@ -149,7 +149,7 @@ impl Default for Metrics {
             ),
             failed_isr_updates: counter(
                 "kafka_server_replicamanager_failedisrupdates_total",
-                "ISR changes that the controller refused or did not answer.",
+                "ISR changes that the controller rejected, or that got no response.",
                 node,
             ),
             elections: counter(

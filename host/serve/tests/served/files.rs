@@ -118,7 +118,7 @@ async fn a_damaged_segment_costs_its_damaged_records_and_the_user_reads_which() 
     last.set_len(last.metadata()?.len() - 1)?;
     let served = Served::start(layout.clone(), data.path());
     let said = served.until_said("ready").await?;
-    assert!(said.contains("broker-1 cut orders-0 at offset 29: "), "{said}");
+    assert!(said.contains("broker-1 truncated orders-0 at offset 29: "), "{said}");
     assert!(!said.contains("has lost"), "known damage is not reported again: {said}");
     served.quit()?;
 

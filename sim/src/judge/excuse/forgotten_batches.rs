@@ -14,7 +14,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_batches",
     is_bug: true,
     lasts: false,
-    happens: "a broker starts again while a producer waits for the responses to several batches",
+    happens: "a broker restarts while a producer waits for the responses to several batches",
     then: "the broker's producer snapshot has only the last batch. The retry of an earlier one is rejected \
            with `OUT_OF_ORDER_SEQUENCE_NUMBER`, and a transaction fails. A producer without transactions \
            writes duplicates: see `new_numbers`",

@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_owners",
     is_bug: true,
     lasts: false,
-    happens: "a rebalance of a classic group is cut short before its assignment, and the first member of KIP-848 joins before the group is stable",
+    happens: "a rebalance of a classic group is interrupted before its assignment, and the first member of KIP-848 joins before the group is stable",
     then: "the converted group knows no owners. It gives away partitions that a cooperative member still reads, until that member gets its next assignment",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/group-is-upgraded-in-a-rebalance"),

@@ -9,7 +9,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "former_processes",
     is_bug: true,
     lasts: false,
-    happens: "a producer has started again, and a request of its former process comes late",
+    happens: "a producer has restarted, and a request of its former process arrives late",
     then: "that request takes over the `transactional.id`. The present process gets `PRODUCER_FENCED`, and stays silent",
     ticket: "",
     on_kafka: OnKafka::NotConfirmed("its scenario has a user for quotas, which real servers cannot have"),

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "former_registrations",
     is_bug: true,
     lasts: true,
-    happens: "a broker has started again, and a registration of its former process comes late",
+    happens: "a broker has restarted, and a registration of its former process arrives late",
     then: "it replaces that of the present process, which stays fenced until it starts again. A partition may have no leader without that broker",
     ticket: "",
     on_kafka: OnKafka::Seen("regressions/delayed-registration-is-refused-while-the-broker-is-alive"),

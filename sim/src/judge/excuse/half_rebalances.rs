@@ -9,7 +9,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "half_rebalances",
     is_bug: true,
     lasts: false,
-    happens: "a static member has to give up a partition in a cooperative rebalance, and starts again or polls too late before it joins the second one",
+    happens: "a static member has to revoke a partition in a cooperative rebalance, and restarts or polls too late before it joins the second one",
     then: "it gets its place in the first assignment back. The partition has no owner until the next rebalance",
     ticket: "KIP-345, KIP-429",
     on_kafka: OnKafka::Seen("regressions/static-member-polls-too-late-between-rebalances"),

@@ -12,7 +12,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_beginnings",
     is_bug: true,
     lasts: false,
-    happens: "with `transaction.version` 0 or 1, a producer gives a transaction up while its AddPartitionsToTxn is still on the way, and asks for a new epoch",
+    happens: "with `transaction.version` 0 or 1, a producer abandons a transaction while its AddPartitionsToTxn is in flight, and asks for a new epoch",
     then: "the late request begins the transaction. To end it, the coordinator raises the epoch. The producer, which asks again with the old one, gets `PRODUCER_FENCED` and stays silent",
     ticket: "",
     on_kafka: OnKafka::NotConfirmed("its scenario depends on chance, and did not come about there"),

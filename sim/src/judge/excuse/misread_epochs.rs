@@ -13,9 +13,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
     then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again. A follower that believes in a later epoch than its leader's is rejected with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed(
-        "the flipped bit made the file unreadable there, and the broker ended itself",
-    ),
+    on_kafka: OnKafka::NotConfirmed("the flipped bit made the file unreadable there, and the broker halted"),
 };
 
 impl Partition {

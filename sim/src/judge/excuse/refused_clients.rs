@@ -11,7 +11,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "refused_clients",
     is_bug: false,
     lasts: true,
-    happens: "a client lacks a right or valid credentials",
+    happens: "a client lacks an ACL or valid credentials",
     then: "the client does no work for so long, and its group may wait with it. A consumer of KIP-848 that may not read its group gives up. By the source of Kafka's client, a member that is denied the metadata of a topic asks again only after metadata.max.age.ms",
     ticket: "KIP-11",
     on_kafka: OnKafka::Seen("excuses/member-loses-its-right"),

@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_releases",
     is_bug: true,
     lasts: false,
-    happens: "a member with `group.protocol=zookeeper` gives up a partition, loses its connection before the response, and deletes the znode in `owners` again",
+    happens: "a member with `group.protocol=zookeeper` releases a partition, loses its connection before the response, and deletes the znode in `owners` again",
     then: "the second deletion removes the znode of the next owner, which does not notice that. Another member can then claim the partition, and two members read it",
     ticket: "",
     on_kafka: OnKafka::NotConfirmed("it needs ZooKeeper, and Trial runs Kafka with KRaft"),

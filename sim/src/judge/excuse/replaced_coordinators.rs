@@ -17,7 +17,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "replaced_coordinators",
     is_bug: true,
     lasts: false,
-    happens: "a group coordinator is cut off from the controllers, and does not know that it was replaced",
+    happens: "a group coordinator is partitioned from the controllers, and does not know that it was replaced",
     then: "a client that still asks it receives an old committed offset, and processes records again, also in exactly-once applications",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/former-coordinator-fences-a-member"),

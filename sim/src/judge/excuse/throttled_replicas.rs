@@ -16,7 +16,7 @@ pub(in crate::judge) const EXCUSE: Excuse = Excuse {
     name: "throttled_replicas",
     is_bug: false,
     lasts: true,
-    happens: "when the run ends, a replica still waits for the quota of replication or copies what the quota has held back, or an operator has just begun the next batch of moves",
+    happens: "when the run ends, a replica still waits for the replication throttle or copies what the throttle has held back, or an operator has just begun the next batch of moves",
     then: "the replica stays out of sync until it has copied the log. The recovery of this partition is not judged, nor whether operators finish",
     ticket: "KIP-73",
     on_kafka: OnKafka::Seen("excuses/throttled-move-outlasts-the-run"),

@@ -64,6 +64,8 @@ pub(crate) struct ReadPosition {
 pub(crate) struct Handling {
     /// When it first processed the record. For a program, when it first got it.
     pub(crate) at: Instant,
+    /// When a program's group first committed the record. Zero for all other records.
+    pub(crate) committed_at: Instant,
     /// How often it has processed the record.
     pub(crate) times: u16,
     /// How often a program or a share group has got the record.

@@ -151,6 +151,7 @@ impl Ledger<'_> {
             for LogEntry { record, handling, .. } in log.into_iter().filter(|it| it.handling.deliveries > 0) {
                 let sum = &mut reader.handled[record];
                 sum.at = if sum.deliveries == 0 { handling.at } else { sum.at.min(handling.at) };
+                sum.committed_at = if sum.times == 0 { handling.committed_at } else { sum.committed_at };
                 sum.is_in_doubt |= handling.is_in_doubt;
                 sum.times = sum.times.saturating_add(handling.times);
                 sum.deliveries = sum.deliveries.saturating_add(handling.deliveries.div_ceil(groups));
@@ -229,8 +230,11 @@ impl Ledger<'_> {
                     *times = (*times).max((!has_group || it.offset < committed).into());
                 }
             }
-            let Some((_, offset)) = commit else { break };
+            let Some((at, offset)) = commit else { break };
             for it in within(log, &(committed..offset)) {
+                if it.is_fetched && it.handling.times == 0 {
+                    it.handling.committed_at = at;
+                }
                 it.handling.times =
                     it.handling.times.saturating_add(std::mem::take(&mut it.is_fetched).into());
             }

@@ -44,7 +44,7 @@ impl Ledger<'_> {
             let (times, at) =
                 if topics.is_empty() { (is_accepted.into(), it.delivered_at) } else { it.processed };
             let [times, deliveries] = [times, it.deliveries].map(|it| it.try_into().unwrap_or(u16::MAX));
-            Some(Handling { at, times, deliveries, is_archived: it.ended.is_some(), is_in_doubt: false })
+            Some(Handling { at, times, deliveries, is_archived: it.ended.is_some(), ..Handling::default() })
         });
         Reader {
             name: id.to_string(),

@@ -9,7 +9,7 @@ use crate::{
     judge::{
         findings::Finding,
         found::{Label, Violation},
-        totals::{Examples, GroupTotal},
+        totals::{Examples, GroupTotal, Waits},
     },
     scenario::values::Span,
     trace::names::VERIFY,
@@ -43,6 +43,20 @@ pub struct LagLimits {
     /// Every record is processed within this time, such as `"30s"`.
     #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
     pub longest: Option<Span>,
+}
+
+impl LagLimits {
+    /// The first percentile above its limit: its name, its nanoseconds and the limit.
+    pub(crate) fn exceeded_by(&self, waits: Waits) -> Option<(&'static str, u64, Span)> {
+        let compared = [
+            ("p50", waits.median, self.median),
+            ("p99", waits.p99, self.p99),
+            ("max", waits.longest, self.longest),
+        ];
+        compared.into_iter().find_map(|(what, took, limit)| {
+            limit.filter(|limit| took > limit.nanos()).map(|limit| (what, took, limit))
+        })
+    }
 }
 
 /// Whether records are left, or half of them were processed late.
@@ -80,16 +94,7 @@ fn compare(
     run.clients.groups.iter().zip(run.examples).filter(|it| is_meant(it.0, it.1)).find_map(
         |(total, examples)| {
             let left = limits.at_most.filter(|most| total.lag > *most);
-            let late = total.waits.and_then(|waits| {
-                let compared = [
-                    ("p50", waits.median, limits.median),
-                    ("p99", waits.p99, limits.p99),
-                    ("max", waits.longest, limits.longest),
-                ];
-                compared.into_iter().find_map(|(what, took, limit)| {
-                    limit.filter(|limit| took > limit.nanos()).map(|limit| (what, took, limit))
-                })
-            });
+            let late = total.waits.and_then(|waits| limits.exceeded_by(waits));
             let GroupTotal { group, processed, lag, .. } = total;
             let headline = match (left, late) {
                 (Some(_), _) if never_commits(total, examples) => {

@@ -114,7 +114,7 @@ requirements! {
     controller_gap ControllerGap(GapLimit);
     /// Every step of an operator succeeds.
     no_failed_steps NoFailedSteps;
-    /// The simulation refuses your programs nothing: no address, no change of a file and no system call.
+    /// No program uses an address, a file or a system call that the simulation refuses.
     no_refusals NoRefusals;
     /// Your programs never commit a smaller offset than their group has.
     no_rewinds NoRewinds;
@@ -162,7 +162,7 @@ fn absent(finding: Finding, group: Option<&str>, run: Outcome<'_>) -> Option<Vio
 }
 
 /// `(limit 15 s)`. The limit is not rounded.
-fn limit_note(limit: Span) -> String {
+pub(super) fn limit_note(limit: Span) -> String {
     match limit.nanos() {
         nanos if nanos.is_multiple_of(1_000_000_000) => format!("(limit {} s)", nanos / 1_000_000_000),
         nanos if nanos.is_multiple_of(1_000_000) => format!("(limit {} ms)", nanos / 1_000_000),

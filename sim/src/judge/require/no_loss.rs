@@ -16,7 +16,7 @@ use crate::{
 
 declare! {
     requirement(no_loss);
-    about "No acknowledged record is lost, also where Kafka permits it: by an unclean election, or when more disks lose data than the settings protect from. No share group gives a record up.";
+    about "No acknowledged record is lost, even where Kafka permits it: by an unclean election, or when all replicas that have it lose their data. No share group archives a record.";
     leads_to [];
     finds RecordsNotMirrored "acknowledged records are missing in a second cluster";
     finds AcknowledgedRecordsLost "acknowledged records are lost";
@@ -86,7 +86,7 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
 /// The records that a share group has archived without processing them. They are still in the log.
 fn given_up(run: Outcome<'_>) -> Option<Violation> {
     let it = run.clients.groups.iter().find(|it| it.given_up > 0)?;
-    let headline = format!("{} given up by {}", are(it.given_up, "record"), it.group);
+    let headline = format!("{} archived by {}", are(it.given_up, "record"), it.group);
     let why = "they were rejected, or have reached share.delivery.count.limit".into();
     Some(
         Violation::new(Finding::RecordsGivenUp, headline)

@@ -11,7 +11,7 @@ use crate::judge::{
 
 declare! {
     requirement(no_refusals);
-    about "The simulation refuses a program nothing: no address, no change of a file and no system call.";
+    about "No program uses an address, a file or a system call that the simulation refuses.";
     leads_to [];
     finds ProgramIsRefused "{node} is refused something";
 }

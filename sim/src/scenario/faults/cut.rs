@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
 use crate::scenario::names::Selector;
 
-/// Cuts the network between groups of nodes.
+/// A network partition between groups of nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cut {

@@ -12,13 +12,13 @@ use crate::scenario::names::{PartitionName, Selector};
 pub struct DamageFile {
     /// The node or nodes, such as `"follower:orders-0"`.
     pub node: Selector,
-    /// What is wrong with the file afterwards. Default: drawn from the seed.
+    /// What is wrong with the file afterwards. Default: random, by the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub damage: Option<Damage>,
-    /// The kind of file. Default: drawn from the seed.
+    /// The kind of file. Default: random, by the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<DamagedFile>,
-    /// Whether the oldest or the newest of several such files is damaged. Default: drawn from the seed.
+    /// Whether the oldest or the newest of several such files is damaged. Default: random, by the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<SegmentPlace>,
     /// Only files of this topic's partitions, such as `"orders"`. Default: any topic.
@@ -177,7 +177,7 @@ pub enum SegmentPlace {
     Oldest,
     /// The file with the newest records.
     Newest,
-    /// Any of them, drawn from the seed.
+    /// A random one of them, by the seed.
     Any,
 }
 

@@ -454,8 +454,8 @@ impl<'a> FaultBuilder<'a> {
                 }
             }
         }
-        let links = self.links().of_cut(sides, &groups, if one_way { " → " } else { " | " });
-        self.what = format!("cut{links}");
+        let links = self.links().of_cut(sides, &groups, one_way);
+        self.what = format!("{}network partition{links}", if one_way { "one-way " } else { "" });
         self.nodes = taken;
         self.sides.clone_from(&groups);
         for (a, from) in groups.iter().enumerate() {

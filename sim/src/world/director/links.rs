@@ -14,10 +14,9 @@ pub struct LinkWords<'a> {
 }
 
 impl LinkWords<'_> {
-    /// The sides of a cut: ` broker-1 | broker-2 broker-3`. If the cut includes all nodes, the largest side is called
-    /// `all others`. `selectors` are the sides as the scenario writes them, and `sides` the nodes that they select.
-    /// `between` separates the sides in the text.
-    pub fn of_cut(&self, selectors: &[Vec<Selector>], sides: &[NodeSet], between: &str) -> String {
+    /// The sides of a cut: ` between broker-1 and broker-2 broker-3`. If the cut includes all nodes, the largest side is
+    /// called `all others`. `selectors` are the sides as the scenario writes them, and `sides` the nodes that they select.
+    pub fn of_cut(&self, selectors: &[Vec<Selector>], sides: &[NodeSet], one_way: bool) -> String {
         if let Some(why) = self.why_none(selectors, sides) {
             return why;
         }
@@ -30,7 +29,8 @@ impl LinkWords<'_> {
             .iter()
             .enumerate()
             .map(|(nth, side)| if others == Some(nth) { "all others".into() } else { self.side(side) });
-        format!(" {}", named.collect::<Vec<String>>().join(between))
+        let (before, between) = if one_way { ("from", " to ") } else { ("between", " and ") };
+        format!(" {before} {}", named.collect::<Vec<String>>().join(between))
     }
 
     /// The links from one set of nodes to another: ` broker-1 → broker-2 broker-3`.
@@ -115,16 +115,16 @@ mod tests {
         let found: Vec<NodeSet> =
             sides.iter().map(|(_, found)| found.iter().copied().map(NodeId::broker).collect()).collect();
         let view = ClusterView::of((1..=9).map(NodeId::broker));
-        LinkWords { view: &view, names: &RunNames::default() }.of_cut(&selectors, &found, " | ")
+        LinkWords { view: &view, names: &RunNames::default() }.of_cut(&selectors, &found, false)
     }
 
     #[test]
     fn a_link_joins_two_nodes() {
-        assert_eq!(cut(&[("leader:a-0", &[1]), ("follower:a-0", &[2])]), " broker-1 | broker-2");
-        assert_eq!(cut(&[("leader:a-0", &[1]), ("isr:a-0", &[1, 2])]), " broker-1 | broker-2");
+        assert_eq!(cut(&[("leader:a-0", &[1]), ("follower:a-0", &[2])]), " between broker-1 and broker-2");
+        assert_eq!(cut(&[("leader:a-0", &[1]), ("isr:a-0", &[1, 2])]), " between broker-1 and broker-2");
         assert_eq!(
             cut(&[("isr:a-0", &[1, 2]), ("isr:b-0", &[2, 3])]),
-            " broker-1 broker-2 | broker-2 broker-3"
+            " between broker-1 broker-2 and broker-2 broker-3"
         );
     }
 
@@ -135,7 +135,7 @@ mod tests {
         assert_eq!(cut(&[("leader:a-0", &[]), ("broker-1", &[1])]), ": no effect, there is no leader:a-0");
         assert_eq!(
             cut(&[("leader:a-0", &[]), ("broker-1", &[1]), ("broker-2", &[2])]),
-            " no node | broker-1 | broker-2"
+            " between no node and broker-1 and broker-2"
         );
     }
 }

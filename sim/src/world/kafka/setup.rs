@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 use trial_kafka::{Installation, ServerSettings, Witness};
 use trial_model::{
     config::{MetadataVersion, Release, SecurityConfig},
-    node::Role,
     protocol::{
         Request,
         api::alter_client_quotas::AlterClientQuotasRequest,
@@ -26,45 +25,17 @@ use crate::{
         Scenario,
         file::{Action, Actor, Disk, Topology},
     },
-    simulate::{AllNodes, broker_config, controller_config, server_role},
+    simulate::{AllNodes, broker_config, controller_config},
     world::programs::address_of,
 };
-
-/// The release that runs where a scenario has an older `kafka.version` than the newest.
-fn last_release_of(release: Release) -> Option<&'static str> {
-    match release {
-        Release::V3_9 => Some("3.9.1"),
-        Release::V4_0 => Some("4.0.1"),
-        Release::V4_1 => Some("4.1.1"),
-        Release::V4_2 => Some("4.2.0"),
-        Release::V4_3 => None,
-    }
-}
-
-fn release_of(topology: &Topology, node: NodeId) -> Release {
-    match server_role(topology, node) {
-        Role::Broker(it) => it.kafka_version,
-        Role::Controller(it) => it.kafka_version,
-        _ => Release::NEWEST,
-    }
-}
 
 /// Every Kafka that a node of the scenario runs at some time.
 pub fn installations(
     scenario: &Scenario,
     tell: &mut dyn FnMut(&str),
 ) -> Result<BTreeMap<Release, Installation>, String> {
-    let version = scenario.kafka.as_ref().map_or("", |it| &it.version);
-    let first = AllNodes::of(scenario).servers.into_iter().map(|node| release_of(&scenario.topology, node));
-    let later = scenario
-        .faults
-        .iter()
-        .filter_map(|fault| if let Action::Upgrade(it) = &fault.act { it.release() } else { None });
-    let releases: std::collections::BTreeSet<Release> = first.chain(later).collect();
-    releases
-        .into_iter()
-        .map(|it| Ok((it, Installation::find(last_release_of(it).unwrap_or(version), tell)?)))
-        .collect()
+    let versions = scenario.kafka_versions().into_iter();
+    versions.map(|(release, version)| Ok((release, Installation::find(version, tell)?))).collect()
 }
 
 fn settings(topology: &Topology, node: NodeId) -> ServerSettings {
@@ -186,7 +157,7 @@ pub fn cluster(
             .chain(first_acls(scenario))
             .filter(|_| *node == NodeId::broker(1));
         let plan = Plan {
-            release: release_of(topology, *node),
+            release: topology.release_of(*node),
             seed,
             may_lose_power: has(|it| matches!(it, Action::Crash(it) if it.lose_unsynced)),
             has_disk_faults,

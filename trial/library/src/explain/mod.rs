@@ -74,6 +74,8 @@ pub struct Case {
     pub blamed: Violation,
     /// The node that waits, if something does not happen.
     pub stuck: Option<Stuck>,
+    /// The number of events as a run's report gives it. The record numbers a few more.
+    pub reported_events: u64,
 }
 
 impl Case {
@@ -129,7 +131,17 @@ impl Case {
                 focus.offset = record.entries[entry].event().and_then(|(_, event)| focus::offset_of(event));
             }
         }
-        Case { record, names, violation, faults, focus, wrong, blamed, stuck }
+        Case {
+            record,
+            names,
+            violation,
+            faults,
+            focus,
+            wrong,
+            blamed,
+            stuck,
+            reported_events: run.events.values().sum(),
+        }
     }
 
     /// The events that led to the failure, in at most `depth` lines.

@@ -118,7 +118,7 @@ fn labelled(label: &str, what: &str, room: &str) -> String {
 /// The chain of events, for a screen. Long lines are broken, not cut.
 pub fn show_chain(case: &Case, lines: &[Line]) -> String {
     let left = format!("WHY {} FAILED", case.violation.check);
-    let right = format!("{} of {} events matter", lines.len(), grouped(case.record.events as u64));
+    let right = format!("{} of {} events matter", lines.len(), grouped(case.reported_events));
     let gap = COLUMNS.saturating_sub(left.chars().count() + right.chars().count()).max(2);
     let mut out = format!("{left}{}{right}\n", " ".repeat(gap));
     let who = lines.iter().map(|line| line.who.chars().count()).max().unwrap_or(0).min(36);

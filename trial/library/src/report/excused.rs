@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use trial_sim::judge::excuse::{EXCUSES, Excused};
 
 use super::{
-    Summary,
+    Summary, Verdict,
     summary::Broken,
-    words::{grouped, seconds},
+    words::{counted, grouped, seconds},
 };
 
 /// What has become of a check that did not hold, and did not fail.
@@ -82,6 +82,21 @@ impl Summary {
             *known = if it.outcome > known.outcome { it } else { known };
         }
         checks
+    }
+
+    /// The result of all checks and goals: `135 checks passed, 4 violated as expected, 2 excused`.
+    pub fn check_counts(&self) -> String {
+        let mut text = format!("{} passed", counted(self.kept().0, "check"));
+        let violated = self.broken().len();
+        if violated > 0 {
+            let how = if self.verdict == Verdict::Pass { " as expected" } else { "" };
+            text += &format!(", {violated} violated{how}");
+        }
+        let missed = self.goals.iter().filter(|goal| goal.seen < goal.at_least).count();
+        if missed > 0 {
+            text += &format!(", {} not reached", counted(missed, "goal"));
+        }
+        text + &self.leniencies()
     }
 
     /// What follows the number of checks that held: `, 2 excused, 1 not judged`.

@@ -39,8 +39,9 @@ pub fn head(scenario: &Scenario, seed: Seed) -> String {
         let way = if scenario.is_target() { "from" } else { "to" };
         line.push_str(&format!(" in {first}, mirrored {way} {other}"));
     }
-    if let Some(kafka) = &scenario.kafka {
-        line.push_str(&format!("   on Apache Kafka {}", trial_model::printable::printable(&kafka.version)));
+    if scenario.kafka.is_some() {
+        let versions = Vec::from_iter(scenario.kafka_versions().into_values()).join(" and ");
+        line.push_str(&format!("   on Apache Kafka {}", trial_model::printable::printable(&versions)));
     }
     if !scenario.plant.is_empty() {
         let bugs: Vec<String> = scenario.plant.iter().map(ToString::to_string).collect();
@@ -314,8 +315,7 @@ fn is_refused(it: &ProducerTotal) -> bool {
 }
 
 fn line(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> String {
-    let (kept, all) = summary.kept();
-    let checks = format!("{kept} of {}{}", counted(all, "check"), summary.leniencies());
+    let checks = summary.check_counts();
     let (acked, read) = summary.records();
     let speed = match summary.took_ms {
         0 => String::new(),

@@ -23,7 +23,7 @@ const VERBS: [(&str, &str); 5] = [
     (" has ", " have "),
     (" continues ", " continue "),
     (" gets ", " get "),
-    (" ends itself, because its disk has ", " end themselves, because their disks have "),
+    (" halts, because its disk has ", " halt, because their disks have "),
 ];
 
 /// Something that happened in a run, in one sentence. The sentence may name several partitions, records or members.

@@ -86,7 +86,7 @@ impl Words<'_> {
                 format!(" at {start}. It knows no locks."),
             ),
             Event::ShareChanged { group, records, .. } if records.state == RecordState::Archived => {
-                (110, format!("{group} gives up records of "), ".".into())
+                (110, format!("{group} archives records of "), ".".into())
             }
             Event::ShareLockExpired { group, .. } => (
                 90,

@@ -182,7 +182,7 @@ impl Teller {
             (Stop::Crash | Stop::PowerLoss, _) => None,
             (Stop::Halted(HaltReason::Shutdown), Some(tried)) => {
                 let text = format!(
-                    "{name} ends itself: it could not register with a controller for {} s \
+                    "{name} halts: it could not register with a controller for {} s \
                      (initial.broker.registration.timeout.ms).",
                     seconds(tried, 1)
                 );
@@ -194,7 +194,7 @@ impl Teller {
             (Stop::Halted(HaltReason::UnknownMetadataVersion), _) => {
                 self.too_old.push(node);
                 let text = format!(
-                    "{name} ends itself: its version of Kafka does not know the cluster's metadata.version."
+                    "{name} halts: its version of Kafka does not know the cluster's metadata.version."
                 );
                 Some(Moment::sentence(at, 95, text).repeated())
             }
@@ -203,7 +203,7 @@ impl Teller {
                 Some(Moment::new(at, 95, "", name, after))
             }
             (Stop::Halted(HaltReason::DiskFailed), _) => {
-                Some(Moment::new(at, 90, "", name, " ends itself, because its disk has failed."))
+                Some(Moment::new(at, 90, "", name, " halts, because its disk has failed."))
             }
         }
     }

@@ -47,7 +47,7 @@ pub fn about(kind: &str) -> &'static str {
     match kind {
         "node.start" => "A process started.",
         "node.crash" => "A process was killed, or its machine lost its power.",
-        "node.stop" => "A process ended itself.",
+        "node.stop" => "A process exited.",
         "node.pause" => "A process was paused.",
         "node.resume" => "A paused process continues.",
         "disk.damage" => "A disk may return other data than was written.",

@@ -154,7 +154,7 @@ fn figures(runs: &[ComparedRun<'_>; 2]) -> Vec<[String; 4]> {
         ("rebalances", "How often a consumer group began to rebalance.", |_, it| {
             Some(grouped(it.rebalances))
         }),
-        ("partitions revoked", "How often a member of a group had to give up a partition.", |_, it| {
+        ("partitions revoked", "How often a member of a group had to revoke a partition.", |_, it| {
             Some(grouped(it.revoked))
         }),
         (

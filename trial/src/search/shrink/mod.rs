@@ -204,6 +204,19 @@ pub fn shrink(
     })
 }
 
+/// Makes [`shrink`] keep the violation that fails a scenario, if one that the scenario expects comes before it.
+pub(crate) fn put_unexpected_first(scenario: &mut Scenario, seed: Seed) {
+    if scenario.expect.violated().is_empty() {
+        return;
+    }
+    let violations = simulate(scenario, seed.0, options(false)).violations;
+    let failed: Vec<&str> = violations.iter().map(|it| it.check).collect();
+    let unexpected = scenario.expect.first_unexpected(scenario.expect.reported(&failed));
+    if let Some(nth @ 1..) = failed.iter().position(|it| Some(*it) == unexpected) {
+        scenario.origin.get_or_insert_default().report_first = Some(violations[nth].identity());
+    }
+}
+
 /// Whether a safety check failed during the chaos phase. Candidates then need not run beyond that phase.
 fn in_chaos(scenario: &Scenario, run: &Run) -> bool {
     run.violations.first().is_some_and(|first| {

@@ -137,7 +137,7 @@ impl Past<'_> {
             self.chronicle.stop(it.node, if is_down { Instant::ZERO } else { it.since }, until)?;
         let (name, time) = (format!("{}{}", it.role, self.name(it.node)), moment(when.0));
         let Some(fault) = self.stopper(it.node, when, how) else {
-            return Some((None, format!("{name} ended itself at {time}")));
+            return Some((None, format!("{name} exited at {time}")));
         };
         let verb = match how {
             Stop::Crash => "crashed",

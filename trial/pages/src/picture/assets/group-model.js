@@ -65,7 +65,7 @@ class GroupModel {
     else if (kind === 'member.own') this.owns(state, node, member, values.slice(1), at);
     else if (kind === 'JoinGroup') member.hasJoined = true;
     else if (kind === 'stall') member.hangs = [at, at + values[0]];
-    else if (kind === 'commit.fail') member.news = { text: 'commit refused', at };
+    else if (kind === 'commit.fail') member.news = { text: 'commit failed', at };
     else if (kind === 'member.lost' && values[1] === 'PollTooLate') member.news = { text: 'polled too late', at };
     else if (kind === 'd' || kind === 'u') {
       for (const lane of state.lanes.values()) if (lane.owner === node) lane.position = null;

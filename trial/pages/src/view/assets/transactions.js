@@ -257,7 +257,7 @@ function producerRows(run, states, moment, id, state, coordinator) {
           'td',
           {},
           linkTo(String(epoch?.value ?? '–'), epoch?.event ?? -1),
-          isOld ? ' ✗ out of date: its records are refused' : '',
+          isOld ? ' ✗ out of date: its records are rejected' : '',
         ),
         element('td', {}, linkTo(inPhase(count?.value, phase?.value), phase?.event ?? -1)),
       ),
