@@ -44,8 +44,8 @@ pub enum Report {
     Asserted(String),
     /// A file is synced. The path is the one that the program sees.
     Synced(String),
-/// A file or its name has changed, and the turn ends there. The seed picks these among all changes.
-Wrote(String),
+    /// A file or its name has changed, and the turn ends there. The seed picks these among all changes.
+    Wrote(String),
     /// A socket wants a connection. The caller answers with [`Sockets::opened`] or [`Sockets::end`].
     Connects(SocketId, SocketAddrV4),
     /// A socket sends bytes.

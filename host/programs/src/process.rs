@@ -132,9 +132,11 @@ impl Process {
             .ok_or_else(|| io::Error::other("Trial has too many open files: raise `ulimit -n`"))
     }
 
-    pub fn real_id(&self) -> i32 { self.id.as_raw_nonzero().get() }
+    pub fn real_id(&self) -> i32 {
+        self.id.as_raw_nonzero().get()
+    }
 
-/// A path that leads to one of the process's open files.
+    /// A path that leads to one of the process's open files.
     pub fn open_file(&self, descriptor: i32) -> PathBuf {
         format!("/proc/{}/fd/{descriptor}", self.id.as_raw_nonzero()).into()
     }

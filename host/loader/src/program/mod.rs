@@ -41,7 +41,6 @@ mod process;
 use alloc::vec::Vec;
 
 use self::{
-    
     io::descriptors,
     process::{identity, image, memory, signals, timers},
 };

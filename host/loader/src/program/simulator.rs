@@ -17,8 +17,8 @@ pub struct Line {
     /// Messages without a reply. They go with the next one that waits.
     unsent: Vec<u8>,
     /// Whether the simulator should hear of this turn's messages before time passes.
-is_due: bool,
-received: Vec<u8>,
+    is_due: bool,
+    received: Vec<u8>,
     /// Whether another process of the machine may have news from this turn.
     pub touched: bool,
     /// The ticks of CPU time since the turn began.
@@ -30,19 +30,19 @@ impl Line {
     pub fn tell(&mut self, message: impl Into<Message>) {
         message.into().write_frame(&mut self.unsent);
         self.is_due = true;
-if self.unsent.len() > 1 << 16 {
+        if self.unsent.len() > 1 << 16 {
             self.flush(None);
         }
     }
 
     /// The same for a message that can wait. It does not change when the process rests.
-pub fn note(&mut self, message: impl Into<Message>) {
-let was_due = self.is_due;
-self.tell(message);
-self.is_due = was_due;
-}
+    pub fn note(&mut self, message: impl Into<Message>) {
+        let was_due = self.is_due;
+        self.tell(message);
+        self.is_due = was_due;
+    }
 
-/// Sends a message at once, before those that wait. So it does not change the run.
+    /// Sends a message at once, before those that wait. So it does not change the run.
     pub fn trace(&mut self, message: Message) {
         let mut line = Line::default();
         line.tell(message);
@@ -141,8 +141,8 @@ impl Process {
 
     fn begin_turn(&mut self, turn: Turn) {
         self.line.ticks_in_turn = 0;
-self.line.is_due = false;
-self.begin_file_turn(turn.files);
+        self.line.is_due = false;
+        self.begin_file_turn(turn.files);
         let jump = self.clock.begin_turn(turn.now, turn.wall_offset);
         if jump != 0 {
             let calls = self.threads.iter_mut().filter_map(|thread| thread.call.as_mut());

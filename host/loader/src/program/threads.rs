@@ -135,7 +135,7 @@ impl Process {
         self.scheduler.count_call(number, arguments);
         let mut gives_way = false;
         let changes_file = self.changes_file(number, arguments);
-if changes_file || self.is_turning_point(number, arguments) {
+        if changes_file || self.is_turning_point(number, arguments) {
             // A thread wakes another with at most eight bytes.
             let writes_data = changes_file || matches!(number, nr::write | nr::sendto) && arguments[2] > 8;
             let cost = self.scheduler.cost(writes_data || number == nr::futex && self.setup.has_busy_threads);
