@@ -110,11 +110,15 @@ fn each_command_of_the_tour_does_what_it_says() {
             Some((before, _)) => format!("{before}--time 1s").split(' ').map(str::to_string).collect(),
             None => words,
         };
-        // These search for up to a minute, which they get at night.
-        if searched(0, 1) == 0 && ["explain", "shrink"].contains(&words[0].as_str()) {
-            words.extend(["--runs=30".into(), "--time=0s".into()]);
-            words.extend((words[0] == "explain").then(|| "--forks=2".into()));
-        }
+        // Without these options each takes up to a minute, which it gets at night.
+        let limits = match words[0].as_str() {
+            _ if searched(0, 1) == 1 => "",
+            "explain" => "--runs 30 --time 0s --forks 2",
+            "shrink" => "--runs 30 --time 0s",
+            "fuzz" => "--no-regressions",
+            _ => "",
+        };
+        words.extend(limits.split_whitespace().map(str::to_string));
         let (code, said) = ended(&dir, &words);
         assert!(code == expected && said.contains(sign), "`{text}` ended with {code}:\n{said}");
     }
