@@ -1,6 +1,6 @@
 //! The files that a program sees in place of those which describe the real machine.
 
-use std::{fs, io, path::Path};
+use std::{fs, io, os::unix::fs::PermissionsExt, path::Path};
 
 use trial_loader::line::USER;
 
@@ -41,12 +41,18 @@ pub fn write(root: &Path, hosts: &[Host]) -> io::Result<()> {
         ("etc/timezone", "Etc/UTC\n"),
     ];
     fs::create_dir_all(root.join("etc"))?;
-    files.into_iter().try_for_each(|(path, text)| fs::write(root.join(path), text))
+    files.into_iter().try_for_each(|(path, text)| write_public(&root.join(path), text))
 }
 
 /// Writes the files of [`OWN`].
 pub fn write_own(own: &Path, launch: &Launch) -> io::Result<()> {
     fs::create_dir_all(own)?;
-    fs::write(own.join("hostname"), format!("{}\n", launch.name))?;
-    fs::write(own.join("machine-id"), format!("{:08x}", launch.address.to_bits()).repeat(4) + "\n")
+    write_public(&own.join("hostname"), &format!("{}\n", launch.name))?;
+    write_public(&own.join("machine-id"), &(format!("{:08x}", launch.address.to_bits()).repeat(4) + "\n"))
+}
+
+/// The mode does not depend on the real umask.
+fn write_public(path: &Path, text: &str) -> io::Result<()> {
+    fs::write(path, text)?;
+    fs::set_permissions(path, fs::Permissions::from_mode(0o644))
 }

@@ -2,6 +2,7 @@
 #include "children.h"
 #include <dirent.h>
 #include <sys/auxv.h>
+#include <sys/socket.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
 
@@ -126,4 +127,41 @@ CASE(settings) {
   for (char *name = strtok(names, " "); name; name = strtok(0, " "))
     load(PATH("/proc/sys/%s", name)), printf("%s: %d tabs, numbers %d\n", name, count("\t"), strspn(text, "0123456789\t\n") == length);
   SHOW(*load("/sys/devices/system/cpu/possible")), SHOW(*load("/sys/devices/system/cpu/cpu0/topology/thread_siblings_list"));
+}
+
+static int file_has(const char *path, const char *wanted) {
+  char line[512];
+  for (FILE *file = fopen(path, "r"); file && fgets(line, sizeof line, file);)
+    if (strstr(line, wanted)) return 1;
+  return 0;
+}
+
+CASE(other_descriptors_while_their_process_runs) {
+  char path[64];
+  int ends[2];
+  pipe(ends);
+  pid_t child = CHILD(write(ends[1], "", 1); for (;;) sched_yield());
+  read(ends[0], path, 1), sprintf(path, "/proc/%d/fdinfo/%d", child, ends[1]);
+  SHOW(file_has(path, "flags:\t01\n"));
+  kill(child, SIGKILL), reap(child);
+}
+
+CASE(other_sockets_while_their_process_is_woken) {
+  char path[64];
+  int ends[2];
+  socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
+  pid_t child = CHILD(read(ends[0], path, 1));
+  usleep(5000), write(ends[1], "", 1), sprintf(path, "/proc/%d/net/unix", child);
+  open(path, O_RDONLY), reap(child);
+}
+
+CASE(socket_inode_is_that_of_the_table) {
+  char text[32];
+  struct stat it;
+  for (int i = 0; i < 9; i++) close(socket(AF_UNIX, SOCK_STREAM, 0));
+  int s = socket(AF_UNIX, SOCK_STREAM, 0), found = 0;
+  fstat(s, &it), sprintf(text, " %lu\n", it.st_ino);
+  /* Linux may skip a row if another socket is closed between two reads. */
+  for (int i = 0; i < 5; i++) found |= file_has("/proc/net/unix", text);
+  SHOW(found);
 }

@@ -111,3 +111,9 @@ CASE(signalfd) {
   pid_t child = CHILD(_exit(5));
   SHOW(read(it, all, sizeof all)), SHOW(all->ssi_pid == child), SHOW(all->ssi_status), reap(child);
 }
+
+CASE(polling_without_a_wait_takes_a_signal) {
+  handle(SIGUSR1, do_nothing, 0), block(SIGUSR1);
+  raise(SIGUSR1), SHOW(ppoll(0, 0, &(struct timespec){0}, only(SIGHUP))), SHOW(take(SIGUSR1));
+  raise(SIGUSR1), SHOW(pselect(0, 0, 0, 0, &(struct timespec){0}, only(SIGHUP))), SHOW(take(SIGUSR1));
+}

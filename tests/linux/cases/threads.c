@@ -5,6 +5,7 @@
 #include <linux/membarrier.h>
 #include <linux/sched.h>
 #include <semaphore.h>
+#include <sys/resource.h>
 
 static int word, second;
 static long futex(void *at, int op, int value, const void *time, void *other, int third) {
@@ -234,4 +235,29 @@ PROGRAM(cpu_features) {
 PROGRAM(calls_by_number) {
   for (char **number = arguments + 2; *number; number++)
     if (syscall(atol(*number), 0, 0, 0, 0, 0, 0) != -1) printf("%s succeeds\n", *number);
+}
+
+static void *posts(void *semaphore) { return usleep(2000), sem_post(semaphore), NULL; }
+
+CASE(shared_futex_at_two_addresses) {
+  sem_t *one = shared();
+  sem_init(one, 1, 0);
+  start(posts, mremap(one, 0, 4096, MREMAP_MAYMOVE));
+  SHOW(sem_wait(one));
+}
+
+CASE(spin_without_a_free_descriptor) {
+  setrlimit(RLIMIT_NOFILE, &(struct rlimit){3, 3});
+  start(sets, 0);
+  while (!flag) {}
+  puts("ended");
+}
+
+/* The loop never reads the word beside its phase. Such words on a stack may have addresses of the loader. */
+PROGRAM(spin_beside_garbage) {
+  static volatile struct { long phase, garbage; } it __attribute__((aligned(16))) = {1};
+  it.garbage = arguments[2][0];
+  start(sets, 0);
+  while (!flag) __asm__ volatile("rolw $4, %0; cmp %%eax, %%eax" : "+m"(it.phase));
+  SHOW(it.phase);
 }

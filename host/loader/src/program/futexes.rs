@@ -69,7 +69,15 @@ impl Process {
             if is_shared {
                 process.line.tell(ProcessMessage::FutexWake { offset: address % PAGE });
             }
-            process.wake(address, bitset, most)
+            let woken = process.wake(address, bitset, most);
+            // This process may have the page at a second address, too.
+            if is_shared
+                && woken < most as u64
+                && process.memory.mappings.at(address).is_some_and(|it| it.1.is_shared)
+            {
+                process.wake_shared(address % PAGE);
+            }
+            woken
         };
         match operation & !(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME) {
             FUTEX_WAIT_BITSET | FUTEX_WAKE_BITSET if third == 0 => Err(EINVAL),

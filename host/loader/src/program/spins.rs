@@ -11,6 +11,7 @@ use super::{
     Process,
     clocks::SECOND,
     kernel::syscall,
+    process::limits::with_spare_descriptors,
     user::{PAGE, UserPtr},
     vdso::VDSO,
     x86_64::{Frame, Registers},
@@ -57,24 +58,32 @@ struct Round {
     /// The writable mappings, with their protections.
     protected: Vec<(Range<u64>, u64)>,
     /// The hash that each written page had at the start.
-    written: BTreeMap<u64, u64>,
+    written: BTreeMap<u64, i128>,
     /// `change` at the start.
-    first: u64,
+    first: i128,
     least: Registers,
     /// `change` at each step that had the least registers.
-    candidates: Vec<(u64, u64)>,
+    candidates: Vec<(u64, i128)>,
 }
 
-fn hash(seed: u64, bytes: &[u8]) -> u64 {
-    bytes.as_chunks().0.iter().fold(seed, |hash, word| super::Random(hash ^ u64::from_ne_bytes(*word)).next())
+/// It is linear, so the order of two states depends only on the bytes in which they differ. Other bytes may be left from
+/// the loader's functions in the vDSO, and differ between runs.
+fn hash(seed: u64, bytes: &[u8]) -> i128 {
+    let mut weights = super::Random(seed);
+    bytes
+        .as_chunks()
+        .0
+        .iter()
+        .map(|word| i128::from(u32::from_ne_bytes(*word)) * i128::from(weights.next()))
+        .sum()
 }
 
-fn hash_of_page(page: u64) -> u64 {
+fn hash_of_page(page: u64) -> i128 {
     UserPtr::<[u8; PAGE as usize]>::new(page).read().map_or(0, |bytes| hash(page, &bytes))
 }
 
 fn writable_mappings() -> Option<Vec<(Range<u64>, u64)>> {
-    let file = syscall!(openat, 0, c"/proc/self/maps", O_RDONLY).ok()?;
+    let file = with_spare_descriptors(|| syscall!(openat, 0, c"/proc/self/maps", O_RDONLY)).ok()?;
     let (mut text, mut part) = (Vec::new(), [0_u8; PAGE as usize]);
     while let Ok(length @ 1..) = syscall!(read, file, &mut part, PAGE) {
         text.extend_from_slice(&part[..length as usize]);
@@ -104,9 +113,9 @@ impl Round {
     }
 
     /// The hash of the vector registers and the memory, less that of the memory at the start.
-    fn change(&self, frame: &mut Frame) -> u64 {
-        let pages = self.written.iter().map(|(page, first)| hash_of_page(*page).wrapping_sub(*first));
-        pages.fold(frame.vector_values().into_iter().fold(0, hash), u64::wrapping_add)
+    fn change(&self, frame: &mut Frame) -> i128 {
+        let pages = self.written.iter().map(|(page, first)| hash_of_page(*page) - first);
+        pages.chain((0..).zip(frame.vector_values()).map(|(seed, bytes)| hash(seed, bytes))).sum()
     }
 
     fn note_state(&mut self, frame: &mut Frame, step: u64) {
@@ -122,8 +131,7 @@ impl Round {
 
     /// The step with the least state. Memory decides between steps that have the same registers.
     fn least_step(&self) -> u64 {
-        let at_start = self.written.values().copied().fold(0, u64::wrapping_add);
-        self.candidates.iter().min_by_key(|(_, change)| change.wrapping_add(at_start)).map_or(0, |it| it.0)
+        self.candidates.iter().min_by_key(|it| it.1).map_or(0, |it| it.0)
     }
 }
 

@@ -221,9 +221,9 @@ impl Frame {
         self.0.registers[FLAGS] = self.0.registers[FLAGS] & !TRAP_FLAG | if is_on { TRAP_FLAG } else { 0 };
     }
 
-    /// Whether the next instruction would show the trap flag to the program: `syscall` or `pushf`.
+    /// Whether the next instruction would show the trap flag to the program, or clear it: `syscall`, `pushf` or `popf`.
     pub fn would_show_single_step(&self) -> bool {
-        matches!(UserPtr::<[u8; 2]>::new(self.address()).read(), Ok([0x0f, 0x05] | [0x9c, _]) | Err(_))
+        matches!(UserPtr::<[u8; 2]>::new(self.address()).read(), Ok([0x0f, 0x05] | [0x9c | 0x9d, _]) | Err(_))
     }
 }
 

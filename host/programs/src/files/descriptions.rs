@@ -53,6 +53,12 @@ impl Descriptions {
         self.of(inode).any(|it| it.1.flags & O_ACCMODE != O_RDONLY)
     }
 
+    /// The files that other machines have open for writing.
+    pub fn written_by_others(&self, machine: MachineId) -> BTreeSet<u64> {
+        let others = self.all.iter().filter(|(id, it)| id.0 != machine && it.flags & O_ACCMODE != O_RDONLY);
+        others.map(|it| it.1.inode).collect()
+    }
+
     pub fn is_open(&self, inode: u64) -> bool {
         self.of(inode).next().is_some()
     }

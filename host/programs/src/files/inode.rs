@@ -40,7 +40,7 @@ pub struct Inode {
     pub allocated: Ranges,
     /// The blocks that were mapped for writing.
     pub mapped: Ranges,
-    /// The machine that has last changed its content.
+    /// The machine that has created it, or has last changed its content.
     pub writer: Option<MachineId>,
     /// Whether it was truncated to nothing, and not closed since. ext4 flushes such a file at `close`.
     pub flushes_at_close: bool,

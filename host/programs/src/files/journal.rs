@@ -253,6 +253,14 @@ impl FileSystem {
     /// Leaves the caller's files in one of the states that ext4 allows.
     pub fn lose_power(&mut self, seed: u64) {
         self.write_back_what_is_due();
+        // Another machine goes on with these files. Neither its mapped memory nor their names may go back.
+        let shared = self.descriptions.written_by_others(self.caller.machine);
+        for &inode in &shared {
+            let it = self.inode(inode);
+            if it.writer == Some(self.caller.machine) && it.mapped.count() > 0 {
+                self.make_durable(inode);
+            }
+        }
         let Some(Journal { records, mut dirty, .. }) = self.journals.remove(&self.caller.machine) else {
             return;
         };
@@ -265,7 +273,7 @@ impl FileSystem {
         for record in records.into_iter().skip(committed).rev() {
             match record {
                 // Another machine has built on this change. So it was committed, with all before it.
-                Record::Entries { before, after } if !self.can_take_back(&before, &after) => break,
+                Record::Entries { before, after } if !self.can_take_back(&before, &after, &shared) => break,
                 Record::Entries { before, .. } => drop(self.set_entries(&before)),
                 Record::Attributes { status: FileStatus { inode, mode, atime, mtime, .. }, xattrs } => {
                     let it = self.inode_mut(inode);
@@ -291,10 +299,16 @@ impl FileSystem {
         self.generation += 1;
     }
 
-    fn can_take_back(&self, before: &[(EntryKey, Option<u64>)], after: &[(EntryKey, Option<u64>)]) -> bool {
+    fn can_take_back(
+        &self,
+        before: &[(EntryKey, Option<u64>)],
+        after: &[(EntryKey, Option<u64>)],
+        shared: &BTreeSet<u64>,
+    ) -> bool {
         let is_as_left = |(entry, inode): &(EntryKey, Option<u64>)| {
             let may_go = |inode: u64| {
-                self.inode(inode).entries.is_empty() || before.iter().any(|it| it.1 == Some(inode))
+                self.inode(inode).entries.is_empty() && !shared.contains(&inode)
+                    || before.iter().any(|it| it.1 == Some(inode))
             };
             self.entry(entry) == *inode && self.inode(entry.0).status.links > 0 && inode.is_none_or(may_go)
         };

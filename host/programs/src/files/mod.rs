@@ -108,7 +108,7 @@ pub struct FileSystem {
     pub reports: Vec<Report>,
     inodes: BTreeMap<u64, Inode>,
     last_inode: u64,
-    /// The numbers of pipes and sockets, by their real device and inode.
+    /// The numbers of pipes and memfds, by their real device and inode.
     anonymous: BTreeMap<(MachineId, u64, u64), u64>,
     /// The root of each volume, with the real directory that mirrors it.
     volumes: BTreeMap<u64, PathBuf>,

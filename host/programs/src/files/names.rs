@@ -122,6 +122,7 @@ impl FileSystem {
         self.copy_up(inode)?;
         self.inode_mut(inode).status.size += target.len() as u64;
         self.inode_mut(inode).target = target;
+        self.inode_mut(inode).writer = Some(self.caller.machine);
         self.change_entries(vec![(at.key(), Some(inode))]);
         self.notify_entry(&at.key(), inode, IN_CREATE, 0);
         Ok(inode)

@@ -164,6 +164,8 @@ impl Machine {
         if process == turn.process || self.processes.get(&process).is_none_or(|it| it.row.is_zombie) {
             return Ok(Err(if process == INIT { Errno::PERM } else { Errno::SRCH }));
         }
+        // The process may hear of its sockets while it answers, but its threads cannot run then.
+        self.member(process).has_news |= self.sockets.woken.contains(&process);
         let (now, wall_offset, notices) = (turn.now, turn.wall_offset, vec![Notice::Asked { question }]);
         self.give_turn(stage, &Turn { now, wall_offset, process, notices, ..Turn::default() })?;
         Ok(Ok(std::mem::take(&mut self.member(process).answer)))

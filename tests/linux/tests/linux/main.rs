@@ -8,4 +8,5 @@ mod files;
 mod disks;
 mod io;
 mod process;
+mod shared_files;
 mod threads;

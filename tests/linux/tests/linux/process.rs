@@ -94,3 +94,11 @@ fn a_stopped_process_does_not_run() {
     let script = "(sleep 2; echo child) & sleep 1; kill -STOP $!; sleep 9; echo parent; kill -CONT $!; wait";
     assert_eq!(lines(&shell(script, 1, 1)), ["parent", "child", "Code(0)"]);
 }
+
+#[test]
+fn the_real_umask_does_not_show_in_system_files() {
+    let script = "umask 077; exec \"$0\" stat -c '%a %u' /etc/hosts /etc/hostname";
+    let mut shell = std::process::Command::new("sh");
+    let output = shell.args(["-c", script, env!("CARGO_BIN_EXE_in-loader")]).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "644 0\n644 0\n");
+}

@@ -42,3 +42,9 @@ fn random_instructions_are_hidden_if_the_processor_traps_cpuid() {
     let hidden = ["rdrand 0, cpu 0", "rdseed 0, avx512 0", "Code(0)"];
     assert!(shown == hidden || !traps && shown.len() == 3, "{shown:?}");
 }
+
+#[test]
+fn memory_that_a_spin_does_not_change_does_not_decide_where_it_ends() {
+    let runs = ["a", "b", "c", "d"].map(|it| inside("threads", &["spin_beside_garbage", it], 1));
+    assert!(runs.iter().all(|it| *it == runs[0] && it[1] == "Code(0)"), "{runs:?}");
+}

@@ -19,7 +19,10 @@ use crate::{
     line::{DiskOperation, FileAction, FileRequest, LARGEST_FILE, Layer, devices},
     program::{
         Process,
-        io::{descriptors::Kind, transfer::Transfer},
+        io::{
+            descriptors::Kind,
+            transfer::{MAX_RW_COUNT, Transfer},
+        },
         kernel::{Answer, syscall},
         process::procfs::ProcEntry,
         user::UserPtr,
@@ -50,7 +53,9 @@ impl Process {
     /// Reads from a descriptor of `Kind::Plain`, at `offset` or at its position.
     pub fn read_file(&mut self, descriptor: i32, it: &Transfer, offset: Option<u64>) -> Answer {
         if self.descriptors.kind(descriptor) == Kind::Random {
-            let mut bytes = vec![0; it.length().min(1 << 20) as usize];
+            /// Linux gives no more at once.
+            const MOST: u64 = (1 << 25) - 1;
+            let mut bytes = vec![0; it.length().min(MOST) as usize];
             self.entropy.fill(&mut bytes);
             return it.scatter(&bytes);
         }
@@ -211,7 +216,7 @@ impl Process {
         require(size <= LARGEST_FILE, EFBIG)
     }
 
-    /// The arrays have the source first. Linux may copy less than it is asked to.
+    /// The arrays have the source first.
     pub(super) fn copy_file_range(
         &mut self,
         ends: [i32; 2],
@@ -232,9 +237,23 @@ impl Process {
         let starts = [unsigned(position(ends[0], given[0])?)?, unsigned(position(ends[1], given[1])?)?];
         let length = length.min(from.size.saturating_sub(starts[0]));
         require(from.inode != to.inode || starts[0].abs_diff(starts[1]) >= length, EINVAL)?;
-        let mut bytes = vec![0; length.min(MOST) as usize];
-        let read = self.read_file_bytes(ends[0], &mut bytes, starts[0])?;
-        let copied = self.write_file_bytes(ends[1], &bytes[..read as usize], Some(starts[1]))?;
+        let (mut bytes, mut copied) = (vec![0; length.min(MOST) as usize], 0);
+        while let left @ 1.. = length.min(MAX_RW_COUNT) - copied {
+            let read =
+                self.read_file_bytes(ends[0], &mut bytes[..left.min(MOST) as usize], starts[0] + copied);
+            match read.and_then(|read| {
+                self.write_file_bytes(ends[1], &bytes[..read as usize], Some(starts[1] + copied))
+            }) {
+                Ok(written) => {
+                    copied += written;
+                    if written < MOST {
+                        break;
+                    }
+                }
+                Err(stop) if copied == 0 => return Err(stop),
+                Err(_) => break,
+            }
+        }
         for ((end, offset), start) in ends.into_iter().zip(offsets).zip(starts) {
             if offset.is_null() {
                 syscall!(lseek, end, start + copied, SEEK_SET).map(drop)

@@ -1,12 +1,14 @@
 //! `flock` and record locks. No lock is ever taken on a file of the real machine.
 
+use alloc::vec::Vec;
+
 use super::{
     require,
     table::{Origin, may_read, may_write},
 };
 use crate::{
     abi::{errno::*, files::*},
-    line::FileRequest,
+    line::{FileRequest, Layer},
     program::{
         Process,
         kernel::{Answer, syscall},
@@ -73,6 +75,12 @@ impl Process {
         else {
             return self.lock_record_without_rival(descriptor, command, at);
         };
+        // Moving a descriptor to the copy closes one. Later that would release the locks.
+        let lower =
+            self.files.open.iter().filter(|it| it.1.layer.get() == Layer::Lower && it.1.inode() == inode);
+        for (other, file) in lower.map(|it| (*it.0, it.1.clone())).collect::<Vec<_>>() {
+            self.follow_copy_up(other, &file, false)?;
+        }
         let (get, set) = if command >= F_OFD_GETLK { (F_OFD_GETLK, F_OFD_SETLK) } else { (F_GETLK, F_SETLK) };
         let mut lock = at.read()?;
         if command == get {

@@ -13,7 +13,7 @@ use crate::{
     line::{FileAction, FileOutcome, FileRequest, FileStatus, Layer, PathAt, devices},
     program::{
         Process,
-        io::descriptors::Kind,
+        io::descriptors::{Kind, line},
         kernel::{Answer, syscall, with_zero},
         process::procfs::ProcEntry,
         user::UserPtr,
@@ -69,6 +69,10 @@ impl Process {
             path,
             if has(O_NOFOLLOW) || has(O_CREAT | O_EXCL) { AT_SYMLINK_NOFOLLOW } else { 0 },
         )?;
+        // Linux takes the descriptor before it changes the file.
+        if flags & (O_CREAT | O_TRUNC) != 0 {
+            syscall!(close, syscall!(dup, line())?)?;
+        }
         let description = self.new_description();
         if flags & (O_ACCMODE | O_CREAT | O_TRUNC | O_PATH) == O_RDONLY
             && let Some(it) = self.unchanged(&target)?

@@ -11,7 +11,7 @@ use crate::{
     program::{
         Process,
         clocks::Timespec,
-        io::descriptors::Kind,
+        io::descriptors::{Kind, line},
         kernel::{Answer, syscall},
         process::procfs::ProcEntry,
         user::UserPtr,
@@ -23,6 +23,8 @@ const PROC: u64 = 0x16;
 const SYS: u64 = 0x17;
 const CGROUP: u64 = 0x1b;
 const ANONYMOUS: u64 = 0xe;
+/// So many inode numbers of that device are left for sockets.
+const SOCKET_INODES: u64 = 1 << 30;
 /// The unit of `st_blocks`.
 const SECTOR: u64 = 512;
 
@@ -91,6 +93,7 @@ impl Stat {
 
     /// What the real kernel says. The program must not see it.
     pub fn of_real(descriptor: i32) -> Result<Stat, Stop> {
+        require(descriptor != line(), EBADF)?;
         let mut it = Stat::default();
         syscall!(fstat, descriptor, &mut it).map(|_| it)
     }
@@ -151,13 +154,17 @@ impl Process {
 
     pub(super) fn anonymous_status(&mut self, descriptor: i32) -> Result<FileStatus, Stop> {
         let real = Stat::of_real(descriptor)?;
-        let (device, inode, mode) = match self.descriptors.kind(descriptor) {
-            Kind::Socket(id) => (0, id, S_IFSOCK | 0o777),
-            // Standard input and output are one real file.
-            Kind::Output => (1, 0, real.st_mode),
-            _ => (real.st_dev, real.st_ino, real.st_mode),
+        let kind = self.descriptors.kind(descriptor);
+        // Standard input and output are one real file.
+        let (device, inode) = if kind == Kind::Output { (1, 0) } else { (real.st_dev, real.st_ino) };
+        let (inode, mode) = match kind {
+            // `/proc/net` has the same number.
+            Kind::Socket(id) => (id, S_IFSOCK | 0o777),
+            _ => (
+                SOCKET_INODES + self.ask_files(FileRequest::Anonymous { device, inode })?.number(),
+                real.st_mode,
+            ),
         };
-        let inode = self.ask_files(FileRequest::Anonymous { device, inode })?.number();
         let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock.wall_at_start));
         let (size, links) = (real.st_size, u32::from(it.kind() != S_IFREG));
         Ok(FileStatus {

@@ -9,8 +9,12 @@ use crate::{
     line::{Dirent, FileAction, FileOutcome, FileRequest, FileStatus, Layer},
     program::{
         Process,
-        io::{descriptors::Kind, transfer::Transfer},
+        io::{
+            descriptors::{Kind, status_flags},
+            transfer::Transfer,
+        },
         kernel::{Answer, syscall, with_zero},
+        process::limits::with_spare_descriptors,
         user::UserPtr,
     },
 };
@@ -152,8 +156,8 @@ impl Process {
     }
 
     /// `F_GETFL`, but `EBADF` for `O_PATH`.
-    pub(super) fn status_flags(&mut self, descriptor: i32) -> Answer {
-        let real = syscall!(fcntl, descriptor, F_GETFL)?;
+    pub fn status_flags(&mut self, descriptor: i32) -> Answer {
+        let real = status_flags(descriptor)?;
         require(real & O_PATH == 0, EBADF)?;
         Ok(self.file(descriptor).map_or(real, |file| file.flags.get() | real & REAL_FLAGS))
     }
@@ -177,7 +181,9 @@ impl Process {
         {
             let (position, flags) =
                 (syscall!(lseek, descriptor, 0, SEEK_CUR)?, syscall!(fcntl, descriptor, F_GETFL)?);
-            let new = syscall!(openat, AT_FDCWD, &with_zero(&real)[..], flags & REAL_FLAGS)?;
+            let new = with_spare_descriptors(|| {
+                syscall!(openat, AT_FDCWD, &with_zero(&real)[..], flags & REAL_FLAGS)
+            })?;
             let _ = syscall!(lseek, new, position, SEEK_SET);
             self.files
                 .open

@@ -80,6 +80,13 @@ impl Process {
                 Timeout::Timeval(place) => place.write(Timeval::of(left)),
             };
         }
+        // `ppoll` and `pselect6` take a signal even if their time is up.
+        if ready == 0 && mask != 0 && matches!(timeout, Timeout::Timespec(_)) {
+            self.apply_default_actions();
+            if self.signal_for(self.current).is_some() {
+                return Err(Stop::Waits);
+            }
+        }
         if ready > 0 { Ok(ready) } else { self.wait_for_news(time, Ok(0)) }
     }
 

@@ -4,7 +4,7 @@ use alloc::{vec, vec::Vec};
 
 use super::{
     descriptors::{Kind, Temporary, is_blocking, status_flags},
-    transfer::Transfer,
+    transfer::{MAX_RW_COUNT, Transfer},
 };
 use crate::abi::{errno::*, io::*};
 use crate::line::{NEVER, SocketCall};
@@ -14,7 +14,7 @@ use crate::program::{
     user::UserPtr,
 };
 
-/// The most that one call moves.
+/// The most that is copied at once.
 const LARGEST_COPY: u64 = 1 << 20;
 const SPLICE_F_ALL: u32 = SPLICE_F_MOVE | SPLICE_F_NONBLOCK | SPLICE_F_MORE | SPLICE_F_GIFT;
 
@@ -47,10 +47,14 @@ impl Process {
             {
                 Err(EINVAL)
             }
-            // A blocking socket takes all.
-            _ if self.descriptors.kind(to).is_socket() => loop {
+            // A file and a blocking socket take all.
+            _ if self.descriptors.kind(to) != Kind::Pipe => loop {
                 let done = self.call().done;
-                match self.copy_once((from, offset), (to, UserPtr::default()), length - done) {
+                match self.copy_once(
+                    (from, offset),
+                    (to, UserPtr::default()),
+                    length.min(MAX_RW_COUNT) - done,
+                ) {
                     Ok(0) => return Ok(done),
                     Ok(copied) => self.call().done += copied,
                     Err((EAGAIN, _)) => return self.wait_to_send(to, 0),

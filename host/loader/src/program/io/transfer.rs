@@ -6,7 +6,7 @@ use crate::abi::{errno::*, io::UIO_MAXIOV};
 use crate::program::user::{USER_END, UserPtr};
 
 /// The most that Linux transfers in one call.
-const MAX_RW_COUNT: u64 = 0x7fff_f000;
+pub const MAX_RW_COUNT: u64 = 0x7fff_f000;
 
 pod! {
     pub struct Iovec {

@@ -102,8 +102,7 @@ impl Memory {
         } else {
             self.find_room(size)?
         };
-        // The real machine's free memory and limits must not count. Harmless: `MAP_GROWSDOWN` has no room to grow into,
-        // because mappings lie side by side.
+        // The real machine's free memory and limits must not count.
         let real_flags =
             flags & !(MAP_LOCKED | MAP_GROWSDOWN | MAP_FIXED_NOREPLACE) | MAP_FIXED | MAP_NORESERVE;
         syscall!(mmap, at, size, protection, real_flags, descriptor, offset)?;
@@ -220,6 +219,10 @@ impl Process {
             self.check_locking(size, 0..0, EAGAIN)?;
         }
         let at = self.map(arguments)?;
+        // Mappings lie side by side, so it has no room. Most programs never need any.
+        if flags & MAP_GROWSDOWN != 0 {
+            self.refuse("the growth of a MAP_GROWSDOWN mapping", ENOMEM);
+        }
         if flags & MAP_ANONYMOUS == 0 {
             let path = self.descriptor_path(descriptor as i32).unwrap_or_default();
             self.memory.label(at, size, &Origin::File(path.into()));

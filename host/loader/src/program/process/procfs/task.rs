@@ -11,8 +11,7 @@ use super::{Found, ProcEntry, cpu_list, cpu_mask, directory, file, link, number,
 use crate::{
     abi::{
         errno::*,
-        files::{F_GETFD, F_GETFL, O_CLOEXEC, SEEK_CUR},
-        nr,
+        files::{F_GETFD, O_CLOEXEC, O_PATH, SEEK_CUR},
         process::*,
     },
     line::{INIT, ProcessRow, USER},
@@ -196,11 +195,9 @@ impl Process {
     }
 
     fn descriptor_info(&mut self, descriptor: i32) -> Found {
-        let mut ask = |call, second, third| {
-            self.dispatch(call, [descriptor as u64, second, third, 0, 0, 0]).unwrap_or(0)
-        };
-        let position = ask(nr::lseek, 0, SEEK_CUR);
-        let flags = ask(nr::fcntl, F_GETFL, 0) | (ask(nr::fcntl, F_GETFD, 0) * O_CLOEXEC);
+        let position = syscall!(lseek, descriptor, 0, SEEK_CUR).unwrap_or(0);
+        let flags = self.status_flags(descriptor).unwrap_or(O_PATH)
+            | (syscall!(fcntl, descriptor, F_GETFD)? * O_CLOEXEC);
         let more = match self.descriptors.kind(descriptor) {
             Kind::Pidfd(process) => format!("Pid:\t{}\n", self.row(process).map_or(-1, |it| it.id)),
             Kind::Signals(set) => format!("sigmask:\t{set:016x}\n"),
