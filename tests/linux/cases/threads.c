@@ -261,3 +261,14 @@ PROGRAM(spin_beside_garbage) {
   while (!flag) __asm__ volatile("rolw $4, %0; cmp %%eax, %%eax" : "+m"(it.phase));
   SHOW(it.phase);
 }
+
+static void *reads_a_byte(void *end) { return SHOW(read(*(int *)end, &word, 1)), NULL; }
+
+PROGRAM(close_under_a_reader) {
+  int ends[2];
+  pipe(ends);
+  pthread_t reader = start(reads_a_byte, ends);
+  usleep(1000), close(ends[0]), open("/dev/zero", O_RDONLY), pthread_join(reader, 0);
+}
+
+PROGRAM(growing_stack) { TRY(mmap(0, 4096, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS | MAP_GROWSDOWN, -1, 0)); }

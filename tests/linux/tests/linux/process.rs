@@ -102,3 +102,8 @@ fn the_real_umask_does_not_show_in_system_files() {
     let output = shell.args(["-c", script, env!("CARGO_BIN_EXE_in-loader")]).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "644 0\n644 0\n");
 }
+
+#[test]
+fn a_start_script_may_raise_the_limit_of_descriptors() {
+    assert_eq!(lines(&shell("ulimit -n 65536 && ulimit -n", 1, 1)), ["65536", "Code(0)"]);
+}

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use trial_linux::SECOND;
+use trial_programs::{Refusal, Report};
 
 use crate::harness::{bench, inside, lines};
 
@@ -47,4 +48,18 @@ fn random_instructions_are_hidden_if_the_processor_traps_cpuid() {
 fn memory_that_a_spin_does_not_change_does_not_decide_where_it_ends() {
     let runs = ["a", "b", "c", "d"].map(|it| inside("threads", &["spin_beside_garbage", it], 1));
     assert!(runs.iter().all(|it| *it == runs[0] && it[1] == "Code(0)"), "{runs:?}");
+}
+
+#[test]
+fn a_call_that_has_only_a_part_of_its_effect_is_reported() {
+    for (case, result, name) in [
+        ("close_under_a_reader", "= EBADF", "close of a pipe on which another thread blocks"),
+        ("growing_stack", "= ok", "the growth of a MAP_GROWSDOWN mapping"),
+    ] {
+        let mut bench = bench("threads", &[case]);
+        bench.start(1);
+        let reports = bench.run_until(SECOND);
+        assert!(lines(&reports)[0].ends_with(result), "{reports:?}");
+        assert_eq!(reports[0], Report::Refused(Refusal::Feature(name.into())));
+    }
 }

@@ -6,6 +6,7 @@ use super::{control::Notification, epoll::Epolls, sockets::Sockets};
 use crate::abi::{errno::*, io::*};
 use crate::program::{
     Process,
+    clocks::result_of,
     kernel::{Answer, syscall},
     user::UserPtr,
 };
@@ -176,9 +177,31 @@ impl Process {
         }
     }
 
+    /// Linux lets a blocked transfer go on after `close`. Here it would go on with the next file that gets the number.
+    fn end_transfers_on(&mut self, descriptor: i32) {
+        use crate::abi::nr;
+        for index in 0..self.threads.len() {
+            let thread = &mut self.threads[index];
+            let (number, [first, ..]) = thread.context.call();
+            let is_meant =
+                matches!(number, nr::read | nr::readv | nr::write | nr::writev) && first as i32 == descriptor;
+            if let Some(call) = thread.call.take_if(|_| is_meant) {
+                thread.context.set_result(if call.done > 0 {
+                    call.done
+                } else {
+                    result_of(Err(EBADF)) as u64
+                });
+                self.refuse("close of a pipe on which another thread blocks", EBADF);
+            }
+        }
+    }
+
     pub fn close(&mut self, descriptor: i32) -> Answer {
         if descriptor == line() {
             return Err(EBADF);
+        }
+        if let Kind::Pipe | Kind::Timer(_) | Kind::Signals(_) = self.descriptors.kind(descriptor) {
+            self.end_transfers_on(descriptor);
         }
         let closed = syscall!(close, descriptor);
         self.forget(descriptor);

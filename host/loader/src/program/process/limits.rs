@@ -23,6 +23,9 @@ use crate::{
 pub const TICK: u64 = SECOND / 100;
 /// `RLIMIT_NOFILE`, whatever the real limit is.
 const MOST_DESCRIPTORS: u64 = 4095;
+/// A program may raise that to the hard limit of a usual machine, as start scripts do. It is refused only when it really
+/// opens more.
+const USUAL_NOFILE: u64 = 1 << 19;
 /// The line, and the two ends of a child's.
 const SPARE_DESCRIPTORS: u64 = 3;
 /// What Linux allows of threads and of queued signals on a machine of this size.
@@ -124,10 +127,11 @@ impl Process {
         }
     }
 
-    /// Reports an `EMFILE` that comes from the real machine's limit.
+    /// Reports an `EMFILE` that comes from the real machine's limit, or from the loader's.
     pub fn note_lack_of_descriptors(&mut self) {
         if self.limit(RLIMIT_NOFILE) > line() as u64 {
-            self.refuse(&format!("more than {} descriptors (raise `ulimit -Hn`)", line()), EMFILE);
+            let advice = if (line() as u64) < MOST_DESCRIPTORS { " (raise `ulimit -Hn`)" } else { "" };
+            self.refuse(&format!("more than {} descriptors{advice}", line()), EMFILE);
         }
     }
 
@@ -141,7 +145,8 @@ impl Process {
         let former = *self.limits.0.get(resource as usize).ok_or(EINVAL)?;
         if let [soft, hard] = *new {
             ensure(soft <= hard, EINVAL)?;
-            ensure(hard <= former[1], EPERM)?;
+            let is_as_started = resource == RLIMIT_NOFILE && former[1] == MOST_DESCRIPTORS;
+            ensure(hard <= if is_as_started { USUAL_NOFILE } else { former[1] }, EPERM)?;
             self.limits.0[resource as usize] = [soft, hard];
             if resource == RLIMIT_NOFILE {
                 set_real_limit(resource, soft.min(line() as u64));
