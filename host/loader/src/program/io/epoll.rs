@@ -177,7 +177,7 @@ impl Process {
             .values()
             .filter_map(|(it, last)| Some((*last, self.report_of(it)?, it.clone())))
             .collect();
-        let real = match room - if epoll.waits % 2 == 0 { ready.len().min(room) } else { 0 } {
+        let real = match room - if epoll.waits.is_multiple_of(2) { ready.len().min(room) } else { 0 } {
             0 => 0,
             room => syscall!(epoll_pwait, own, to, room, 0, 0)?,
         };
