@@ -1,7 +1,7 @@
 //! `read` and `write`. The real kernel is never let wait: the thread waits here.
 
 use super::{
-    descriptors::{Kind, line, is_blocking, status_flags},
+    descriptors::{Kind, is_blocking, line, status_flags},
     messages::Envelope,
     transfer::Transfer,
 };
