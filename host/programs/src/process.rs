@@ -16,6 +16,7 @@ use std::{
 };
 
 use rustix::{
+    event::{PollFd, PollFlags, poll},
     fs::{MemfdFlags, memfd_create},
     io::{Errno, retry_on_intr},
     net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, recvmsg, send},
@@ -64,7 +65,6 @@ impl Process {
     pub fn adopt(id: i32, line: OwnedFd) -> io::Result<Process> {
         let id = Pid::from_raw(id.max(0)).ok_or(io::ErrorKind::InvalidData)?;
         let line = UnixStream::from(line);
-        line.set_read_timeout(Some(LONG_TURN))?;
         Ok(Process {
             id,
             line,
@@ -103,16 +103,18 @@ impl Process {
                 }
             }
             self.received.drain(..std::mem::take(&mut self.taken));
+            // A thread that blocks in `recvmsg` is also woken when the peer reads. One in `poll` is not.
+            match poll(&mut [PollFd::new(&self.line, PollFlags::IN)], LONG_TURN.try_into().ok().as_ref()) {
+                Ok(0) | Err(Errno::INTR) => continue,
+                polled => polled?,
+            };
             let (mut part, mut space) =
                 ([0; 4096], [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))]);
             let mut control = RecvAncillaryBuffer::new(&mut space);
             let mut read = || {
                 recvmsg(&self.line, &mut [IoSliceMut::new(&mut part)], &mut control, RecvFlags::CMSG_CLOEXEC)
             };
-            let length = match read() {
-                Err(Errno::INTR | Errno::AGAIN) => continue,
-                read => read?.bytes,
-            };
+            let length = retry_on_intr(&mut read)?.bytes;
             if length == 0 {
                 return Err(io::Error::other("its process has ended without a word"));
             }

@@ -97,6 +97,7 @@ impl Stage {
         let real = std::path::absolute(real).unwrap_or_default();
         let without_symlinks = real
             .ancestors()
+            .skip(1)
             .find_map(|top| Some(top.canonicalize().ok()?.join(real.strip_prefix(top).ok()?)));
         self.files
             .hidden

@@ -36,8 +36,13 @@ pub fn write(root: &Path, hosts: &[Host]) -> io::Result<()> {
         ("etc/host.conf", "multi on\n"),
         ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
         ("etc/resolv.conf", "nameserver 127.0.0.53\n"),
-        ("etc/passwd", &format!("root:x:0:0::/root:/bin/sh\ntrial:x:{USER}:{USER}::/trial/home:/bin/sh\n")),
-        ("etc/group", &format!("root:x:0:\ntrial:x:{USER}:\n")),
+        (
+            "etc/passwd",
+            &format!(
+                "root:x:0:0::/root:/bin/sh\ntrial:x:{USER}:{USER}::/trial/home:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"
+            ),
+        ),
+        ("etc/group", &format!("root:x:0:\ntrial:x:{USER}:\nnogroup:x:65534:\n")),
         ("etc/timezone", "Etc/UTC\n"),
     ];
     fs::create_dir_all(root.join("etc"))?;

@@ -138,6 +138,13 @@ impl Scenario {
         }
     }
 
+    /// Whether the nemesis spares the disks and writes of programs. It does in run directories of the first loader, which
+    /// must keep their faults.
+    pub fn has_first_nemesis(&self) -> bool {
+        let mut builds = self.origin.iter().map(|origin| &origin.build);
+        builds.any(|it| it.contains_key("binary") && !it.contains_key("loader") || it.contains_key("nemesis"))
+    }
+
     /// The real folder that the paths of programs count from.
     pub fn real_folder(&self) -> PathBuf {
         self.folder_from(Path::new("."))

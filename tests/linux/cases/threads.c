@@ -211,6 +211,21 @@ PROGRAM(count_in_memory) {
   SHOW(flag);
 }
 
+static void *returns_the_ball(void *none) {
+  for (int round = 1;; round += 2) {
+    while (flag != round) {}
+    flag++;
+  }
+  return none;
+}
+
+PROGRAM(hand_over_by_spinning) {
+  start(returns_the_ball, 0);
+  while (flag < 60)
+    for (int round = ++flag; flag == round;) {}
+  SHOW(flag);
+}
+
 PROGRAM(spin_for_ever) {
   puts("last words");
   for (;;) phase += arguments[2] != 0;

@@ -34,7 +34,7 @@ constants! {
         MAP_NORESERVE 0x4000 MAP_FIXED_NOREPLACE 0x100000 O_RDONLY 0
     }
     general: u16 {
-        POLLHUP 16
+        POLLIN 1 POLLHUP 16
     }
     auxvec: u64 {
         AT_HWCAP 16 AT_HWCAP2 26 AT_MINSIGSTKSZ 51

@@ -134,6 +134,8 @@ enums! {
         4 Anonymous { device: u64, inode: u64 },
         /// Fails with `EAGAIN` until the other end of a FIFO was opened.
         5 AwaitsPeer { description: u64 },
+        /// A FIFO was read, written or closed. Its other end may be on another machine.
+        6 FifoChanged,
 
         /// Gives how much longer an operation takes, or its error.
         10 UsesDisk { inode: u64, operation: DiskOperation },

@@ -93,3 +93,8 @@ pub fn events_of(fd: i32, events: u16) -> u16 {
     let _ = syscall!(ppoll, &mut polled, 1, &mut [0_u64; 2], 0);
     polled.revents
 }
+
+/// Blocks until a descriptor has one of `events`.
+pub fn await_events(fd: i32, events: u16) {
+    let _ = syscall!(ppoll, &mut Polled { fd, events, revents: 0 }, 1, 0, 0);
+}

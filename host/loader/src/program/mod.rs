@@ -4,8 +4,8 @@
 //! thread wait. All threads of the program share one thread of the real kernel: a switch replaces the registers in the
 //! signal frame. A call that waits is attempted again when something has changed.
 //!
-//! Files and pipes stay the real kernel's, and are asked without waiting. Only one process of a run works at a
-//! time, so their answers repeat. Sockets are in the simulator.
+//! The contents of files and pipes stay the real kernel's, and are asked without waiting. Only one process of a run works
+//! at a time, so their answers repeat. Inodes and sockets are in the simulator.
 //!
 //! - `user`: typed pointers into the program's memory.
 //! - `x86_64`, `cpuid`: registers, instructions, and the processor that the program sees.

@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use super::{
     Process, Random,
     descriptors::line,
-    kernel::{Answer, Stop, answer, events_of, syscall},
+    kernel::{Answer, Stop, answer, await_events, events_of, syscall},
 };
 use crate::{
-    abi::threads::POLLHUP,
+    abi::threads::{POLLHUP, POLLIN},
     line::{Field, Message, NEVER, Reply, Trouble, Turn, first_frame},
 };
 
@@ -89,6 +89,8 @@ impl Line {
                 self.received.drain(..length);
                 return value;
             }
+            // A process that blocks in `read` is also woken when the simulator reads.
+            await_events(line(), POLLIN);
             let mut part = [0_u8; 4096];
             match syscall!(read, line(), &mut part, 4096) {
                 Ok(length @ 1..) => self.received.extend_from_slice(&part[..length as usize]),

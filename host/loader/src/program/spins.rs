@@ -220,18 +220,21 @@ impl Spins {
 
 impl Process {
     pub fn on_single_step(&mut self, frame: &mut Frame) {
-        let address = frame.address();
+        let (address, registers) = (frame.address(), frame.registers());
         match self.spins.step(frame) {
-            Some(true) => self.switch(frame, false, |process| process.let_spin(address)),
+            Some(true) => self.switch(frame, false, |process| process.let_spin(address, registers)),
             Some(false) => {}
             None => self.spins.end_look(frame),
         }
     }
 
     /// Lets simulated time pass for the current thread, as if it spun on a CPU of its own.
-    fn let_spin(&mut self, address: u64) {
+    fn let_spin(&mut self, address: u64, registers: Registers) {
         let (now, most) = (self.clock.now, self.setup.patience.max(1).saturating_mul(SECOND));
         let thread = self.thread();
+        if core::mem::replace(&mut thread.spins_with, registers) != registers {
+            thread.spun = 0;
+        }
         let time = thread.spun.clamp(LATENESS.start, LATENESS.end);
         (thread.spun, thread.spent, thread.spins_until) =
             (thread.spun + time, thread.spent + time, now + time);

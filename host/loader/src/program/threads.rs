@@ -10,7 +10,7 @@ use super::{
     futexes::{RobustListHead, Waiter},
     kernel::{Answer, Stop},
     user::UserPtr,
-    x86_64::Context,
+    x86_64::{Context, Registers},
 };
 use crate::{abi::nr, line::NEVER};
 
@@ -46,6 +46,8 @@ pub struct Thread {
     /// How long it has been spinning, and when it looks at its condition again.
     pub spun: u64,
     pub spins_until: u64,
+    /// Other registers mean that it has gone on to another wait.
+    pub spins_with: Registers,
     pub has_ended: bool,
 }
 

@@ -34,6 +34,10 @@ impl FileSystem {
                 ));
             }
             AwaitsPeer { description } => self.await_peer(description)?,
+            FifoChanged => {
+                let others = self.namespaces.iter().filter(|it| *it.0 != self.caller.machine);
+                others.for_each(|it| it.1.bell.ring());
+            }
             UsesDisk { inode, operation } => return self.use_disk(inode, operation, disk, drawn).map(number),
             Read { inode, keeps_atime } => self.note_access(self.known(inode)?, keeps_atime),
             WillWrite { inode, offset, length } => {

@@ -52,7 +52,9 @@ pub(super) fn moment(scenario: &Scenario, rng: &mut Rng, act: &Action) -> Option
     {
         return None;
     }
-    let weighted: Vec<_> = MOMENTS.iter().flat_map(|it| std::iter::repeat_n(it, it.1 as usize)).collect();
+    let moments =
+        MOMENTS.iter().filter(|it| it.0 != EventKind::ProgramWrote || !scenario.has_first_nemesis());
+    let weighted: Vec<_> = moments.flat_map(|it| std::iter::repeat_n(it, it.1 as usize)).collect();
     let (kind, _, most) = **rng.pick(&weighted)?;
     // Early occurrences are likelier, because a late one may never come.
     let limit = most >> rng.below(4);

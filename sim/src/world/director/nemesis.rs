@@ -193,6 +193,7 @@ impl NemesisDraw<'_> {
         use NemesisKind as Kind;
         let chance = match kind {
             Kind::ClientRestart | Kind::ClientPause => Ratio(7, 8),
+            Kind::SlowDisk if self.scenario.has_first_nemesis() => return None,
             Kind::Cut | Kind::OneWayCut | Kind::Reset | Kind::SlowLink | Kind::SlowDisk | Kind::ClockJump => {
                 Ratio(1, 3)
             }

@@ -138,6 +138,17 @@ fn machines_share_locks_with_each_other_and_not_with_the_real_one() {
 }
 
 #[test]
+fn a_fifo_wakes_its_reader_on_another_machine() {
+    let folder = Scratch::new();
+    let mut bench = view(&folder.0);
+    assert_eq!(shell(&mut bench, 1, "mkfifo f; head -n 1 <> f"), "");
+    let reader = swap_for_new_machine(&mut bench);
+    shell(&mut bench, 1, "echo news > f");
+    bench.machine = reader;
+    assert_eq!(go_on(&mut bench), "news");
+}
+
+#[test]
 fn a_watch_hears_another_machine() {
     let mut bench = bench("file_watches", &["wait_for_a_file"]);
     bench.start(1);

@@ -26,6 +26,13 @@ fn a_loop_that_ends_by_itself_is_no_spin() {
 }
 
 #[test]
+fn threads_that_hand_over_by_spinning_are_no_endless_loop() {
+    let mut bench = bench("threads", &["hand_over_by_spinning"]);
+    bench.start(1);
+    assert_eq!(lines(&bench.run_until(SECOND / 10)), ["flag = 60", "Code(0)"]);
+}
+
+#[test]
 fn an_endless_loop_is_named_and_keeps_its_output() {
     for arguments in [&["spin_for_ever"][..], &["spin_for_ever", "and count"]] {
         let mut bench = bench("threads", arguments);

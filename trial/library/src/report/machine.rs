@@ -42,8 +42,9 @@ pub fn entries(scenario: &Scenario) -> BTreeMap<String, String> {
     if !scenario.starts_commands() {
         return BTreeMap::new();
     }
-    [("loader".into(), LOADER.into()), ("cpu".into(), this_cpu()), ("commands".into(), commands(scenario))]
-        .into()
+    let nemesis = scenario.has_first_nemesis().then(|| ("nemesis", "1".into()));
+    let all = [("loader", LOADER.into()), ("cpu", this_cpu()), ("commands", commands(scenario))];
+    all.into_iter().chain(nemesis).map(|(key, value)| (key.into(), value)).collect()
 }
 
 /// Why the programs of a repro run differently here than where it was made, as the end of a sentence.

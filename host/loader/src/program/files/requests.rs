@@ -90,6 +90,13 @@ impl Process {
         self.take_file_news(news);
     }
 
+    /// Wakes the other machines, if a pipe has a name.
+    pub fn touch_fifo(&mut self, descriptor: i32) {
+        if self.file(descriptor).is_some_and(|it| it.kind() == crate::abi::files::S_IFIFO) {
+            self.tell_files(FileRequest::FifoChanged);
+        }
+    }
+
     fn take_file_news(&mut self, news: FileNews) {
         if core::mem::replace(&mut self.files.news, news).generation != news.generation {
             self.files.shortcuts.clear();

@@ -152,6 +152,7 @@ impl Process {
         if let Entry { kind: Kind::Pipe | Kind::Epoll(_), is_shared } = self.descriptors.entry(descriptor) {
             self.scheduler.news += 1;
             self.line.touched |= is_shared;
+            self.touch_fifo(descriptor);
             self.notify_owners();
         }
     }
