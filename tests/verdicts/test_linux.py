@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-PASS, FAIL, INTERRUPTED = 0, 1, 130
+PASS, FAIL, USAGE, NOT_DETERMINISTIC, INTERRUPTED = 0, 1, 2, 4, 130
 IS_LONG = "TRIAL_LONG" in os.environ
 FUZZ = "fuzz it --base=1 --stop-after=1 --shrink-time=0s"
 
@@ -161,3 +161,39 @@ def test_ctrl_c_ends_the_run_of_a_spinning_program(folder: Path, number: signal.
             trial.kill()
     assert trial.returncode == INTERRUPTED
     assert not [pid for pid in spinning if Path(f"/proc/{pid}/exe").exists()]
+
+
+def test_a_campaign_notices_that_its_first_run_does_not_repeat(folder: Path) -> None:
+    source = "#include <stdio.h>\nint main() { long it; asm(\"rdrand %0\" : \"=r\"(it)); printf(\"%ld\", it); }"
+    (folder / "it.c").write_text(source)
+    write_scenario(folder, shell("./a.out"))
+    output = expect(NOT_DETERMINISTIC, folder, f"{FUZZ} --seeds=2", before="cc it.c")
+    assert "run_differs" in output and "`rdrand`" in output
+
+
+def test_a_run_of_the_first_loader_keeps_its_faults_and_says_why_its_trace_differs(folder: Path) -> None:
+    """The faults are those that the first loader has drawn for this seed."""
+    weights = {"slow_disk": 1, "client_restart": 1}
+    nemesis = {"between": ["1s", "11s"], "every": "1s", "lasts": "500ms", "weights": weights}
+    origin = {"build": {"trial": "0.1.0", "binary": "542c8960"}, "trace_hash": "blake3:00000000"}
+    keys = {"nemesis": nemesis, "origin": origin, "seed": "0x1", "phases": {"chaos": "12s"}}
+    write_scenario(folder, shell("while echo; do sleep 1; done"), **keys)
+    assert "with the same faults: this version of Trial schedules" in expect(PASS, folder, "replay it.scenario.json")
+    expect(PASS, folder)
+    faults = json.loads((folder / "target/trial/latest/result.json").read_text())["faults"]
+    assert [it["what"] for it in faults] == ["crash app for 500ms", "crash app for 500ms"]
+    assert "identical to the recording" in expect(PASS, folder, "replay")
+
+
+def test_a_program_sees_the_cpus_that_it_asks_for(folder: Path) -> None:
+    write_scenario(folder, shell('test "$(nproc)" = 4', cpus=4))
+    expect(PASS, folder)
+    write_scenario(folder, shell("true", cpus=0))
+    assert "from 1 to 64" in expect(USAGE, folder)
+
+
+def test_a_campaign_ends_with_the_test_that_has_started_it(folder: Path) -> None:
+    write_scenario(folder, shell("true"))
+    start = f'TRIAL_ENDS_WITH_PARENT=1 "$TRIAL" {FUZZ} --seeds=300 --no-ci &'
+    wait = "until find . -name summary.json | grep -q .; do sleep 0.1; done"
+    assert "interrupted" in subprocess.check_output(["sh", "-c", start + wait], cwd=folder, text=True, timeout=120)
