@@ -164,7 +164,7 @@ def test_ctrl_c_ends_the_run_of_a_spinning_program(folder: Path, number: signal.
 
 
 def test_a_campaign_notices_that_its_first_run_does_not_repeat(folder: Path) -> None:
-    source = "#include <stdio.h>\nint main() { long it; asm(\"rdrand %0\" : \"=r\"(it)); printf(\"%ld\", it); }"
+    source = '#include <stdio.h>\nint main() { long it; asm("rdrand %0" : "=r"(it)); printf("%ld", it); }'
     (folder / "it.c").write_text(source)
     write_scenario(folder, shell("./a.out"))
     output = expect(NOT_DETERMINISTIC, folder, f"{FUZZ} --seeds=2", before="cc it.c")

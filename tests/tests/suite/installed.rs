@@ -168,7 +168,6 @@ fn a_campaign_keeps_what_reached_something_new_for_the_next() {
             base,
             "--corpus",
             "corpus",
-            "--shrink-time=0s",
             "--jobs",
             "1",
         ];
