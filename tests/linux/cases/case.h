@@ -47,7 +47,19 @@ static inline long observe(const char *text, long value, int shows_value) {
 /* An address that is never mapped. */
 static void *volatile BAD __attribute__((unused)) = (void *)4096;
 
+/* Starts again without what the process has inherited from the test's shell. */
+static void reset(char **words) {
+  uint64_t none[4] = {0};
+  for (int number = 1; number <= 64; number++) syscall(SYS_rt_sigaction, number, none, 0, 8);
+  syscall(SYS_rt_sigprocmask, SIG_SETMASK, none, 0, 8);
+  syscall(SYS_close_range, 3, ~0U, 0);
+  umask(022);
+  words[1] = words[0];
+  _exit(execv(words[0], words + 1));
+}
+
 int main(int count, char **words) {
+  if (count > 1 && !strcmp(words[1], "--reset")) reset(words);
   arguments = words;
   setvbuf(stdout, 0, _IONBF, 0);
   for (int i = 0; i < case_count; i++) {

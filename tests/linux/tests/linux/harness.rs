@@ -3,7 +3,7 @@
 use std::{
     fs,
     os::unix::{
-        fs::{MetadataExt, chown},
+        fs::{MetadataExt, PermissionsExt, chown},
         process::{CommandExt, ExitStatusExt},
     },
     path::{Path, PathBuf},
@@ -70,9 +70,18 @@ pub fn natively(file: &str, arguments: &[&str]) -> Vec<String> {
     // Another user may not reach the checkout. A copy by this process could be open in a child: `ETXTBSY`.
     assert!(Command::new("cp").arg(program(file)).arg(&copy).status().unwrap().success());
     fs::create_dir(&work).unwrap();
+    for path in [&scratch.0, &copy, &work] {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
     let log = fs::File::options().append(true).create(true).open(&output).unwrap();
     let mut command = Command::new(copy);
-    command.args(arguments).current_dir(&work).env_clear().env("PATH", "/usr/bin:/bin").process_group(0);
+    command
+        .arg("--reset")
+        .args(arguments)
+        .current_dir(&work)
+        .env_clear()
+        .env("PATH", "/usr/bin:/bin")
+        .process_group(0);
     command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
     if work.metadata().unwrap().uid() == 0 {
         [&work, &output].iter().for_each(|path| chown(path, Some(USER), Some(USER)).unwrap());
