@@ -10,12 +10,11 @@ use crate::scenario::{
 };
 
 /// The events after which a program is hit, each with its weight and the largest number of the occurrence.
-const MOMENTS: [(EventKind, u64, u64); 7] = [
+const MOMENTS: [(EventKind, u64, u64); 6] = [
     (EventKind::ProgramCommitted, 4, 32),
     (EventKind::RecordAcked, 2, 512),
     (EventKind::ProgramFetched, 1, 256),
     (EventKind::ProgramSynced, 2, 128),
-    (EventKind::ProgramWrote, 2, 128),
     (EventKind::ProgramPrinted, 1, 64),
     (EventKind::ProgramRebalances, 1, 8),
 ];
@@ -52,15 +51,20 @@ pub(super) fn moment(scenario: &Scenario, rng: &mut Rng, act: &Action) -> Option
     {
         return None;
     }
-    let moments =
-        MOMENTS.iter().filter(|it| it.0 != EventKind::ProgramWrote || !scenario.has_first_nemesis());
-    let weighted: Vec<_> = moments.flat_map(|it| std::iter::repeat_n(it, it.1 as usize)).collect();
+    let weighted: Vec<_> = MOMENTS.iter().flat_map(|it| std::iter::repeat_n(it, it.1 as usize)).collect();
     let (kind, _, most) = **rng.pick(&weighted)?;
     // Early occurrences are likelier, because a late one may never come.
     let limit = most >> rng.below(4);
     let nth = Some(rng.between(1, limit.max(1)) as u32);
-    // The next change of a file follows within microseconds.
-    let delays: &[u64] = if kind == EventKind::ProgramWrote { &[0] } else { &[0, 0, 0, 1, 2, 10, 50] };
-    let delay = Span::millis(*rng.pick(delays)?);
+    let delay = Span::millis(*rng.pick(&[0, 0, 0, 1, 2, 10, 50])?);
+    // Writes take half of the share of syncs, so a program without files loses no ambush. The next write follows within
+    // microseconds.
+    let (kind, nth, delay) = match nth {
+        Some(it) if kind == EventKind::ProgramSynced && !scenario.has_first_nemesis() => match it % 2 {
+            0 => (EventKind::ProgramWrote, Some(it / 2), Span::millis(0)),
+            _ => (kind, Some(it.div_ceil(2)), delay),
+        },
+        _ => (kind, nth, delay),
+    };
     Some(When::on(EventPattern { node: Some(node.clone()), nth, ..EventPattern::of(kind) }, delay))
 }
