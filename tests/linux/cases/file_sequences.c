@@ -18,14 +18,6 @@ static void show_bytes(int fd, long offset) {
   printf("  hash %x\n", hash);
 }
 
-/* A slash after a file, and a move into the source itself, are two errors. Linux promises no order between them. */
-static int move(int at, const char *from, const char *to, int flags) {
-  int result = renameat2(at, from, AT_FDCWD, to, flags);
-  int has_slash = from[strlen(from) - 1] == '/' || to[strlen(to) - 1] == '/';
-  if (has_slash && (errno == EINVAL || errno == ENOTEMPTY)) errno = ENOTDIR;
-  return result;
-}
-
 /* The files with which a sequence begins. */
 PROGRAM(prepare) {
   mkdir("a", 0755), mkdir("a/a", 0755), put("a/a/b", "deep"), put("a/b", "inner"), put("b", "outer");
@@ -61,7 +53,7 @@ PROGRAM(sequence) {
     case 11: SHOW(fallocate(*fd, random() % 2 * (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE), offset, length)); break;
     case 12: SHOW(mkdirat(at, path, 0777)); break;
     case 13 ... 14: SHOW(unlinkat(at, path, random() % 2 * AT_REMOVEDIR)); break;
-    case 15 ... 16: printf("%d ", flags = random() % 4 % 3), SHOW(move(at, path, other, flags)); break;
+    case 15 ... 16: printf("%d ", flags = random() % 4 % 3), SHOW(renameat2(at, path, AT_FDCWD, other, flags)); break;
     case 17: SHOW(linkat(at, path, AT_FDCWD, other, random() % 2 * AT_SYMLINK_FOLLOW)); break;
     case 18: SHOW(symlinkat(other, at, path)); break;
     case 19: flags = PICK(0755, 0700, 0700, 0500, 0300, 0600), SHOW(fchmodat(at, path, flags, 0)); break;

@@ -1,7 +1,7 @@
 //! Ends a loop that waits for another thread or process without a system call, at the same point in every run.
 //!
 //! When a thread has made no call for a while, the loader steps it with the trap flag. If its registers and all memory
-//! return to an earlier state, it is in a cycle that only somebody else can end. It then gives way at the cycle's least
+//! return to an earlier state, it is in a cycle that only another thread can end. It then gives way at the cycle's least
 //! state. Neither that state nor the simulated time depends on when the loader looked. Any other look changes nothing.
 
 use alloc::{collections::BTreeMap, vec::Vec};

@@ -163,7 +163,7 @@ while True:
 
 /// Runs in a process of its own, under the limits of the next test.
 #[test]
-#[ignore]
+#[ignore = "the next test runs it"]
 fn write_much() {
     let [files, rewrites] = if is_long() { ["30000", "1000"] } else { ["1500", "200"] };
     for arguments in [["many_files", files], ["rewrites", rewrites]] {
