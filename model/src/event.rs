@@ -5,6 +5,7 @@
 //! `hw.advance`. The events of two nodes may contradict each other. The checks have to find that.
 
 mod data;
+mod exchange;
 mod kind;
 mod text;
 mod zookeeper;
@@ -46,6 +47,7 @@ pub use self::{
         ReadFailure, RebalanceReason, RecordTag, RemovalReason, ReplicaRole, RequestTimes, SeekReason,
         TransactionCall, TruncateReason, Uncleanable,
     },
+    exchange::{ConnectionFailure, Exchange, MessageFields, PartitionFields},
     kind::{EventKind, Reporter},
     text::EventText,
     zookeeper::{AppliedTransaction, SessionState, SyncKind, ZooKeeperCall, ZooKeeperRole},
@@ -1785,6 +1787,29 @@ pub enum Event {
         /// The group.
         group: GroupId,
     } = 208,
+    /// `program.request`: A program sends a request to a broker.
+    ProgramRequest {
+        /// Its main fields.
+        request: Box<Exchange>,
+    } = 226,
+    /// `program.response`: A program's machine gets a response.
+    ProgramResponse {
+        /// Its main fields and error codes.
+        response: Box<Exchange>,
+    } = 227,
+    /// `program.disconnect`: A program cannot connect, or loses a connection.
+    ProgramDisconnected {
+        /// The broker or program at the other end.
+        peer: NodeId,
+        /// The number of the connection, as in [`Exchange`].
+        connection: u32,
+        /// The reason.
+        why: ConnectionFailure,
+        /// Whether the connection had been established.
+        was_open: bool,
+        /// How many requests are left without a response.
+        in_flight: u32,
+    } = 228,
     /// `admin.done`: An operator's request got its response.
     AdminDone {
         /// The request.

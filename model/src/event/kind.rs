@@ -270,6 +270,9 @@ kinds! {
     DiskFailed = "disk.fail" by Server, "A disk operation failed.";
     Halted = "node.halt" by Server, "A process exits: after a controlled shutdown, or on a fatal error.";
     ProgramWrote = "program.write" by Client, "A program has changed a file or its name. The seed picks these among all changes.";
+    ProgramRequest = "program.request" by Client, "A program sends a request to a broker.";
+    ProgramResponse = "program.response" by Client, "A program's machine gets a response.";
+    ProgramDisconnected = "program.disconnect" by Client, "A program cannot connect, or loses a connection.";
 }
 
 #[cfg(test)]

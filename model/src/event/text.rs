@@ -7,8 +7,8 @@ use core::{
 };
 
 use super::{
-    BrokerState, CommitReason, DamageReason, Event, EventNames, ForgetReason, GroupState, HaltReason,
-    LogDamage, LogStartReason, MembershipEnd, NumbersAsNames, QuorumRole, QuotaUse, ReadFailure,
+    BrokerState, CommitReason, ConnectionFailure, DamageReason, Event, EventNames, ForgetReason, GroupState,
+    HaltReason, LogDamage, LogStartReason, MembershipEnd, NumbersAsNames, QuorumRole, QuotaUse, ReadFailure,
     RebalanceReason, RemovalReason, RequestTimes, SeekReason, TransactionCall, TruncateReason, Uncleanable,
 };
 use crate::{
@@ -153,6 +153,7 @@ macro_rules! words {
 }
 
 words! {
+    ConnectionFailure { Refused = "connection refused", TimedOut = "timed out", Reset = "connection reset", Closed = "closed by the peer", Abandoned = "the client gave up", }
     DamageReason { Incomplete = "incomplete batch", Corrupt = "damaged batch", OutOfOrder = "batch out of order", Missing = "missing records", }
     Uncleanable { Corrupt = "corrupt", Compressed = "compressed", }
     TruncateReason { Diverged = "diverged", OutOfRange = "out of range", Snapshot = "snapshot", Gap = "gap", }
@@ -571,6 +572,13 @@ impl fmt::Display for EventText<'_> {
                 write!(f, "{group} {} @{offset}", Named(n, partition))
             }
             Event::ProgramRebalances { group } => write!(f, "{group}"),
+            Event::ProgramRequest { request } => request.show("to", n, f),
+            Event::ProgramResponse { response } => response.show("from", n, f),
+            Event::ProgramDisconnected { peer, why, was_open, in_flight, .. } => {
+                let what = if *was_open { "loses its connection" } else { "cannot connect" };
+                write!(f, "{what} to {}: {why}", Named(n, peer))?;
+                if *in_flight == 0 { Ok(()) } else { write!(f, ", {in_flight} in flight") }
+            }
             Event::AdminStep { what, step } => write!(f, "{what}: {step}"),
             Event::DiskFailed { file, error } => write!(f, "{file} {}", error),
             Event::Halted { why } => write!(f, "{}", why),

@@ -1,0 +1,3 @@
+//! Looks into a simulated machine while the world stands.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
