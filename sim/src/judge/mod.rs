@@ -11,6 +11,7 @@
 //! - `consequences`: which checks fail because of another one.
 //! - `replayed`: compares a transaction coordinator with its log.
 //! - `wire`: what the requests of programs show. `untested`: whether a program has done its work.
+//! - `client`: what the Kafka client of a program does wrong.
 //! - `undecided`: what the wire leaves open. `notes`: what a report adds about programs.
 //! - `ledger`: the state of every record, for its producer and for each reader.
 //! - `totals`: what the clients got. `require`: what a scenario requires of it.
@@ -18,6 +19,7 @@
 //! - `unread`: the records that wait for a consumer or a group.
 //! - `setup`, `lag`, `testing`: what the judge knows of a scenario, earlier states, and a bench for tests of checks.
 
+pub mod client;
 pub mod consequences;
 pub mod excuse;
 pub mod failure;

@@ -672,6 +672,8 @@ pub struct ProgramOutcome {
     pub never_connected: bool,
     /// Whether neither `verify` nor an assertion has judged their results.
     pub is_unchecked: bool,
+    /// What their Kafka clients did wrong, the earliest first.
+    pub findings: Vec<crate::judge::client::ClientFinding>,
     /// When `verify` started beside a running program, and for how long the programs had been idle.
     pub verified: Option<(Instant, std::time::Duration)>,
     /// What else the reader of the report should know, a sentence each.

@@ -218,6 +218,9 @@ pub struct Summary {
     /// What the reader should know about the programs, a sentence each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub of_programs: Vec<String>,
+    /// What the Kafka clients of programs did wrong, the earliest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub client_findings: Vec<trial_sim::judge::client::ClientFinding>,
     /// The checks that cannot judge Apache Kafka's servers, in a run on them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_judged: Vec<String>,
@@ -324,6 +327,7 @@ impl Summary {
             assertions: run.assertions.clone(),
             not_judged: of_model.into_iter().filter(|it| !checks.contains(it)).map(String::from).collect(),
             of_programs: if run.complete { remarks_on(run, verdict) } else { Vec::new() },
+            client_findings: run.programs.findings.clone(),
             files_read: run.programs.files_read.iter().cloned().collect(),
             trace: None,
         }

@@ -1,0 +1,33 @@
+//! What a program's Kafka client did wrong, with the evidence.
+
+use serde::{Deserialize, Serialize};
+use trial_model::units::NodeId;
+
+/// A wrong behaviour of a program that its requests show. Times are simulated nanoseconds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientFinding {
+    /// The requirement that makes it a failure, such as `no_stalls`.
+    pub requirement: String,
+    /// The program's node.
+    pub node: NodeId,
+    /// The name of that node.
+    pub program: String,
+    /// The decisive moment: that of the wrong request, or the last sign of life before a silence.
+    pub at: u64,
+    /// If the program hangs or loops: a moment at which it does. Its stacks then show where.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stuck_at: Option<u64>,
+    /// The number of the decisive request, as `nth` in `program.request`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<u64>,
+    /// The partition, such as `orders-0`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partition: Option<String>,
+    /// The first record that is affected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offset: Option<u64>,
+    /// What it did, in one line that begins with its name.
+    pub headline: String,
+    /// Times, requests and offsets, as pairs of a label and a text.
+    pub evidence: Vec<(String, String)>,
+}
