@@ -10,6 +10,7 @@
 //! - `sockets`: TCP, UDP, Unix and netlink sockets.
 //! - `mounts`, `files`: what a machine sees, the inodes of the run, and what a power loss takes back.
 //! - `strace`, `symbols`: the names of system calls, and of the functions in a process.
+//! - `snapshot`: a process as a debugger sees it, and copies of it.
 //! - `disk`: the faults of a machine's disk.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -25,12 +26,14 @@ mod files;
 mod disk;
 mod strace;
 mod symbols;
+mod snapshot;
 
 use std::net::SocketAddrV4;
 
 pub use disk::{Disk, DiskFault};
 pub use launch::{Launch, ServerLaunch};
 pub use machine::Machine;
+pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot};
 pub use sockets::{Ending, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};
 pub use strace::{TracedCall, call_name};

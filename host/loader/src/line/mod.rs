@@ -154,8 +154,9 @@ macro_rules! enums {
 mod files;
 mod sockets;
 mod processes;
+mod inspection;
 
-pub use self::{files::*, processes::*, sockets::*};
+pub use self::{files::*, inspection::*, processes::*, sockets::*};
 
 structs! {
     /// What the first process of a machine runs, and what it sees.
@@ -206,6 +207,8 @@ structs! {
         process: i32,
         /// The seed of the process. It counts in the first turn.
         seed: u64,
+        /// Whether the process sends `Called`.
+        is_watched: bool,
     }
 
     /// The simulator's answer to a message.
@@ -239,6 +242,10 @@ enums! {
         6 Traced { now: u64, thread: i32, number: u64, arguments: Vec<u64>, path: Vec<u8>, result: i64 },
         /// Asks where these functions are, if `address` lies in a Go program. The reply's data are their addresses.
         7 GoFunctions { address: u64, names: Vec<Vec<u8>> },
+        /// A system call has sent messages, or the process is about to end. It takes orders until an empty turn comes.
+        8 Called { ends: bool },
+        /// The answer to an [`Order`].
+        9 Obeyed { data: Vec<u8> },
 
         /// About files.
         10 OfFiles { message: FileMessage },

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Field, Message};
+use super::{Field, Message, Order};
 use crate::abi::process::{CLD_CONTINUED, CLD_EXITED, CLD_KILLED, CLD_STOPPED, SIGCONT};
 
 /// The id of the process that adopts orphans. It runs no program.
@@ -177,6 +177,8 @@ enums! {
         2 Asked { question: Question },
         /// See `ProcessMessage::FutexWake`.
         3 FutexWake { offset: u64 },
+        /// The turn is only for this order.
+        4 Ordered { order: Order },
     }
 
     /// What only a process itself knows. A list has a new value, or is empty. The answer is the old value.

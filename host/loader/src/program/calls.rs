@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Process, kernel::*, user::UserPtr};
+use super::{Process, kernel::*, simulator::send_at_once, user::UserPtr};
 use crate::{
     abi::{
         nr::*,
@@ -80,7 +80,10 @@ impl Process {
             Err(Stop::Waits) => i64::MIN,
         };
         let (now, thread) = (self.clock.now, self.thread().id);
-        self.line.trace(Message::Traced { now, thread, number, arguments: arguments.into(), path, result });
+        send_at_once(
+            Message::Traced { now, thread, number, arguments: arguments.into(), path, result },
+            None,
+        );
     }
 
     /// The answer to a call that no table has.

@@ -1,6 +1,6 @@
 //! The ways into the loader: its start, and the handlers of real signals. Each borrows the one [`Process`].
 
-use core::cell::RefCell;
+use core::cell::{RefCell, UnsafeCell};
 
 use super::{
     Process, calls,
@@ -17,15 +17,20 @@ use crate::{abi::threads::*, line::Trouble};
 /// How often in a second of CPU time the real timer looks at the program.
 const TICKS_PER_SECOND: u64 = 100;
 
-struct Only(RefCell<Option<Process>>);
+struct Only(UnsafeCell<RefCell<Option<Process>>>);
 
 // SAFETY: there is one real thread. A signal handler that has interrupted the loader's code does not touch the cell.
 unsafe impl Sync for Only {}
 
-static PROCESS: Only = Only(RefCell::new(None));
+static PROCESS: Only = Only(UnsafeCell::new(RefCell::new(None)));
+
+fn cell() -> &'static RefCell<Option<Process>> {
+    // SAFETY: only `begin_again` writes it.
+    unsafe { &*PROCESS.0.get() }
+}
 
 pub fn with_process<T>(work: impl FnOnce(&mut Process) -> T) -> T {
-    work(PROCESS.0.borrow_mut().as_mut().expect("`begin` has made the process"))
+    work(cell().borrow_mut().as_mut().expect("`begin` has made the process"))
 }
 
 /// The loader's `main`.
@@ -39,7 +44,7 @@ pub unsafe extern "C" fn begin(stack: *const u64) -> ! {
     let after_lists = (1..).filter(|nth| word(*nth) == 0).nth(1).unwrap_or_default() + 1;
     let pairs = (after_lists..).step_by(2).map(|nth| [word(nth), word(nth + 1)]);
     let auxiliary = x86_64::learn_processor(pairs.take_while(|pair| pair[0] != 0));
-    PROCESS.0.replace(Some(Process { auxiliary, cpu: Cpu::real(), ..Process::default() }));
+    cell().replace(Some(Process { auxiliary, cpu: Cpu::real(), ..Process::default() }));
     install_handlers();
     with_process(|process| {
         process.open_line();
@@ -54,6 +59,15 @@ pub unsafe extern "C" fn begin(stack: *const u64) -> ! {
     // The handler of this call starts the program.
     vdso::trap(calls::START);
     unreachable!("the program has replaced this thread")
+}
+
+/// Abandons the handler in which a copy was forked, and enters a new one.
+pub fn begin_again(process: Process) -> ! {
+    // SAFETY: the functions that have borrowed the cell never go on.
+    unsafe { PROCESS.0.get().write(RefCell::new(Some(process))) };
+    let _ = syscall!(rt_sigprocmask, SIG_SETMASK, &0_u64, 0, 8);
+    vdso::trap(calls::START);
+    unreachable!("a visitor has replaced this thread")
 }
 
 fn install_handlers() {
@@ -87,7 +101,7 @@ impl Process {
         self.thread().context.save(frame, is_fault);
         work(self);
         self.thread().context.restore(frame);
-        if self.thread().spun > 0 {
+        if self.thread().spun > 0 && self.visit.is_none() {
             self.spins.look_again(frame);
         }
     }
@@ -106,6 +120,7 @@ extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
     assert!(!(LOADER..LOADER + LOADER_SIZE).contains(&at), "signal {signal} at {at:#x}, about {address:#x}");
     with_process(|process| match signal {
         SIGTRAP if code == TRAP_TRACE && process.spins.is_looking() => process.on_single_step(frame),
+        SIGSEGV if process.visit.is_some() && process.takes_fault_in_copy(frame, address) => {}
         SIGSEGV if process.spins.note_write(address) => {}
         SIGTRAP if super::go_loops::is_counter(at) => process.switch(frame, false, Process::preempt_go),
         _ => process.switch(frame, true, |process| {
@@ -123,13 +138,18 @@ extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
         return;
     }
     with_process(|process| {
+        if process.visit.is_some() {
+            return process.switch(frame, false, Process::tick_in_copy);
+        }
         process.line.ticks_in_turn += 1;
         if process.spins.tick(frame).is_multiple_of(TICKS_PER_SECOND / 10) {
             simulator::end_if_alone();
             process.end_if_too_large();
         }
         if process.line.ticks_in_turn > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
-            process.give_up(Trouble::NeverRests { addresses: process.spins.samples.into() });
+            process.switch(frame, false, |it| {
+                it.give_up(Trouble::NeverRests { addresses: it.spins.samples.into() })
+            });
         }
     });
 }

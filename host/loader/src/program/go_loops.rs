@@ -22,6 +22,7 @@ const COUNTED: [&str; 2] = ["runtime.selectgo", "runtime.findRunnable"];
 const CALLS_PER_SLICE: i32 = 2_000;
 /// A page of code, below the place of any program. The next page has the counter.
 const CODE: u64 = 0x1f_0000;
+const STUB: u64 = 64;
 const COUNTER: UserPtr<i32> = UserPtr::new(CODE + PAGE);
 
 /// Whether a trap at this address says that the counter has run out.
@@ -29,11 +30,27 @@ pub fn is_counter(address: u64) -> bool {
     (CODE..CODE + PAGE).contains(&address)
 }
 
+/// Moves a thread from the code of a counter into its function, where Go can find its stack.
+pub fn leave_counter(context: &mut x86_64::Context) {
+    let address = context.address();
+    if is_counter(address)
+        && let Ok(function) = function_of(address).read()
+    {
+        context.set_address(function);
+    }
+}
+
+/// The last bytes of a stub have the address of its function.
+fn function_of(stub: u64) -> UserPtr<u64> {
+    UserPtr::new((stub / STUB + 1) * STUB - 8)
+}
+
 fn count_calls(function: u64, stub: u64) -> Result<(), Stop> {
     let start = UserPtr::new(function).read()?;
     let [patch, code] =
         x86_64::counting_stub(start, function, stub as u32, COUNTER.address() as u32).ok_or(EINVAL)?;
     UserPtr::new(stub).write_all(&code)?;
+    function_of(stub).write(function)?;
     // Go aligns a function to 32 bytes, so the patch is within one page.
     let page = function / PAGE * PAGE;
     syscall!(mprotect, page, PAGE, PROT_READ | PROT_WRITE)?;
@@ -50,7 +67,7 @@ impl Process {
         let functions: Vec<u64> =
             reply.ok().and_then(|it| Field::read(&mut &it.data[..])).unwrap_or_default();
         if !functions.is_empty() && runtime::map_at(CODE, 2 * PAGE) {
-            for (function, stub) in functions.into_iter().zip((CODE..).step_by(64)) {
+            for (function, stub) in functions.into_iter().zip((CODE..).step_by(STUB as usize)) {
                 // A function of another shape stays as it is. A loop over it is then reported as endless.
                 let _ = count_calls(function, stub);
             }

@@ -16,6 +16,7 @@
 //! - `threads`, `clones`, `futexes`: the scheduler, the start and end of threads, and their locks.
 //! - `spins`, `go_loops`: loops that wait without a call.
 //! - `clocks`, `vdso`: time.
+//! - `inspection`, `copy`: what a debugger sees, and the fork in which a runtime tells its stacks.
 //! - `files/`, `io/`, `process/`: all other calls.
 
 #[macro_use]
@@ -34,6 +35,8 @@ mod spins;
 mod go_loops;
 mod clocks;
 mod vdso;
+mod inspection;
+mod copy;
 mod files;
 mod io;
 mod process;
@@ -76,6 +79,8 @@ struct Process {
     executable: Vec<u8>,
     /// What the auxiliary vector says about the processor.
     auxiliary: Vec<[u64; 2]>,
+    /// Set if the process is a copy.
+    visit: Option<copy::Visit>,
 }
 
 /// A stream of random numbers: SplitMix64.

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::{
     Process, Random,
     descriptors::line,
-    kernel::{Answer, Stop, answer, await_events, events_of, syscall},
+    kernel::{Answer, ENOSYS, Stop, answer, await_events, events_of, syscall},
 };
 use crate::{
     abi::threads::{POLLHUP, POLLIN},
@@ -23,13 +23,29 @@ pub struct Line {
     pub touched: bool,
     /// The ticks of CPU time since the turn began.
     pub ticks_in_turn: u64,
+    /// Whether the simulator looks at each call of this turn that sends a message.
+    is_watched: bool,
+    has_sent: bool,
+    is_mute: bool,
+}
+
+/// Sends a message before those that wait. So it does not change the run.
+pub fn send_at_once(message: Message, descriptor: Option<i32>) {
+    let mut line = Line::default();
+    message.write_frame(&mut line.unsent);
+    line.flush(descriptor);
 }
 
 impl Line {
+    /// The line of a copy. It drops messages, and questions fail.
+    pub fn mute() -> Line {
+        Line { is_mute: true, ..Line::default() }
+    }
+
     /// Sends a message that has no reply.
     pub fn tell(&mut self, message: impl Into<Message>) {
         message.into().write_frame(&mut self.unsent);
-        self.is_due = true;
+        (self.is_due, self.has_sent) = (true, true);
         if self.unsent.len() > 1 << 16 {
             self.flush(None);
         }
@@ -40,13 +56,6 @@ impl Line {
         let was_due = self.is_due;
         self.tell(message);
         self.is_due = was_due;
-    }
-
-    /// Sends a message at once, before those that wait. So it does not change the run.
-    pub fn trace(&mut self, message: Message) {
-        let mut line = Line::default();
-        line.tell(message);
-        line.flush(None);
     }
 
     /// Whether the simulator has heard everything.
@@ -61,6 +70,10 @@ impl Line {
 
     /// Sends a message, perhaps with a descriptor, and returns its reply.
     pub fn reply_to(&mut self, message: impl Into<Message>, descriptor: Option<i32>) -> Result<Reply, Stop> {
+        if self.is_mute {
+            return Err(ENOSYS);
+        }
+        self.has_sent = true;
         message.into().write_frame(&mut self.unsent);
         self.flush(descriptor);
         let reply: Reply = self.receive();
@@ -71,7 +84,7 @@ impl Line {
         /// `SOL_SOCKET` and `SCM_RIGHTS`.
         const RIGHTS: u64 = 1 << 32 | 1;
         let mut rest = &self.unsent[..];
-        while !rest.is_empty() {
+        while !rest.is_empty() && !self.is_mute {
             let part = [rest.as_ptr() as u64, rest.len() as u64];
             let control = [20, RIGHTS, descriptor.unwrap_or(0) as u64];
             let length = if descriptor.take().is_some() { size_of_val(&control) as u64 } else { 0 };
@@ -81,7 +94,7 @@ impl Line {
         self.unsent.clear();
     }
 
-    fn receive<T: Field>(&mut self) -> T {
+    pub fn receive<T: Field>(&mut self) -> T {
         loop {
             if let Some(mut frame) = first_frame(&self.received) {
                 let length = frame.len() + 4;
@@ -131,6 +144,16 @@ impl Process {
         self.begin_turn(turn);
     }
 
+    /// In a watched turn, lets the simulator look at the current call.
+    pub fn show_call(&mut self, ends: bool) {
+        if self.line.is_watched && (self.line.has_sent || ends) {
+            self.line.note(Message::Called { ends });
+            self.line.flush(None);
+            self.receive_turn();
+            self.line.has_sent = false;
+        }
+    }
+
     fn receive_turn(&mut self) -> Turn {
         loop {
             let turn = self.line.receive();
@@ -143,7 +166,7 @@ impl Process {
 
     fn begin_turn(&mut self, turn: Turn) {
         self.line.ticks_in_turn = 0;
-        self.line.is_due = false;
+        (self.line.is_due, self.line.is_watched) = (false, turn.is_watched);
         self.begin_file_turn(turn.files);
         let jump = self.clock.begin_turn(turn.now, turn.wall_offset);
         if jump != 0 {
@@ -160,6 +183,10 @@ impl Process {
 
     /// Ends the process. `status` is that of `wait4`: a signal, or an exit code times 256.
     pub fn exit(&mut self, status: i32) -> ! {
+        if self.line.is_mute {
+            end();
+        }
+        self.show_call(true);
         self.release_robust_futexes();
         self.before_exit();
         self.line.tell(Message::Exit { now: self.clock.now, status });
@@ -168,8 +195,12 @@ impl Process {
     }
 
     pub fn give_up(&mut self, trouble: Trouble) -> ! {
-        // No reply comes. The simulator looks at the process, and kills it.
-        let _ = self.line.ask(Message::Trouble { trouble });
+        if !self.line.is_mute {
+            self.line.tell(Message::Trouble { trouble });
+            self.line.flush(None);
+            // No turn comes. The simulator looks at the process, and kills it.
+            self.receive_turn();
+        }
         end()
     }
 }
@@ -189,7 +220,7 @@ pub fn end_if_alone() {
     }
 }
 
-fn end() -> ! {
+pub fn end() -> ! {
     loop {
         let _ = syscall!(exit_group, 0);
     }

@@ -170,6 +170,9 @@ impl Process {
     }
 
     fn run_next(&mut self, mut gives_way: bool) {
+        if self.visit.is_some() {
+            return self.run_next_in_copy();
+        }
         loop {
             if self.thread().call.is_some() {
                 self.attempt();
@@ -185,10 +188,14 @@ impl Process {
         }
     }
 
-    fn attempt(&mut self) {
+    pub fn attempt(&mut self) {
         let (number, arguments) = self.thread().context.call();
         let traced = self.setup.traces_calls.then(|| super::calls::first_path(number, arguments));
-        let answer = self.dispatch(number, arguments);
+        let answer = match self.visit {
+            None => self.dispatch(number, arguments),
+            Some(_) => self.dispatch_in_copy(number, arguments),
+        };
+        self.show_call(false);
         if let Some(path) = traced {
             self.trace_call(number, arguments, path, answer);
         }

@@ -170,6 +170,8 @@ const FLAGS: usize = 17;
 /// From here on, the registers describe the last fault.
 const ERR: usize = 19;
 
+const RED_ZONE: u64 = 128;
+
 const TRAP_FLAG: u64 = 1 << 8;
 const DIRECTION_FLAG: u64 = 1 << 10;
 const RESUME_FLAG: u64 = 1 << 16;
@@ -278,6 +280,28 @@ impl Context {
         self.registers[RIP] -= 2;
     }
 
+    /// The general registers with the flags, and the vector registers.
+    pub fn values(&self) -> (&[u64], &[u8]) {
+        (&self.registers[..=FLAGS], &self.vectors)
+    }
+
+    pub fn address(&self) -> u64 {
+        self.registers[RIP]
+    }
+
+    pub fn set_address(&mut self, address: u64) {
+        self.registers[RIP] = address;
+    }
+
+    /// Makes the thread call a C function, which returns to `back`.
+    pub fn enter_function(&mut self, function: u64, arguments: &[u64], back: u64) -> Result<(), Stop> {
+        let stack = (self.registers[RSP].wrapping_sub(RED_ZONE) & !15).wrapping_sub(8);
+        [RDI, RSI, RDX, RCX, R8, R9].into_iter().zip(arguments).for_each(|(at, it)| self.registers[at] = *it);
+        (self.registers[RSP], self.registers[RIP]) = (stack, function);
+        self.registers[FLAGS] &= !DIRECTION_FLAG;
+        UserPtr::new(stack).write(back)
+    }
+
     pub fn stack_pointer(&self) -> u64 {
         self.registers[RSP]
     }
@@ -312,7 +336,6 @@ impl Context {
         uc_sigmask: u64,
         uc_stack: [u64; 3],
     ) -> Result<(), Stop> {
-        const RED_ZONE: u64 = 128;
         let fpstate = top.wrapping_sub(RED_ZONE + XSAVE_ROOM.max(self.vectors.len() as u64)) & !63;
         UserPtr::new(fpstate).write_all(&self.vectors)?;
         let info_at = fpstate - size_of_val(&info) as u64;

@@ -76,6 +76,10 @@ impl Relocation {
         as_bytes(&seen).starts_with(PLACE.as_bytes()).then_some((real, seen))
     }
 
+    pub fn places(&self) -> &[(PathBuf, PathBuf)] {
+        &self.0
+    }
+
     /// How programs see a real path.
     pub fn seen(&self, real: &Path) -> PathBuf {
         let moved = self.0.iter().rev().find_map(|(top, seen)| Some(seen.join(real.strip_prefix(top).ok()?)));

@@ -4,6 +4,7 @@ mod files;
 mod sockets;
 mod processes;
 mod ipc;
+mod inspection;
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
@@ -50,6 +51,7 @@ pub struct Machine {
     /// How many CPUs it shows from its next start on. Its threads still run one at a time.
     pub cpus: u32,
     tracer: Option<Tracer>,
+    watch: Option<inspection::Watch>,
     /// The function and the library of the loop behind [`Trouble::NeverRests`].
     pub stuck_in: String,
 }
@@ -82,6 +84,7 @@ impl Machine {
             reports: Vec::new(),
             cpus: 1,
             tracer: None,
+            watch: None,
             stuck_in: String::new(),
         }
     }
@@ -189,6 +192,7 @@ impl Machine {
             notices: std::mem::take(&mut member.notices),
             process: id,
             seed,
+            is_watched: self.watch.is_some(),
             sockets: self.sockets.news_for(id),
             files: self.begin_file_turn(stage, now, wall_offset),
         };
@@ -237,7 +241,9 @@ impl Machine {
                 }
                 Message::Print { bytes } => self.print(0, &bytes)?,
                 Message::Assert { bytes } => self.print(1, &bytes)?,
-                Message::Trouble { trouble } => self.hear(id, trouble)?,
+                Message::Trouble { trouble } => self.hear(stage, id, trouble)?,
+                Message::Called { ends } => self.look_at_call(stage, id, ends)?,
+                Message::Obeyed { .. } => return Err(io::Error::from(io::ErrorKind::InvalidData).into()),
                 Message::GoFunctions { address, names } => {
                     let mut data = Vec::new();
                     line::Field::write(&self.process(id).go_functions(address, &names), &mut data);
@@ -268,7 +274,7 @@ impl Machine {
         self.process(id).send(&answer.unwrap_or_else(failed))
     }
 
-    fn hear(&mut self, id: i32, trouble: line::Trouble) -> Result<(), Trouble> {
+    fn hear(&mut self, stage: &Stage, id: i32, trouble: line::Trouble) -> Result<(), Trouble> {
         Err(match trouble {
             line::Trouble::MissingCall { number } => {
                 self.reports.push(Report::Refused(Refusal::Call(number)));
@@ -279,6 +285,7 @@ impl Machine {
             }
             line::Trouble::NeverRests { addresses } => {
                 self.stuck_in = self.process(id).hottest_function(&addresses);
+                self.look_at_endless_loop(stage, id);
                 Trouble::NeverRests
             }
             line::Trouble::TooMuchMemory => Trouble::TooMuchMemory,

@@ -23,7 +23,7 @@ impl Process {
                     pidfds.for_each(|(descriptor, _)| counters::add(descriptor, 1));
                 }
                 Notice::FutexWake { offset } => self.wake_shared(offset),
-                Notice::Asked { .. } => {}
+                Notice::Asked { .. } | Notice::Ordered { .. } => {}
             }
         }
         self.update_signal_descriptors();
@@ -37,20 +37,30 @@ impl Process {
         })
     }
 
-    /// Answers if the turn is only for a question. Returns whether it is.
+    /// Answers if the turn is only for a question or an order. Returns whether it is.
     pub fn answers(&mut self, turn: &Turn) -> bool {
-        let [Notice::Asked { question }] = &turn.notices[..] else { return false };
+        let [notice @ (Notice::Asked { .. } | Notice::Ordered { .. })] = &turn.notices[..] else {
+            return false;
+        };
         // A new process may be asked before its first turn, and the current thread may just have ended.
         if self.id != turn.process {
             (self.id, self.threads[0].id) = (turn.process, turn.process);
         }
+        match notice {
+            Notice::Asked { question } => self.tell_answer(question),
+            Notice::Ordered { order } => self.obey(order),
+            _ => {}
+        }
+        true
+    }
+
+    fn tell_answer(&mut self, question: &Question) {
         self.current = self.current.min(self.threads.len() - 1);
         let (error, data) = match self.answer_to(question) {
             Ok(data) => (0, data),
             Err(error) => (result_of(Err(error)) as i32, Vec::new()),
         };
         self.line.tell(ProcessMessage::Answer { error, data });
-        true
     }
 
     fn answer_to(&mut self, question: &Question) -> Result<Vec<u8>, Stop> {

@@ -90,7 +90,7 @@ pub fn blockable(mask: u64) -> u64 {
 pub struct Signals {
     actions: BTreeMap<i32, Sigaction>,
     /// In the order of delivery: those for a thread first, and then by number.
-    pub(super) pending: Vec<Signal>,
+    pub pending: Vec<Signal>,
     /// Whether the process has ever had a signalfd.
     pub(super) has_descriptor: bool,
 }

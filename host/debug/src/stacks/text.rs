@@ -1,0 +1,114 @@
+//! Stacks as text. Equal stacks are folded. The marked thread comes first, then those in the user's code.
+
+use std::fmt;
+
+use super::{Frame, Origin, ProcessStacks, Stacks, Thread};
+
+const MOST_NAMES: usize = 6;
+const STACKS_IN_SUMMARY: usize = 8;
+
+/// A program's text for one line of a terminal.
+pub fn plain(text: &str, most: usize) -> String {
+    let is_unsafe =
+        |it: char| it.is_control() || matches!(it, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let start = text.chars().take(most).map(|it| if is_unsafe(it) { ' ' } else { it });
+    start.chain(text.chars().nth(most).and(Some('…'))).collect()
+}
+
+impl Thread {
+    /// Threads are shown in this order.
+    pub(super) fn rank(&self) -> (bool, Origin, bool) {
+        let origin = self.frames.iter().map(|it| it.origin).min();
+        (!self.is_marked, origin.unwrap_or(Origin::Runtime), origin.is_none())
+    }
+
+    /// The innermost frame outside the runtime, with a line if one has.
+    fn telling_frame(&self) -> Option<usize> {
+        let first = |line| self.frames.iter().position(|it| it.origin != Origin::Runtime && it.line >= line);
+        first(1).or_else(|| first(0))
+    }
+
+    fn looks_like(&self, other: &Thread) -> bool {
+        (self.is_marked, self.kind, &self.state, &self.frames)
+            == (other.is_marked, other.kind, &other.state, &other.frames)
+    }
+}
+
+impl Frame {
+    fn lines(&self, with_source: bool) -> Vec<String> {
+        let mark = if self.origin == Origin::User { '>' } else { ' ' };
+        let line = if self.line > 0 { format!(":{}", self.line) } else { String::new() };
+        let call = format!("  {mark} {} ({}{line})", plain(&self.function, 140), plain(&self.file, 300));
+        let source =
+            Some(&self.source).filter(|it| !it.is_empty() && (with_source || self.origin == Origin::User));
+        let below = source.cloned().into_iter().chain(self.remarks.iter().map(|it| format!("- {it}")));
+        [call].into_iter().chain(below.map(|it| format!("        {}", plain(&it, 140)))).collect()
+    }
+}
+
+fn heading(equal: &[&Thread]) -> String {
+    let Thread { kind, state, is_marked, .. } = equal[0];
+    let mut names: Vec<&str> = equal.iter().map(|it| &*it.name).collect();
+    names.dedup();
+    if names.len() > MOST_NAMES {
+        names.splice(MOST_NAMES.., ["…"]);
+    }
+    let kind = if equal.len() > 1 { format!("{} {kind}s", equal.len()) } else { kind.to_string() };
+    let mark = if *is_marked { "  <- stopped here" } else { "" };
+    plain(&format!("{} [{state}]{mark}", format!("{kind} {}", names.join(", ")).trim()), 600)
+}
+
+impl ProcessStacks {
+    fn folded(&self) -> Vec<Vec<&Thread>> {
+        let mut groups: Vec<Vec<&Thread>> = Vec::new();
+        for thread in &self.threads {
+            match groups.iter_mut().find(|it| it[0].looks_like(thread)) {
+                Some(group) => group.push(thread),
+                None => groups.push(vec![thread]),
+            }
+        }
+        groups.sort_by_key(|it| it[0].rank());
+        groups
+    }
+}
+
+impl Stacks {
+    /// The lines for a report: of the first stacks, the innermost frame outside the runtime, and the user's innermost.
+    pub fn summary(&self) -> Vec<String> {
+        let mut groups: Vec<_> = self.0.iter().flat_map(ProcessStacks::folded).collect();
+        groups.sort_by_key(|it| it[0].rank());
+        let telling =
+            groups.iter().take_while(|it| it[0].is_marked || it[0].telling_frame().is_some()).count();
+        let mut lines: Vec<String> = self.0.iter().flat_map(|it| it.notes.clone()).collect();
+        for group in groups.iter().take(telling.clamp(1, STACKS_IN_SUMMARY)) {
+            let (frames, first) = (&group[0].frames, group[0].telling_frame().unwrap_or(0));
+            let own = frames.iter().skip(first + 1).find(|it| it.origin == Origin::User);
+            lines.push(heading(group));
+            lines.extend(frames.get(first).into_iter().chain(own).flat_map(|it| it.lines(true)));
+        }
+        lines
+    }
+}
+
+impl fmt::Display for Stacks {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for process in &self.0 {
+            writeln!(out, "\nprocess {}: {}", process.id, process.command)?;
+            process.notes.iter().try_for_each(|it| writeln!(out, "{it}"))?;
+            for group in process.folded() {
+                writeln!(out, "\n{}", heading(&group))?;
+                let telling = group[0].telling_frame().map(|it| &group[0].frames[it]);
+                for equal in group[0].frames.chunk_by(|one, other| one == other) {
+                    equal[0]
+                        .lines(telling == equal.first())
+                        .iter()
+                        .try_for_each(|it| writeln!(out, "{it}"))?;
+                    if equal.len() > 1 {
+                        writeln!(out, "        ({} times)", equal.len())?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,65 @@
+//! The messages with which the simulator looks into a process. The run does not notice them.
+
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::Field;
+
+/// Free memory in a copy, for the arguments of calls. A jump to its start ends [`Order::Call`] and [`Order::Resume`].
+pub const SCRATCH: Range<u64> = 0x5fff_ff00_0000..0x5fff_ff10_0000;
+
+structs! {
+    /// A thread of the program.
+    ThreadState {
+        /// Its simulated id.
+        id: i32,
+        /// `comm`.
+        name: Vec<u8>,
+        /// r8 to r15, rdi, rsi, rbp, rbx, rdx, rax, rcx, rsp, rip and the flags.
+        registers: Vec<u64>,
+        /// `fs_base`.
+        thread_pointer: u64,
+        /// What `xsave` has written.
+        vectors: Vec<u8>,
+        /// Whether it is in a system call. Its number is in rax.
+        is_in_call: bool,
+    }
+
+    /// What a debugger needs to know of a process.
+    ProcessState {
+        /// Its threads. There are none before the program has started.
+        threads: Vec<ThreadState>,
+        /// The thread that ran last.
+        current: i32,
+        /// The auxiliary vector: a key, its value, and so on.
+        auxiliary: Vec<u64>,
+        /// The arguments, each with a zero.
+        arguments: Vec<u8>,
+    }
+}
+
+enums! {
+    /// The answer is [`Message::Obeyed`](super::Message::Obeyed). Only a copy runs code for an order. It sends what that
+    /// code prints, and ends if the code cannot go on.
+    Order {
+        /// Answers with a [`ProcessState`] and a descriptor of its memory.
+        0 Describe,
+        /// Forks with all threads. Answers with the real id and the line of the copy.
+        1 Copy,
+        /// Calls a function on the stack of a thread, while all threads stand. Answers with its result.
+        2 Call { thread: i32, function: u64, arguments: Vec<u64> },
+        /// Lets one thread go on. Answers with 0 if it reaches [`SCRATCH`], or with 1 after these ticks of CPU time.
+        3 Resume { thread: i32, ticks: u64 },
+        /// Runs the handler of a signal on a thread. When it returns, the threads run that it has woken. No answer.
+        4 Signal { thread: i32, number: i32 },
+    }
+}
+
+impl ThreadState {
+    /// The index of rax in `registers`.
+    pub const RAX: usize = 13;
+    /// That of rsp.
+    pub const RSP: usize = 15;
+    /// That of rip.
+    pub const RIP: usize = 16;
+}
