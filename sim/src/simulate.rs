@@ -75,23 +75,31 @@ pub use self::{judging::setup_of, security::auth_setup};
 /// `until`, `stop_at_first`, `without`, `unjudged` and `reseed`. The callback `progress` can end the run earlier.
 ///
 /// A panic in a node ends the run, as a violation of the check `no_panics`.
-pub fn simulate(scenario: &Scenario, seed: u64, mut options: Options) -> Run {
+pub fn simulate(scenario: &Scenario, seed: u64, options: Options) -> Run {
+    simulate_prepared(scenario, seed, options, Box::new(|_| ()))
+}
+
+/// Gets the world before its first instant.
+pub type Preparation = Box<dyn FnOnce(&mut World) + Send>;
+
+/// [`simulate`], with a look at the world before it begins.
+pub fn simulate_prepared(scenario: &Scenario, seed: u64, mut options: Options, prepare: Preparation) -> Run {
     // Browsers have no threads. A panic ends the page's simulator there.
     if cfg!(target_family = "wasm") {
-        return simulate_here(scenario, seed, &mut options);
+        return simulate_here(scenario, seed, &mut options, prepare);
     }
     // The thread is a new one because `panics::catch` keeps its state per thread.
     std::thread::scope(|scope| {
         let run = scope.spawn(|| {
             let began = ThreadClock::start();
-            let run = simulate_here(scenario, seed, &mut options);
+            let run = simulate_here(scenario, seed, &mut options, prepare);
             Run { cpu: began.elapsed() + run.cpu, ..run }
         });
         run.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
 }
 
-fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
+fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare: Preparation) -> Run {
     let mut scenario = nemesis::written_out(scenario, seed);
     if let Some(Ok(version)) = scenario.kafka.as_ref().map(|_| prepare_kafka(&scenario, &mut |_| ())) {
         scenario.take_defaults_of(&version);
@@ -123,6 +131,7 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options) -> Run {
         let theirs = build(other, seed, &mut two_clusters::options_of_other(options), names);
         world.join(theirs, two_clusters::mirror_ends([scenario, other]));
     }
+    prepare(&mut world);
     let world = Arc::new(Mutex::new(world));
     let engine = options.engine;
     let panic = panics::catch(|| match engine {

@@ -21,6 +21,7 @@
 //! - `pair`: the world of a second cluster, and the mirror between the two.
 //! - `programs`: the user's own programs.
 //! - `kafka`: Apache Kafka's own servers.
+//! - `visit`: stops the world, for a look into the machine of a program or a server.
 //! - `tally`: the counters.
 
 pub mod clock;
@@ -45,6 +46,8 @@ mod kafka;
 #[cfg(not(all(feature = "wire", target_os = "linux", target_arch = "x86_64")))]
 #[path = "no_kafka.rs"]
 mod kafka;
+#[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+pub mod visit;
 mod slot;
 mod tally;
 
@@ -139,6 +142,8 @@ pub struct World {
     /// Apache Kafka's servers, if they run in place of the model's.
     kafka: Option<Box<kafka::Cluster>>,
     of_programs: ProgramOutcome,
+    #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+    visitor: Option<visit::Visitor>,
 }
 
 /// What has happened in the current instant so far.
@@ -222,6 +227,8 @@ impl World {
             programs: None,
             kafka: None,
             of_programs: ProgramOutcome::default(),
+            #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+            visitor: None,
         }
     }
 
@@ -268,6 +275,10 @@ impl World {
     }
 
     fn begin_instant(&mut self) -> Option<Instant> {
+        #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+        if self.visitor.is_some() {
+            self.visit_between_instants();
+        }
         let directed_at = self.director.due();
         let at = self.next_due_with(directed_at)?;
         assert!(

@@ -9,7 +9,7 @@ use clap::ValueEnum;
 use trial_model::time::Instant;
 use trial_sim::{
     run::{Engine, Options, Scheduling},
-    simulate,
+    simulate::{Preparation, simulate_prepared},
     trace::Reader,
 };
 
@@ -82,8 +82,18 @@ impl Launch<'_> {
     /// The same, with the whole result. The files of programs and the logs of real servers go to `files`.
     pub fn run_whole(
         &self,
+        readers: Vec<Box<dyn Reader>>,
+        files: Option<std::path::PathBuf>,
+    ) -> (Summary, trial_sim::Run) {
+        self.run_prepared(readers, files, Box::new(|_| ()))
+    }
+
+    /// The same. `prepare` gets the world before it begins.
+    pub fn run_prepared(
+        &self,
         mut readers: Vec<Box<dyn Reader>>,
         files: Option<std::path::PathBuf>,
+        prepare: Preparation,
     ) -> (Summary, trial_sim::Run) {
         interrupt::listen();
         if logging::wanted() {
@@ -104,7 +114,7 @@ impl Launch<'_> {
             ..trial_library::single_run::options(self.scenario)
         };
         let began = RealTime::now();
-        let run = simulate(self.scenario, self.seed.0, options);
+        let run = simulate_prepared(self.scenario, self.seed.0, options, prepare);
         let took = began.elapsed();
         watch.stop();
         let until = self.until.filter(|until| !run.complete && run.ended.0 >= until.nanos());

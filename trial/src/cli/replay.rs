@@ -1,5 +1,9 @@
 //! `trial replay`: repeats an earlier run or a repro and compares it with the recorded trace.
 
+mod machine_flags;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod stop;
+
 use std::{
     path::{Path, PathBuf},
     time::Duration,
@@ -42,6 +46,7 @@ use crate::{
 
 /// Repeat an earlier run or a repro file, and tell whether the trace is identical.
 #[derive(Args)]
+#[command(group = clap::ArgGroup::new("stops").conflicts_with_all(["until", "bisect", "from"]))]
 pub struct Replay {
     /// A run directory, the directory of a bucket or campaign, or a repro. Default: the latest run.
     pub what: Option<PathBuf>,
@@ -51,13 +56,13 @@ pub struct Replay {
     /// Print a state instead: of a node (broker-1), a partition on all its replicas (orders-0) or on one
     /// (broker-1/orders-0, controller-1/metadata), all partitions of a topic, or a consumer group. Selectors such as
     /// leader:orders-0 name nodes, too. The moment is --at, else --until, else the first violation.
-    #[arg(long, value_name = "WHAT")]
+    #[arg(long, value_name = "WHAT", group = "looks")]
     show: Option<look::ShowTarget>,
     /// With --show: print what changed since this moment.
     #[arg(long, value_name = "T|#E", requires = "show")]
     from: Option<Moment>,
-    /// With --show: the moment whose state is printed.
-    #[arg(long, value_name = "T|#E", requires = "show", conflicts_with = "until")]
+    /// The moment for --show, --stacks, --core, --exec or --debug. Default: the first violation.
+    #[arg(long, value_name = "T|#E", requires = "looks", conflicts_with = "until")]
     at: Option<Moment>,
     /// Use the exit codes of `git bisect run`: 0 good, 1 bad, 125 skip this commit, 129 stop.
     #[arg(long)]
@@ -71,6 +76,8 @@ pub struct Replay {
     engine: EngineName,
     #[command(flatten)]
     pub options: RunOptions,
+    #[command(flatten)]
+    machine: machine_flags::MachineFlags,
 }
 
 /// At least this many seeds say how often a failure still occurs.
@@ -124,6 +131,9 @@ pub fn main(it: &Replay, common: &Common, output: &mut Output) -> Exit {
 
 fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let recording = read(it, common, output)?;
+    if it.machine.is_given() {
+        return Ok(machine_flags::main(it, common, &recording, output));
+    }
     if let Some(place) = &it.show {
         let (scenario, seed) = (&recording.scenario, recording.seed.0);
         let text = look::look(scenario, seed, place, it.from, it.at.or(it.until));

@@ -23,11 +23,11 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
-use trial_programs::Stage;
+use trial_programs::{Machine, Stage};
 
 use self::server::Server;
 pub use self::warm_up::prepare_kafka;
-use super::{NodeIndex, World, director::Control, network::Network};
+use super::{NodeIndex, World, director::Control, network::Network, visit::ClockShift};
 use crate::{
     scenario::Scenario,
     trace::{InputKind, digest::Chain, world_event::Stop},
@@ -55,6 +55,14 @@ struct Surroundings<'a> {
     network: &'a mut Network,
     /// The digest of the server's steps.
     chain: &'a mut Chain,
+}
+
+impl Cluster {
+    pub(super) fn machine_of(&mut self, index: NodeIndex) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
+        let server = self.servers.get_mut(index)?;
+        let shift = server.clock_shift();
+        Some((&mut server.machine, &mut self.shared.stage, shift))
+    }
 }
 
 impl World {
@@ -112,6 +120,7 @@ impl World {
             && let Some((now, input)) = self.take_input(index, || deadline)
         {
             let (kind, node) = (InputKind::from(&input), self.slots[index].id);
+            self.visit_before_step(index, None);
             self.note_input(index, &input);
             let done =
                 self.with_server(index, |server, around| server.step(now, input, &mut effects, around));

@@ -26,7 +26,7 @@ use super::{Shared, Surroundings, connections::Connections, disk::Disks};
 use crate::{
     scenario::kafka::FirstElection,
     trace::world_event::WorldEvent,
-    world::{director::Control, network::Arrival, programs::address_of},
+    world::{director::Control, network::Arrival, programs::address_of, visit::ClockShift},
 };
 
 const SIGTERM: i32 = 15;
@@ -65,7 +65,7 @@ pub enum Failure {
 pub struct Server {
     node: NodeId,
     plan: Plan,
-    machine: Machine,
+    pub machine: Machine,
     connections: Connections,
     disks: Disks,
     log: Option<io::Result<BufWriter<File>>>,
@@ -231,18 +231,16 @@ impl Server {
     }
 
     fn take_turn(&mut self, now: Now, around: &mut Surroundings<'_>) {
-        let head_start = HEAD_START.as_nanos() as u64;
         if self.campaigns_at.take_if(|at| now.monotonic >= *at).is_some() {
-            self.ahead += head_start;
+            self.ahead += HEAD_START.as_nanos() as u64;
         }
-        let behind = self.ahead + if self.campaigns_at.is_some() { head_start } else { 0 };
-        let wall_offset =
-            (now.wall.0 as u64).wrapping_sub(now.monotonic.0 / 1_000_000).wrapping_mul(1_000_000);
-        self.machine.run(
-            &mut around.shared.stage,
-            now.monotonic.0 + self.ahead,
-            wall_offset.wrapping_sub(behind),
-        );
+        let (clock, wall_offset) = self.clock_shift().clocks(now);
+        self.machine.run(&mut around.shared.stage, clock, wall_offset);
+    }
+
+    pub(super) fn clock_shift(&self) -> ClockShift {
+        let head_start = self.campaigns_at.map_or(0, |_| HEAD_START.as_nanos() as u64);
+        ClockShift { ahead: self.ahead, behind: self.ahead + head_start }
     }
 
     fn write(&mut self, now: Instant, line: &str) {

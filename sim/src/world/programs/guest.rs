@@ -28,7 +28,7 @@ use crate::{
         values::{Size, Span},
     },
     trace::names::VERIFY,
-    world::network::Arrival,
+    world::{network::Arrival, visit::ClockShift},
 };
 
 const SIGTERM: i32 = 15;
@@ -256,8 +256,8 @@ impl Guest {
             self.write_keys();
             return effects.note(Event::ProgramStarted {});
         }
-        let wall_offset = (now.wall.0 as u64).wrapping_sub(local.0 / 1_000_000).wrapping_mul(1_000_000);
-        self.machine.run(around.stage, local.0, wall_offset);
+        let (clock, wall_offset) = ClockShift::default().clocks(now);
+        self.machine.run(around.stage, clock, wall_offset);
     }
 
     fn write_keys(&mut self) {

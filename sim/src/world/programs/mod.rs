@@ -33,7 +33,7 @@ use trial_model::{
     time::{Instant, Now},
     units::NodeId,
 };
-use trial_programs::Stage;
+use trial_programs::{Machine, Stage};
 use trial_wire::ClusterBook;
 
 use self::{addresses::Addresses, ending::Ending, guest::Guest};
@@ -42,7 +42,7 @@ pub(super) use self::{
     connections::ending_of,
     disk::machine_fault,
 };
-use super::{NodeIndex, NodeSecurity, World, network::Network};
+use super::{NodeIndex, NodeSecurity, World, network::Network, visit::ClockShift};
 use crate::{
     scenario::{
         Scenario,
@@ -87,6 +87,11 @@ struct Surroundings<'a> {
 impl Programs {
     fn place_of(&self, node: NodeId) -> Option<usize> {
         self.guests.binary_search_by_key(&node, |guest| guest.node).ok()
+    }
+
+    pub(super) fn machine_of(&mut self, node: NodeId) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
+        let place = self.place_of(node)?;
+        Some((&mut self.guests[place].machine, &mut self.stage, ClockShift::default()))
     }
 }
 
@@ -216,6 +221,7 @@ impl World {
             && let Some((now, input)) = self.take_input(index, || programs.guests[place].deadline())
         {
             let kind = InputKind::from(&input);
+            self.visit_before_step(index, Some(programs));
             self.note_input(index, &input);
             let (guest, mut around) = self.surroundings(programs, place);
             let trouble = guest.step(now, input, &mut effects, &mut around).err();
