@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -65,8 +66,17 @@ class Simulation:
             check=False,
         )
         if ended.returncode != 0:
-            raise SimulationFailed(ended.stdout)
+            raise SimulationFailed(_error_first(ended.stdout))
         return ended.stdout
+
+
+def _error_first(output: str) -> str:
+    """The headline of the failure on one line, then its report, then the campaign. Test runners show the first line."""
+    report = re.search(r"^FAIL  .*\n((?: {6}.*\n)+)", output, re.MULTILINE)
+    if report is None:
+        return output
+    headline = " ".join(report[1].split())
+    return f"{headline}\n\n{output[report.start() :]}\n{output[: report.start()]}"
 
 
 def _variables() -> dict[str, str]:

@@ -709,6 +709,10 @@ fn report(
     }
     if let Some(judge) = &judge {
         programs.unclean_shutdowns = judge.history().programs.output.unclean_shutdowns(&names.get());
+        if !violations.is_empty() && scenario.starts_commands() {
+            programs.processes =
+                judge.history().programs.output.processes(&judge.ledger().scene.setup.program_context);
+        }
     }
     let name = |node: NodeId| names.get().node_name(node);
     let attempts = tally.attempts();

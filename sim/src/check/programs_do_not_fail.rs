@@ -46,7 +46,7 @@ impl Check for ProgramsDoNotFail {
             }
             Event::ProgramAsserted { message, is_goal: false, holds: false, details } => found
                 .report_distinct(context, |n| {
-                    let violation = reader.asserted(&Name(n, node).to_string(), message).by(node);
+                    let violation = reader.asserted(&Name(n, node).to_string(), message, details).by(node);
                     Some(if details.is_empty() {
                         violation
                     } else {

@@ -342,7 +342,8 @@ impl History {
     /// Processes an event from outside.
     pub fn world(&mut self, at: Instant, event: &WorldEvent) {
         match event {
-            WorldEvent::NodeStopped { node, .. } => {
+            WorldEvent::NodeStopped { node, how, .. } => {
+                self.programs.output.node_stopped(at, *node, *how);
                 for pending in self.partitions.iter().flat_map(|partition| &partition.pending) {
                     let sent = &mut self.records[*pending as usize];
                     if sent.node == *node && sent.outcome == SendOutcome::InFlight {

@@ -141,8 +141,18 @@ impl Scenario {
     /// Whether the nemesis spares the disks and writes of programs. It does in run directories of the first loader, which
     /// must keep their faults.
     pub fn has_first_nemesis(&self) -> bool {
-        let mut builds = self.origin.iter().map(|origin| &origin.build);
-        builds.any(|it| it.contains_key("binary") && !it.contains_key("loader") || it.contains_key("nemesis"))
+        self.nemesis_version() == 1
+    }
+
+    /// The version of the nemesis for programs. A recorded run keeps its own, and so its faults. Since version 3, no fault
+    /// counts printed lines.
+    pub fn nemesis_version(&self) -> u32 {
+        let Some(build) = self.origin.as_ref().map(|it| &it.build).filter(|it| it.contains_key("binary"))
+        else {
+            return 3;
+        };
+        let named = build.get("nemesis").and_then(|it| it.parse().ok());
+        named.unwrap_or(if build.contains_key("loader") { 2 } else { 1 })
     }
 
     /// The real folder that the paths of programs count from.

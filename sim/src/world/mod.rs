@@ -693,6 +693,8 @@ pub struct ProgramOutcome {
     pub files_read: std::collections::BTreeSet<std::path::PathBuf>,
     /// Why the files that they have written could not be kept.
     pub unkept: Option<String>,
+    /// Their processes, if a check has failed.
+    pub processes: Vec<crate::judge::failure::ProcessRecord>,
     /// A sentence for each program that has not shut down cleanly after SIGTERM.
     pub unclean_shutdowns: Vec<String>,
     /// Their processor time.

@@ -95,23 +95,23 @@ impl Repository {
 #[test]
 fn each_place_has_one_name_whatever_the_data() {
     for (language, source, case, error, place) in [
-        ("python", "ledger.py", "late", "1: LookupError: east", "ledger.py:48 in <module>"),
+        ("python", "ledger.py", "late", "verify: LookupError: east", "ledger.py:48 in <module>"),
         (
             "java",
             "Ledger.java",
             "wrapped:twice",
-            "1: AssertionError: account east was",
+            "verify: AssertionError: account east was",
             "Ledger.java:10 in Ledger.audit",
         ),
         (
             "go",
             "ledger.go",
             "channel",
-            "2: panic: send on closed channel",
+            "verify: panic: send on closed channel",
             "ledger.go:33 in main.audit.func1",
         ),
-        ("node", "ledger.mjs", "library", "1: Error: ENOENT: no such file", "ledger.mjs:14 in audit"),
-        ("rust", "ledger.rs", "wrapped:twice", "101: panic: account east was", "ledger.rs:4"),
+        ("node", "ledger.mjs", "library", "verify: Error: ENOENT: no such file", "ledger.mjs:14 in audit"),
+        ("rust", "ledger.rs", "wrapped:twice", "verify: panic: account east was", "ledger.rs:4"),
         (
             "shell",
             "ledger.sh",
@@ -128,7 +128,7 @@ fn each_place_has_one_name_whatever_the_data() {
             let (name, own) = (name_of_violation(&east), pair[0].0.clone());
             assert_eq!(name, name_of_violation(&north), "{language} {own}");
             if own == case {
-                assert!(east.headline.contains(error), "{}", east.headline);
+                assert!(east.headline.contains(error) && east.headline.contains(place), "{}", east.headline);
                 assert_eq!(east.lines[0].1, place);
             }
             assert_eq!(names.insert(name, own), None, "{language} {}", pair[0].0);

@@ -263,7 +263,10 @@ fn an_error_fails_the_run_with_the_last_words_unless_the_program_may_fail() {
         json!({}),
     );
     let text = folder.run(1, "");
-    assert_has(&text, &["FAIL programs_do_not_fail", "app ends with exit code 4", "printed no ", "may_fail"]);
+    assert_has(
+        &text,
+        &["FAIL programs_do_not_fail", "app ends with exit code 4", "printing: no ", "may_fail"],
+    );
     assert!(!text.contains('\u{1b}'), "{text}");
     assert_has(
         &folder.run(0, "--set workload.0.program.may_fail=true"),
@@ -340,7 +343,7 @@ fn no_process_outlives_a_killed_trial() {
 
 #[test]
 fn new_fuzz_and_replay_lead_from_a_program_to_its_bug_and_its_fix() {
-    // A crash right after the line is printed leaves the two files unequal.
+    // A crash right after the first write leaves the two files unequal.
     let buggy = "[ -f a ] && exit; for i in $(seq 20); do echo $i > a; echo wrote; sleep 0.02; echo $i > b; sleep 1; done\n";
     let folder = folder("search", json!([]), json!({}));
     folder.write("books.sh", buggy);
@@ -353,7 +356,7 @@ fn new_fuzz_and_replay_lead_from_a_program_to_its_bug_and_its_fix() {
     let (code, text) =
         folder.trial("fuzz mine.scenario.json --base 1 --seeds 200 --stop-after 1 --jobs 1 --shrink-time 0s");
     assert_eq!(code, 1, "{text}");
-    assert_has(&text, &["verify_passes", "program.print"]);
+    assert_has(&text, &["verify_passes", "books was killed at"]);
     let repro = text.split_once("trial replay ").unwrap().1.split(' ').next().unwrap();
     let (code, text) = folder.trial(&format!("replay {repro}"));
     assert!(code == 1 && text.contains("identical to the recording"), "{text}");

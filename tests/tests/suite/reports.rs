@@ -43,6 +43,7 @@ fn clients() -> ClientTotals {
 fn passed() -> Summary {
     let seconds = |n: u64| n * 1_000_000_000;
     Summary {
+        programs: Default::default(),
         waits: Vec::new(),
         timeline: Default::default(),
         not_judged: Vec::new(),

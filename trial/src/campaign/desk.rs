@@ -272,6 +272,7 @@ impl RunExecutor<'_> {
             report: plain_report(found),
             check: found.failure.check().into(),
             noticed: noticed.into_iter().collect(),
+            focus: None,
             behind: found.behind.iter().cloned().collect(),
         }
     }
@@ -318,7 +319,7 @@ impl RunExecutor<'_> {
                         crate::report::files::hashes(&repro, &summary.files_read);
                 }
                 if let Some(summary) = shown {
-                    self.report(&mut worker, &mut bucket, summary, &repro);
+                    self.report(&mut worker, &mut bucket, summary, &repro, findings);
                 }
             }
             Failure::Differs(second) => {
@@ -369,11 +370,25 @@ impl RunExecutor<'_> {
         bucket: &mut Bucket,
         mut summary: Summary,
         scenario: &Scenario,
+        findings: &CampaignDir,
     ) {
         let Some(broken) = summary.main_violation(&scenario.expect) else { return };
         bucket.headline.clone_from(&broken.headline);
         // Without an answer in time, the report does not name the wrong decision.
-        if let Some(explained) = self.explain(worker, scenario, summary.seed)
+        if scenario.starts_commands() {
+            let ask = WorkerRequest::Report(
+                Box::new(scenario.clone()),
+                summary.seed,
+                findings.bucket(&bucket.kind).into(),
+            );
+            if let WorkerReply::Response(WorkerResponse::Judged(whole, _)) =
+                worker.ask(&ask, self.limit() * 3, self.keeps_waiting)
+                && whole.digest == summary.digest
+            {
+                summary = *whole;
+                bucket.focus.clone_from(&summary.programs.focus);
+            }
+        } else if let Some(explained) = self.explain(worker, scenario, summary.seed)
             && explained.check == broken.check
         {
             summary.decision = explained.decision;

@@ -1,6 +1,6 @@
 //! The messages between a campaign and its worker processes: one line of JSON each.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, ffi::OsString, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use trial_model::{event::EventKind, time::Instant};
@@ -23,6 +23,8 @@ pub enum WorkerRequest {
     Try(Box<Scenario>, Seed, Watched),
     /// Run a scenario on the given engine, and return its whole summary.
     Judge(Box<Scenario>, Seed, JudgeEngine),
+    /// Run a scenario with programs as `trial run` does, and write their logs into this bucket.
+    Report(Box<Scenario>, Seed, OsString),
     /// Find the wrong decision in a failing run.
     Explain(Box<Scenario>, Seed),
     /// Shrink a failing scenario, within this many milliseconds.

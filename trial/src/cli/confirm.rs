@@ -114,7 +114,8 @@ fn play(
         without: Vec::new(),
         bar,
     };
-    let (mut summary, run) = launch.run_whole(vec![writer, reader], Some(draft.files()));
+    let readers = [writer, reader].into_iter().chain(draft.logs(scenario)).collect();
+    let (mut summary, run) = launch.run_whole(readers, Some(draft.files()));
     let mut place = None;
     match draft.finish(
         scenario,

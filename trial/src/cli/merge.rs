@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::Args;
+use trial_library::saved::logs::LOGS;
 
 use super::{
     Common, Exit, Format, Output, campaign_reports,
@@ -189,6 +190,10 @@ fn copy_bucket(
                 fs::copy(entry.path(), target.join(name)).map_err(failed)?;
             }
         }
+    }
+    for log in fs::read_dir(source.join(LOGS)).into_iter().flatten().flatten() {
+        fs::create_dir_all(target.join(LOGS)).map_err(failed)?;
+        fs::copy(log.path(), target.join(LOGS).join(log.file_name())).map_err(failed)?;
     }
     let joined = bucket.other_names().filter(|name| whole.buckets.iter().all(|other| other.kind != *name));
     let places: Vec<String> = joined.map(campaign::below).chain([below.into()]).collect();

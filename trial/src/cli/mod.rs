@@ -25,6 +25,7 @@ mod variables;
 mod verbose;
 mod limit;
 mod run;
+mod same_failure;
 mod replay;
 mod trace;
 mod explain;

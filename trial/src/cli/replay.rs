@@ -3,6 +3,7 @@
 mod machine_flags;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stop;
+mod changed_run;
 
 use std::{
     path::{Path, PathBuf},
@@ -67,7 +68,7 @@ pub struct Replay {
     /// Use the exit codes of `git bisect run`: 0 good, 1 bad, 125 skip this commit, 129 stop.
     #[arg(long)]
     bisect: bool,
-    /// If another build made the recording and the trace differs: number of seeds to run the scenario with. Default: so
+    /// If other code or --env changes the trace: number of seeds to search the failure with. Default: 50 for --env, else so
     /// many that one of them shows the failure, as often as it occurs.
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
@@ -109,6 +110,8 @@ struct Recording {
     broken: Option<String>,
     /// True if the scenario was changed since it was recorded.
     changed: bool,
+    /// True if `--env` is the only change.
+    has_only_variables: bool,
     /// The files that the programs have read, and that have changed since.
     changed_files: Vec<String>,
     /// The run directory; `None` for a repro file.
@@ -159,18 +162,36 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
     // With options, the path alone names another run.
     let place = (!it.options.changes_run()).then_some(recording.path.as_path());
     let same = same_digest(&recording, &summary, it.until.is_some());
+    if human_wanted {
+        output.say(&comparison_text(&recording, &summary, same, difference.as_ref()));
+    }
+    let changed = (same == Some(false))
+        .then(|| changed_run::follow(it, common, &recording, &summary, &again, output))
+        .flatten();
+    let (scenario, summary) =
+        changed.as_ref().map_or((&recording.scenario, &summary), |it| (&it.scenario, &it.summary));
+    let saved = changed.as_ref().and_then(|it| it.place.as_deref());
+    let search = changed.as_ref().and_then(|it| it.search.as_ref());
+    let place = saved.or(place);
     match common.format {
         Format::Human => {
-            output.say(&comparison_text(&recording, &summary, same, difference.as_ref()));
+            // The result of the search introduces the run that it has found. Otherwise it is the last word.
+            let found = search.map_or(String::new(), |it| format!("{}\n", it.message));
+            let (before, after) = if saved.is_some() { (found.as_str(), "") } else { ("", found.as_str()) };
+            output.say(before);
             if !common.quiet {
-                output.say(&human::phases(&summary));
+                output.say(&human::phases(summary));
             }
-            let next =
-                place.map_or_else(|| NextSteps::after_run(program(), None, &again), NextSteps::after_replay);
-            output.say(&coloured(&human::verdict_with(&summary, &recording.scenario, place, &next)));
+            let next = match (saved, place) {
+                (Some(saved), _) => NextSteps::of_repro(program(), saved),
+                (None, Some(place)) => NextSteps::after_replay(place),
+                (None, None) => NextSteps::after_run(program(), None, &again),
+            };
+            output.say(&coloured(&human::verdict_with(summary, scenario, place, &next)));
+            output.say(after);
         }
         format => {
-            let document = serde_json::json!({
+            let mut document = serde_json::json!({
                 "identical": same,
                 "changed": recording.changed,
                 "changed_files": recording.changed_files,
@@ -178,6 +199,10 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
                 "recorded_by": recording.build,
                 "result": summary,
             });
+            if let Some(changed) = &changed {
+                document["seeds_tried"] = changed.tried.into();
+                document["saved_in"] = saved.map(Path::to_string_lossy).into();
+            }
             output.document(format, &document);
         }
     }
@@ -185,7 +210,9 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
         return Ok(Exit::Interrupted);
     }
     let mut more: Vec<TestCase> = same.map(|same| compared(&recording, same)).into_iter().collect();
+    more.extend(search.cloned());
     let exit = match (same, &recording.broken) {
+        _ if let Some(changed) = &changed => changed.exit,
         (Some(false), _) if recording.changed => summary.verdict.into(),
         (Some(false), Some(check)) if !recording.is_of_this_code() => {
             let (failed, seeds) = with_other_seeds(it, common, &recording, check, output)?;
@@ -202,8 +229,8 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
     let case = ci::Case {
         file: file.as_deref(),
         text: &recording.source.text,
-        scenario: &recording.scenario,
-        summary: &summary,
+        scenario,
+        summary,
         place,
         again: &again,
         more: &more,
@@ -234,6 +261,8 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
 fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, Exit> {
     let subject = subject::find(it.what.as_deref(), common, output)?;
     let input::LoadedScenario { source, mut scenario } = input::load(&subject.file, &it.options.set, output)?;
+    let has_only_variables = changed_run::has_only_variables(it, &scenario);
+    super::variables::make_room(&it.options.env, &mut scenario);
     it.options.apply(&mut scenario, output)?;
     let own_seed = scenario.seed.or(scenario.origin.as_ref().and_then(|origin| origin.seed));
     let other_seed = it.options.seed().filter(|seed| Some(*seed) != own_seed);
@@ -263,6 +292,7 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
             build,
             broken,
             changed,
+            has_only_variables,
             changed_files,
             saved: None,
         });
@@ -281,6 +311,7 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
         build: Some(summary.build.clone()),
         broken: broken.map(|broken| broken.check.clone()),
         changed,
+        has_only_variables,
         changed_files,
         scenario,
         saved: Some(saved),
@@ -306,6 +337,11 @@ impl Recording {
     /// A repro has only the names of the variables in `pass_env`.
     fn may_have_other_variables(&self) -> bool {
         self.scenario.passed_variables().iter().any(|it| !trial_sim::scenario::variables::is_given(it))
+    }
+
+    /// So many seeds show the failure again, unless it is fixed.
+    fn enough_seeds(&self) -> u64 {
+        occurs::enough_seeds(occurs::strength_of(&self.scenario)).max(SEEDS)
     }
 
     fn is_by_this_build(&self) -> bool {
@@ -416,6 +452,7 @@ fn comparison_text(
             }
             None => "identical to the recording".to_string(),
         },
+        Some(false) if recording.has_only_variables => "a new run: --env has changed it".to_string(),
         Some(false) if recording.changed => {
             "a new run: the scenario was changed since it was recorded".to_string()
         }
@@ -443,7 +480,7 @@ fn comparison_text(
     // Another program or a changed scenario explains the difference already.
     let cause = recording.is_of_this_code() && !recording.changed;
     let has_programs = recording.scenario.starts_commands();
-    if let Some(difference) = difference {
+    if let Some(difference) = difference.filter(|_| !recording.has_only_variables) {
         out.push_str(&difference.show_with(("recorded", "now"), cause && !has_programs));
     }
     if same == Some(false) && cause && has_programs {
@@ -470,8 +507,7 @@ fn with_other_seeds(
     check: &str,
     output: &mut Output,
 ) -> Result<(u64, u64), Exit> {
-    let seeds =
-        it.seeds.unwrap_or_else(|| occurs::enough_seeds(occurs::strength_of(&recording.scenario)).max(SEEDS));
+    let seeds = it.seeds.unwrap_or_else(|| recording.enough_seeds());
     let bar = progress::bar(seeds, progress::shown(common));
     let mut failed = 0;
     for index in 0..seeds {

@@ -205,7 +205,7 @@ fn carry_out(
     if common.format == Format::Human && !common.quiet {
         output.say(&format!("{}\n", human::head(scenario, seed)));
     }
-    let mut readers: Vec<Box<dyn Reader>> = story.into_iter().collect();
+    let mut readers: Vec<Box<dyn Reader>> = story.into_iter().chain(draft.logs(scenario)).collect();
     let mut trace = None;
     if it.trace == TraceArg::Full {
         let (reader, outcome) = draft

@@ -35,8 +35,8 @@ pub struct RunOptions {
     /// Override a value of the scenario: faults.0.for=100ms, topology.broker_config[min.insync.replicas]=2.
     #[arg(long, value_name = "PATH=VALUE", value_parser = input::change, help_heading = HEADING)]
     pub set: Vec<Change>,
-    /// Give all programs this environment variable, unless their scenario sets it. Repros keep only its name. NAME alone
-    /// takes the value from your environment, and saves it nowhere.
+    /// Give all programs this environment variable, unless their scenario sets it (`replay` overrides that). Repros keep
+    /// only its name. NAME alone takes the value from your environment, and saves it nowhere.
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = variables::parse, help_heading = HEADING)]
     pub env: Vec<VariableArg>,
     #[command(flatten)]

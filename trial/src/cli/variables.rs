@@ -47,6 +47,27 @@ pub fn pass(arguments: &[VariableArg], scenario: &mut Scenario) {
     }
 }
 
+/// Lets new variables replace those that the programs of a recorded run set themselves. Call it before [`pass`].
+pub fn make_room(arguments: &[VariableArg], scenario: &mut Scenario) {
+    // A variable that the run was recorded with must reach the same programs again.
+    let passed = scenario.passed_variables();
+    let new: Vec<&String> =
+        arguments.iter().map(|it| &it.name).filter(|it| !passed.contains(it.as_str())).collect();
+    let programs = scenario.workload.iter_mut().filter_map(|actor| match actor {
+        Actor::Program(it) => Some(&mut it.env),
+        _ => None,
+    });
+    for own in programs.chain(scenario.verify.as_mut().map(|it| &mut it.env)) {
+        own.retain(|name, _| !new.contains(&name));
+    }
+}
+
+/// The variables of a scenario whose values are from the command line, or were restored.
+pub fn given(scenario: &Scenario) -> Vec<VariableArg> {
+    let names = scenario.passed_variables().into_iter().filter(|it| variables::is_given(it));
+    names.map(|name| VariableArg { name: name.into(), value: variables::value(name) }).collect()
+}
+
 /// Saves the values of the command line in the directory of a run or campaign, so that the commands of its report work. Only the
 /// owner can read the file.
 pub fn save(arguments: &[VariableArg], dir: &Path) -> Result<(), String> {

@@ -111,7 +111,11 @@ pub fn tested(case: &Case<'_>) -> TestReport {
         cases,
         output: clients::lines(&summary.clients).join("\n"),
     };
-    TestReport { name: "trial run".into(), took_ms: summary.took_ms, suites: vec![suite] }
+    TestReport {
+        name: "trial run".into(),
+        took_ms: summary.took_ms,
+        suites: vec![suite.with_programs_first(&summary.checks)],
+    }
 }
 
 /// The test case of a violated check. That of the main violation has the report, the others have their details.
@@ -178,6 +182,11 @@ pub fn markdown(case: &Case<'_>) -> String {
     let but = objection.map_or(String::new(), |objection| format!(", but {}", sentence(&objection)));
     let name = sentence(&summary.scenario);
     let mut out = format!("### {mark} {name}: {}{but}\n\n", summary.check_counts());
+    if let Some(main) =
+        summary.main_violation(&case.scenario.expect).filter(|_| case.scenario.starts_commands())
+    {
+        let _ = writeln!(out, "{}\n", sentence(&main.headline));
+    }
     if let Some(because) = &summary.because {
         let _ = writeln!(out, "{}\n", sentence(because));
     }

@@ -6,6 +6,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use trial_library::saved::logs::LOGS;
+
 use super::findings::is_run_file;
 
 /// The files in the directory of a run.
@@ -145,11 +147,15 @@ fn measured(dir: &Path, kind: ResultKind) -> Result<Option<SavedResult>, Unremov
             let name = entry.file_name().to_string_lossy().into_owned();
             let about = entry.metadata()?;
             let bucket = kind == ResultKind::Campaign && about.is_dir();
-            let is_own = files.contains(&name.as_str()) || files == OF_BUCKET && is_run_file(&name);
+            let is_own = files.contains(&name.as_str())
+                || files == OF_BUCKET && is_run_file(&name)
+                || folder.ends_with(LOGS) && name.ends_with(".log");
             if bucket && folder == dir && name == "buckets" {
                 folders.push((entry.path(), &[]));
             } else if bucket && folder == dir.join("buckets") {
                 folders.push((entry.path(), OF_BUCKET));
+            } else if about.is_dir() && name == LOGS && [OF_RUN, OF_BUCKET].contains(&files) {
+                folders.push((entry.path(), &[]));
             } else if about.is_file() && (is_own || name.ends_with(".part")) {
                 written = written.max(about.modified()?);
                 bytes += about.len();

@@ -6,17 +6,23 @@
 //! - `stack`: the stack traces of Python, Java, Node, Go and Rust.
 //! - `message`: removes the data from a message.
 //! - `source`: finds statements and format strings in the user's source files.
+//! - `errors`: the errors in a program's output, for its report.
 
 pub(crate) mod output;
 mod stack;
 mod message;
 mod source;
+mod errors;
 
 use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::time::Instant;
 
-pub use self::source::ProgramContext;
+pub use self::{
+    errors::PrintedError,
+    output::{ProcessEnd, ProcessRecord},
+    source::{ProgramContext, redacted},
+};
 use self::{
     output::{PrintedLine, failure_in},
     source::SourceFiles,
@@ -174,10 +180,15 @@ impl FailureReader {
         Violation::new(finding, format!("{prefix}{text}")).identified(&words, "", message::former_gist(text))
     }
 
-    /// A broken assertion of an SDK. Its message is constant.
-    pub fn asserted(&self, name: &str, message: &str) -> Violation {
-        Violation::new(Finding::ProgramBreaksAssertion, format!("{name} breaks its assertion: {message}"))
-            .identified(&self.sources.context.redacted(message), "", message.into())
+    /// A broken assertion of an SDK. Its message is constant. `details` begin with its place, if that is known.
+    pub fn asserted(&self, name: &str, message: &str, details: &str) -> Violation {
+        let place = details.split('{').next().unwrap_or_default().trim();
+        let place = if place.is_empty() { String::new() } else { format!(" ({place})") };
+        Violation::new(
+            Finding::ProgramBreaksAssertion,
+            format!("{name} breaks its assertion: {message}{place}"),
+        )
+        .identified(&self.sources.context.redacted(message), "", message.into())
     }
 
     /// A process that has ended with an error.
@@ -189,7 +200,7 @@ impl FailureReader {
         let ending = format!("{name} {}{when}", how_it_ends(status));
         if let Some(trace) = exit.stack_trace() {
             let later = lines.last().filter(|_| exit.all_traces().iter().all(|it| it.end < lines.len()));
-            return self.raised(finding, &ending, &trace, later, former);
+            return self.raised(finding, &format!("{name}{when}"), &trace, later, former);
         }
         let mut own = lines.iter().rev().filter(|it| !stack::is_runtime_footer(&it.text));
         let last = own.clone().next().map_or("", |it| it.text.as_str());
@@ -202,8 +213,9 @@ impl FailureReader {
             rest +=
                 &format!(" {status} {}", name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '-'));
         }
-        let headline =
-            if error.is_empty() { ending } else { format!("{ending} after printing: {}", error.trim()) };
+        let severe = lines.iter().rfind(|it| exit.is_recent(it) && errors::severity(&it.text) == Some(true));
+        let shown = self.shown(severe.map_or(error, |it| it.text.as_str()));
+        let headline = if shown.is_empty() { ending } else { format!("{ending} after printing: {shown}") };
         Violation::new(finding, headline).identified(&words, &rest, former)
     }
 
@@ -211,7 +223,7 @@ impl FailureReader {
     fn raised(
         &mut self,
         finding: Finding,
-        ending: &str,
+        program: &str,
         trace: &StackTrace,
         later: Option<&PrintedLine>,
         former: String,
@@ -219,19 +231,53 @@ impl FailureReader {
         let mut places: Vec<String> = trace.chain.iter().map(|it| self.place_of(it)).collect();
         places.sort();
         places.dedup();
-        let main = trace.chain.iter().find(|it| !self.own_frames(it).is_empty()).unwrap_or(&trace.chain[0]);
+        let main = self.main_exception(trace);
         let frame = self.own_frames(main).last().copied().or(main.frames.first());
-        let mut headline = format!("{ending}: {main}");
+        let mut headline = format!("{program}: {}", self.described(trace));
         // Suppose the program logs an exception, and then exits with a message of its own.
         if let Some(later) = later
             && let (words, true) = self.without_data(&later.text)
         {
             places.push(words);
-            headline = format!("{ending} after printing: {} (and before that: {main})", later.text.trim());
+            headline = format!("{program}: {}, after {}", self.shown(&later.text), self.described(trace));
         }
         let words = format!("{} {}", main.short_type(), frame.map_or("", Frame::short_name));
         let violation = Violation::new(finding, headline).identified(&words, &places.join("\n"), former);
-        frame.into_iter().fold(violation, |it, frame| it.line(Label::RaisedAt, frame.to_string()))
+        let own = self.own_frame(main);
+        let code = own.and_then(|it| self.sources.statement(&it.file, it.line));
+        let root = &trace.chain[0];
+        let lines = [
+            (Label::RaisedAt, own.or(library_frame(main)).map(Frame::to_string)),
+            (Label::Code, code.and_then(|it| it.lines().next_back().map(|it| self.shown(it)))),
+            (Label::Cause, (!std::ptr::eq(root, main)).then(|| self.shown(&root.to_string()))),
+            (
+                Label::Library,
+                library_frame(root).filter(|it| it.is_library && own.is_some()).map(Frame::to_string),
+            ),
+        ];
+        lines
+            .into_iter()
+            .fold(violation, |it, (label, text)| text.into_iter().fold(it, |it, text| it.line(label, text)))
+    }
+
+    /// The first exception of a chain that has passed through the user's code, or else the root cause.
+    fn main_exception<'a>(&self, trace: &'a StackTrace) -> &'a Exception {
+        trace.chain.iter().find(|it| !self.own_frames(it).is_empty()).unwrap_or(&trace.chain[0])
+    }
+
+    /// `KeyError: 'east' (ledger.py:48 in book)`.
+    fn described(&self, trace: &StackTrace) -> String {
+        let main = self.main_exception(trace);
+        let text = self.shown(&main.to_string());
+        match (self.own_frame(main), library_frame(main)) {
+            (Some(frame), _) => format!("{text} ({frame})"),
+            (None, Some(frame)) => format!("{text} (in a library: {frame})"),
+            (None, None) => text,
+        }
+    }
+
+    fn own_frame<'a>(&self, exception: &'a Exception) -> Option<&'a Frame> {
+        self.own_frames(exception).pop().or_else(|| exception.backtrace.iter().find(|it| !it.is_library))
     }
 
     /// The innermost frame of the user's code. If that is a helper such as `check`, its callers follow.
@@ -275,4 +321,9 @@ impl FailureReader {
         });
         found.clone()
     }
+}
+
+/// The innermost frame, apart from those with which Go's runtime raises a panic.
+fn library_frame(exception: &Exception) -> Option<&Frame> {
+    exception.frames.iter().find(|it| !it.file.contains("/src/runtime/")).or(exception.frames.first())
 }

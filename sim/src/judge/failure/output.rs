@@ -4,10 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{event::Event, time::Instant, units::NodeId};
 
-use crate::trace::names::{RunNames, VERIFY};
+use super::{FailureReader, PrintedError, ProgramContext};
+use crate::trace::{
+    names::{RunNames, VERIFY},
+    world_event::Stop,
+};
 
 /// At least this many lines of a process are kept. Go may print the stacks of all goroutines after its error.
 const KEPT: usize = 5_000;
+/// The lines of this many earlier processes of a program are kept.
+const KEPT_PROCESSES: usize = 16;
 const SIGKILL: i32 = 9;
 
 pub(crate) struct PrintedLine {
@@ -15,34 +21,94 @@ pub(crate) struct PrintedLine {
     pub text: String,
 }
 
+/// How a process has ended. A negative status is a signal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProcessEnd {
+    /// By itself, with this status.
+    Exit(i32),
+    /// After SIGTERM, with this status.
+    Shutdown(i32),
+    /// A fault has killed it.
+    Crash,
+    /// Its machine has lost the power.
+    PowerLoss,
+}
+
+/// A program from one start to its end.
+#[derive(Clone, Debug)]
+pub struct ProcessRecord {
+    /// The program's node.
+    pub node: NodeId,
+    /// When it started.
+    pub started: Instant,
+    /// When and how it ended.
+    pub ended: Option<(Instant, ProcessEnd)>,
+    /// Whether it has sent or fetched records.
+    pub uses_kafka: bool,
+    /// The errors in its last lines.
+    pub errors: Vec<PrintedError>,
+}
+
 #[derive(Default)]
 pub(crate) struct ProgramOutput {
-    /// The last lines of each program's present process, without empty ones.
-    lines: BTreeMap<NodeId, Vec<PrintedLine>>,
+    /// The processes of each program with their last lines, without empty ones.
+    processes: BTreeMap<NodeId, Vec<(ProcessRecord, Vec<PrintedLine>)>>,
     /// The statuses with which programs have ended after SIGTERM.
     shutdowns: BTreeSet<(NodeId, i32)>,
 }
 
 impl ProgramOutput {
     pub fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+        let all = self.processes.entry(node).or_default();
+        let is_start = matches!(event, Event::ProgramStarted {});
+        if is_start || all.is_empty() && matches!(event, Event::ProgramPrinted { .. }) {
+            if let Some((_, lines)) = all.iter_mut().nth_back(KEPT_PROCESSES) {
+                *lines = Vec::new();
+            }
+            let process =
+                ProcessRecord { node, started: at, ended: None, uses_kafka: false, errors: Vec::new() };
+            all.push((process, Vec::new()));
+        }
+        let Some((process, lines)) = all.last_mut() else { return };
         match event {
-            Event::ProgramStarted {} => drop(self.lines.remove(&node)),
+            Event::RecordSent { .. } | Event::ProgramFetched { .. } => process.uses_kafka = true,
             Event::ProgramPrinted { line } if !line.is_empty() => {
-                let lines = self.lines.entry(node).or_default();
                 if lines.len() == 2 * KEPT {
                     lines.drain(..KEPT);
                 }
                 lines.push(PrintedLine { at, text: line.clone() });
             }
-            Event::ProgramEnded { status, asked: true } if node != VERIFY => {
-                self.shutdowns.insert((node, *status));
+            Event::ProgramEnded { status, asked: true } => {
+                process.ended = Some((at, ProcessEnd::Shutdown(*status)));
+                self.shutdowns.extend((node != VERIFY).then_some((node, *status)));
             }
+            Event::ProgramEnded { status, .. } => process.ended = Some((at, ProcessEnd::Exit(*status))),
             _ => {}
         }
     }
 
+    pub fn node_stopped(&mut self, at: Instant, node: NodeId, how: Stop) {
+        let end = match how {
+            Stop::Crash => ProcessEnd::Crash,
+            Stop::PowerLoss => ProcessEnd::PowerLoss,
+            Stop::Halted(_) => return,
+        };
+        if let Some((process, _)) = self.processes.get_mut(&node).and_then(|it| it.last_mut()) {
+            process.ended.get_or_insert((at, end));
+        }
+    }
+
+    /// The lines of a program's latest process.
     pub fn lines(&self, node: NodeId) -> &[PrintedLine] {
-        self.lines.get(&node).map_or(&[], Vec::as_slice)
+        self.processes.get(&node).and_then(|it| it.last()).map_or(&[], |it| it.1.as_slice())
+    }
+
+    /// All processes with their errors, by node and start.
+    pub fn processes(&self, context: &ProgramContext) -> Vec<ProcessRecord> {
+        let reader = FailureReader::new(context);
+        let all = self.processes.values().flatten();
+        all.map(|(process, lines)| ProcessRecord { errors: reader.errors(lines), ..process.clone() })
+            .collect()
     }
 
     pub fn last_error(&self, node: NodeId) -> Option<&str> {

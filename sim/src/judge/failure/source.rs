@@ -45,9 +45,14 @@ impl ProgramContext {
 
     /// A text with `$NAME` for the value of each passed variable. Repros contain the headline and the name of a failure.
     pub(super) fn redacted(&self, text: &str) -> String {
-        let secrets = self.variables.iter().filter(|(_, value)| value.len() >= SHORTEST_SECRET);
-        secrets.fold(text.into(), |text, (name, value)| text.replace(value, &format!("${name}")))
+        redacted(text, &self.variables)
     }
+}
+
+/// A text with `$NAME` for the value of each of these variables, unless that is too short for a secret.
+pub fn redacted(text: &str, variables: &[(String, String)]) -> String {
+    let secrets = variables.iter().filter(|(_, value)| value.len() >= SHORTEST_SECRET);
+    secrets.fold(text.into(), |text, (name, value)| text.replace(value, &format!("${name}")))
 }
 
 struct SourceFile {

@@ -51,6 +51,8 @@ pub struct Exception {
     pub message: String,
     /// The innermost is first.
     pub frames: Vec<Frame>,
+    /// The frames that only `RUST_BACKTRACE` shows. They are no part of the identity.
+    pub backtrace: Vec<Frame>,
 }
 
 pub struct Frame {
@@ -68,7 +70,7 @@ impl Exception {
         let (kind, message) = header.split_once(':').unwrap_or((header, ""));
         // Node adds a code: `AssertionError [ERR_ASSERTION]`.
         let kind = kind.split(" [").next().unwrap_or(kind);
-        Exception { kind: kind.trim().into(), message: message.trim().into(), frames }
+        Exception { kind: kind.trim().into(), message: message.trim().into(), frames, backtrace: Vec::new() }
     }
 
     pub fn short_type(&self) -> &str {
@@ -107,6 +109,9 @@ impl Frame {
 
 impl fmt::Display for Frame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.line == 0 && !self.function.is_empty() {
+            return f.write_str(&self.function);
+        }
         write!(f, "{}:{}", self.file_name(), self.line)?;
         if self.function.is_empty() { Ok(()) } else { write!(f, " in {}", self.function) }
     }
@@ -177,7 +182,7 @@ fn java_and_node(lines: &[&str]) -> Vec<StackTrace> {
         let frames = lines[first..end].iter().filter_map(|it| at_frame(it)).collect();
         let exception = match header_in(header) {
             typed if is_type(&Exception::new(typed, Vec::new()).kind) => Exception::new(typed, frames),
-            logged => Exception { kind: "Error".into(), message: logged.into(), frames },
+            logged => Exception { message: logged.into(), ..Exception::new("Error", frames) },
         };
         match all.last_mut() {
             Some(trace) if header.starts_with("Suppressed: ") => trace.end = end,
@@ -273,10 +278,14 @@ fn rust(lines: &[&str]) -> Vec<StackTrace> {
         let Some((_, place)) = line.split_once(" panicked at ") else { continue };
         let message = lines.get(at + 1).copied().unwrap_or_default().into();
         let frames = vec![Frame::new("", place.trim_end_matches(':'))];
-        trace.chain.push(Exception { kind: "panic".into(), message, frames });
         let is_rest =
             |it: &&&str| [" ", "note: ", "stack backtrace:"].iter().any(|rest| it.starts_with(rest));
         trace.end = lines.len().min(at + 2) + lines.iter().skip(at + 2).take_while(is_rest).count();
+        let frame = |pair: &[&str]| {
+            Some(Frame::new(pair[0].split_once(": ")?.1, pair[1].trim_start().strip_prefix("at ")?))
+        };
+        let backtrace = lines[at..trace.end].windows(2).filter_map(frame).collect();
+        trace.chain.push(Exception { kind: "panic".into(), message, frames, backtrace });
         trace.is_of_main |= line.starts_with("thread 'main'");
     }
     if trace.chain.is_empty() { Vec::new() } else { vec![trace] }

@@ -9,13 +9,14 @@ use crate::scenario::{
     values::{Selector, Span},
 };
 
-/// The events after which a program is hit, each with its weight and the largest number of the occurrence.
+/// The events after which a program is hit, each with its weight and the largest number of the occurrence. Printed lines
+/// are not among them: more logging would move the fault.
 const MOMENTS: [(EventKind, u64, u64); 6] = [
     (EventKind::ProgramCommitted, 4, 32),
     (EventKind::RecordAcked, 2, 512),
     (EventKind::ProgramFetched, 1, 256),
     (EventKind::ProgramSynced, 2, 128),
-    (EventKind::ProgramPrinted, 1, 64),
+    (EventKind::ProgramResponse, 1, 64),
     (EventKind::ProgramRebalances, 1, 8),
 ];
 
@@ -64,6 +65,9 @@ pub(super) fn moment(scenario: &Scenario, rng: &mut Rng, act: &Action) -> Option
             0 => (EventKind::ProgramWrote, Some(it / 2), Span::millis(0)),
             _ => (kind, Some(it.div_ceil(2)), delay),
         },
+        _ if kind == EventKind::ProgramResponse && scenario.nemesis_version() < 3 => {
+            (EventKind::ProgramPrinted, nth, delay)
+        }
         _ => (kind, nth, delay),
     };
     Some(When::on(EventPattern { node: Some(node.clone()), nth, ..EventPattern::of(kind) }, delay))

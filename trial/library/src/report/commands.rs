@@ -7,8 +7,12 @@ use std::{
 
 use trial_sim::judge::require::REQUIREMENTS;
 
+use super::processes::ProgramFocus;
 pub use crate::escape::shell::{path, word as quoted};
-use crate::scenario::{Change, values::CheckName};
+use crate::{
+    saved::logs::{LOGS, log_file},
+    scenario::{Change, values::CheckName},
+};
 
 /// The width of the column of labels.
 const LABEL: usize = 10;
@@ -60,6 +64,10 @@ pub struct NextSteps {
     steps: Vec<(&'static str, String)>,
     /// The command that finds a setting which would have helped. Reports name it if a requirement is broken.
     remedy: Option<String>,
+    /// The command that replays the run, for further options.
+    replay: Option<String>,
+    /// The run directory or bucket, if it has the logs of programs.
+    logs: Option<PathBuf>,
 }
 
 /// Whether this is the name of a requirement, and not of a check.
@@ -86,7 +94,12 @@ impl NextSteps {
         }
         steps.push(("again", again.into()));
         let of_place = || place.map(|place| format!("{program} remedy {}", path(place)));
-        NextSteps { steps, remedy: remedy_like(program, again).or_else(of_place) }
+        NextSteps {
+            steps,
+            remedy: remedy_like(program, again).or_else(of_place),
+            replay: place.map(|place| format!("{program} replay  {}", path(place))),
+            logs: place.map(Into::into),
+        }
     }
 
     /// For a reader in the run directory.
@@ -94,20 +107,26 @@ impl NextSteps {
         NextSteps {
             steps: vec![("replay", "trial replay  .".into()), ("why", "trial explain .".into())],
             remedy: Some("trial remedy .".into()),
+            replay: Some("trial replay  .".into()),
+            logs: Some(".".into()),
         }
     }
 
     /// After a replay of `what`.
     pub fn after_replay(what: impl AsRef<Path>) -> NextSteps {
+        let logs = what.as_ref().join(LOGS).is_dir().then(|| what.as_ref().into());
         let (program, what) = (program(), path(what));
         NextSteps {
             steps: vec![("why", format!("{program} explain {what}"))],
             remedy: Some(format!("{program} remedy {what}")),
+            replay: Some(format!("{program} replay  {what}")),
+            logs,
         }
     }
 
     /// For a repro, or for the directory of one.
     pub fn of_repro(program: &str, repro: impl AsRef<Path>) -> NextSteps {
+        let logs = repro.as_ref().extension().is_none_or(|it| it != "json").then(|| repro.as_ref().into());
         let repro = path(repro);
         NextSteps {
             steps: vec![
@@ -115,6 +134,8 @@ impl NextSteps {
                 ("why", format!("{program} explain {repro}")),
             ],
             remedy: Some(format!("{program} remedy {repro}")),
+            replay: Some(format!("{program} replay  {repro}")),
+            logs,
         }
     }
 
@@ -125,6 +146,7 @@ impl NextSteps {
         NextSteps {
             steps: vec![("again", format!("{program} run {file}{without}"))],
             remedy: without.is_empty().then(|| format!("{program} remedy {file}")),
+            ..NextSteps::default()
         }
     }
 
@@ -144,10 +166,31 @@ impl NextSteps {
     pub fn with_remedy(&self) -> NextSteps {
         let mut next = self.clone();
         if let Some(remedy) = self.remedy.clone() {
-            let last = next.steps.iter().position(|(label, _)| *label == "again");
-            next.steps.insert(last.unwrap_or(next.steps.len()), ("remedy", remedy));
+            next.add("remedy", remedy);
         }
         next
+    }
+
+    /// The same steps, and those that show the stacks and the log of a program.
+    #[must_use]
+    pub fn with_focus(&self, focus: Option<&ProgramFocus>) -> NextSteps {
+        let mut next = self.clone();
+        let Some(ProgramFocus { program, at }) = focus else { return next };
+        if let Some((replay, at)) = self.replay.as_ref().zip(at.as_ref()) {
+            next.add("stacks", format!("{replay} --at {} --stacks {}", quoted(at), quoted(program)));
+        }
+        if let Some(dir) = &self.logs {
+            next.add("log", format!("cat {}", path(joined(dir, &log_file(program)))));
+        }
+        next
+    }
+
+    /// Adds a step before `again`, unless it is there already.
+    fn add(&mut self, label: &'static str, command: String) {
+        if self.steps.iter().all(|it| it.0 != label) {
+            let last = self.steps.iter().position(|it| it.0 == "again");
+            self.steps.insert(last.unwrap_or(self.steps.len()), (label, command));
+        }
     }
 
     /// True if the last command can be left out where a report has no room for it: the other commands are enough.
@@ -170,7 +213,7 @@ impl NextSteps {
 /// A report without the commands at its end.
 pub fn without_commands(report: &str) -> &str {
     let is_command = |line: &str| {
-        ["replay", "why", "remedy", "again"]
+        ["replay", "why", "stacks", "log", "remedy", "again"]
             .iter()
             .any(|label| line.starts_with(&format!("  {label:<LABEL$}")))
     };

@@ -1,4 +1,4 @@
-//! The failure report: at most 20 lines of at most 100 columns.
+//! The failure report: at most 20 lines of at most 100 columns. `programs` has that of a run with programs.
 //!
 //! It names the failed check, the affected record, the wrong decision, the faults that led there, and the commands
 //! to continue with. It contains no log lines and no backtrace. The first line can be the title of an issue.
@@ -10,6 +10,7 @@ use trial_sim::check::Label;
 use super::{
     Summary,
     commands::{self, NextSteps},
+    programs,
     summary::{Broken, Decision, Done},
     waits,
     words::{counted, grouped, seconds, shortened, trigger, wrapped},
@@ -38,7 +39,10 @@ pub fn report(summary: &Summary, scenario: &Scenario, place: Option<&Path>, agai
 /// The report with other commands at its end.
 pub fn report_with(summary: &Summary, scenario: &Scenario, next: &NextSteps) -> String {
     let Some(first) = summary.main_violation(&scenario.expect) else { return String::new() };
-    let mut lines = title(summary, first);
+    if scenario.starts_commands() {
+        return programs::body(summary, scenario, first) + &programs::commands(summary, first, next);
+    }
+    let mut lines = title(summary, first, 2);
     let title = lines.len();
     lines.push(String::new());
     let wait = waits::reported(summary, first);
@@ -118,7 +122,7 @@ fn faults_shown(faults: usize, room: usize) -> usize {
 }
 
 /// The wrong decision and the fact that contradicts it, or the event at which the failure was noticed.
-fn decision(summary: &Summary) -> Vec<String> {
+pub(super) fn decision(summary: &Summary) -> Vec<String> {
     let Some(Decision { what, but }) = &summary.decision else { return Vec::new() };
     match but {
         Some(but) => [paragraph("wrong", what, 2), paragraph("because", but, 2)].concat(),
@@ -126,7 +130,7 @@ fn decision(summary: &Summary) -> Vec<String> {
     }
 }
 
-fn title(summary: &Summary, first: &Broken) -> Vec<String> {
+pub(super) fn title(summary: &Summary, first: &Broken, room: usize) -> Vec<String> {
     let left = format!("FAIL  {}", first.check);
     let right = format!("{}  seed {}", summary.scenario, summary.seed);
     let gap = 50usize.saturating_sub(left.chars().count()).max(2);
@@ -139,7 +143,7 @@ fn title(summary: &Summary, first: &Broken) -> Vec<String> {
         let name = format!("{left}  {}", summary.scenario);
         shortened(&name, COLUMNS - seed.chars().count()) + &seed
     };
-    let headline = wrapped(&first.headline, COLUMNS - 6, 2);
+    let headline = wrapped(&first.headline, COLUMNS - 6, room);
     [line].into_iter().chain(headline.into_iter().map(|text| format!("      {text}"))).collect()
 }
 
@@ -164,7 +168,13 @@ pub fn details(first: &Broken, room: usize) -> Vec<String> {
 
 /// The last `shown` of the faults that had `begun` before the violation, and how many came `later`. `room` is the number of
 /// lines for the faults.
-fn schedule(begun: &[&Done], later: usize, scenario: &Scenario, shown: usize, room: usize) -> Vec<String> {
+pub(super) fn schedule(
+    begun: &[&Done],
+    later: usize,
+    scenario: &Scenario,
+    shown: usize,
+    room: usize,
+) -> Vec<String> {
     let later = match later {
         0 => String::new(),
         later => format!("; {} came later", grouped(later as u64)),

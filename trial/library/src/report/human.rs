@@ -12,7 +12,7 @@ use trial_sim::judge::{
 use super::{
     Summary, Verdict, clients,
     commands::{self, NextSteps},
-    failure, goals,
+    failure, goals, programs,
     summary::Broken,
     waits,
     words::{counted, grouped, seconds, sparkline, trigger, wrapped},
@@ -115,6 +115,16 @@ pub fn verdict_with(
 ) -> String {
     let mut out = String::new();
     match summary.verdict {
+        Verdict::Fail
+            if scenario.starts_commands()
+                && let Some(main) = summary.main_violation(&scenario.expect) =>
+        {
+            out.push_str(&programs::body(summary, scenario, main));
+            let because = summary.because.as_deref().map(remark).unwrap_or_default();
+            let totals = because + &of_clients(summary) + &remarks(summary);
+            out.extend((!totals.is_empty()).then(|| totals + "\n"));
+            out.push_str(&programs::commands(summary, main, next));
+        }
         Verdict::Fail if !summary.violations.is_empty() => {
             out.push_str(&failure::report_with(summary, scenario, next));
             if let Some(because) = &summary.because {
@@ -161,7 +171,9 @@ fn remarks(summary: &Summary) -> String {
         out.push_str(&lagging(summary));
     }
     summary.excuse_lines().iter().for_each(|it| out.push_str(&remark(it)));
-    summary.of_programs.iter().for_each(|it| out.push_str(&remark(it)));
+    let history = if summary.verdict == Verdict::Fail { &summary.programs.history[..] } else { &[] };
+    let is_new = |text: &&String| !history.iter().any(|it| text.starts_with(&it.text));
+    summary.of_programs.iter().filter(is_new).for_each(|it| out.push_str(&remark(it)));
     if !summary.not_judged.is_empty() {
         let checks = counted(summary.not_judged.len(), "more check");
         out.push_str(&remark(&format!(

@@ -42,7 +42,7 @@ pub fn entries(scenario: &Scenario) -> BTreeMap<String, String> {
     if !scenario.starts_commands() {
         return BTreeMap::new();
     }
-    let nemesis = scenario.has_first_nemesis().then(|| ("nemesis", "1".into()));
+    let nemesis = [("nemesis", scenario.nemesis_version().to_string())];
     let all = [("loader", LOADER.into()), ("cpu", this_cpu()), ("commands", commands(scenario))];
     all.into_iter().chain(nemesis).map(|(key, value)| (key.into(), value)).collect()
 }

@@ -8,6 +8,8 @@ pub mod human;
 pub mod clients;
 mod mirror;
 pub mod failure;
+pub mod programs;
+pub mod processes;
 pub mod excused;
 pub mod files;
 pub mod machine;

@@ -26,7 +26,7 @@ use crate::scenario::{
 };
 
 pub use super::build::Build;
-use super::excused::ExcusedCheck;
+use super::{excused::ExcusedCheck, processes::ProgramsSummary};
 pub use trial_sim::trace::FORMAT;
 
 /// The result of a run, compared with what its scenario expects.
@@ -146,6 +146,9 @@ pub struct Summary {
     pub checks: Vec<String>,
     /// The violations, in the order in which they were found.
     pub violations: Vec<Broken>,
+    /// The programs' part in the reported failure.
+    #[serde(default, skip_serializing_if = "ProgramsSummary::is_empty")]
+    pub programs: ProgramsSummary,
     /// The violations that excuses have covered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excused: Vec<ExcusedCheck>,
@@ -291,6 +294,7 @@ impl Summary {
             events: run.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
             checks: checks.iter().map(|check| (*check).to_string()).collect(),
             violations: run.violations.iter().map(Broken::from).collect(),
+            programs: ProgramsSummary::of(scenario, run),
             excused: run.excused.iter().map(ExcusedCheck::from).collect(),
             decision: None,
             goals: goals

@@ -2,3 +2,4 @@
 
 pub mod rundir;
 pub mod trace_file;
+pub mod logs;

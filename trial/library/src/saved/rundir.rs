@@ -10,9 +10,15 @@ use std::{
 };
 
 use serde_json::json;
-use trial_sim::trace::{self, JsonLines};
+use trial_sim::{
+    scenario::variables,
+    trace::{self, JsonLines},
+};
 
-use super::trace_file::{Encoder, TraceOutcome, TraceWriter};
+use super::{
+    logs::LogWriter,
+    trace_file::{Encoder, TraceOutcome, TraceWriter},
+};
 use crate::{
     report::{Build, Summary, origin},
     scenario::{Scenario, file::Origin, values::Seed},
@@ -51,6 +57,13 @@ impl UnfinishedRunDir {
     /// The directory for the files that programs have written.
     pub fn files(&self) -> PathBuf {
         self.dir.join("files")
+    }
+
+    /// The reader that writes the logs of programs. `None` without programs.
+    pub fn logs(&self, scenario: &Scenario) -> Option<Box<dyn trace::Reader>> {
+        // The directory has the values of `--env NAME=VALUE` anyway. One such as `broker` is also a word of the log.
+        let secrets = scenario.passed_variables().into_iter().filter(|it| !variables::is_given(it));
+        scenario.starts_commands().then(|| Box::new(LogWriter::new(&self.dir, secrets)) as _)
     }
 
     /// Creates the trace file. Returns the reader that writes it during the run, and the outcome to pass to
@@ -146,6 +159,11 @@ fn repeatable(scenario: &Scenario, summary: &Summary, command: &str) -> Scenario
     exact.origin = Some(Origin {
         cause: cause.filter(|_| bucket.is_some()),
         report_first: scenario.origin.as_ref().and_then(|it| it.report_first.clone()),
+        strength: scenario
+            .origin
+            .as_ref()
+            .and_then(|it| it.strength)
+            .filter(|_| bucket.is_some() && scenario.starts_commands()),
         found_by: Some(command.into()),
         seed: Some(summary.seed),
         index: None,

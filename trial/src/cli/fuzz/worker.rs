@@ -3,13 +3,15 @@
 
 use std::{
     io::{self, BufRead, Write},
+    path::Path,
     sync::Arc,
     time::Instant as RealTime,
 };
 
 use clap::Args;
+use trial_library::{saved::logs::LogWriter, single_run};
 use trial_model::museum::Museum;
-use trial_sim::run::{Engine, Scheduling};
+use trial_sim::run::{Engine, Options, Scheduling};
 
 use super::{
     standstill::Watchdog,
@@ -114,6 +116,7 @@ fn respond(campaign: &Campaign, ask: WorkerRequest) -> WorkerResponse {
             WorkerResponse::Tried(Box::new(RunOutcome::of(&tried, &findings)))
         }
         WorkerRequest::Judge(scenario, seed, engine) => judge(campaign, &scenario, seed, engine),
+        WorkerRequest::Report(scenario, seed, bucket) => report(campaign, &scenario, seed, bucket.as_ref()),
         WorkerRequest::Explain(scenario, seed) => explain(campaign, *scenario, seed),
         WorkerRequest::Shrink(scenario, time) => shrink_scenario(&scenario, time),
     }
@@ -151,6 +154,17 @@ fn judge(campaign: &Campaign, scenario: &Scenario, seed: Seed, requested: JudgeE
     };
     let kind = Signature::of(&run).map(|kind| kind.to_string());
     WorkerResponse::Judged(Box::new(Summary::of(scenario, &run, &around)), kind)
+}
+
+fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -> WorkerResponse {
+    let logs = Box::new(LogWriter::new(bucket, scenario.passed_variables()));
+    let options =
+        Options { readers: vec![logs], without: campaign.without.clone(), ..single_run::options(scenario) };
+    let without = campaign.without.iter().map(|check| CheckName(check)).collect();
+    let run = trial_sim::simulate(scenario, seed.0, options);
+    let mut summary = Summary::of(scenario, &run, &Circumstances { without, ..Circumstances::default() });
+    summary.explain(scenario);
+    WorkerResponse::Judged(Box::new(summary), None)
 }
 
 fn shrink_scenario(scenario: &Scenario, time: u64) -> WorkerResponse {

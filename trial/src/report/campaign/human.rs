@@ -132,6 +132,9 @@ fn line(nth: usize, bucket: &Bucket, is_interrupted: bool) -> String {
         faults,
         bucket.place()
     );
+    if bucket.focus.is_some() {
+        text.extend(wrapped(&bucket.headline, COLUMNS - 4, 4).iter().map(|line| format!("    {line}\n")));
+    }
     let names: Vec<&str> = bucket.other_names().collect();
     if !names.is_empty() {
         text += &format!("    also seen as {}\n", names.join(", "));

@@ -62,6 +62,7 @@ fn suite(summary: &CampaignSummary, ran: &ScenarioRuns) -> TestSuite {
         cases,
         output: String::new(),
     }
+    .with_programs_first(&ran.checks)
 }
 
 /// Whether a check has failed in a run of this bucket.

@@ -14,6 +14,9 @@ use crate::{
 /// The Markdown document.
 pub fn page(summary: &CampaignSummary) -> String {
     let mut out = format!("{}\n\n", head(summary));
+    for bucket in summary.counted().filter(|it| it.focus.is_some()) {
+        let _ = writeln!(out, "{}\n", sentence(&bucket.headline));
+    }
     let missing: Vec<String> = summary.missing().iter().map(u64::to_string).collect();
     if summary.shards.len() > 1 && !missing.is_empty() {
         let _ = writeln!(out, "**Missing: shard {} of {}.**\n", missing.join(", "), summary.of);

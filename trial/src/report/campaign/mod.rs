@@ -22,6 +22,7 @@ pub use join::{JoinError, join};
 use super::{
     Build, Verdict,
     commands::{self, NextSteps, joined},
+    processes::ProgramFocus,
     words::{counted, grouped},
 };
 use crate::{
@@ -281,6 +282,9 @@ pub struct Bucket {
     /// If its runs fail in another way first: the kinds of these failures. The runs count for those, too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub behind: Vec<String>,
+    /// The program whose log and stacks the report recommends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub focus: Option<ProgramFocus>,
 }
 
 /// The result of shrinking a failing run.
@@ -549,7 +553,7 @@ impl Bucket {
         } else if without.is_empty()
             && ![RUN_TIMEOUT, RUN_MEMORY, RUN_CRASH, RUN_DIFFERS].contains(&self.check())
         {
-            NextSteps::of_repro(program, dir).after_violation_of(self.check())
+            NextSteps::of_repro(program, dir).with_focus(self.focus.as_ref()).after_violation_of(self.check())
         } else {
             NextSteps::of_file(program, joined(dir, "repro.json"), without)
         }
@@ -583,6 +587,7 @@ pub(crate) mod tests {
             unchecked: 0,
         };
         let bucket = Bucket {
+            focus: None,
             kind: "acked_records_are_readable/3f7a".into(),
             headline: "an acknowledged record is gone".into(),
             times: BTreeMap::from([("leader-crash".into(), 3)]),

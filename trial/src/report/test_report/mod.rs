@@ -94,6 +94,21 @@ impl TestCase {
     }
 }
 
+impl TestSuite {
+    /// If these `checks` have judged programs: failures come first, and the checks of the cluster that held are one case.
+    #[must_use]
+    pub fn with_programs_first(mut self, checks: &[String]) -> TestSuite {
+        if checks.iter().any(|it| trial_sim::check::info(it).is_some_and(|it| it.of_programs)) {
+            let has_held =
+                |it: &mut TestCase| it.outcome == Outcome::Passed && super::programs::is_of_cluster(&it.name);
+            let held = super::words::counted(self.cases.extract_if(.., has_held).count(), "check");
+            self.cases.sort_by_key(|it| it.outcome != Outcome::Failed);
+            self.cases.push(TestCase::of("checks of the cluster", Outcome::Passed, format!("{held} held")));
+        }
+        self
+    }
+}
+
 impl TestReport {
     /// The test cases of a command about one thing.
     pub fn of(command: &str, about: &str, cases: Vec<TestCase>) -> TestReport {

@@ -108,7 +108,8 @@ fn whole(time: Duration) -> Duration {
 /// The trigger of a new fault: the event of `moment`, or a time from `before` ms earlier to 400 ms later than
 /// `at`.
 fn trigger_near(targets: &FaultTargets, moment: Moment, at: u64, before: u64, dice: &mut Dice) -> When {
-    match moment.event {
+    // More logging would move a fault that waits for a printed line.
+    match moment.event.filter(|it| it.0 != trial_model::event::EventKind::ProgramPrinted) {
         Some((kind, nth)) if dice.below(2) == 0 && can_be_awaited(kind) => {
             When::on(EventPattern { nth: Some(nth), ..EventPattern::of(kind) }, targets.delay(dice))
         }

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use trial_model::time::Instant;
+use trial_model::{event::EventKind, time::Instant};
 use trial_sim::{
     Run, Scenario,
     trace::{Reader, Step, is_chatter, names::RunNames, world_event::WorldEvent},
@@ -34,7 +34,8 @@ impl EventRecorder {
 
 impl Reader for EventRecorder {
     fn step(&mut self, step: Step<'_>, names: &RunNames) {
-        for event in step.events {
+        // More logging would move a fault that waits for a printed line.
+        for event in step.events.iter().filter(|it| it.kind() != EventKind::ProgramPrinted) {
             let partition = event.partition().and_then(|it| {
                 let topic = names.topic(it.topic)?.to_string();
                 Some(PartitionName { topic, partition: it.partition })

@@ -9,6 +9,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.opentest4j.AssertionFailedError;
 
 /**
@@ -88,11 +90,22 @@ public final class Simulation {
             Process process = builder.start();
             String report = new String(process.getInputStream().readAllBytes(), UTF_8);
             if (process.onExit().join().exitValue() != 0) {
-                throw new AssertionFailedError("in " + Path.of("").toAbsolutePath() + ":\n" + report);
+                throw new AssertionFailedError(errorFirst(report));
             }
             return report;
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }
+    }
+
+    /** The headline of the failure on one line, then its report, then the campaign. Test runners show the first line. */
+    private static String errorFirst(String output) {
+        String folder = "in " + Path.of("").toAbsolutePath() + ":\n";
+        Matcher report = Pattern.compile("(?m)^FAIL  .*\n((?: {6}.*\n)+)").matcher(output);
+        if (!report.find()) {
+            return folder + output;
+        }
+        String headline = report.group(1).strip().replaceAll("\\s+", " ");
+        return headline + "\n\n" + folder + output.substring(report.start()) + "\n" + output.substring(0, report.start());
     }
 }

@@ -31,7 +31,7 @@ class SimulationTest {
     @Test
     void aFailureHasTheReportAndACommandThatRepeatsIt() throws Exception {
         String report = assertThrows(AssertionFailedError.class, greeting("FAIL not today")::run).getMessage();
-        assertTrue(report.contains("not today"), report);
+        assertTrue(report.lines().findFirst().orElseThrow().endsWith(": not today"), report);
         String line = report.lines().map(String::strip).filter(it -> it.startsWith("replay ")).findFirst().orElseThrow();
         Process replay = new ProcessBuilder("sh", "-c", line.substring(7)).redirectErrorStream(true).start();
         String replayed = new String(replay.getInputStream().readAllBytes());

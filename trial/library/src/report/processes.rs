@@ -1,0 +1,168 @@
+//! What the processes of programs did before a failure: their errors, exits and restarts.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use trial_model::time::Instant;
+use trial_sim::{
+    Run, Scenario,
+    check::Violation,
+    judge::failure::{PrintedError, ProcessEnd, ProcessRecord},
+    trace::names::VERIFY,
+    words::moment,
+};
+
+use super::words::seconds;
+use crate::explain::name_of_violation;
+
+/// The first error within this time before an exit is often its cause. The later ones are about the shutdown.
+const BEFORE_EXIT: Duration = Duration::from_secs(5);
+
+/// The programs' part in the failure that a run reports. Empty without a failure, and without programs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ProgramsSummary {
+    /// The name of the failure, if a program has reported it.
+    pub failure: Option<String>,
+    /// Errors, exits and restarts up to the failure, in their order.
+    pub history: Vec<ProcessNote>,
+    /// Where to look first.
+    pub focus: Option<ProgramFocus>,
+}
+
+/// An error that a process has printed, or its end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessNote {
+    /// Simulated time, in nanoseconds.
+    pub at: u64,
+    /// `printed`, `exit` or `fault`.
+    pub label: String,
+    /// A sentence that begins with the program's name.
+    pub text: String,
+    /// Whether the process has exited by itself.
+    pub has_exited: bool,
+}
+
+/// The program whose log and stacks a report recommends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProgramFocus {
+    /// The name of its node.
+    pub program: String,
+    /// The value for `replay --at`. `None` if there is no moment with useful stacks.
+    pub at: Option<String>,
+}
+
+impl ProgramsSummary {
+    pub(super) fn of(scenario: &Scenario, run: &Run) -> ProgramsSummary {
+        let checks: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
+        let reported = scenario.expect.reported(&checks);
+        let Some(main) = run.violations.iter().find(|it| Some(it.check) == reported) else {
+            return ProgramsSummary::default();
+        };
+        let all = &run.programs.processes;
+        let mut history = Vec::new();
+        for (nth, process) in all.iter().enumerate() {
+            let name = run.names.node_name(process.node);
+            let has_exited = exit_of(process, main).is_some() && process.node != VERIFY;
+            let note = |at: Instant, label: &str, text| ProcessNote {
+                at: at.0,
+                label: label.into(),
+                text,
+                has_exited,
+            };
+            let printed = |it: &PrintedError| {
+                note(it.at, "printed", format!("{name} at {}: {}", moment(it.at.0), it.text))
+            };
+            history.extend(errors(process, main).into_iter().map(printed));
+            let next = all[nth + 1..].iter().find(|it| it.node == process.node);
+            let end = ending(process, next, main);
+            history.extend(end.map(|(at, label, text)| note(at, label, format!("{name} {text}"))));
+        }
+        history.sort_by_key(|it| it.at);
+        let failure = main.evidence.failure.as_ref().map(|_| name_of_violation(main));
+        ProgramsSummary { failure, history, focus: focus(run, main) }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        *self == ProgramsSummary::default()
+    }
+}
+
+/// When a process has exited by itself, if that was not after the failure.
+fn exit_of(process: &ProcessRecord, main: &Violation) -> Option<Instant> {
+    process.ended.filter(|(at, how)| *at <= main.at && matches!(how, ProcessEnd::Exit(_))).map(|it| it.0)
+}
+
+/// The last error of a process, and the first one shortly before its exit. The headline's own is left out.
+fn errors<'a>(process: &'a ProcessRecord, main: &Violation) -> Vec<&'a PrintedError> {
+    let before = || process.errors.iter().filter(|it| it.at <= main.at);
+    let last = before().rfind(|it| it.is_severe).or_else(|| before().next_back());
+    let first = exit_of(process, main)
+        .and_then(|end| before().find(|it| it.is_severe && end.since(it.at) <= BEFORE_EXIT));
+    let mut both: Vec<_> =
+        first.into_iter().chain(last).filter(|it| !main.headline.contains(&it.text)).collect();
+    both.dedup_by(|a, b| a.text == b.text);
+    both
+}
+
+/// Time, label and text of a process's end. `next` is the process that replaced it.
+fn ending(
+    process: &ProcessRecord,
+    next: Option<&ProcessRecord>,
+    main: &Violation,
+) -> Option<(Instant, &'static str, String)> {
+    let (at, how) = process.ended.filter(|it| it.0 <= main.at && process.node != VERIFY)?;
+    let exited = |status: i32| match status {
+        ..0 => format!("died of signal {}", -status),
+        _ => format!("exited with code {status}"),
+    };
+    let (label, what) = match how {
+        ProcessEnd::Exit(status) => ("exit", exited(status)),
+        // Every program gets SIGTERM at the end of a run.
+        ProcessEnd::Shutdown(_) if next.is_none() && (main.node, main.at) != (Some(process.node), at) => {
+            return None;
+        }
+        ProcessEnd::Shutdown(status) => ("exit", format!("got SIGTERM and {}", exited(status))),
+        ProcessEnd::Crash => ("fault", "was killed".into()),
+        ProcessEnd::PowerLoss => ("fault", "lost its power".into()),
+    };
+    let then = match next {
+        Some(next) => format!(", and restarted at {}", moment(next.started.0)),
+        None if how == ProcessEnd::Exit(0) => ", and is not restarted".into(),
+        None => String::new(),
+    };
+    Some((at, label, format!("{what} at {}{then}", moment(at.0))))
+}
+
+/// The program that has failed. Otherwise the last one that a fault has killed, that has exited, or that has started.
+fn focus(run: &Run, main: &Violation) -> Option<ProgramFocus> {
+    let all = || run.programs.processes.iter().filter(|it| it.started <= main.at);
+    let programs = || all().filter(|it| it.node != VERIFY);
+    let just_before = |process: &ProcessRecord, limit: Instant| {
+        let end = process.ended.map_or(limit, |it| it.0.min(limit));
+        let millis = end.0.saturating_sub(1) / 1_000_000 * 1_000_000;
+        (millis > process.started.0).then(|| format!("{}s", seconds(millis, 3)))
+    };
+    let (process, at) = match programs()
+        .rfind(|it| Some(it.node) == main.node && main.evidence.failure.is_some())
+    {
+        Some(process) => {
+            let is_call = main.finding != trial_sim::check::Finding::ProgramEndsWithError;
+            let event = main.evidence.noticed.filter(|_| is_call).map(|it| format!("#{it}"));
+            // The last error is printed while the other threads still exist.
+            let error = process.errors.last().filter(|it| main.at.since(it.at) <= BEFORE_EXIT);
+            (process, event.or_else(|| just_before(process, error.map_or(main.at, |it| it.at))))
+        }
+        None => {
+            let rank = |it: &&ProcessRecord| {
+                let end =
+                    it.ended.filter(|(at, how)| *at <= main.at && !matches!(how, ProcessEnd::Shutdown(_)));
+                (Some(it.node) == main.node, it.uses_kafka, end.map(|it| it.0), it.started)
+            };
+            let process = programs().max_by_key(rank).or_else(|| all().next_back())?;
+            let verify = all().rfind(|it| it.node == VERIFY && process.node != VERIFY);
+            (process, just_before(process, verify.map_or(main.at, |it| it.started)))
+        }
+    };
+    Some(ProgramFocus { program: run.names.node_name(process.node), at })
+}

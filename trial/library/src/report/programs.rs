@@ -1,0 +1,111 @@
+//! The failure report of a run with programs: their own error first, the cluster last.
+
+use trial_sim::check::{self, Label};
+
+use super::{
+    Summary,
+    commands::{NextSteps, is_requirement},
+    failure::{self, paragraph},
+    processes::ProcessNote,
+    summary::{Broken, Done},
+    waits,
+    words::{counted, seconds},
+};
+use crate::scenario::Scenario;
+
+/// At most this many errors and exits are listed, and as many faults.
+const LISTED: usize = 6;
+
+/// Whether a check judges Trial's own cluster, and neither a program nor a requirement.
+pub fn is_of_cluster(name: &str) -> bool {
+    check::info(name).is_some_and(|it| !it.of_programs) && !is_requirement(name)
+}
+
+/// The report about `main`, without its commands. A blank line follows each section.
+pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> String {
+    let sections = [
+        failure::title(summary, main, 4),
+        [details(summary, main), history(summary), others(summary, main)].concat(),
+        cause(summary, main),
+        [schedule(summary, scenario, main), checks(summary)].concat(),
+    ];
+    sections.iter().filter(|it| !it.is_empty()).map(|it| it.join("\n") + "\n\n").collect()
+}
+
+/// The commands that lead from the report to the line of code.
+pub(super) fn commands(summary: &Summary, main: &Broken, next: &NextSteps) -> String {
+    let next = next.with_focus(summary.programs.focus.as_ref()).after_violation_of(&main.check);
+    next.lines().iter().map(|line| format!("{line}\n")).collect()
+}
+
+/// What the check says, unless the headline or the history does.
+fn details(summary: &Summary, main: &Broken) -> Vec<String> {
+    let history = &summary.programs.history;
+    let is_told =
+        |text: &str| main.headline.contains(text) || history.iter().any(|it| it.text.ends_with(text));
+    let repeats = |(label, text): &(String, String)| {
+        [Label::RaisedAt, Label::Printed, Label::Where].iter().any(|it| it.text() == label)
+            && is_told(text.trim())
+    };
+    if main.lines.is_empty() {
+        return paragraph("at", &format!("{} s", seconds(main.at, 3)), 1);
+    }
+    main.lines
+        .iter()
+        .filter(|it| !repeats(it))
+        .take(8)
+        .flat_map(|(label, text)| paragraph(label, text, 3))
+        .collect()
+}
+
+/// The last errors, exits and restarts. Those of processes that have exited by themselves are the last to be left out.
+fn history(summary: &Summary) -> Vec<String> {
+    let mut notes: Vec<(usize, &ProcessNote)> = summary.programs.history.iter().enumerate().collect();
+    notes.sort_by_key(|(_, it)| it.has_exited);
+    let more = notes.len().saturating_sub(LISTED);
+    notes.drain(..more);
+    notes.sort_by_key(|(nth, _)| *nth);
+    let mut lines: Vec<String> = notes.iter().flat_map(|(_, it)| paragraph(&it.label, &it.text, 3)).collect();
+    if more > 0 {
+        lines.extend(paragraph("", &format!("… and {more} more in the logs"), 1));
+    }
+    lines
+}
+
+/// The other failures of programs, and the other broken requirements.
+fn others(summary: &Summary, main: &Broken) -> Vec<String> {
+    let mut all: Vec<&Broken> = summary.violations.iter().filter(|it| !is_of_cluster(&it.check)).collect();
+    all.dedup_by(|a, b| a.check == b.check && is_requirement(&a.check));
+    all.retain(|it| *it != main);
+    let told = all.iter().take(3).map(|it| format!("{}: {}", it.check, it.headline));
+    let more = (all.len() > 3).then(|| counted(all.len() - 3, "more failure"));
+    told.chain(more).flat_map(|text| paragraph("also", &text, 2)).collect()
+}
+
+/// The wait that has broken a requirement, or the wrong decision of a node.
+fn cause(summary: &Summary, main: &Broken) -> Vec<String> {
+    let Some(wait) = waits::reported(summary, main) else { return failure::decision(summary) };
+    waits::labelled(wait).into_iter().take(3).flat_map(|(label, text)| paragraph(label, &text, 3)).collect()
+}
+
+fn schedule(summary: &Summary, scenario: &Scenario, main: &Broken) -> Vec<String> {
+    let begun: Vec<&Done> = summary.faults.iter().filter(|it| it.at <= main.at).collect();
+    failure::schedule(
+        &begun,
+        summary.faults.len() - begun.len(),
+        scenario,
+        begun.len().min(LISTED),
+        2 * LISTED,
+    )
+}
+
+/// Trial's checks of the cluster, in one line unless they fail.
+fn checks(summary: &Summary) -> Vec<String> {
+    let broken: Vec<&str> = summary.broken().into_iter().filter(|it| is_of_cluster(it)).collect();
+    let all = counted(summary.checks.iter().filter(|it| is_of_cluster(it)).count(), "check");
+    let text = match broken.is_empty() {
+        true => format!("no failure in Trial's {all} of the cluster"),
+        false => format!("of Trial's {all} of the cluster, these fail: {}", broken.join(", ")),
+    };
+    paragraph("cluster", &text, 3)
+}
