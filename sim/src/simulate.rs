@@ -196,7 +196,8 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         quotas: quotas.clone(),
         security: security(*id),
     });
-    let network = network_of(scenario, seed, &nodes);
+    let mut network = network_of(scenario, seed, &nodes);
+    network.capture = options.readers.iter().find_map(|it| it.capture());
     let mut faults = scenario.faults.clone();
     faults
         .iter_mut()

@@ -82,6 +82,16 @@ pub fn is_chatter(event: &Event) -> bool {
             | EventKind::ZooKeeperFlushed
             | EventKind::ZooKeeperApplied
             | EventKind::ZooKeeperAnswered
+    ) || is_conversation(event)
+}
+
+/// Whether an event is a program's request, response or failed connection. These only describe a run: they are no part of
+/// its digest, and guide no search.
+#[inline]
+pub fn is_conversation(event: &Event) -> bool {
+    matches!(
+        event.kind(),
+        EventKind::ProgramRequest | EventKind::ProgramResponse | EventKind::ProgramDisconnected
     )
 }
 
@@ -121,7 +131,7 @@ pub fn is_echo(event: &Event) -> bool {
 
 impl Reader for Golden {
     fn step(&mut self, step: Step<'_>, names: &RunNames) {
-        for event in step.events.iter().filter(|event| !is_echo(event)) {
+        for event in step.events.iter().filter(|event| !is_echo(event) && !is_conversation(event)) {
             let kind = event.kind();
             if is_chatter(event) || is_routine(kind) {
                 let about = event.partition().map_or(String::new(), |p| names.partition_name(p));

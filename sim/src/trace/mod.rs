@@ -4,9 +4,11 @@
 //! - `golden`: the trace as text for people.
 //! - `json`: the trace as JSON Lines for programs.
 //! - `causes`: the trace with the cause of every step, for explanations.
+//! - `capture`: the bytes between programs and brokers.
 //! - `digest`: one number that is equal for equal runs.
 //! - `names`, `world_event`: the names of nodes and topics, and the events from outside.
 
+pub mod capture;
 pub mod causes;
 pub mod digest;
 pub mod fault_record;
@@ -15,7 +17,7 @@ pub mod world_event;
 mod golden;
 mod json;
 
-pub use golden::{Golden, file_name, is_chatter, is_echo, world_line};
+pub use golden::{Golden, file_name, is_chatter, is_conversation, is_echo, world_line};
 pub use json::JsonLines;
 pub use json::{event_of, header};
 
@@ -90,6 +92,10 @@ pub trait Reader: Send {
     fn step(&mut self, step: Step<'_>, names: &RunNames);
     /// Something that happened from outside.
     fn world(&mut self, at: Instant, event: &WorldEvent, names: &RunNames);
+    /// Where the reader wants the bytes of programs, which are no events.
+    fn capture(&self) -> Option<capture::Capture> {
+        None
+    }
 }
 
 /// Hands a run to several readers.

@@ -84,6 +84,7 @@ use crate::{
         InputKind,
         causes::CauseRecorder,
         digest::{self, Digest},
+        is_conversation,
         names::{RunNames, SharedNames},
         world_event::Stop,
     },
@@ -417,7 +418,12 @@ impl World {
         let slot = &mut self.slots[index];
         slot.nth += 1;
         self.steps += 1;
-        slot.chain.step(self.now, &effects.events);
+        if node.is_none() && effects.events.iter().any(is_conversation) {
+            slot.chain
+                .step(self.now, &effects.events.iter().filter(|it| !is_conversation(it)).collect::<Vec<_>>());
+        } else {
+            slot.chain.step(self.now, &effects.events);
+        }
         if let Some(scribe) = &self.scribe {
             scribe.stepped(self.now, slot.id, slot.nth);
         }

@@ -7,6 +7,7 @@
 //! - `museum` has the stories of planted bugs.
 //! - `bucket` sorts failures into kinds.
 //! - `explain` finds the wrong decision behind a failure, and compares runs.
+//! - `conversation` folds the requests and responses of users' programs.
 //! - `story` tells a run in plain sentences.
 //! - `plot` draws figures over time.
 //! - `export` writes runs in the formats of other tools.
@@ -22,6 +23,7 @@ pub mod exit;
 pub mod museum;
 pub mod bucket;
 pub mod explain;
+pub mod conversation;
 pub mod story;
 pub mod plot;
 pub mod export;

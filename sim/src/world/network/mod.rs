@@ -139,6 +139,8 @@ pub struct Network {
     faults_version: u64,
     /// The nodes that run the user's programs.
     pub(super) programs: NodeSet,
+    /// Gets the bytes between programs and brokers.
+    pub capture: Option<crate::trace::capture::Capture>,
     /// What has reached the machines of programs, and was not taken yet.
     arrivals: Vec<Arrival>,
 }
@@ -198,6 +200,7 @@ impl Network {
             faults: BTreeMap::new(),
             faults_version: 0,
             programs: NodeSet::new(),
+            capture: None,
             arrivals: Vec::new(),
         }
     }

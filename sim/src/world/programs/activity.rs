@@ -10,7 +10,7 @@ use trial_model::{
 
 use crate::{
     judge::wire::{RecordHash, WireFact},
-    trace::names::RunNames,
+    trace::{is_conversation, names::RunNames},
 };
 
 /// Events that follow each other within this time are one beat.
@@ -81,7 +81,7 @@ impl Activity {
             );
             *last = records.last().map(|it| it.0);
         }
-        for event in events {
+        for event in events.iter().filter(|it| !is_conversation(it)) {
             let is_periodic = match event {
                 Event::ProgramPrinted { .. } | Event::ProgramAsserted { .. } | Event::ProgramWrote { .. } => {
                     continue;

@@ -15,17 +15,18 @@ use trial_model::{
 };
 use trial_wire::{
     Call, FetchSession, FrameError, Listener, ReceivedRequest, RequestReceiver, SIZE_BYTES,
-    explain_unsupported_version, read_request_at, write_response,
+    explain_unsupported_version, read_request, read_request_at, read_response, write_response,
 };
 
 use super::{
     Surroundings,
     addresses::address_of,
+    exchanges::Exchanges,
     handshakes::{Handshakes, Refusal},
     keys::Keys,
     observer::{Asked, Observer},
 };
-use crate::world::index_of;
+use crate::{trace::capture::Flow, world::index_of};
 
 /// `socket.request.max.bytes`.
 const LARGEST_REQUEST: usize = 100 << 20;
@@ -35,6 +36,24 @@ const SOON: Duration = Duration::from_secs(1);
 /// When the response to a request is overdue.
 pub fn overdue_at(request: Option<&Request>, now: Instant) -> Instant {
     now + SOON + if let Some(Request::Fetch(fetch)) = request { fetch.max_wait } else { Duration::ZERO }
+}
+
+/// The request in a frame that is rejected only for its fetch session.
+fn in_any_session(frame: &Bytes, around: &Surroundings<'_>) -> Option<Request> {
+    match read_request(frame.clone(), Listener::Broker, &mut FetchSession::overheard(), around.book) {
+        Ok(ReceivedRequest::Node { request, .. }) => Some(request),
+        _ => None,
+    }
+}
+
+/// The response as the program reads it, if that may differ from the broker's. Older versions have other error codes and
+/// no leader hints, and invalid parts of a request never reach the broker.
+fn as_written(mut call: Call, response: &Response, frame: &Bytes) -> Option<Response> {
+    match response {
+        Response::ApiVersions(_) | Response::Metadata(_) => None,
+        Response::Fetch(it) if it.partitions.iter().all(|it| it.error.is_none()) => None,
+        _ => read_response(&mut call, frame.slice(SIZE_BYTES..), &mut FetchSession::default()).ok(),
+    }
 }
 
 pub struct BrokerLink {
@@ -49,6 +68,7 @@ pub struct BrokerLink {
     handshakes: Handshakes,
     /// The principal that the program has named in TLS or SASL. The connection ends if the broker rejects it.
     principal: Principal,
+    pub exchanges: Exchanges,
 }
 
 /// A request without a response yet.
@@ -67,15 +87,9 @@ enum Answer {
 }
 
 impl BrokerLink {
-    /// `nth` counts the connections of the client.
-    pub fn new(
-        client: NodeId,
-        broker: NodeId,
-        channel: Channel,
-        nth: u32,
-        listener: ListenerSecurity,
-    ) -> BrokerLink {
-        let session = FetchSession::default().numbered(nth);
+    pub fn new(flow: Flow, channel: Channel, listener: ListenerSecurity) -> BrokerLink {
+        let Flow { program: client, broker, connection, .. } = flow;
+        let session = FetchSession::default().numbered(connection);
         BrokerLink {
             client,
             broker,
@@ -86,6 +100,7 @@ impl BrokerLink {
             waiting: VecDeque::new(),
             handshakes: Handshakes::new(broker, listener),
             principal: Principal::ANONYMOUS.into(),
+            exchanges: Exchanges::new(flow),
         }
     }
 
@@ -120,13 +135,23 @@ impl BrokerLink {
         loop {
             if let Some(step) = self.handshakes.step.take() {
                 self.note_principal(&step);
-                self.send(Request::Authenticate(step.clone()), Answer::OfHandshake(step), effects, around);
+                let request = Request::Authenticate(step.clone());
+                effects.note(self.exchanges.request(&[], Some(&request), &mut observer.exchanges, around));
+                self.send(request, Answer::OfHandshake(step), effects, around);
             }
             let Some(frame) = self.next_frame()? else { return Ok(()) };
             if !self.handshakes.passes(&frame, around.clock)? {
                 continue;
             }
-            let (request, answer) = match self.decode(frame, around)? {
+            let decoded = self.decode(frame.clone(), around);
+            let mut note = |request: Option<&Request>| {
+                effects.note(self.exchanges.request(&frame, request, &mut observer.exchanges, around))
+            };
+            match &decoded {
+                Ok(ReceivedRequest::Node { request, .. }) => note(Some(request)),
+                _ => note(in_any_session(&frame, around).as_ref()),
+            }
+            let (request, answer) = match decoded? {
                 ReceivedRequest::Answer(frame) => {
                     (Request::ApiVersions(ApiVersionsRequest), Answer::Known(frame))
                 }
@@ -201,20 +226,31 @@ impl BrokerLink {
         around: &Surroundings<'_>,
     ) -> Result<(), Refusal> {
         let waiting = self.waiting.pop_front().filter(|first| first.correlation == correlation);
+        let mut note = |frame: &[u8], response: Option<&Response>| {
+            effects.events.extend(self.exchanges.response(frame, response, &observer.exchanges, around))
+        };
         match (
             waiting.expect("a broker answers the requests of a connection in their order").answer,
             response,
         ) {
             (Answer::OfHandshake(asked), Response::Authenticate(answer)) => {
+                note(&[], Some(&Response::Authenticate(answer.clone())));
                 self.handshakes.hear(&asked, answer, &mut self.unread, keys, around.clock)?;
             }
             (Answer::OfHandshake(_), _) => unreachable!("a response fits its request"),
-            (Answer::Known(frame), _) => self.handshakes.send(&frame),
+            (Answer::Known(frame), _) => {
+                note(&frame[SIZE_BYTES..], None);
+                self.handshakes.send(&frame);
+            }
             (Answer::OfBroker(call, asked), response) => {
-                observer.hears(asked, &response, around.names, effects);
-                self.handshakes.send(
-                    &write_response(&call, &response, around.book).expect("a response fits its request"),
+                let frame =
+                    write_response(&call, &response, around.book).expect("a response fits its request");
+                note(
+                    &frame[SIZE_BYTES..],
+                    Some(as_written(*call, &response, &frame).as_ref().unwrap_or(&response)),
                 );
+                observer.hears(asked, &response, around.names, effects);
+                self.handshakes.send(&frame);
             }
         }
         self.send_requests(observer, effects, around)

@@ -7,6 +7,7 @@ use std::{
 };
 
 use trial_model::{
+    event::{ConnectionFailure, Event},
     machine::{Channel, DisconnectReason, Effects, Input, Outgoing},
     time::Instant,
     units::{NodeId, NodeRole},
@@ -17,6 +18,8 @@ use super::{
     Surroundings,
     addresses::{BROKER_PORT, address_of},
     broker_link::BrokerLink,
+    connection::{Connection, Link},
+    exchanges::Exchanges,
     handshakes::Refusal,
     kafka_link::KafkaLink,
     keys::Keys,
@@ -24,6 +27,10 @@ use super::{
 };
 use crate::{
     judge::wire::WireFact,
+    trace::{
+        capture::{Captured, Flow, TcpContent},
+        is_conversation,
+    },
     world::network::{Arrival, Segment, StreamEnd, client_of},
 };
 
@@ -35,7 +42,7 @@ pub struct Connections {
     opened: u32,
     pub has_reached_a_broker: bool,
     pub observer: Observer,
-    /// What responses of real brokers have told since the last step.
+    /// The events of what has arrived since the last step.
     pub heard: Effects,
     /// Addresses of its own machine at which nothing listened. A server there may just not have started yet.
     unheard: BTreeSet<SocketAddrV4>,
@@ -43,19 +50,6 @@ pub struct Connections {
     pub refused: Vec<String>,
     /// Its credentials, if the cluster has security.
     pub keys: Option<Keys>,
-}
-
-struct Connection {
-    socket: SocketId,
-    is_open: bool,
-    link: Link,
-}
-
-/// What the peer is.
-enum Link {
-    Program,
-    Broker(Box<BrokerLink>),
-    Kafka(KafkaLink),
 }
 
 /// How the end of a connection looks to its socket.
@@ -101,6 +95,8 @@ impl Connections {
     /// The process is gone, and the network knows. Returns how long a group may still wait for it.
     pub fn forget_all(&mut self) -> Duration {
         self.all.clear();
+        // The next process must not seem to get these responses.
+        self.heard.events.retain(|it| !is_conversation(it));
         self.observer.forget_process()
     }
 
@@ -132,6 +128,10 @@ impl Connections {
             StreamEnd::Client(channel) => Outgoing::Disconnect { peer, channel },
             StreamEnd::Server(connection) => Outgoing::Close { connection },
         };
+        self.all
+            .get(&key)
+            .into_iter()
+            .for_each(|it| it.capture(around, |flow| Captured::Sent(flow, TcpContent::Fin)));
         match self.all.remove(&key) {
             // The requests of this step go first.
             Some(Connection { link: Link::Broker(_), .. }) => {
@@ -151,7 +151,7 @@ impl Connections {
         around: &mut Surroundings<'_>,
     ) {
         let socket = match report {
-            Report::Connects(socket, to) => return self.connect(socket, to, sockets, around),
+            Report::Connects(socket, to) => return self.connect(socket, to, sockets, effects, around),
             Report::Sent(socket, _) | Report::StoppedSending(socket) | Report::Closed(socket) => socket,
             Report::WantsAck(socket, _) | Report::Acknowledges(socket, _) => socket,
             Report::KeepsAlive(socket) | Report::Resets(socket) => socket,
@@ -160,6 +160,13 @@ impl Connections {
         let Some((&key, connection)) = self.all.iter_mut().find(|(_, it)| it.socket == socket) else {
             return;
         };
+        if matches!(report, Report::Resets(_)) {
+            connection.capture(around, |flow| Captured::Sent(flow, TcpContent::Reset));
+        }
+        let stops = matches!(report, Report::StoppedSending(_)) && !matches!(connection.link, Link::Program);
+        if stops || matches!(report, Report::Closed(_) | Report::Resets(_)) {
+            effects.events.extend(connection.ends(key.0, ConnectionFailure::Abandoned, &mut self.observer));
+        }
         let mut send = |segment| around.network.send_segment(around.now, self.node, key.0, key.1, segment);
         match (report, &mut connection.link) {
             (Report::Sent(_, bytes), Link::Program) => send(Segment::Bytes(bytes.into())),
@@ -224,6 +231,10 @@ impl Connections {
             Err(Refusal::Failed(event)) => effects.note(*event),
         }
         sockets.end(*socket, Ending::Closed);
+        let connection = self.all.get_mut(&key);
+        effects.events.extend(
+            connection.and_then(|it| it.lose(key.0, DisconnectReason::Closed, &mut self.observer, around)),
+        );
         self.close(key, effects, around);
     }
 
@@ -232,6 +243,7 @@ impl Connections {
         socket: SocketId,
         to: SocketAddrV4,
         sockets: &mut Sockets,
+        effects: &mut Effects,
         around: &mut Surroundings<'_>,
     ) {
         self.opened += 1;
@@ -248,7 +260,12 @@ impl Connections {
         if around.addresses.node_at(*to.ip()).map_or(is_kafkas_port, |it| it.role() != NodeRole::Client) {
             self.observer.facts.push(WireFact::DialsKafka);
         }
+        let (connection, why) = (self.opened, ConnectionFailure::Refused);
+        let refused_by =
+            |peer| Event::ProgramDisconnected { peer, connection, why, was_open: false, in_flight: 0 };
         let Some(peer) = peer else {
+            let machine = if is_own { Some(self.node) } else { around.addresses.node_at(*to.ip()) };
+            effects.events.extend(machine.map(refused_by));
             match is_own {
                 true => self.unheard.extend([to]),
                 false => self.refused.push(outside(to)),
@@ -261,20 +278,26 @@ impl Connections {
         };
         let Some(channel) = (0..=u8::MAX).map(Channel).find(is_free) else {
             self.refused.push(format!("opens more than 256 connections to {}", around.names.node_name(peer)));
+            effects.note(refused_by(peer));
             return sockets.end(socket, Ending::Refused);
         };
+        let from = sockets.address(socket).map_or(0, |address| address.port());
+        let (local, remote) =
+            (SocketAddrV4::new(address_of(self.node), from), SocketAddrV4::new(address_of(peer), to.port()));
+        let flow = Flow { program: self.node, connection, broker: peer, local, remote };
         let link = match peer.role() {
             NodeRole::Client => Link::Program,
-            _ if around.on_kafka => Link::Kafka(KafkaLink::default()),
+            _ if around.on_kafka => Link::Kafka(Box::new(KafkaLink::new(Exchanges::new(flow)))),
             _ => {
                 let listener = self.keys.as_ref().map(|it| it.listener).unwrap_or_default();
-                Link::Broker(Box::new(BrokerLink::new(self.node, peer, channel, self.opened, listener)))
+                Link::Broker(Box::new(BrokerLink::new(flow, channel, listener)))
             }
         };
-        let from = sockets.address(socket).map_or(0, |address| address.port());
         let knock = matches!(link, Link::Program).then_some(Segment::Knock { from, to: to.port() });
         around.network.connect(around.now, self.node, peer, channel, knock);
-        self.all.insert(key(channel), Connection { socket, is_open: false, link });
+        let connection = Connection { socket, is_open: false, link, nth: Some(connection) };
+        connection.capture(around, |flow| Captured::Sent(flow, TcpContent::Syn));
+        self.all.insert(key(channel), connection);
     }
 
     pub fn arrive(&mut self, arrival: Arrival, sockets: &mut Sockets, around: &mut Surroundings<'_>) {
@@ -284,13 +307,17 @@ impl Connections {
                 let Some(socket) = sockets.incoming(to, SocketAddrV4::new(address_of(peer), from)) else {
                     return around.network.send(around.now, self.node, Outgoing::Close { connection });
                 };
-                self.all.insert((peer, end), Connection { socket, is_open: true, link: Link::Program });
+                self.all.insert(
+                    (peer, end),
+                    Connection { socket, is_open: true, link: Link::Program, nth: None },
+                );
                 sockets.expect_acks(socket);
                 self.observer.facts.push(WireFact::HasPeer);
                 around.network.send_segment(around.now, self.node, peer, end, Segment::Opened);
             }
             (Segment::Opened, Some(connection), _) => {
                 connection.is_open = true;
+                connection.capture(around, |flow| Captured::Received(flow, TcpContent::Syn));
                 self.has_reached_a_broker |= !matches!(connection.link, Link::Program);
                 self.observer
                     .facts
@@ -309,7 +336,10 @@ impl Connections {
             }
             (Segment::Ack(taken), Some(connection), _) => sockets.acknowledged(connection.socket, taken),
             (Segment::Alive, Some(connection), _) => sockets.restart_keepalive(connection.socket),
-            (Segment::Ends(why), Some(connection), _) => sockets.end(connection.socket, ending_of(why)),
+            (Segment::Ends(why), Some(connection), _) => {
+                self.heard.events.extend(connection.lose(peer, why, &mut self.observer, around));
+                sockets.end(connection.socket, ending_of(why));
+            }
             (Segment::Finished, Some(connection), _) => sockets.end(connection.socket, Ending::HalfClosed),
             _ => {}
         }
@@ -345,7 +375,8 @@ impl Connections {
             }
             _ => return,
         };
-        let Some(connection) = self.all.remove(&key) else { return };
+        let Some(mut connection) = self.all.remove(&key) else { return };
+        effects.events.extend(connection.lose(key.0, why, &mut self.observer, around));
         if !connection.is_open && !matches!(connection.link, Link::Program) {
             self.observer.facts.push(WireFact::CannotConnect(key.0));
         }

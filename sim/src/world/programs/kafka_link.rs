@@ -8,24 +8,30 @@ use trial_model::{
     protocol::{Request, produce::Acks},
     time::Instant,
 };
-use trial_wire::Listener;
+use trial_wire::{Listener, SIZE_BYTES};
 
 use super::{
     Surroundings,
     broker_link::overdue_at,
+    exchanges::Exchanges,
     observer::{Asked, Observer},
 };
 use crate::world::network::{MessageSide, Segment};
 
-#[derive(Default)]
 pub struct KafkaLink {
     conversation: Conversation,
     overheard: Overheard<Asked>,
     /// When each response is overdue.
     waiting: VecDeque<Instant>,
+    pub exchanges: Exchanges,
 }
 
 impl KafkaLink {
+    pub fn new(exchanges: Exchanges) -> KafkaLink {
+        let (conversation, overheard, waiting) = Default::default();
+        KafkaLink { conversation, overheard, waiting, exchanges }
+    }
+
     pub fn is_overdue(&self, now: Instant) -> bool {
         self.waiting.front().is_some_and(|first| now >= *first)
     }
@@ -40,11 +46,22 @@ impl KafkaLink {
     ) -> Vec<Segment> {
         let sent = |frame: Frame| {
             let mut overdue = Some(overdue_at(None, around.now));
+            let (content, mut is_decoded) = (&frame.bytes[SIZE_BYTES..], false);
             self.overheard.request(&frame, Listener::Broker, around.book, |request| {
                 let is_silent = matches!(&request, Request::Produce(it) if it.acks == Acks::None);
                 overdue = (!is_silent).then(|| overdue_at(Some(&request), around.now));
+                is_decoded = true;
+                effects.note(self.exchanges.request(
+                    content,
+                    Some(&request),
+                    &mut observer.exchanges,
+                    around,
+                ));
                 observer.asks(&request, around.names, effects)
             });
+            if !is_decoded {
+                effects.note(self.exchanges.request(content, None, &mut observer.exchanges, around));
+            }
             self.waiting.extend(overdue);
             Segment::Frame(frame.api.map(|api| (api, MessageSide::Request)), frame.bytes)
         };
@@ -61,7 +78,10 @@ impl KafkaLink {
     ) {
         for frame in self.conversation.responses(bytes) {
             self.waiting.pop_front();
-            if let Some((asked, response)) = self.overheard.response(&frame) {
+            let heard = self.overheard.response(&frame);
+            let (content, response) = (&frame.bytes[SIZE_BYTES..], heard.as_ref().map(|it| &it.1));
+            effects.events.extend(self.exchanges.response(content, response, &observer.exchanges, around));
+            if let Some((asked, response)) = heard {
                 observer.hears(asked, &response, around.names, effects);
             }
         }

@@ -3,11 +3,12 @@
 //! - `addresses`: the addresses and host names of the nodes.
 //! - `guest`: one program under its supervisor.
 //! - `disk`: the faults of its disk.
-//! - `connections`: its sockets on the simulated network.
+//! - `connections`, `connection`: its sockets on the simulated network.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
 //! - `handshakes`, `keys`: TLS and SASL on that connection, and the files that the program needs for them.
 //! - `kafka_link`: the same frames on their way to a real server.
 //! - `observer`: what the requests and responses tell about the program.
+//! - `exchanges`: each of them as an event.
 //! - `assertions`: the lines that Antithesis' SDKs write.
 //! - `activity`, `ending`: whether the programs are idle, and what follows then.
 //! - `interruption`: ctrl-c while a program computes.
@@ -16,11 +17,13 @@ mod addresses;
 mod guest;
 mod disk;
 mod connections;
+mod connection;
 mod broker_link;
 mod handshakes;
 mod keys;
 mod kafka_link;
 mod observer;
+mod exchanges;
 mod assertions;
 mod activity;
 mod ending;

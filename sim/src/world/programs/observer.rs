@@ -24,6 +24,7 @@ use trial_model::{
     units::{GroupId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition, TransactionalId},
 };
 
+use super::exchanges::ProgramExchanges;
 use crate::{
     judge::{
         history::NAMED,
@@ -63,6 +64,7 @@ pub struct Observer {
     has_response: bool,
     /// What the judge has not got yet.
     pub facts: Vec<WireFact>,
+    pub exchanges: ProgramExchanges,
 }
 
 /// A batch by its partition, the time of its first record, and the hash of its records.
@@ -105,7 +107,8 @@ impl Observer {
         let waits =
             self.sessions.iter().map(|(group, it)| if self.joining.contains(group) { *it * 2 } else { *it });
         let session = waits.max().unwrap_or_default();
-        *self = Observer { sent: self.sent, facts: std::mem::take(&mut self.facts), ..Observer::default() };
+        let Observer { sent, facts, exchanges, .. } = std::mem::take(self);
+        *self = Observer { sent, facts, exchanges, ..Observer::default() };
         session
     }
 

@@ -37,7 +37,7 @@ pub use trial_sim::check::Mistake;
 
 pub use self::{
     blame::{Place, Wrong, suspects},
-    chain::{Line, event_text, first_registration},
+    chain::{Line, event_text, fault as fault_text, first_registration},
     focus::Focus,
     needed::{Effort, Limits, Need, Needed, needed, needed_with},
     parts::{Parts, parts, parts_with},

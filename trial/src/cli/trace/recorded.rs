@@ -145,7 +145,7 @@ fn numbered(value: Value, key: &str, names: &RunNames) -> Value {
                 "partition" | "changelog" | "log" | "partitions" | "by" | "assigned" | "revoking" => {
                     names.partition_named(&text).map(|partition| partition.to_string())
                 }
-                "reader" | "node" | "to" | "of" | "client" => {
+                "reader" | "node" | "to" | "of" | "client" | "peer" => {
                     names.node_named(&text).map(|node| node.to_string())
                 }
                 _ => None,

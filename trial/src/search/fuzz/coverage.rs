@@ -15,7 +15,7 @@ use trial_model::{
 };
 use trial_sim::judge::state::Lookup;
 use trial_sim::trace::{
-    Reader, Step, is_chatter, is_echo,
+    Reader, Step, is_chatter, is_conversation, is_echo,
     names::RunNames,
     world_event::{Phase, Stop, WorldEvent},
 };
@@ -146,7 +146,7 @@ impl Reader for CoverageReader {
             return;
         }
         for event in step.events {
-            if !is_echo(event) {
+            if !is_echo(event) && !is_conversation(event) {
                 self.event(step.at, step.node, event);
             }
         }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use trial_model::{event::EventKind, time::Instant};
 use trial_sim::{
     Run, Scenario,
-    trace::{Reader, Step, is_chatter, names::RunNames, world_event::WorldEvent},
+    trace::{Reader, Step, is_chatter, is_conversation, names::RunNames, world_event::WorldEvent},
 };
 
 use super::lab::Lab;
@@ -35,7 +35,9 @@ impl EventRecorder {
 impl Reader for EventRecorder {
     fn step(&mut self, step: Step<'_>, names: &RunNames) {
         // More logging would move a fault that waits for a printed line.
-        for event in step.events.iter().filter(|it| it.kind() != EventKind::ProgramPrinted) {
+        for event in
+            step.events.iter().filter(|it| it.kind() != EventKind::ProgramPrinted && !is_conversation(it))
+        {
             let partition = event.partition().and_then(|it| {
                 let topic = names.topic(it.topic)?.to_string();
                 Some(PartitionName { topic, partition: it.partition })

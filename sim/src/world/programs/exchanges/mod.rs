@@ -1,0 +1,170 @@
+//! Makes an event of each request and response on a program's connection to a broker, and captures its frame.
+//!
+//! - `content`: the fields of a message, while they are collected.
+//! - `records`, `groups`, `transactions`, `admin`: the fields of each API.
+//! - `header`: what can be read of a frame that has no message of the model.
+
+mod content;
+mod records;
+mod groups;
+mod transactions;
+mod admin;
+mod header;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use trial_model::{
+    event::{Event, Exchange, MessageFields, PartitionFields},
+    protocol::{ApiKey, NamedPartition, Request, Response},
+    units::{GroupId, NodeId},
+};
+
+use self::{
+    content::{Content, millis},
+    header::Header,
+};
+use super::Surroundings;
+use crate::trace::capture::{Captured, Flow, TcpContent};
+
+/// The partitions of a fetch session. An incremental fetch names only the changes (KIP-227).
+type SessionPartitions = BTreeMap<NamedPartition, PartitionFields>;
+
+/// What the connections of a program share.
+#[derive(Default)]
+pub struct ProgramExchanges {
+    requests: u64,
+    /// The groups whose assignments are no partitions, such as those of Kafka Connect.
+    other_groups: BTreeSet<GroupId>,
+    /// The session of the last closed connection to each broker. Apache Kafka lets a new connection continue it.
+    sessions: BTreeMap<NodeId, SessionPartitions>,
+}
+
+/// The exchanges on one connection.
+pub struct Exchanges {
+    pub flow: Flow,
+    in_flight: VecDeque<InFlight>,
+    session: Option<SessionPartitions>,
+}
+
+/// What the event of a response needs of its request.
+struct InFlight {
+    api: ApiKey,
+    nth: u64,
+    header: Option<Header>,
+    /// Whether its bytes may be captured.
+    is_public: bool,
+    repeated: MessageFields,
+    /// The partitions of a write or a commit.
+    partitions: Vec<(NamedPartition, PartitionFields)>,
+}
+
+/// Adds to the capture of the run, if it has one.
+pub fn capture(around: &Surroundings<'_>, what: impl FnOnce() -> Captured) {
+    if let Some(capture) = &around.network.capture {
+        capture.add(around.now, what());
+    }
+}
+
+fn sized(frame: &[u8]) -> TcpContent {
+    TcpContent::Frame([&(frame.len() as u32).to_be_bytes()[..], frame].concat())
+}
+
+impl Exchanges {
+    pub fn new(flow: Flow) -> Exchanges {
+        Exchanges { flow, in_flight: VecDeque::new(), session: None }
+    }
+
+    /// The connection has ended. Returns how many requests are left without a response.
+    pub fn end(&mut self, program: &mut ProgramExchanges) -> u32 {
+        program.sessions.extend(self.session.take().map(|it| (self.flow.broker, it)));
+        self.in_flight.len() as u32
+    }
+
+    /// `frame` has no size in front, and is empty for a step of TLS or SASL. An invalid frame has no `request`.
+    pub fn request(
+        &mut self,
+        frame: &[u8],
+        request: Option<&Request>,
+        program: &mut ProgramExchanges,
+        around: &Surroundings<'_>,
+    ) -> Event {
+        let header = Header::of(frame);
+        let is_public = header.is_some_and(|it| !it.may_have_secret(frame));
+        if is_public {
+            capture(around, || Captured::Sent(self.flow, sized(frame)));
+        }
+        let api = request.map(Request::api).or(header.and_then(Header::api)).unwrap_or(ApiKey::ApiVersions);
+        let mut content = Content::new(MessageFields::default(), around.names);
+        match request {
+            Some(Request::Fetch(it)) => {
+                let former = || program.sessions.remove(&self.flow.broker).unwrap_or_default();
+                records::fetch(it, self.session.get_or_insert_with(former), &mut content);
+            }
+            Some(request) => {
+                records::request(request, &mut content);
+                groups::request(request, &mut program.other_groups, &mut content);
+                transactions::request(request, &mut content);
+                admin::request(request, &mut content);
+            }
+            None => {}
+        }
+        header.and_then(|it| it.name_besides(api)).into_iter().for_each(|name| content.detail(name));
+        program.requests += 1;
+        let (nth, fields) = (program.requests, &content.fields);
+        if fields.acks != Some(0) {
+            let (group, transactional_id) = (fields.group.clone(), fields.transactional_id.clone());
+            let repeated = MessageFields { group, transactional_id, ..MessageFields::default() };
+            let writes = matches!(api, ApiKey::Produce | ApiKey::OffsetCommit | ApiKey::TxnOffsetCommit);
+            let partitions = if writes { content.partitions.clone() } else { Vec::new() };
+            self.in_flight.push_back(InFlight { api, nth, header, is_public, repeated, partitions });
+        }
+        Event::ProgramRequest { request: self.exchange(api, nth, content) }
+    }
+
+    /// Like [`request`](Self::request). `None` if no request waits for this frame.
+    pub fn response(
+        &mut self,
+        frame: &[u8],
+        response: Option<&Response>,
+        program: &ProgramExchanges,
+        around: &Surroundings<'_>,
+    ) -> Option<Event> {
+        let place =
+            self.in_flight.iter().position(|it| it.header.is_none_or(|it| it.is_answered_by(frame)))?;
+        let InFlight { api, nth, header, is_public, repeated, partitions } =
+            self.in_flight.drain(..=place).next_back()?;
+        if is_public {
+            capture(around, || Captured::Received(self.flow, sized(frame)));
+        }
+        let mut content = Content::new(repeated, around.names);
+        header.and_then(|it| it.name_besides(api)).into_iter().for_each(|name| content.detail(name));
+        match response.map(Response::throttle_and_rest) {
+            Some((throttle, response)) => {
+                content.fields.throttle_ms = millis(throttle).filter(|it| *it > 0);
+                records::response(response, header.map_or(0, |it| it.version), &mut content);
+                groups::response(response, &program.other_groups, &mut content);
+                transactions::response(response, &mut content);
+                admin::response(response, &mut content);
+            }
+            None => header?.read_error(frame, &mut content),
+        }
+        for (partition, fields) in &mut content.partitions {
+            let Some((_, sent)) = partitions.iter().find(|it| it.0 == *partition) else { continue };
+            fields.end = fields.offset.zip(sent.records).map(|(first, count)| content::after(first, count));
+            (fields.offset, fields.records) = (fields.offset.or(sent.offset), sent.records);
+        }
+        Some(Event::ProgramResponse { response: self.exchange(api, nth, content) })
+    }
+
+    fn exchange(&self, api: ApiKey, nth: u64, content: Content<'_>) -> Box<Exchange> {
+        let Content { fields, partitions, .. } = content;
+        Box::new(Exchange {
+            api,
+            broker: self.flow.broker,
+            connection: self.flow.connection,
+            nth,
+            fields,
+            partitions,
+        })
+    }
+}

@@ -1,0 +1,247 @@
+//! Sums up what went wrong between programs and Kafka. A remark states what the wire shows, and names no cause.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use trial_model::{
+    event::{ConnectionFailure, Event},
+    protocol::{ApiKey, ErrorCode, NamedPartition},
+    time::Instant,
+    units::NodeId,
+};
+use trial_sim::trace::{
+    Reader, Step,
+    causes::{EventSource, TraceEntry},
+    names::{RunNames, VERIFY},
+    world_event::WorldEvent,
+};
+
+use super::{
+    EventMark,
+    calls::{Call, Calls, NoResponse},
+    few,
+    stops::Stops,
+};
+use crate::report::words::grouped;
+
+/// A sentence about a program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Remark {
+    /// The program.
+    pub node: NodeId,
+    /// When it began.
+    pub first: EventMark,
+    /// How much it matters, below 100.
+    pub weight: u8,
+    /// The sentence, without a full stop.
+    pub text: String,
+}
+
+impl Remark {
+    /// Whether it is more than a client meets in each failover.
+    pub fn is_grave(&self) -> bool {
+        self.weight >= 60
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Trouble {
+    Error(ApiKey, String),
+    NoResponse(ApiKey, NoResponse),
+    CannotConnect(NodeId, ConnectionFailure),
+}
+
+#[derive(Clone, Default)]
+struct Tally {
+    times: u64,
+    first: EventMark,
+    last: EventMark,
+    weight: u8,
+    brokers: BTreeSet<NodeId>,
+    partitions: BTreeSet<NamedPartition>,
+    /// The partitions for which no later request has succeeded. `None` stands for a whole request.
+    unresolved: BTreeSet<Option<NamedPartition>>,
+}
+
+/// Takes the events of a run in their order, and makes [`Remark`]s of them. `verify` is left out.
+#[derive(Clone, Default)]
+pub struct Troubles {
+    tallies: BTreeMap<(NodeId, Trouble), Tally>,
+    calls: Calls,
+    stops: Stops,
+    /// The number of the next event, and the time of the last one.
+    next: EventMark,
+}
+
+impl Troubles {
+    /// What these entries show.
+    pub fn of(entries: &[TraceEntry]) -> Troubles {
+        let mut it = Troubles::default();
+        for entry in entries {
+            it.next.number = entry.number;
+            match &entry.what {
+                EventSource::Stated { node, event, .. } => it.event(entry.at, *node, event),
+                EventSource::Done(event) => it.world(entry.at, event),
+            }
+        }
+        it
+    }
+
+    fn count_event(&mut self, at: Instant) -> EventMark {
+        self.next = EventMark { number: self.next.number + 1, at };
+        EventMark { number: self.next.number - 1, at }
+    }
+
+    /// Takes the next event of any node.
+    pub fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+        let mark = self.count_event(at);
+        if node == VERIFY {
+            return;
+        }
+        self.stops.event(mark, node, event);
+        self.calls.event(mark, node, event).iter().for_each(|it| self.call(it));
+        if let Event::ProgramDisconnected { peer, why, was_open: false, .. } = event {
+            self.count(node, Trouble::CannotConnect(*peer, *why), mark, 36);
+        }
+    }
+
+    /// Takes the next event from outside.
+    pub fn world(&mut self, at: Instant, event: &WorldEvent) {
+        self.count_event(at);
+        self.stops.world(at, event);
+        if let WorldEvent::NodeStopped { node, .. } = event {
+            self.calls.end_process(at, *node).iter().for_each(|it| self.call(it));
+        }
+    }
+
+    fn count(&mut self, node: NodeId, trouble: Trouble, mark: EventMark, weight: u8) -> &mut Tally {
+        let tally = self.tallies.entry((node, trouble)).or_insert_with(|| Tally {
+            first: mark,
+            weight,
+            ..Tally::default()
+        });
+        (tally.times, tally.first, tally.last) =
+            (tally.times + 1, tally.first.min(mark), tally.last.max(mark));
+        tally
+    }
+
+    fn call(&mut self, call: &Call<'_>) {
+        let (api, errors) = (call.request.api, call.errors());
+        let response = match call.response {
+            Ok(response) => response,
+            Err(why) if call.is_lost() => {
+                let tally = self.count(call.node, Trouble::NoResponse(api, why), call.sent, 38);
+                tally.brokers.insert(call.request.broker);
+                tally.unresolved.insert(None);
+                return;
+            }
+            Err(_) => return,
+        };
+        let has_succeeded = |partition: &Option<NamedPartition>| match partition {
+            None => errors.is_empty(),
+            Some(partition) => {
+                response.partitions.iter().any(|it| it.0 == *partition && it.1.error.is_none())
+            }
+        };
+        for ((node, trouble), tally) in &mut self.tallies {
+            if *node == call.node
+                && matches!(trouble, Trouble::Error(of, _) | Trouble::NoResponse(of, _) if *of == api)
+            {
+                tally.unresolved.retain(|it| !has_succeeded(it));
+            }
+        }
+        let weight = match response.error() {
+            Some(
+                ErrorCode::RebalanceInProgress
+                | ErrorCode::ConcurrentTransactions
+                | ErrorCode::TopicAlreadyExists,
+            ) => 10,
+            Some(ErrorCode::CoordinatorNotAvailable | ErrorCode::CoordinatorLoadInProgress) => 30,
+            Some(error) if !error.is_retriable() => 62,
+            _ => 38,
+        };
+        for name in errors.iter().map(|it| it.1).collect::<BTreeSet<_>>() {
+            let tally = self.count(call.node, Trouble::Error(api, name.into()), call.sent, weight);
+            tally.brokers.insert(response.broker);
+            for partition in errors.iter().filter(|it| it.1 == name).map(|it| it.0.cloned()) {
+                tally.partitions.extend(partition.clone());
+                tally.unresolved.insert(partition);
+            }
+        }
+    }
+
+    /// What is known of a program now, each fact with its title.
+    pub fn state(&self, node: NodeId, names: &RunNames) -> Vec<(String, String)> {
+        self.stops.state(node, names)
+    }
+
+    /// The remarks so far, the weightiest first.
+    pub fn remarks(&self, names: &RunNames) -> Vec<Remark> {
+        let mut ended = self.clone();
+        ended.calls.end_all(self.next.at).iter().for_each(|it| ended.call(it));
+        let mut all = self.stops.remarks(self.next.at, names);
+        all.extend(ended.tallies.iter().map(|((node, trouble), tally)| remark(*node, trouble, tally, names)));
+        all.sort_by_key(|it| (Reverse(it.weight), it.first));
+        all
+    }
+}
+
+fn remark(node: NodeId, trouble: &Trouble, tally: &Tally, names: &RunNames) -> Remark {
+    let Tally { first, last, brokers, partitions, .. } = tally;
+    let (times, when) = match tally.times {
+        1 => (String::new(), format!("at {first}")),
+        times => (format!(" {} times", grouped(times)), format!("from {first} to {last}")),
+    };
+    let what = match trouble {
+        Trouble::Error(api, error) if partitions.is_empty() => {
+            format!("got {error}{times} for {api:?} to {}", few(brokers))
+        }
+        Trouble::Error(api, error) => format!("got {error}{times} for {api:?} of {}", few(partitions)),
+        Trouble::NoResponse(api, why) => {
+            let why = if let NoResponse::Connection(why) = why { format!(" ({why})") } else { String::new() };
+            format!("got no response{times} for {api:?} to {}{why}", few(brokers))
+        }
+        Trouble::CannotConnect(peer, why) => {
+            format!("failed{times} to connect to {} ({why})", names.node_name(*peer))
+        }
+    };
+    let lasts = !tally.unresolved.is_empty();
+    let open: Vec<_> = tally.unresolved.iter().flatten().collect();
+    let end = match lasts {
+        false => String::new(),
+        true if open.is_empty() || open.len() == partitions.len() => "; none succeeded after that".into(),
+        true => format!("; none succeeded after that for {}", few(open)),
+    };
+    let weight = tally.weight + 3 * tally.times.ilog2().min(10) as u8 + if lasts { 25 } else { 0 };
+    Remark {
+        node,
+        first: *first,
+        weight: weight.min(89),
+        text: format!("{} {what}, {when}{end}", names.node_name(node)),
+    }
+}
+
+/// Collects the [`Troubles`] of a run while it happens. Clones share them.
+#[derive(Clone, Default)]
+pub struct TroublesReader(Arc<Mutex<Troubles>>);
+
+impl TroublesReader {
+    /// What it has read.
+    pub fn troubles(&self) -> MutexGuard<'_, Troubles> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Reader for TroublesReader {
+    fn step(&mut self, step: Step<'_>, _: &RunNames) {
+        let mut troubles = self.troubles();
+        step.events.iter().for_each(|event| troubles.event(step.at, step.node, event));
+    }
+
+    fn world(&mut self, at: Instant, event: &WorldEvent, _: &RunNames) {
+        self.troubles().world(at, event);
+    }
+}
