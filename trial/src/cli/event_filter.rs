@@ -4,11 +4,11 @@ mod known;
 
 use clap::Args;
 use trial_model::{
-    event::Event,
+    event::{Event, Exchange},
     time::Instant,
     units::{GroupId, NodeId, NodeSet, TopicPartition},
 };
-use trial_sim::trace::names::RunNames;
+use trial_sim::trace::{is_conversation, names::RunNames};
 
 pub use self::known::KnownNames;
 use crate::{explain::diff::Moment, report::words::seconds};
@@ -106,6 +106,12 @@ pub struct PartitionChoice {
 }
 
 impl PartitionChoice {
+    fn is_named_by(&self, message: &Exchange) -> bool {
+        let mut of_topic = message.partitions.iter().filter(|it| it.0.topic.as_str() == self.topic);
+        of_topic.any(|it| self.partition.is_none_or(|wanted| wanted == it.0.partition))
+            || message.fields.topics.as_ref().is_some_and(|all| all.split(',').any(|it| it == self.topic))
+    }
+
     fn has(&self, partition: TopicPartition, names: &RunNames) -> bool {
         let name = names.topic(partition.topic);
         let name = match &name {
@@ -158,6 +164,12 @@ impl EventFilter {
         self.kinds.iter().any(|choice| choice.has(kind))
     }
 
+    /// The same for an event. `program.*` does not ask for each request: they would hide what programs print.
+    pub fn wants_each(&self, event: &Event) -> bool {
+        let is_enough = |choice: &KindChoice| !is_conversation(event) || matches!(choice, KindChoice::One(_));
+        self.kinds.iter().any(|choice| choice.has(event.kind().name()) && is_enough(choice))
+    }
+
     /// Whether the event with this number and time is between `--from` and `--to`.
     pub fn has_moment(&self, number: usize, at: Instant) -> bool {
         let begun = match self.from {
@@ -183,6 +195,9 @@ impl EventFilter {
         let of_topic = |choice: &PartitionChoice| match event {
             Event::TopicCreated { name, .. } | Event::TopicDeleted { name, .. } => {
                 choice.partition.is_none() && name.as_str() == choice.topic
+            }
+            Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it } => {
+                choice.is_named_by(it)
             }
             _ => partitions.iter().any(|partition| choice.has(*partition, names)),
         };
@@ -229,6 +244,8 @@ fn subjects(event: &Event) -> NodeSet {
         | Event::BrokerUnfenced { broker, .. }
         | Event::BrokerLeaving { broker, .. } => Some(*broker),
         Event::MemberAdded { node, .. } => Some(*node),
+        Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it } => Some(it.broker),
+        Event::ProgramDisconnected { peer, .. } => Some(*peer),
         Event::ProducerIdGiven { to, .. } => Some(*to),
         Event::LeaderElected { from, state, .. } => {
             return from.iter().chain(&state.leader).copied().collect();
@@ -242,6 +259,9 @@ fn subjects(event: &Event) -> NodeSet {
 fn group_of(event: &Event) -> Option<&GroupId> {
     match event {
         Event::MemberReconciled { group, .. } => Some(group),
+        Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it } => {
+            it.fields.group.as_ref()
+        }
         _ => event.group(),
     }
 }

@@ -1,6 +1,7 @@
 //! `trial trace`: prints the recorded trace of a run, or writes a run in the format of another tool.
 
 mod export;
+mod folded;
 mod recorded;
 
 use std::path::{Path, PathBuf};
@@ -33,7 +34,7 @@ enum TraceCommand {
     /// Print the events of a run that was recorded, without running it again.
     ///
     /// Prints what `trial run -v` prints; -vv adds frequent events. With --format jsonl, prints the lines of the trace
-    /// itself, frequent events included.
+    /// itself, frequent events included. Programs' requests are folded: without a filter, only those that failed.
     Show(Show),
     /// Write a run in the format of another tool, with its messages.
     Export(export::Export),
@@ -87,7 +88,11 @@ fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let mut trace = RecordedTrace::open(&dir, &scenario).map_err(|why| failed(why, output))?;
     let shown = match common.format {
         Format::Human => {
-            let verbose = Verbose::new(Some(&scenario.topology), common.verbose > 1);
+            let mut verbose = Verbose::new(Some(&scenario.topology), common.verbose > 1);
+            if scenario.starts_commands() && common.verbose < 2 {
+                let rows = RecordedTrace::open(&dir, &scenario).and_then(|it| folded::rows(it, &filter));
+                verbose.rows = rows.map_err(|why| failed(why, output))?;
+            }
             print(&mut trace, verbose.choosing(filter))
         }
         Format::Json | Format::Jsonl => {

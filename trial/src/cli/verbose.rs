@@ -5,13 +5,14 @@ mod start;
 
 use std::{collections::BTreeMap, io::Write};
 
+use trial_library::conversation::Row;
 use trial_model::printable::printable;
 use trial_model::{
     event::{Event, EventKind},
     time::Instant,
     units::{NodeId, NodeRole},
 };
-use trial_sim::trace::{Reader, Step, names::RunNames, world_event::WorldEvent, world_line};
+use trial_sim::trace::{Reader, Step, is_conversation, names::RunNames, world_event::WorldEvent, world_line};
 
 pub use self::chosen::ChosenEvents;
 use self::start::{StartOfCluster, is_of_start};
@@ -40,6 +41,8 @@ pub struct Verbose {
     start: StartOfCluster,
     /// Counted events since the last line.
     counted: BTreeMap<EventKind, u64>,
+    /// Folded requests, each printed in the place of its first event.
+    pub rows: BTreeMap<usize, Row>,
     /// Whether a line was printed.
     has_printed: bool,
     /// Standard output was closed.
@@ -60,6 +63,7 @@ impl Verbose {
             start_option: "-vv",
             start: if everything { StartOfCluster::Over } else { StartOfCluster::default() },
             counted: BTreeMap::new(),
+            rows: BTreeMap::new(),
             has_printed: false,
             closed: false,
         }
@@ -86,7 +90,9 @@ impl Verbose {
             // Clients write or read records, so the cluster has started.
             self.end_start(at);
         }
-        if !self.chosen.has_event(at, node, event, names) {
+        let number = self.chosen.seen();
+        let row = self.rows.remove(&number);
+        if !self.chosen.has_event(at, node, event, names) && row.is_none() {
             return;
         }
         let kind = event.kind();
@@ -96,7 +102,9 @@ impl Verbose {
             return;
         }
         let column = self.column(Some(node), &names.node_name(node));
-        let line = self.line(at, &column, kind.name(), &event.show(names).to_string());
+        let text = row.map_or_else(|| event.show(names).to_string(), |it| it.to_string());
+        let text = if is_conversation(event) { format!("#{number} {text}") } else { text };
+        let line = self.line(at, &column, kind.name(), &text);
         self.say(at, line, is_of_start(node, event));
     }
 

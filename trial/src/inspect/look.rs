@@ -14,6 +14,7 @@ use trial_sim::{
     trace::{is_chatter, names::RunNames},
 };
 
+use super::program::ShownProgram;
 use crate::{
     explain::{
         CausalTrace,
@@ -105,8 +106,12 @@ pub fn look(
         partitions: stated().filter_map(Event::partition).collect(),
         groups: stated().filter_map(Event::group).cloned().collect(),
     };
-    let sheet = |subject: &Subject, moment| Sheet::at(&record, names, &setup, subject, moment);
-    let show = |(subject, name): (Subject, String)| match from {
+    let sheet = |subject: &Subject, moment| {
+        let mut sheet = Sheet::at(&record, names, &setup, subject, moment);
+        sheet.rows.extend(ShownProgram::of(subject, &run, &record).iter().flat_map(|it| it.facts(moment)));
+        sheet
+    };
+    let state_of = |subject: Subject, name: String| match from {
         None => {
             let preposition = if matches!(at, Moment::Event(_)) { "after" } else { "at" };
             let sheet = sheet(&subject, at);
@@ -120,13 +125,22 @@ pub fn look(
             let changes = sheet(&subject, at).since(&sheet(&subject, from));
             let text =
                 if changes.rows.is_empty() { "  nothing changed\n".into() } else { changes.text(COLUMNS) };
-            let events = events_text(&record, names, &subject, from, at);
             let (from, at) = (moment_text(&record, from), moment_text(&record, at));
             let (columns, changes) = (&changes.columns, facts(&changes));
             let document =
                 json!({ "of": name, "from": from, "at": at, "columns": columns, "changes": changes });
-            (format!("{name} from {from} to {at}\n{text}{events}"), document)
+            (format!("{name} from {from} to {at}\n{text}"), document)
         }
+    };
+    let show = |(subject, name): (Subject, String)| {
+        let (text, mut document) = state_of(subject.clone(), name);
+        let Some(program) = ShownProgram::of(&subject, &run, &record) else {
+            let events = from.map(|from| events_text(&record, names, &subject, from, at));
+            return (text + &events.unwrap_or_default(), document);
+        };
+        let (rows, conversation) = program.conversation(from, at);
+        document["conversation"] = conversation;
+        (text + &rows, document)
     };
     let partitions = place.partitions_of(&target.0);
     match place.find(&target.0) {

@@ -2,6 +2,7 @@
 
 pub mod world_line;
 pub mod look;
+mod program;
 pub mod compare;
 
 pub use trial_library::names;

@@ -22,7 +22,7 @@ pub struct Connection {
 
 impl Connection {
     /// Captures a step of TCP, if the peer is a broker.
-    fn capture(&self, around: &Surroundings<'_>, what: impl FnOnce(Flow) -> Captured) {
+    pub fn capture(&self, around: &Surroundings<'_>, what: impl FnOnce(Flow) -> Captured) {
         match &self.link {
             Link::Program => {}
             Link::Broker(link) => capture(around, || what(link.exchanges.flow)),
@@ -31,7 +31,7 @@ impl Connection {
     }
 
     /// The peer or the network has ended it.
-    fn lose(
+    pub fn lose(
         &mut self,
         peer: NodeId,
         why: DisconnectReason,

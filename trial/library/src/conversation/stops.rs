@@ -99,7 +99,7 @@ impl Stops {
     pub fn event(&mut self, mark: EventMark, node: NodeId, event: &Event) {
         match event {
             Event::HighWatermarkAdvanced { partition, to, .. } => {
-                drop(self.high_watermarks.insert(*partition, *to))
+                self.high_watermarks.insert(*partition, *to);
             }
             Event::ProgramStarted {} => drop(self.processes.insert(node, Process::default())),
             Event::ProgramEnded { .. } => self.processes.entry(node).or_default().ended = Some(mark.at),
@@ -140,7 +140,13 @@ impl Stops {
             let until = process.paused.or(process.ended).unwrap_or(now);
             let has_stopped = |last: &EventMark| until.since(last.at.max(process.resumed)) >= STOPPED;
             let mut remark = |first, weight, text: String| {
-                all.push(Remark { node, first, weight, text: format!("{} {text}", names.node_name(node)) })
+                all.push(Remark {
+                    node,
+                    first,
+                    last: first,
+                    weight,
+                    text: format!("{} {text}", names.node_name(node)),
+                })
             };
             let unread =
                 process.fetches.iter().filter(|(it, last)| has_stopped(&last.0) && process.reads(it));

@@ -34,6 +34,8 @@ pub struct Remark {
     pub node: NodeId,
     /// When it began.
     pub first: EventMark,
+    /// When it last happened.
+    pub last: EventMark,
     /// How much it matters, below 100.
     pub weight: u8,
     /// The sentence, without a full stop.
@@ -219,6 +221,7 @@ fn remark(node: NodeId, trouble: &Trouble, tally: &Tally, names: &RunNames) -> R
     Remark {
         node,
         first: *first,
+        last: *last,
         weight: weight.min(89),
         text: format!("{} {what}, {when}{end}", names.node_name(node)),
     }

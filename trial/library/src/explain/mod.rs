@@ -15,6 +15,7 @@ mod stuck;
 mod costs;
 mod chain;
 mod lifeline;
+mod programs;
 mod needed;
 mod turned;
 mod parts;
@@ -41,6 +42,7 @@ pub use self::{
     focus::Focus,
     needed::{Effort, Limits, Need, Needed, needed, needed_with},
     parts::{Parts, parts, parts_with},
+    programs::ProgramExcerpt,
     recording::{WHOLE, recorded},
     show::{Look, Told, document, show, show_chain, show_rest},
     stuck::Stuck,

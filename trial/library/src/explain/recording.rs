@@ -83,8 +83,16 @@ pub(super) fn recorded_in_part(
     whole: Range<Instant>,
 ) -> CausalTrace {
     let (all, about, mut newest) = (findings(first).cloned().collect::<Vec<_>>(), violation.clone(), None);
+    // High watermarks tell how much a program has left unread.
+    let has_programs = scenario.starts_commands();
+    let is_end = move |entry: &TraceEntry| {
+        has_programs && matches!(entry.event(), Some((_, Event::HighWatermarkAdvanced { .. })))
+    };
     let keep = move |_: &CausalTrace, entry: &TraceEntry| {
-        is_rare(&mut newest, entry) || is_about(&about, entry) || all.iter().any(|it| is_evidence(it, entry))
+        is_rare(&mut newest, entry)
+            || is_end(entry)
+            || is_about(&about, entry)
+            || all.iter().any(|it| is_evidence(it, entry))
     };
     let recorder = CauseRecorder::selecting(Selection { whole, keep: Box::new(keep) });
     // The run ends just after the violation, so that the record has all events of that instant.

@@ -149,6 +149,7 @@ pub fn show_chain(case: &Case, lines: &[Line]) -> String {
         );
         out.extend(stuck.exchange(&case.names).map(|line| labelled("", &line, "")));
     }
+    out.extend(case.program_excerpt().map(|it| it.text(case)));
     out
 }
 
@@ -239,7 +240,7 @@ pub fn document(told: &Told<'_>) -> Value {
             })
         })
         .collect();
-    json!({
+    let mut document = json!({
         "check": case.violation.check,
         "at": case.violation.at.0,
         "headline": case.violation.headline,
@@ -270,5 +271,9 @@ pub fn document(told: &Told<'_>) -> Value {
             "forks": it.forks,
             "points": it.points.iter().map(|(at, failed)| json!({ "at": at.0, "failed": failed })).collect::<Vec<_>>(),
         })),
-    })
+    });
+    if let Some(it) = case.program_excerpt() {
+        document["conversation"] = it.document(case);
+    }
+    document
 }

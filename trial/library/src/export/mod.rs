@@ -2,11 +2,13 @@
 //!
 //! - `csv`: a table of events, for spreadsheets.
 //! - `mermaid`: a sequence diagram.
+//! - `pcap`: the bytes between programs and brokers, for Wireshark.
 //! - `shiviz`: events with vector clocks, for ShiViz.
 //! - `perfetto`, `protobuf`: a timeline with messages and counters, for ui.perfetto.dev.
 
 mod csv;
 mod mermaid;
+mod pcap;
 mod perfetto;
 mod protobuf;
 mod shiviz;
@@ -25,6 +27,8 @@ use trial_sim::{
         world_event::{Stop, WorldEvent},
     },
 };
+
+pub use self::pcap::write_pcap;
 
 /// The formats of other tools.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

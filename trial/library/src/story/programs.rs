@@ -7,10 +7,21 @@ use trial_sim::{
 };
 
 use super::moment::Moment;
-use crate::report::words::shortened;
+use crate::{
+    conversation::{Remark, Troubles, is_alarm},
+    report::words::shortened,
+};
 
-/// Words that make a printed line worth more than others.
-const ALARMS: [&str; 4] = ["ERROR", "Error", "Exception", "panic"];
+/// So many remarks about requests and connections may be told.
+const REMARKS: usize = 4;
+
+/// Each remark stands at its last event, because a story leaves out what began before the first fault.
+pub(super) fn remarks(troubles: &Troubles, names: &RunNames) -> Vec<Moment> {
+    let moment = |it: &Remark| {
+        Moment::sentence(it.last.at, if it.is_grave() { 97 } else { it.weight + 15 }, format!("{}.", it.text))
+    };
+    troubles.remarks(names).iter().take(REMARKS).map(moment).collect()
+}
 
 pub(super) fn moment(at: Instant, node: NodeId, event: &Event, names: &RunNames) -> Option<Moment> {
     let me = || names.node_name(node);
@@ -21,7 +32,7 @@ pub(super) fn moment(at: Instant, node: NodeId, event: &Event, names: &RunNames)
             (if *asked { 30 } else { 95 }, format!("{} {}.", me(), how_it_ends(*status)))
         }
         Event::ProgramPrinted { line } if !line.is_empty() => {
-            let weight = match ALARMS.iter().any(|word| line.contains(word)) {
+            let weight = match is_alarm(line) {
                 _ if line.starts_with("FAIL") => 99,
                 true => 70,
                 false => 45,

@@ -20,7 +20,7 @@ use super::{
     moment::Moment, operators::Operators, queues::Queues, sentences, transactions::Transactions,
     waiting::Waiting, zookeeper::ZooKeeper,
 };
-use crate::report::words::seconds;
+use crate::{conversation::Troubles, report::words::seconds};
 
 /// Clients that the simulation itself adds to every run. A story does not mention them.
 const BUILT_IN: [&str; 3] = ["setup", "auditor", "prober"];
@@ -67,6 +67,9 @@ pub(super) struct Teller {
     waiting: Waiting,
     queues: Queues,
     zookeeper: ZooKeeper,
+    troubles: Troubles,
+    /// The names as they were when a program last started, or a topic was created after that.
+    names: Option<RunNames>,
     pub(super) operators: Operators,
 }
 
@@ -74,7 +77,8 @@ impl Teller {
     /// The moments so far.
     pub(super) fn moments(&self) -> Vec<Moment> {
         let known_later = self.transactions.known_later().chain(self.waiting.moments(&self.queues.requests));
-        self.moments.iter().cloned().chain(known_later).chain(self.queues.moments()).collect()
+        let remarks = self.names.iter().flat_map(|names| super::programs::remarks(&self.troubles, names));
+        self.moments.iter().cloned().chain(known_later).chain(remarks).chain(self.queues.moments()).collect()
     }
 
     /// When the last topic was created.
@@ -95,6 +99,13 @@ impl Teller {
     }
 
     fn event(&mut self, at: Instant, node: NodeId, event: &Event, names: &RunNames) {
+        self.troubles.event(at, node, event);
+        if matches!(
+            (event, &self.names),
+            (Event::ProgramStarted {}, _) | (Event::TopicCreated { .. }, Some(_))
+        ) {
+            self.names = Some(names.clone());
+        }
         let name = names.node_name(node);
         if node.role() == NodeRole::Client && BUILT_IN.contains(&name.as_str()) {
             return;
@@ -209,6 +220,7 @@ impl Teller {
     }
 
     fn world(&mut self, at: Instant, event: &WorldEvent, names: &RunNames) {
+        self.troubles.world(at, event);
         let moment = match event {
             WorldEvent::NodeStarted { node } => {
                 self.silent.remove(node);

@@ -9,12 +9,13 @@ use std::{
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use trial_model::time::Instant;
+use trial_sim::{Options, simulate, trace::capture::Capture};
 
 use crate::{
     cli::{Common, Exit, Format, Output, event_filter::KnownNames, run_options::RunOptions, subject},
     escape::csv::BYTE_ORDER_MARK,
     explain::recorded,
-    export::{ExportFormat, Exported, ExportedRun, Window, export},
+    export::{ExportFormat, Exported, ExportedRun, Window, export, write_pcap},
     report::words::{counted, grouped},
     scenario::values::Span,
     shown::ShowPath,
@@ -54,6 +55,8 @@ enum FormatName {
     Mermaid,
     /// Events with vector clocks, for ShiViz.
     Shiviz,
+    /// The bytes between programs and brokers, for Wireshark. In plain text, without credentials.
+    Pcap,
 }
 
 pub fn main(it: &Export, common: &Common, output: &mut Output) -> Exit {
@@ -73,7 +76,6 @@ fn run(it: &Export, common: &Common, output: &mut Output) -> Result<Exit, Exit> 
     }
     // Messages are not in the recorded trace, so the run is repeated.
     let until = it.to.or(subject.ended_early_at()).map(|to| Instant(to.nanos()));
-    let (run, record) = recorded(&seeded.scenario, seeded.seed.0, until);
     let known = KnownNames::of(&seeded.scenario);
     let mut nodes = Vec::new();
     for name in &it.only {
@@ -82,20 +84,40 @@ fn run(it: &Export, common: &Common, output: &mut Output) -> Result<Exit, Exit> 
     }
     let from = it.from.map_or(Instant::ZERO, |from| Instant(from.nanos()));
     let window = Window { time: from..=until.unwrap_or(Instant(u64::MAX)), nodes };
-    let exported = ExportedRun { record: &record, names: &run.names, faults: &run.faults };
-    let format = match it.form {
-        FormatName::Perfetto => ExportFormat::Perfetto,
-        FormatName::Csv => ExportFormat::Csv,
-        FormatName::Mermaid => ExportFormat::Mermaid,
-        FormatName::Shiviz => ExportFormat::Shiviz,
+    let (scenario, seed) = (&seeded.scenario, seeded.seed.0);
+    let of_events = |format| {
+        let (run, record) = recorded(scenario, seed, until);
+        let run = ExportedRun { record: &record, names: &run.names, faults: &run.faults };
+        write(it, &|out| export(&run, &window, format, out))
     };
-    let written = write(&exported, &window, format, &it.output);
+    let written = match it.form {
+        FormatName::Perfetto => of_events(ExportFormat::Perfetto),
+        FormatName::Csv => of_events(ExportFormat::Csv),
+        FormatName::Mermaid => of_events(ExportFormat::Mermaid),
+        FormatName::Shiviz => of_events(ExportFormat::Shiviz),
+        FormatName::Pcap if !scenario.starts_commands() => {
+            let why = "--as pcap writes the connections of programs, and this scenario has no program: try --as perfetto";
+            return Err(output.fail(Exit::Usage, why));
+        }
+        FormatName::Pcap => {
+            let capture = Capture::default();
+            let run = simulate(
+                scenario,
+                seed,
+                Options { until, readers: vec![Box::new(capture.clone())], ..Options::default() },
+            );
+            if let Some(it) = run.violations.iter().find(|it| it.check == "programs_can_run") {
+                output.note(&format!("note: the run ended early: {}\n", it.headline));
+            }
+            write(it, &|out| write_pcap(&capture.take(), &window, out))
+        }
+    };
     let written = written.map_err(|error| {
         output.fail(Exit::Usage, &format!("{} cannot be written: {error}", it.output.shown()))
     })?;
     // Standard output may have the export itself.
     if common.format == Format::Human || it.output == Path::new("-") {
-        output.note(&summary(written, &it.output));
+        output.note(&summary(written, it));
     } else {
         let Exported { events, messages, left_out } = written;
         let document =
@@ -106,29 +128,32 @@ fn run(it: &Export, common: &Common, output: &mut Output) -> Result<Exit, Exit> 
 }
 
 fn write(
-    run: &ExportedRun<'_>,
-    window: &Window,
-    format: ExportFormat,
-    to: &Path,
+    it: &Export,
+    export: &dyn Fn(&mut dyn Write) -> std::io::Result<Exported>,
 ) -> std::io::Result<Exported> {
+    let to = &it.output;
     if to == Path::new("-") {
-        return export(run, window, format, &mut std::io::stdout().lock());
+        return export(&mut std::io::stdout().lock());
     }
     let mut file = BufWriter::new(File::create(to)?);
-    if format == ExportFormat::Csv {
+    if it.form == FormatName::Csv {
         file.write_all(BYTE_ORDER_MARK.as_bytes())?;
     }
-    let exported = export(run, window, format, &mut file)?;
+    let exported = export(&mut file)?;
     file.flush()?;
     Ok(exported)
 }
 
-fn summary(written: Exported, to: &Path) -> String {
+fn summary(written: Exported, it: &Export) -> String {
     let Exported { events, messages, left_out } = written;
-    let events = format!("{} events", grouped(events as u64));
+    let events = if it.form == FormatName::Pcap {
+        String::new()
+    } else {
+        format!("{} events and ", grouped(events as u64))
+    };
     let left_out = match left_out {
         0 => String::new(),
         more => format!("; {} left out: choose a shorter time with --from and --to", counted(more, "line")),
     };
-    format!("{events} and {} messages → {}{left_out}\n", grouped(messages as u64), to.shown())
+    format!("{events}{} messages → {}{left_out}\n", grouped(messages as u64), it.output.shown())
 }

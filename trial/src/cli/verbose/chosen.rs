@@ -41,9 +41,8 @@ impl ChosenEvents {
     /// Whether an event that a node reports is wanted.
     pub fn has_event(&mut self, at: Instant, node: NodeId, event: &Event, names: &RunNames) -> bool {
         let number = self.count();
-        let frequent = !self.everything
-            && !self.filter.names_kind(event.kind().name())
-            && (is_chatter(event) || is_echo(event));
+        let frequent =
+            !self.everything && !self.filter.wants_each(event) && (is_chatter(event) || is_echo(event));
         !frequent && self.filter.has_moment(number, at) && self.filter.has_event(node, event, names)
     }
 
