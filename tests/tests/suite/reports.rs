@@ -64,6 +64,7 @@ fn passed() -> Summary {
         checks: vec!["acked_records_are_readable".into(), "replicas_agree".into()],
         violations: Vec::new(),
         decision: None,
+        record: None,
         goals: vec![Seen { event: "leader.elected".into(), at_least: 2, seen: 3 }],
         faults: vec![
             done("slow-follower", 2_000, "pause broker-3 for 900ms"),

@@ -391,7 +391,7 @@ impl RunExecutor<'_> {
         } else if let Some(explained) = self.explain(worker, scenario, summary.seed)
             && explained.check == broken.check
         {
-            summary.decision = explained.decision;
+            (summary.decision, summary.record) = (explained.decision, explained.record);
         }
         let without: Vec<CheckName> = self.campaign.without.iter().map(|check| CheckName(check)).collect();
         let next = bucket.next_steps("trial", bucket.place(), &without);

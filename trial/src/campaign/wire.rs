@@ -77,6 +77,8 @@ pub struct Explanation {
     pub cause: String,
     /// The wrong decision, if it is known.
     pub decision: Option<Decision>,
+    /// The record that the failure names.
+    pub record: Option<crate::explain::RecordSummary>,
     /// What else went wrong in the run.
     pub later: Vec<LaterFailure>,
 }

@@ -1,5 +1,7 @@
 //! `trial explain`: explains why a run fails a check.
 
+mod record;
+
 use std::{
     path::PathBuf,
     sync::{
@@ -26,9 +28,10 @@ use super::{
     subject::{self, Subject},
 };
 use crate::{
+    escape::markdown,
     explain::{
-        Case, Effort, Limits, Line, Look, Needed, Parts, Told, Turned, WHOLE, document, needed_with,
-        parts_with, show, show_chain, show_rest, turned_with,
+        Case, Effort, Limits, Line, Look, Needed, Parts, RecordHistory, RecordName, Told, Turned, WHOLE,
+        document, needed_with, parts_with, show, show_chain, show_rest, turned_with,
     },
     report::{
         Summary, Verdict,
@@ -47,9 +50,12 @@ use crate::{
 /// Explain why a run fails: the events that led to the violation, and the wrong decision among them.
 #[derive(Args)]
 pub struct Explain {
-    /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check.
-    /// Default: the latest run.
+    /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check,
+    /// unless --record is given. Default: the latest run.
     pub what: Option<PathBuf>,
+    /// Follow one record instead, such as orders-0@181: who produced, stored, fetched and committed it.
+    #[arg(long, value_name = "PARTITION@OFFSET", conflicts_with_all = ["depth", "forks", "runs", "time"])]
+    record: Option<RecordName>,
     #[command(flatten)]
     require: RequireArgs,
     /// Print at most this many events.
@@ -71,6 +77,12 @@ pub struct Explain {
     pub options: RunOptions,
 }
 
+impl Explain {
+    fn changes_run(&self) -> bool {
+        self.options.changes_run() || self.require.words().next().is_some()
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Form {
     /// Text for a terminal.
@@ -88,9 +100,11 @@ pub fn main(it: &Explain, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn explain(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
+    if let Some(name) = &it.record {
+        return record::follow(it, name, common, output);
+    }
     let began = Instant::now();
-    let is_changed = it.options.changes_run() || it.require.words().next().is_some();
-    let subject = subject::find_failure(it.what.as_deref(), is_changed, common, output)?;
+    let subject = subject::find_failure(it.what.as_deref(), it.changes_run(), common, output)?;
     let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
     let recorded = subject.saved.as_ref().map(|saved| &saved.summary);
@@ -154,6 +168,9 @@ fn search_and_tell(
                 return Err(output.fail(Exit::Usage, &why));
             }
             Ok(answer) => {
+                if let (Answer::Record(history), Look::Human) = (&answer, look) {
+                    progress.say(&format!("\n{}", record::text(it, subject, history)), output);
+                }
                 let text = known.take(answer, look);
                 progress.say(&text, output);
             }
@@ -174,13 +191,14 @@ fn search_and_tell(
     let mut written = Ok(());
     if let Some(case) = &known.case {
         let told = known.told(case);
+        let explained = Explained { told: &told, record: known.record.as_ref(), scenario: &name };
         match (look, common.format) {
             (Look::Human, _) => output.say(&where_the_time_went(&scenario, seed, case)),
-            // One document a line.
-            (Look::Json, Format::Jsonl) => output.document(Format::Jsonl, &document(&told)),
+            (Look::Json, format) => output.document(format, &explained.document()),
+            (Look::Markdown, _) => output.say(&explained.markdown()),
             _ => output.say(&show(&told, look)),
         }
-        written = reports::write(common, &Explained { told: &told, scenario: &name }, output);
+        written = reports::write(common, &explained, output);
     }
     if known.case.is_none() {
         let why = if interrupt::interrupted() { "interrupted" } else { "--time came first" };
@@ -203,13 +221,23 @@ fn where_the_time_went(scenario: &trial_sim::Scenario, seed: u64, case: &Case) -
 /// An explanation, for `--report`.
 struct Explained<'a> {
     told: &'a Told<'a>,
+    record: Option<&'a RecordHistory>,
     scenario: &'a str,
 }
 
 impl Explained<'_> {
+    fn document(&self) -> serde_json::Value {
+        let mut all = document(self.told);
+        if let Some(record) = self.record {
+            all["record"] = serde_json::json!(record);
+        }
+        all
+    }
+
     fn tests(&self) -> TestReport {
         let Violation { check, headline, .. } = &self.told.case.violation;
-        let details = show(self.told, Look::Human);
+        let details = show(self.told, Look::Human)
+            + &self.record.map_or(String::new(), |it| format!("\n{}", it.show()));
         let case = TestCase { details, ..TestCase::of(*check, Outcome::Failed, headline) };
         TestReport::of("trial explain", self.scenario, vec![case])
     }
@@ -225,11 +253,12 @@ impl Reported for Explained<'_> {
     }
 
     fn markdown(&self) -> String {
-        show(self.told, Look::Markdown)
+        let record = self.record.map(|it| format!("\n{}", markdown::block(&it.show())));
+        show(self.told, Look::Markdown) + &record.unwrap_or_default()
     }
 
     fn json(&self) -> Result<String, String> {
-        Ok(show(self.told, Look::Json))
+        Ok(format!("{:#}\n", self.document()))
     }
 }
 
@@ -305,6 +334,7 @@ enum Answer {
     /// The run fails no check.
     Passes,
     Case(Arc<Case>, Vec<Line>),
+    Record(RecordHistory),
     Parts(Option<Parts>),
     Needed(Needed),
     Turned(Turned),
@@ -331,6 +361,9 @@ impl Search {
         let Some(case) = Case::of(scenario, seed).map(Arc::new) else { return answers.send(Answer::Passes) };
         let (lines, check) = (case.chain(self.depth), case.violation.check);
         answers.send(Answer::Case(case.clone(), lines.clone()))?;
+        if let Some(history) = case.record_history(scenario, seed) {
+            answers.send(Answer::Record(history))?;
+        }
         if case.wrong.is_none() && !case.is_long() {
             answers.send(Answer::Parts(parts_with(scenario, seed, check, effort)))?;
         }
@@ -355,6 +388,7 @@ impl Search {
 struct Known {
     case: Option<Arc<Case>>,
     lines: Vec<Line>,
+    record: Option<RecordHistory>,
     parts: Option<Parts>,
     needed: Option<Needed>,
     turned: Option<Turned>,
@@ -373,6 +407,10 @@ impl Known {
                 let text = if look == Look::Human { show_chain(&case, &lines) } else { String::new() };
                 (self.case, self.lines) = (Some(case), lines);
                 text
+            }
+            Answer::Record(history) => {
+                self.record = Some(history);
+                String::new()
             }
             Answer::Parts(parts) => {
                 self.parts.clone_from(&parts);

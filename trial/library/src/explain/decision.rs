@@ -1,8 +1,9 @@
-//! Adds the wrong decision to the summary of a run that failed.
+//! Adds the wrong decision and the history of the named record to the summary of a run that failed.
 
-use trial_sim::Scenario;
+use trial_model::time::Instant;
+use trial_sim::{Options, Scenario};
 
-use super::Case;
+use super::{Case, RecordHistory};
 use crate::report::summary::{Decision, Summary, Verdict};
 
 impl Summary {
@@ -14,13 +15,34 @@ impl Summary {
         }
         let is_of_program = |check: &str| trial_sim::check::info(check).is_some_and(|it| it.of_programs);
         if self.main_violation(&scenario.expect).is_some_and(|it| is_of_program(&it.check)) {
-            return;
+            return self.follow_record(scenario);
         }
         let case = Case::of(scenario, self.seed.0);
         // If the first run was cut short, the repeated run may report another violation. Its decision would not fit.
         let told = self.main_violation(&scenario.expect).map(|broken| broken.check.clone());
         let same = case.filter(|case| told.is_some_and(|check| check == case.violation.check));
+        if let Some(history) = same.as_ref().and_then(|case| case.record_history(scenario, self.seed.0)) {
+            self.record = Some(history.summary);
+        }
         let decision = same.and_then(|case| case.decision());
         self.decision = decision.map(|(what, but)| Decision { what, but });
+    }
+
+    fn follow_record(&mut self, scenario: &Scenario) {
+        let Some(name) = self.record.as_ref().and_then(|it| it.name.parse().ok()) else { return };
+        let (run, history) = RecordHistory::of_run(name, scenario, self.seed.0, self.same_run());
+        if run.digest.hex() == self.digest {
+            self.record = history.ok().map(|it| it.summary);
+        }
+    }
+
+    /// The options with which the run ends where this one did.
+    pub fn same_run(&self) -> Options {
+        Options {
+            until: self.ended_early_at().map(|it| Instant(it.nanos())),
+            stop_at_first: self.stop_at_first,
+            without: self.without.iter().map(|it| it.0).collect(),
+            ..Options::default()
+        }
     }
 }

@@ -16,6 +16,7 @@ mod costs;
 mod chain;
 mod lifeline;
 mod programs;
+mod record_history;
 mod needed;
 mod turned;
 mod parts;
@@ -43,6 +44,7 @@ pub use self::{
     needed::{Effort, Limits, Need, Needed, needed, needed_with},
     parts::{Parts, parts, parts_with},
     programs::ProgramExcerpt,
+    record_history::{RecordEvent, RecordHistory, RecordName, RecordSummary},
     recording::{WHOLE, recorded},
     show::{Look, Told, document, show, show_chain, show_rest},
     stuck::Stuck,

@@ -123,10 +123,13 @@ fn faults_shown(faults: usize, room: usize) -> usize {
 
 /// The wrong decision and the fact that contradicts it, or the event at which the failure was noticed.
 pub(super) fn decision(summary: &Summary) -> Vec<String> {
-    let Some(Decision { what, but }) = &summary.decision else { return Vec::new() };
+    let history = summary.record.as_ref().and_then(|it| it.headline());
+    let record = history.map_or(Vec::new(), |it| paragraph("record", &it, 4));
+    let Some(Decision { what, but }) = &summary.decision else { return record };
     match but {
-        Some(but) => [paragraph("wrong", what, 2), paragraph("because", but, 2)].concat(),
-        None => paragraph("noticed", what, 2),
+        Some(but) => [record, paragraph("wrong", what, 2), paragraph("because", but, 2)].concat(),
+        None if record.is_empty() => paragraph("noticed", what, 2),
+        None => record,
     }
 }
 

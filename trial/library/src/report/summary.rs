@@ -155,6 +155,9 @@ pub struct Summary {
     /// The wrong decision. `None` until [`explain`](Self::explain) has searched for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision: Option<Decision>,
+    /// The record that the failure of a run with programs names. [`explain`](Self::explain) follows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<crate::explain::RecordSummary>,
     /// The scenario's goals.
     pub goals: Vec<Seen>,
     /// The faults that were injected.
@@ -297,6 +300,7 @@ impl Summary {
             programs: ProgramsSummary::of(scenario, run),
             excused: run.excused.iter().map(ExcusedCheck::from).collect(),
             decision: None,
+            record: crate::explain::RecordSummary::named_by(scenario, run),
             goals: goals
                 .map(|g| Seen { event: g.event.clone(), at_least: g.at_least, seen: g.seen })
                 .collect(),

@@ -11,7 +11,11 @@ use trial_model::{
     units::{MemberId, NodeId, NodeRole, TopicPartition},
 };
 use trial_sim::{
-    trace::{InputKind, causes::MessageContent, names::is_internal},
+    trace::{
+        InputKind,
+        causes::MessageContent,
+        names::{VERIFY, is_internal},
+    },
     world::director::workload::BuiltInClients,
 };
 
@@ -19,6 +23,7 @@ use super::{
     FilmedRun,
     excerpt::Excerpt,
     nodes::NodeNumbers,
+    programs::ProgramFacts,
     rows::{NONE, Row, Rows, number},
 };
 
@@ -26,7 +31,7 @@ use super::{
 const MOST_OF_A_KIND: usize = 8_000;
 
 /// A node is its number in the film. Partitions and groups are names. Lengths of time are microseconds.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(untagged)]
 pub enum FactValue {
     Number(i64),
@@ -42,11 +47,11 @@ pub struct Facts {
     pub is_late: bool,
 }
 
-fn count(value: impl TryInto<i64>) -> FactValue {
+pub fn count(value: impl TryInto<i64>) -> FactValue {
     FactValue::Number(number(value))
 }
 
-fn text(value: &dyn std::fmt::Display) -> FactValue {
+pub fn text(value: &dyn std::fmt::Display) -> FactValue {
     FactValue::Text(printable(&value.to_string()).into_owned())
 }
 
@@ -60,10 +65,16 @@ pub fn of(run: &FilmedRun<'_>, excerpt: &Excerpt, nodes: &mut NodeNumbers) -> Fa
     let (members, keys, counts) = Default::default();
     let mut it = Collector { run, excerpt, nodes, members, keys, counts, facts: Facts::default() };
     it.inputs();
+    let mut programs = ProgramFacts::default();
     for entry in &run.record.entries[run.range.clone()] {
         let Some((node, event)) = entry.event().filter(|(node, _)| !BuiltInClients::include(*node)) else {
             continue;
         };
+        if node != VERIFY && run.setup.programs.contains(&node) {
+            for (kind, values) in programs.of(node, event, run.names) {
+                it.add(entry.at, kind, node, values);
+            }
+        }
         let kind = event.kind().name();
         if entry.at > excerpt.to || it.facts.ends.contains_key(kind) {
             continue;

@@ -250,6 +250,13 @@ impl Scene<'_> {
                     log.rows.add_record(at, 'x', [record.producer], record.nth);
                 }
             }
+            Event::ProgramFetched { to, .. } if self.node != trial_sim::trace::names::VERIFY => {
+                let leader = log.leaders.last().and_then(|it| log.replicas.get(&it.1));
+                if let Some((base, (first, _))) = leader.and_then(|it| it.range(..*to).next_back()) {
+                    let last = first.nth + number(to.0 - base.0) - 1;
+                    log.rows.add_record(at, 'd', [self.nodes.of(self.node), first.producer], last);
+                }
+            }
             Event::Delivered { offset, value, .. } => {
                 let unknown = RecordId { producer: NONE, nth: number(offset.0) };
                 let record = log.by_value.get(&fingerprint(value)).copied().unwrap_or(unknown);

@@ -9,7 +9,7 @@
 //! - `flights`: the messages that carry them.
 //! - `losses`: which acknowledged records are gone, and since when.
 //! - `nodes`: processes and controllers.
-//! - `facts`: the events that the other scenes need.
+//! - `facts`: the events that the other scenes need. `programs` has those of the user's programs.
 
 mod excerpt;
 mod facts;
@@ -17,6 +17,7 @@ mod flights;
 mod logs;
 mod losses;
 mod nodes;
+pub(crate) mod programs;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -66,6 +67,7 @@ pub const PROGRAMS: &[&str] = &[
     include_str!("assets/scenes/broker.js"),
     include_str!("assets/scenes/transactions.js"),
     include_str!("assets/scenes/operations.js"),
+    include_str!("assets/scenes/programs.js"),
     include_str!("assets/strip.js"),
     include_str!("assets/targets.js"),
     include_str!("assets/picture.js"),

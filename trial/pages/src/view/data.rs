@@ -15,12 +15,13 @@ use super::{
     ViewedRun, Window,
     changes::{self, ChangesReader, StateSummary},
     columns::Columns,
+    decisive::DecisiveMoment,
     events::{Cause, EventColumns, ViewedEvent},
     lanes::{Lanes, OUTSIDE},
     marks, messages,
     parallel::both,
     part::EarlierPart,
-    remarks, requests,
+    programs, remarks, requests,
     text::visible,
     texts,
 };
@@ -51,7 +52,9 @@ impl RunData {
         has_picture: bool,
     ) -> Result<RunData, String> {
         let record = run.record;
-        let range = shown(run, window, most);
+        let decisive = DecisiveMoment::of(run);
+        let around = decisive.as_ref().map(|it| it.entry.at).or(run.violations.first().map(|it| it.at));
+        let range = shown(run, window, most, around);
         if range.is_empty() {
             let ends = seconds(ended(run).0, 3);
             return Err(format!("there are no events in this window; the run ends at {ends} s"));
@@ -83,8 +86,8 @@ impl RunData {
             setup: run.setup,
             faults: run.faults,
             lost: run.lost,
-            partition: run.partition,
-            around: run.violations.first().map(|it| it.at),
+            partition: decisive.as_ref().and_then(|it| it.partition).or(run.partition),
+            around,
         });
         let description = json!({
             "name": visible(run.name),
@@ -101,6 +104,7 @@ impl RunData {
             "messages": messages,
             "requests": requests,
             "remarks": remarks::of(run, &film, range.clone()),
+            "programs": programs::of(run, &lanes, range.clone(), decisive.as_ref()),
             "film": has_picture.then_some(&film),
             "state": state.description,
             "initial": state.initial,
@@ -125,7 +129,12 @@ fn ended(run: &ViewedRun<'_>) -> Instant {
 }
 
 /// The numbers of the events to show.
-fn shown(run: &ViewedRun<'_>, window: Window, most: usize) -> std::ops::Range<usize> {
+fn shown(
+    run: &ViewedRun<'_>,
+    window: Window,
+    most: usize,
+    around: Option<Instant>,
+) -> std::ops::Range<usize> {
     let entries = &run.record.entries;
     let begin = entries.partition_point(|entry| entry.at < window.from);
     let end = entries.partition_point(|entry| entry.at <= window.to);
@@ -133,7 +142,7 @@ fn shown(run: &ViewedRun<'_>, window: Window, most: usize) -> std::ops::Range<us
         return begin..end;
     }
     let first_fault = run.faults.first().map(|fault| fault.at);
-    let middle = run.violations.first().map(|violation| violation.at).or(first_fault);
+    let middle = around.or(first_fault);
     let middle = middle.map_or(begin, |at| entries.partition_point(|entry| entry.at < at));
     // Two thirds of the events are from before that time.
     let begin = middle.saturating_sub(most / 3 * 2).clamp(begin, end - most);

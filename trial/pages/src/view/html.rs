@@ -17,7 +17,7 @@ const CAMPAIGN: &str = include_str!("assets/campaign.html");
 const STYLE: &str = include_str!("assets/style.css");
 
 /// The programs, in the order in which the browser runs them. They share one scope; each file has one job.
-const PROGRAMS: [&str; 32] = [
+const PROGRAMS: [&str; 33] = [
     include_str!("assets/data.js"),
     include_str!("assets/text.js"),
     include_str!("assets/requests.js"),
@@ -38,6 +38,7 @@ const PROGRAMS: [&str; 32] = [
     include_str!("assets/groups.js"),
     include_str!("assets/metrics.js"),
     include_str!("assets/why.js"),
+    include_str!("assets/programs.js"),
     include_str!("assets/events.js"),
     include_str!("assets/search.js"),
     include_str!("assets/steps.js"),

@@ -9,6 +9,7 @@
 //!   whole run.
 //! - `marks`: which events matter at every zoom.
 //! - `remarks`: sentences about single events, such as the loss of records.
+//! - `programs`: the logs and requests of the user's programs. `decisive` finds the moment at which their page opens.
 //! - `text`, `columns`: how texts and numbers become small.
 //! - `part`: a part of a run that is too long to be kept as a whole.
 //! - `parallel`: the use of two processors.
@@ -21,6 +22,7 @@ mod changes;
 mod collect;
 mod columns;
 mod data;
+mod decisive;
 mod events;
 mod figures;
 pub mod html;
@@ -30,6 +32,7 @@ mod messages;
 mod pair;
 mod parallel;
 mod part;
+mod programs;
 mod remarks;
 mod requests;
 mod state;

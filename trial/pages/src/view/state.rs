@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use trial_model::{
-    event::{Event, PartitionState},
+    event::{Event, Exchange, PartitionState},
+    protocol::ApiKey,
     time::Instant,
     units::{GroupId, LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition},
 };
@@ -27,6 +28,7 @@ use trial_sim::{
 
 use self::transactions::Transactions;
 use super::{lanes::Lanes, text::visible};
+use crate::picture::programs::assignment;
 
 /// A value that changes during a run: a fact about a node, a partition or a group, or a combination of these; or about a
 /// transactional id.
@@ -285,6 +287,14 @@ impl States {
             Event::GroupJoined { .. } | Event::MembershipLost { .. } | Event::PartitionsOwned { .. } => {
                 self.member(node);
             }
+            Event::ProgramRequest { request: message } | Event::ProgramResponse { response: message } => {
+                self.program(node, event, message);
+            }
+            Event::ProgramStarted {} => self.process(node, "up"),
+            Event::ProgramEnded { .. } => {
+                self.process(node, "down");
+                self.stopped(node, false);
+            }
             _ => {}
         }
         self.transactional(node, event);
@@ -490,5 +500,20 @@ impl States {
         });
         self.text("member", Some(node), None, member.as_deref());
         self.text("owns", Some(node), None, owns.as_deref());
+    }
+
+    /// The same for a program, from its messages. The members of a share group own nothing.
+    fn program(&mut self, node: NodeId, event: &Event, message: &Exchange) {
+        if let (ApiKey::SyncGroup | ApiKey::ConsumerGroupHeartbeat, Some(group), Some(generation @ 1..)) =
+            (message.api, &message.fields.group, message.fields.generation)
+        {
+            let member = format!("{} {generation}", self.groups.number(group));
+            self.text("member", Some(node), None, Some(&member));
+        }
+        if let Some((_, owned)) = assignment(event).filter(|_| message.api != ApiKey::ShareGroupHeartbeat) {
+            let ids = owned.filter_map(|it| self.names.partition_named(&it.to_string()));
+            let numbers: Vec<String> = ids.map(|id| self.partitions.number(&id).to_string()).collect();
+            self.text("owns", Some(node), None, Some(&numbers.join(" ")));
+        }
     }
 }

@@ -132,6 +132,7 @@ fn explain(campaign: &Campaign, mut scenario: Scenario, seed: Seed) -> WorkerRes
         check: case.violation.check.into(),
         cause,
         decision: case.decision().map(|(what, but)| Decision { what, but }),
+        record: case.record_history(&scenario, seed.0).map(|it| it.summary),
         later,
     }))
 }

@@ -18,7 +18,7 @@ use trial_sim::{
 
 use crate::{
     cli::{Common, Exit, Output, interrupt, progress},
-    explain::{Case, CauseRecorder, Line, setup_of},
+    explain::{Case, CauseRecorder, Line, RecordHistory, setup_of},
     lesson::{Follower, Seen, follow, lessons},
     live::recording,
     plot::PlottedRun,
@@ -146,6 +146,9 @@ impl LoadedRun {
             }
         };
         summary.decision = decision.clone().map(|(what, but)| Decision { what, but });
+        let named = summary.record.take().and_then(|it| it.name.parse().ok());
+        summary.record =
+            named.and_then(|it| RecordHistory::of_trace(it, &record, &names, &faults)).map(|it| it.summary);
         let next = NextSteps::after_run("trial", place.as_deref(), &again);
         let report = format!(
             "{}\n{}{}",

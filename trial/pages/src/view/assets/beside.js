@@ -11,15 +11,20 @@ class PictureBeside {
       view.partition = Math.max(0, view.run.about.state.partitions.findIndex(it => it.name === name));
       view.changed();
     };
-    this.picture = new ClusterPicture(byId('picture'), { chosen });
+    const { programs } = view.run.about;
+    byId('view').classList.toggle('with-programs', Boolean(programs));
+    this.picture = new ClusterPicture(byId('picture'), { chosen, scene: programs ? 'programs' : undefined });
     this.picture.show(film);
+    if (programs?.decisive?.program && programs.lanes.length > MOST_PROGRAMS) this.picture.look('programs', programs.decisive.program);
   }
 
   /** @param {number} time while the run plays, it lies between two events */
   draw(time) {
     const { picture, view } = this;
     const name = view.run.about.state.partitions[view.partition]?.name ?? '';
-    const said = picture.choose(name) || !picture.reel?.name ? null : `The picture lacks ${name}. It shows ${picture.reel.name}.`;
+    const lacks = picture.choose(name) || !picture.reel?.name ? null : `The picture lacks ${name}. It shows ${picture.reel.name}.`;
+    const decisive = view.run.about.programs?.decisive;
+    const said = decisive?.event === view.moment + view.run.about.first ? decisive.caption : lacks;
     const isNew = said !== picture.said;
     picture.said = said;
     picture.go(time);

@@ -39,7 +39,7 @@
  *   state: { series: [string, number | null, number | null, number | null, number?][], texts: string[],
  *     textual: string[], partitions: { name: string, internal: boolean }[], groups: string[],
  *     transactional_ids: string[] },
- *   remarks: { event: number, text: string, is_loss: boolean }[], film: Film | null,
+ *   remarks: { event: number, text: string, is_loss: boolean }[], film: Film | null, programs: Programs | null,
  *   columns: [string, number][]
  * }} Description
  */

@@ -101,7 +101,7 @@ class LaneCanvas {
     // Two runs must fit on a screen.
     if (this.title) this.canvas.style.height = `min(${this.rows.length * 1.4 + 1.8}rem, max(16rem, 46vh))`;
     // A large cluster gets more room, and lower lanes.
-    else this.canvas.style.height = `max(16rem, 46vh, min(${this.rows.length * 1.4 + 3.1}rem, 70vh))`;
+    else this.canvas.style.height = `max(16rem, ${this.run.about.programs ? 30 : 46}vh, min(${this.rows.length * 1.4 + 3.1}rem, 70vh))`;
     const { context, width, height } = prepared(this.canvas);
     this.context = context;
     [this.width, this.height] = [width, height];

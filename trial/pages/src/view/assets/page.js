@@ -116,6 +116,8 @@ class Page {
     const { run, steps, view } = this;
     const filmed = run.about.film?.more_partitions ? run.about.state.partitions.findIndex(({ name }) => name === run.about.film?.partitions[0].name) : -1;
     view.partition = run.about.partition ?? (filmed >= 0 ? filmed : null) ?? busiest(run, steps.trouble < 0 ? run.count : steps.trouble);
+    const named = run.about.state.partitions.findIndex(({ name }) => name === steps.decisive?.partition);
+    if (named >= 0) view.partition = named;
     if (this.pair && failed < 0) {
       const { side, event, from, to } = this.pair.opening();
       this.to({ side, event, time: 0 });
@@ -208,7 +210,7 @@ class Page {
         this.toNextThatMatters(1),
       ),
       key('p', ['p'], 'the one before', () => this.toNextThatMatters(-1)),
-      key('v', ['v'], 'the wrong decision, else the violation, the lost records or the first fault', () => this.toTrouble()),
+      key('v', ['v'], 'the decisive moment of a program or the wrong decision, else the violation, the lost records or the first fault', () => this.toTrouble()),
       key('g', ['g'], 'the fault before it', () => this.toFault()),
       ...(this.pair
         ? [

@@ -21,6 +21,8 @@ class Side {
     /** What the panels show now. */
     this.shown = '';
     this.searches = 0;
+    /** @type {ProgramPanel | null} */
+    this.programs = null;
     // Trial's own clients only act before and after the run.
     run.lanes.forEach(({ role }, lane) => role === 'staff' && this.view.hidden.add(lane));
   }
@@ -47,6 +49,7 @@ class Side {
       this.view.changed();
     });
     this.part('why-body').replaceChildren(...explanation(this.run));
+    if (this.run.about.programs) this.programs = new ProgramPanel(this, this.run.about.programs);
     this.part('search').addEventListener('submit', (/** @type {Event} */ event) => {
       event.preventDefault();
       this.search();
@@ -89,6 +92,7 @@ class Side {
     this.part('groups').replaceChildren(...groupsAt(run, states, view));
     this.part('transactions').replaceChildren(...transactionsAt(run, states, view));
     this.part('causes').replaceChildren(...causesOf(run, view));
+    this.programs?.draw();
     const events = this.part('events-body');
     events.replaceChildren(eventsAround(run, view));
     const current = events.querySelector('[aria-current]');

@@ -6,8 +6,10 @@ class Steps {
   constructor(view) {
     this.view = view;
     this.run = view.run;
-    const { chain, faults, violations, remarks } = this.run.about;
+    const { chain, faults, violations, remarks, programs } = this.run.about;
     const explained = chain.flatMap(({ event }) => (event !== null && event < this.run.count ? [event] : []));
+    const told = [...(programs?.findings ?? []), ...(programs?.record?.events ?? [])];
+    explained.push(...told.map(({ event }) => eventNumbered(this.run, event)).filter(event => event >= 0));
     const marked = [...this.distinct(), ...explained, ...remarks.map(({ event }) => event)].sort((a, b) => a - b);
     /** The events that matter: landmarks, the explanation, losses, and the steps of a lesson. */
     this.matter = marked.filter((event, nth) => event !== marked[nth - 1]);
@@ -20,6 +22,9 @@ class Steps {
     this.trouble = isWrong ? this.wrong : (loss ?? (time === undefined ? -1 : this.eventAt(time)));
     /** What that event is. Empty if it is only a fault. */
     this.troubleName = isWrong ? 'Wrong decision' : violations.length ? 'Violation' : loss === undefined ? '' : 'Lost records';
+    /** In a run with programs the page opens here instead. */
+    this.decisive = programs?.decisive ?? null;
+    if (this.decisive) [this.trouble, this.troubleName] = [eventNumbered(this.run, this.decisive.event), this.decisive.title];
   }
 
   /** The last event up to a time. @param {number} time */
@@ -52,6 +57,7 @@ class Steps {
   opening() {
     const { run, trouble } = this;
     const at = run.times[trouble];
+    if (this.decisive) return [at - 4e6, at + 4e6];
     const before = this.matter.filter(event => event < trouble).at(-2) ?? trouble;
     const from = Math.min(this.fault()?.at ?? at, Math.max(run.times[before], at - 3e6));
     // After a fault that leads to no trouble, the cluster's answer to it is the story.

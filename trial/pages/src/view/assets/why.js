@@ -8,6 +8,7 @@ function explanation(run) {
     const list = faults.map(({ what, at }) => element('li', {}, linkToTime(run, at), ` ${what}`));
     return [
       element('p', {}, 'No check was violated.'),
+      ...programsExplained(run),
       ...(list.length ? [element('p', {}, 'Faults:'), element('ul', {}, ...list)] : []),
     ];
   }
@@ -23,7 +24,9 @@ function explanation(run) {
   const told = decision
     ? [element('p', {}, element('b', {}, 'Wrong: '), decision[0], decision[1] ? ` (${decision[1]})` : '')]
     : [];
-  return [element('p', {}, element('b', {}, headline), ` (${check})`), ...told, element('ol', {}, ...lines)];
+  const ofPrograms = programsExplained(run);
+  if (ofPrograms.length) ofPrograms.push(element('h3', {}, 'Numbered in the lanes'));
+  return [element('p', {}, element('b', {}, headline), ` (${check})`), ...ofPrograms, ...told, element('ol', {}, ...lines)];
 }
 
 /** A time as a link to the last event up to it. @param {Run} run @param {number} at */
