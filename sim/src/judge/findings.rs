@@ -87,7 +87,7 @@ macro_rules! declare {
         pub(crate) const INFO: $crate::check::CheckInfo =
             $crate::judge::scene::$kind(stringify!($name), $($code,)? $about)$(.$with($($argument)?))*;
 
-        pub(super) const DECLARED: $crate::judge::scene::Declared = $crate::judge::scene::Declared {
+        pub(crate) const DECLARED: $crate::judge::scene::Declared = $crate::judge::scene::Declared {
             info: INFO,
             leads_to: &[$(super::$effect::INFO.name),*],
             findings: &[$($crate::check::Finding::$finding),*],

@@ -10,6 +10,7 @@ use trial_model::{
 };
 
 use super::{
+    client::ClientWatch,
     counts::{StoreTotal, store_totals},
     excuse::{Excused, Hearing, THROTTLED_REPLICAS, keeps_removed_replica},
     found::{EarlyViolation, Found, Label, Violation},
@@ -56,6 +57,7 @@ pub struct Judge {
     cluster: Cluster,
     history: History,
     accounts: Accounts,
+    pub(crate) client_watch: ClientWatch,
     /// What the clients got, and the result of [`Ledger::lost`]. `None` before the end of the run.
     clients: Option<(ClientTotals, [Vec<u32>; 2])>,
     /// What the user's system may need and did not get, although the scenario does not require it.
@@ -113,6 +115,7 @@ impl Judge {
             cluster: Cluster::new(&setup),
             history: History::new(auditors).with_isolated(committed).with_programs(setup.programs.clone()),
             accounts: Accounts::new(&setup),
+            client_watch: ClientWatch::default(),
             clients: None,
             against: Vec::new(),
             held: RefCell::default(),
@@ -177,6 +180,9 @@ impl Judge {
         if is_clients(event) {
             self.history.apply(at, node, event);
         }
+        if !self.setup.programs.is_empty() {
+            self.client_watch.event(Scene::new(at, node, &self.cluster, &self.history, &self.setup), event);
+        }
         if self.history.programs.has(node) {
             self.history.programs.event(at, node, event);
             self.history.wire.event(at, node, event);
@@ -214,6 +220,7 @@ impl Judge {
         self.cluster.world(at, event);
         self.history.world(at, event);
         self.accounts.world(at, event);
+        self.client_watch.world(Scene::new(at, NodeId(0), &self.cluster, &self.history, &self.setup), event);
         self.ask(|check, scene, found| check.world(scene, event, found));
     }
 
@@ -231,6 +238,7 @@ impl Judge {
             self.next_tick = at + TICK;
             let node = NodeId(0);
             self.accounts.tick(Scene::new(at, node, &self.cluster, &self.history, &self.setup));
+            self.client_watch.tick(Scene::new(at, node, &self.cluster, &self.history, &self.setup));
             self.ask_some(true, |check, scene, found| check.tick(scene, found));
         }
     }
@@ -358,7 +366,9 @@ impl Judge {
         let lost = ledger.lost();
         let (clients, examples) = self.accounts.totals(ledger);
         let (accounts, excused) = (&self.accounts, &self.found.excused().to_vec());
-        let run = Outcome { scene, clients: &clients, examples: &examples, accounts, ledger, excused };
+        let findings = &self.client_watch.findings(scene);
+        let run =
+            Outcome { scene, clients: &clients, examples: &examples, accounts, ledger, excused, findings };
         let is_on = |name: &str| !self.setup.except.contains(name);
         for required in self.setup.required.iter().filter(|it| is_on(it.info().name)) {
             let broken = self.found.looked(|names| required.broken(run, names));

@@ -349,6 +349,8 @@ pub struct JudgeSetup {
     pub shutdowns: BTreeSet<String>,
     /// The ids of the faults that stall a client's thread for a moment, as every busy machine does. They excuse nothing.
     pub hiccups: BTreeSet<String>,
+    /// The ids of the faults that work until they end, such as a network partition.
+    pub lasting: BTreeSet<String>,
     /// The settings of MirrorMaker, if the cluster is its source or its target.
     pub mirror: Option<MirrorConfig>,
     /// Checks to leave out.

@@ -1,11 +1,10 @@
 //! What a run leaves open about a program, because the wire does not show the inside of its process.
 
-use std::time::Duration;
-
 use trial_model::time::Instant;
 
 use super::{
-    ledger::{Ledger, ReaderKind},
+    client::commits::Commits,
+    ledger::{Ledger, Reader, ReaderKind},
     require::{LagLimits, Requirement, WaitLimits, limit_note},
     totals::Waits,
 };
@@ -15,11 +14,8 @@ use crate::{
     words::{brief, moment, records},
 };
 
-/// The default `auto.commit.interval.ms`, and a second for the next poll and the request.
-const AUTO_COMMIT: Duration = Duration::from_secs(6);
-
 /// Why a run in which nothing has failed is no pass.
-pub(super) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<String> {
+pub(super) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>, commits: &Commits) -> Option<String> {
     let wire = &ledger.scene.history.wire;
     if wire.provisional_failure.is_some() && wire.provisional_has_written {
         return Some(
@@ -32,7 +28,7 @@ pub(super) fn undecided(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Stri
             Requirement::NoRepeats => redelivered(ledger),
             Requirement::NoGaps if scenario.verify.is_none() => left_behind(ledger),
             Requirement::Wait(limits) => held_back(ledger, limits),
-            Requirement::Lag(limits) => committed_late(ledger, limits),
+            Requirement::Lag(limits) => committed_late(ledger, commits, limits),
             _ => None,
         };
         Some(format!("{} is undecided: {}", it.info().name, why?))
@@ -64,20 +60,36 @@ fn left_behind(ledger: &Ledger<'_>) -> Option<String> {
     })
 }
 
-/// A program processes a record between its fetch and its commit, and `lag` has judged the fetch. A commit that is as prompt
-/// as an auto-commit raises no doubt: otherwise no consumer with default configs could pass a limit below five seconds.
-fn committed_late(ledger: &Ledger<'_>, limits: &LagLimits) -> Option<String> {
-    let groups = ledger.readers().filter(|it| it.kind == ReaderKind::ProgramGroup);
-    groups.filter(|it| limits.group.as_ref().is_none_or(|name| *name == it.name)).find_map(|reader| {
-        let latencies = ledger.consumed(&reader).filter_map(|it| {
-            let ((from, fetched), committed) = (it.latency?, it.handling.committed_at);
-            let until = if committed > fetched + AUTO_COMMIT { committed } else { fetched };
-            Some(until.0.saturating_sub(from.0))
-        });
-        let (what, took, limit) = limits.exceeded_by(Waits::of(latencies.collect())?)?;
+/// A program processes a record between its fetch and its commit, and `lag` has judged the fetch. A commit that comes in its
+/// usual rhythm raises no doubt: otherwise no consumer with default configs could pass a limit below five seconds.
+fn committed_late(ledger: &Ledger<'_>, commits: &Commits, limits: &LagLimits) -> Option<String> {
+    limited_groups(ledger, limits).find_map(|reader| {
+        let (_, latencies) = commits.latencies(ledger, &reader)?;
+        let (what, took, limit) = limits.exceeded_by(Waits::of(latencies)?)?;
         let latency = format!("{what} {} {}", brief(took), limit_note(limit));
         let doubt = "The wire does not show when it processed them";
         Some(format!("{} fetched records in time, and committed them late: {latency}. {doubt}", reader.name))
+    })
+}
+
+fn limited_groups(ledger: &Ledger<'_>, limits: &LagLimits) -> impl Iterator<Item = Reader> {
+    let groups = ledger.readers().filter(|it| it.kind == ReaderKind::ProgramGroup);
+    groups.filter(|it| limits.group.as_ref().is_none_or(|name| *name == it.name))
+}
+
+/// A note if a limit of `lag` is shorter than the time between two commits.
+pub(super) fn unseen_hangs(ledger: &Ledger<'_>, commits: &Commits) -> Option<String> {
+    ledger.scene.setup.required.iter().find_map(|it| {
+        let Requirement::Lag(limits) = it else { return None };
+        let limit = [limits.median, limits.p99, limits.longest].into_iter().flatten().map(|it| it.0).min()?;
+        limited_groups(ledger, limits).find_map(|reader| {
+            let rhythm = Some(commits.latencies(ledger, &reader)?.0).filter(|it| *it > limit)?;
+            let rhythm = brief(rhythm.as_nanos() as u64);
+            Some(format!(
+                "lag does not see a hang of {} that ends before its next commit, within {rhythm}",
+                reader.name
+            ))
+        })
     })
 }
 

@@ -88,7 +88,9 @@ pub fn unshown(
     if scenario.programs().next().is_some() {
         let ledger = judge.ledger();
         unshown.extend(
-            untested(scenario, &ledger).or_else(|| undecided(scenario, &ledger)).map(Unshown::Program),
+            untested(scenario, &ledger)
+                .or_else(|| undecided(scenario, &ledger, &judge.client_watch.commits))
+                .map(Unshown::Program),
         );
     }
     // A scenario that is not about reading does not list this check.

@@ -21,6 +21,8 @@ pub(crate) enum WireFact {
     DialsKafka,
     /// An attempt to connect to this broker has failed.
     CannotConnect(NodeId),
+    /// It has closed the connection with this number.
+    Closes(u32),
     /// A broker has responded to a request.
     HasResponse,
     /// The response to a lookup of the coordinator of a group or a transactional id.
@@ -32,7 +34,7 @@ pub(crate) enum WireFact {
     /// It sends a new batch.
     Sends { topic: TopicId, first: RecordTag, acks: Acks, records: Vec<(RecordHash, Timestamp)> },
     /// It sends a batch with the sequence number of an earlier batch that had other records.
-    ReusesSequence { tags: Range<u64>, sequence: Sequence },
+    ReusesSequence { partition: TopicPartition, tags: Range<u64>, sequence: Sequence },
     /// The response to a batch: its base offset, or the error.
     Produced { tags: Range<u64>, result: Result<Offset, ErrorCode> },
     /// It subscribes to topics in a consumer group.
@@ -96,6 +98,10 @@ pub(crate) struct Traffic {
     /// The last error for each coordinator that it has looked up. `None` once it has found it.
     pub(crate) coordinators: BTreeMap<GroupId, Option<ErrorCode>>,
     pub(crate) failed_connections: Vec<(Instant, NodeId)>,
+    /// When it has closed each connection.
+    pub(crate) closed: BTreeMap<u32, Instant>,
+    /// The batches with the sequence number of an earlier batch that had other records.
+    pub(crate) changed_batches: Vec<(Instant, TopicPartition, Sequence)>,
     /// By their tags.
     pub(crate) records: Vec<WireRecord>,
     pub(crate) written_topics: Vec<TopicId>,
@@ -164,6 +170,7 @@ impl Wire {
         match fact {
             WireFact::DialsKafka => traffic.dials_kafka = true,
             WireFact::CannotConnect(broker) => traffic.failed_connections.push((at, broker)),
+            WireFact::Closes(connection) => drop(traffic.closed.insert(connection, at)),
             WireFact::HasResponse => traffic.has_response = true,
             WireFact::Coordinator(key, error) => {
                 traffic.coordinators.entry(key).and_modify(|it| *it = it.and(error)).or_insert(error);
@@ -182,7 +189,8 @@ impl Wire {
                 traffic.records.extend(records.into_iter().map(record));
                 add(&mut traffic.written_topics, topic);
             }
-            WireFact::ReusesSequence { tags, sequence } => {
+            WireFact::ReusesSequence { partition, tags, sequence } => {
+                traffic.changed_batches.push((at, partition, sequence));
                 traffic.tagged(tags).iter_mut().for_each(|it| it.reused_sequence = Some(sequence));
             }
             WireFact::Produced { tags, result } => {

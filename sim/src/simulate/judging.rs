@@ -89,6 +89,7 @@ pub(super) fn judge_setup(
         stops: faults_that(scenario, |act| act.about().length == Length::Returns),
         rolls: faults_that(scenario, |act| matches!(act, Action::Roll(_) | Action::Upgrade(_))),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),
+        lasting: faults_that(scenario, |act| act.about().length == Length::Lasts),
         hiccups: super::calm::hiccups(scenario),
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
         may_fail: programs(scenario, |it| it.may_fail).collect(),

@@ -691,6 +691,8 @@ pub struct ProgramOutcome {
     pub is_unchecked: bool,
     /// What their Kafka clients did wrong, the earliest first.
     pub findings: Vec<crate::judge::client::ClientFinding>,
+    /// The configs that their requests show.
+    pub settings: crate::judge::client::ClientSettings,
     /// When `verify` started beside a running program, and for how long the programs had been idle.
     pub verified: Option<(Instant, std::time::Duration)>,
     /// What else the reader of the report should know, a sentence each.

@@ -187,7 +187,9 @@ fn records_without_a_response_count_with_their_latency_so_far() {
 fn every_requirement_holds_in_a_healthy_run() {
     let required = json!(["no_loss", "no_kafka_bugs", "no_repeats", "no_gaps", "no_failed_steps", "no_refusals", "no_rewinds",
         { "wait": { "longest": "2s" } }, { "lag": { "group": "store", "at_most": 0, "longest": "10s" } },
-        { "controller_gap": { "longest": "1s" } }, { "no_excuse": "all" }]);
+        { "controller_gap": { "longest": "1s" } }, { "no_excuse": "all" }, "no_client_findings", "no_stalls",
+        "no_stale_brokers", "no_skipped_offsets", "no_unfetched_commits", "no_zombie_commits", "no_sequence_reuse",
+        "no_busy_retries", "no_missed_heartbeats"]);
     let it = scenario(
         json!([producer("all"), consumer("earliest", 1_000), more_partitions()]),
         json!({ "require": required }),

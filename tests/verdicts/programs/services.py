@@ -37,6 +37,15 @@ def stalls(seconds: str) -> None:
         book(order)
 
 
+def stalls_between_commits(seconds: str, interval: str) -> None:
+    """The same with another `auto.commit.interval.ms`. With 0 it commits each record."""
+    reader = consumer(auto_commit_interval_ms=interval, enable_auto_commit=interval != "0")
+    for nth, order in enumerate(records(reader)):
+        time.sleep(int(seconds) if nth == 60 else 0)
+        if interval == "0":
+            reader.commit(order, asynchronous=False)
+
+
 def batches():
     reader = consumer(enable_auto_commit=False)
     while True:

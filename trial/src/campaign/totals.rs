@@ -5,6 +5,8 @@ use std::{
     time::Duration,
 };
 
+use trial_sim::judge::client::is_client_requirement;
+
 use super::regressions::PastResults;
 use crate::{
     report::campaign::{INCONCLUSIVE, NOT_CHECKED, Objection, ScenarioRuns},
@@ -69,7 +71,7 @@ impl CampaignTotals {
         let (runs, took) = self.scenarios.entry(tried.scenario.name.clone()).or_default();
         *runs += 1;
         *took += tried.took;
-        if tried.failure.is_none() && !tried.against.is_empty() {
+        if !tried.against.is_empty() {
             self.add_objections(tried);
         }
         if let (Some(failure), Some(kind)) = (&tried.failure, tried.kind()) {
@@ -82,7 +84,8 @@ impl CampaignTotals {
     /// Of the runs that show the same, the first of the series is kept. The order in which runs end is random.
     fn add_objections(&mut self, tried: &FinishedRun) {
         let of_scenario = self.against.entry(tried.scenario.name.clone()).or_default();
-        for (requirement, headline) in &tried.against {
+        let counts = |name: &str| tried.failure.is_none() || is_client_requirement(name);
+        for (requirement, headline) in tried.against.iter().filter(|it| counts(&it.0)) {
             let shown = || Objection {
                 requirement: requirement.clone(),
                 runs: 0,
@@ -113,6 +116,7 @@ impl CampaignTotals {
             runs,
             took_ms,
             checks,
+            client_findings: against.extract_if(.., |it| is_client_requirement(&it.requirement)).collect(),
             against,
             inconclusive,
             unchecked: unchecked.map_or(0, |it| it.runs),

@@ -221,7 +221,8 @@ fn guessed(lab: &Lab, scenario: &Scenario, seeds: &[u64]) -> Result<Requirement,
         );
         let against = runs.iter().find_map(|(_, run)| {
             let run = run.as_ref()?;
-            let (name, _) = run.against.first()?;
+            let (name, _) =
+                run.against.iter().find(|it| !trial_sim::judge::client::is_client_requirement(it.0))?;
             requirement(demand(name, &run.clients).trim_matches('\''), scenario).ok()
         });
         if let Some(requirement) = against {

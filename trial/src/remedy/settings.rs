@@ -388,6 +388,7 @@ mod tests {
             let least = match requirement.name {
                 // These are about the code of a program.
                 "no_refusals" | "no_rewinds" => 0,
+                name if trial_sim::judge::client::is_client_requirement(name) => 0,
                 super::CONTROLLER | super::STEPS | super::BUGS => 1,
                 _ => 4,
             };

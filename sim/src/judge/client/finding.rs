@@ -1,7 +1,16 @@
 //! What a program's Kafka client did wrong, with the evidence.
 
 use serde::{Deserialize, Serialize};
-use trial_model::units::NodeId;
+use trial_model::{
+    protocol::NamedPartition,
+    time::Instant,
+    units::{NodeId, Offset},
+};
+
+use crate::judge::{
+    findings::Finding,
+    found::{Label, Violation},
+};
 
 /// A wrong behaviour of a program that its requests show. Times are simulated nanoseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,4 +39,29 @@ pub struct ClientFinding {
     pub headline: String,
     /// Times, requests and offsets, as pairs of a label and a text.
     pub evidence: Vec<(String, String)>,
+}
+
+impl ClientFinding {
+    pub(super) fn line(mut self, label: Label, text: impl Into<Option<String>>) -> ClientFinding {
+        self.evidence.extend(text.into().map(|text| (label.text().into(), text)));
+        self
+    }
+
+    pub(super) fn about(self, partition: &NamedPartition, offset: Option<Offset>) -> ClientFinding {
+        ClientFinding { partition: Some(partition.to_string()), offset: offset.map(|it| it.0), ..self }
+    }
+
+    pub(super) fn stuck(self, at: Instant) -> ClientFinding {
+        ClientFinding { stuck_at: Some(at.0), ..self }
+    }
+
+    /// The same as the violation of a requirement.
+    pub(crate) fn violation(&self, finding: Finding) -> Violation {
+        let label = |text: &str| Label::ALL.iter().map(|it| it.text()).find(|it| *it == text);
+        let lines = self.evidence.iter().filter_map(|it| Some((label(&it.0)?, it.1.clone()))).collect();
+        Violation {
+            lines,
+            ..Violation::new(finding, &self.headline).by(self.node).detailed(&self.requirement)
+        }
+    }
 }

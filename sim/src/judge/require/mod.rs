@@ -11,6 +11,7 @@ mod across;
 mod controller_gap;
 mod lag;
 pub(super) mod no_excuse;
+pub(super) mod no_client_findings;
 mod no_failed_steps;
 mod no_gaps;
 mod no_kafka_bugs;
@@ -29,6 +30,7 @@ use trial_model::event::EventNames;
 pub(crate) use self::{across::across_clusters, no_failed_steps::FailedCall};
 pub use self::{controller_gap::GapLimit, lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
+    client::{self, ClientFinding, rule::Rule},
     excuse::Excused,
     findings::{Finding, declare},
     found::{Label, Violation},
@@ -59,39 +61,61 @@ pub(crate) struct Outcome<'a> {
     pub(crate) ledger: &'a Ledger<'a>,
     /// The violations that excuses have covered.
     pub(crate) excused: &'a [Excused],
+    /// What the clients of programs did wrong.
+    pub(crate) findings: &'a [ClientFinding],
 }
 
 /// A requirement, as lists show it.
 macro_rules! requirements {
-    ($($(#[$about:meta])* $module:ident $name:ident $(($limits:ident))?;)*) => {
+    (
+        $($(#[$about:meta])* $module:ident $name:ident $(($limits:ident))?;)*
+        @client $($(#[$rule_about:meta])* $rule:ident $rule_name:ident;)*
+    ) => {
         /// Something that the user's system needs, whatever Kafka promises.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(rename_all = "snake_case")]
         pub enum Requirement {
             $($(#[$about])* $name $(($limits))?,)*
+            $($(#[$rule_about])* $rule_name,)*
         }
 
         /// Every requirement.
-        pub const REQUIREMENTS: &[CheckInfo] = &[$($module::INFO,)*];
-        pub(crate) const DECLARED: &[Declared] = &[$($module::DECLARED,)*];
+        pub const REQUIREMENTS: &[CheckInfo] = &[$($module::INFO,)* $(client::$rule::INFO,)*];
+        pub(crate) const DECLARED: &[Declared] = &[$($module::DECLARED,)* $(client::$rule::DECLARED,)*];
+
+        type NewRule = fn() -> Box<dyn Rule>;
+
+        /// The rules about the clients of programs.
+        pub(super) const CLIENT_RULES: &[(Declared, NewRule)] =
+            &[$((client::$rule::DECLARED, || Box::new(client::$rule::Watch::default())),)*];
 
         impl Requirement {
             /// Its name and what it demands.
             pub const fn info(&self) -> CheckInfo {
-                match self { $(Requirement::$name { .. } => $module::INFO,)* }
+                match self {
+                    $(Requirement::$name { .. } => $module::INFO,)*
+                    $(Requirement::$rule_name => client::$rule::INFO,)*
+                }
             }
 
             /// In which way a run has broken it. `None` if it holds.
             pub(crate) fn broken(&self, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
-                match self { $(Requirement::$name { .. } => $module::look(self, run, names),)* }
+                match self {
+                    $(Requirement::$name { .. } => $module::look(self, run, names),)*
+                    $(Requirement::$rule_name => of_client(client::$rule::DECLARED, run),)*
+                }
             }
         }
 
         /// Looks at a requirement that the scenario does not have.
         type Usual = fn(Outcome<'_>, &dyn EventNames) -> Option<Violation>;
 
-        /// The name of every requirement, and in which way a run breaks it with the usual limits.
-        pub(crate) const USUAL: &[(&str, Usual)] = &[$(($module::INFO.name, $module::usual),)*];
+        /// The name of every requirement, and in which way a run breaks it with the usual limits. A finding about
+        /// a client comes first: it may be the cause of the others.
+        pub(crate) const USUAL: &[(&str, Usual)] = &[
+            $((client::$rule::INFO.name, |run, _| of_client(client::$rule::DECLARED, run)),)*
+            $(($module::INFO.name, $module::usual),)*
+        ];
     };
 }
 
@@ -120,6 +144,29 @@ requirements! {
     no_rewinds NoRewinds;
     /// No check needs this excuse, such as `"lost_markers"`, or with `"all"` any excuse.
     no_excuse NoExcuse(ExcuseName);
+    /// The Kafka clients of your programs do nothing wrong on the wire: all of the following.
+    no_client_findings NoClientFindings;
+    @client
+    /// No program stalls although it has records and a leader.
+    no_stalls NoStalls;
+    /// No program keeps trying a dead or former leader or coordinator.
+    no_stale_brokers NoStaleBrokers;
+    /// No program moves its position past records that it never fetches.
+    no_skipped_offsets NoSkippedOffsets;
+    /// No program commits records that it has not fetched.
+    no_unfetched_commits NoUnfetchedCommits;
+    /// No program commits a partition that it has lost to another member.
+    no_zombie_commits NoZombieCommits;
+    /// No program reuses a sequence number for other records.
+    no_sequence_reuse NoSequenceReuse;
+    /// No program retries without backoff.
+    no_busy_retries NoBusyRetries;
+    /// No program stops its heartbeats while it is a member of a group.
+    no_missed_heartbeats NoMissedHeartbeats;
+}
+
+fn of_client(rule: Declared, run: Outcome<'_>) -> Option<Violation> {
+    Some(run.findings.iter().find(|it| it.requirement == rule.info.name)?.violation(rule.findings[0]))
 }
 
 impl Scenario {

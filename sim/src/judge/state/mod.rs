@@ -178,6 +178,11 @@ impl Cluster {
         self.brokers.get_mut(at)
     }
 
+    /// A partition by the name of its topic, unless a topic with that name was deleted.
+    pub(crate) fn partition_named(&self, topic: &str, partition: u32) -> Option<&Partition> {
+        self.partition(TopicPartition::new(self.names.only(topic)?, partition)).filter(|it| !it.deleted)
+    }
+
     /// The process of a node with any role.
     pub fn process(&self, node: NodeId) -> Option<&Process> {
         match node.role() {

@@ -41,6 +41,11 @@ impl TopicNames {
         self.topics.get(&topic).map(|topic| topic.name.as_str())
     }
 
+    /// The topic with this name, if there has only ever been one.
+    pub fn only(&self, name: &str) -> Option<TopicId> {
+        self.by_name.get(name).filter(|all| all.len() == 1).map(|all| all[0])
+    }
+
     /// Whether a topic was deleted.
     pub fn is_deleted(&self, topic: TopicId) -> bool {
         self.topics.get(&topic).is_some_and(|topic| topic.deleted)

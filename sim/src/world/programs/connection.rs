@@ -10,7 +10,10 @@ use trial_programs::SocketId;
 use super::{
     Surroundings, broker_link::BrokerLink, exchanges::capture, kafka_link::KafkaLink, observer::Observer,
 };
-use crate::trace::capture::{Captured, Flow, TcpContent};
+use crate::{
+    judge::wire::WireFact,
+    trace::capture::{Captured, Flow, TcpContent},
+};
 
 pub struct Connection {
     pub socket: SocketId,
@@ -56,6 +59,7 @@ impl Connection {
             Link::Broker(link) => Some(link.exchanges.end(&mut observer.exchanges)),
             Link::Kafka(link) => Some(link.exchanges.end(&mut observer.exchanges)),
         };
+        observer.facts.extend((why == ConnectionFailure::Abandoned).then_some(WireFact::Closes(connection)));
         let why = match (why, in_flight) {
             (ConnectionFailure::Abandoned, None | Some(0)) | (ConnectionFailure::Closed, None)
                 if was_open =>

@@ -217,8 +217,11 @@ impl Observer {
             value: it.value.as_deref().map_or(0, hash),
         });
         let hashes: Vec<RecordHash> = hashes.collect();
-        let reused = numbering
-            .filter(|it| *self.numbered.entry((partition, *it)).or_insert_with(|| hashes.clone()) != hashes);
+        // A batch that is split, or has grown, gives each record its old number.
+        let reused = numbering.filter(|it| {
+            let first = self.numbered.entry((partition, *it)).or_insert_with(|| hashes.clone());
+            first.iter().zip(&hashes).any(|(old, new)| old != new)
+        });
         let (first, tags) = (RecordTag(self.sent), self.sent..self.sent + batch.records);
         self.facts.push(WireFact::Sends {
             topic: partition.topic,
@@ -226,7 +229,11 @@ impl Observer {
             acks: request.acks,
             records: hashes.into_iter().zip(records.iter().map(|it| it.timestamp)).collect(),
         });
-        self.facts.extend(reused.map(|(.., sequence)| WireFact::ReusesSequence { tags, sequence }));
+        self.facts.extend(reused.map(|(.., sequence)| WireFact::ReusesSequence {
+            partition,
+            tags,
+            sequence,
+        }));
         for record in records {
             let (tag, header) =
                 (RecordTag(self.sent), record.headers.into_iter().next().and_then(|it| it.value));

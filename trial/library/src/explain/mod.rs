@@ -80,6 +80,8 @@ pub struct Case {
     pub stuck: Option<Stuck>,
     /// The number of events as a run's report gives it. The record numbers a few more.
     pub reported_events: u64,
+    /// What the Kafka clients of programs did wrong.
+    pub client_findings: Vec<trial_sim::judge::client::ClientFinding>,
 }
 
 impl Case {
@@ -144,6 +146,7 @@ impl Case {
             wrong,
             blamed,
             stuck,
+            client_findings: run.programs.findings.clone(),
             reported_events: run.events.values().sum(),
         }
     }

@@ -141,6 +141,10 @@ pub fn show_chain(case: &Case, lines: &[Line]) -> String {
         };
         out.push_str(&chain_line(&head, &line.what, &mark, line.wrong || line.broken));
     }
+    if !case.client_findings.is_empty() {
+        let lines = crate::report::client_findings::lines(&case.client_findings);
+        out += &format!("\nWHAT THE CLIENT DID WRONG\n{}\n", lines.join("\n"));
+    }
     if let Some(stuck) = &case.stuck {
         let peer = stuck.peer().map_or("a response".into(), |it| case.names.node_name(it));
         out += &format!(
@@ -274,6 +278,9 @@ pub fn document(told: &Told<'_>) -> Value {
     });
     if let Some(it) = case.program_excerpt() {
         document["conversation"] = it.document(case);
+    }
+    if !case.client_findings.is_empty() {
+        document["client_findings"] = json!(case.client_findings);
     }
     document
 }

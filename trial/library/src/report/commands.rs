@@ -5,7 +5,7 @@ use std::{
     sync::LazyLock,
 };
 
-use trial_sim::judge::require::REQUIREMENTS;
+use trial_sim::judge::{client::is_client_requirement, require::REQUIREMENTS};
 
 use super::processes::ProgramFocus;
 pub use crate::escape::shell::{path, word as quoted};
@@ -158,7 +158,7 @@ impl NextSteps {
     /// The steps after a violation of `check`: for a requirement also the search for a setting that keeps it.
     #[must_use]
     pub fn after_violation_of(&self, check: &str) -> NextSteps {
-        if is_requirement(check) { self.with_remedy() } else { self.clone() }
+        if is_requirement(check) && !is_client_requirement(check) { self.with_remedy() } else { self.clone() }
     }
 
     /// The same steps, and the search for a setting that would have helped.

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use trial_sim::judge::{
+    client::is_client_requirement,
     counts::StoreTotal,
     group_lag::GroupLag,
     losses::{LostRecords, UnconfirmedLoss},
@@ -10,7 +11,7 @@ use trial_sim::judge::{
 };
 
 use super::{
-    Summary, Verdict, clients,
+    Summary, Verdict, client_findings, clients,
     commands::{self, NextSteps},
     failure, goals, programs,
     summary::Broken,
@@ -167,7 +168,9 @@ fn remarks(summary: &Summary) -> String {
         let others =
             summary.against.iter().filter(|it| !["no_loss", "lag", "no_excuse"].contains(&it.check.as_str()));
         out.push_str(&lost(summary));
-        others.for_each(|it| out.push_str(&remark(&it.headline)));
+        // The report of a failure has them above.
+        let is_told = |it: &Broken| summary.verdict == Verdict::Fail && is_client_requirement(&it.check);
+        others.filter(|it| !is_told(it)).for_each(|it| out.push_str(&remark(&it.headline)));
         out.push_str(&lagging(summary));
     }
     summary.excuse_lines().iter().for_each(|it| out.push_str(&remark(it)));
@@ -180,6 +183,7 @@ fn remarks(summary: &Summary) -> String {
             "not judged: {checks} must look into a server. files/ has the servers' logs"
         )));
     }
+    client_findings::settings(&summary.client_settings).for_each(|it| out.push_str(&remark(&it)));
     out.push_str(&unconfirmed(summary));
     out.push_str(&given_up(summary));
     out.push_str(&counted_in_stores(summary));
@@ -302,7 +306,11 @@ fn objections(summary: &Summary, objection: &str, next: &NextSteps) -> String {
     };
     out += &remark(&format!("To make this a failure: {option}"));
     // A command that is to be pasted stays on one line.
-    out + &next.remedy().map_or(String::new(), |it| format!("       What would have helped: {it}\n"))
+    let has_remedy = !summary.against.iter().all(|it| is_client_requirement(&it.check));
+    out + &next
+        .remedy()
+        .filter(|_| has_remedy)
+        .map_or(String::new(), |it| format!("       What would have helped: {it}\n"))
 }
 
 /// The argument of `--require` that makes a run fail in which this stands against a pass. `clients` is what they got.

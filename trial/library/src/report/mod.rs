@@ -6,6 +6,7 @@ pub mod summary;
 pub mod commands;
 pub mod human;
 pub mod clients;
+pub mod client_findings;
 mod mirror;
 pub mod failure;
 pub mod programs;

@@ -3,7 +3,7 @@
 use trial_sim::check::{self, Label};
 
 use super::{
-    Summary,
+    Summary, client_findings,
     commands::{NextSteps, is_requirement},
     failure::{self, paragraph},
     processes::ProcessNote,
@@ -26,6 +26,7 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
     let sections = [
         failure::title(summary, main, 4),
         [details(summary, main), history(summary), others(summary, main)].concat(),
+        client_findings::lines(summary.client_findings.iter().filter(|it| it.headline != main.headline)),
         cause(summary, main),
         [schedule(summary, scenario, main), checks(summary)].concat(),
     ];

@@ -227,6 +227,9 @@ pub struct Summary {
     /// What the Kafka clients of programs did wrong, the earliest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_findings: Vec<trial_sim::judge::client::ClientFinding>,
+    /// The configs that the requests of programs show.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub client_settings: trial_sim::judge::client::ClientSettings,
     /// The checks that cannot judge Apache Kafka's servers, in a run on them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_judged: Vec<String>,
@@ -336,6 +339,7 @@ impl Summary {
             not_judged: of_model.into_iter().filter(|it| !checks.contains(it)).map(String::from).collect(),
             of_programs: if run.complete { remarks_on(run, verdict) } else { Vec::new() },
             client_findings: run.programs.findings.clone(),
+            client_settings: run.programs.settings.clone(),
             files_read: run.programs.files_read.iter().cloned().collect(),
             trace: None,
         }

@@ -124,10 +124,14 @@ fn worse(one: u8, other: u8) -> u8 {
 fn add(all: &mut Vec<ScenarioRuns>, ran: &ScenarioRuns) {
     match all.iter_mut().find(|known| known.name == ran.name && known.file == ran.file) {
         Some(known) => {
-            for it in &ran.against {
-                match known.against.iter_mut().find(|other| other.requirement == it.requirement) {
-                    Some(other) => other.runs += it.runs,
-                    None => known.against.push(it.clone()),
+            for (all, more) in
+                [(&mut known.against, &ran.against), (&mut known.client_findings, &ran.client_findings)]
+            {
+                for it in more {
+                    match all.iter_mut().find(|other| other.requirement == it.requirement) {
+                        Some(other) => other.runs += it.runs,
+                        None => all.push(it.clone()),
+                    }
                 }
             }
             if let Some(it) = &ran.inconclusive {

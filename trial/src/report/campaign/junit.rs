@@ -52,6 +52,9 @@ fn suite(summary: &CampaignSummary, ran: &ScenarioRuns) -> TestSuite {
         let why = format!("not required, and broken by {runs} runs; with seed {seed}, {headline}");
         TestCase::of(requirement, Outcome::Skipped, why)
     }));
+    let findings = ran.client_findings.iter().zip(ran.finding_lines());
+    let findings = findings.filter(|it| !ran.checks.contains(&it.0.requirement));
+    cases.extend(findings.map(|(it, why)| TestCase::of(&it.requirement, Outcome::Skipped, why)));
     let outcome = if ran.is_inconclusive() { Outcome::Undecided } else { Outcome::Skipped };
     cases.extend(ran.why_inconclusive().map(|why| TestCase::of("verdict", outcome, why)));
     cases.extend(ran.why_unchecked().map(|why| TestCase::of("results", Outcome::Skipped, why)));

@@ -148,6 +148,9 @@ pub struct ScenarioRuns {
     /// What stands against the runs that passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub against: Vec<Objection>,
+    /// What the clients of programs did wrong, in runs that passed or failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub client_findings: Vec<Objection>,
     /// The runs that have tested nothing, with the reason of one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inconclusive: Option<Objection>,
@@ -171,6 +174,16 @@ impl ScenarioRuns {
         let Objection { runs, seed, headline, .. } = self.inconclusive.as_ref()?;
         let (runs, all) = (grouped(*runs), grouped(self.runs));
         Some(format!("{runs} of {all} runs of {} are inconclusive: with seed {seed}, {headline}", self.name))
+    }
+
+    fn finding_lines(&self) -> impl Iterator<Item = String> {
+        self.client_findings.iter().map(|Objection { requirement, runs, seed, headline }| {
+            let (runs, all) = (grouped(*runs), grouped(self.runs));
+            format!(
+                "{runs} of {all} runs of {} have a finding of `{requirement}`: with seed {seed}, {headline}",
+                self.name
+            )
+        })
     }
 
     fn why_unchecked(&self) -> Option<String> {
@@ -394,6 +407,7 @@ impl CampaignSummary {
                 ran.name
             )
         })
+        .chain(self.scenarios.iter().flat_map(ScenarioRuns::finding_lines))
         .chain(self.scenarios.iter().flat_map(|ran| [ran.why_inconclusive(), ran.why_unchecked()]).flatten())
         .collect()
     }
@@ -583,6 +597,7 @@ pub(crate) mod tests {
             took_ms: 20_000,
             checks: vec!["acked_records_are_readable".into(), "no_panics".into()],
             against: Vec::new(),
+            client_findings: Vec::new(),
             inconclusive: None,
             unchecked: 0,
         };

@@ -298,6 +298,12 @@ impl Campaign {
         let mut seen = BTreeSet::new();
         findings.retain(|finding| seen.insert(finding.clone()));
         let mut against = objections(&run.against, &run.excused);
+        // A finding is counted whether or not it is required.
+        for it in &run.programs.findings {
+            if against.iter().all(|known| known.0 != it.requirement) {
+                against.push((it.requirement.clone(), it.headline.clone()));
+            }
+        }
         match untested(scenario, &run) {
             Some(why) => against.push((INCONCLUSIVE.into(), why)),
             None => against.extend(run.programs.is_unchecked.then(|| (NOT_CHECKED.into(), UNCHECKED.into()))),

@@ -1,5 +1,7 @@
 //! Checks what a scenario requires: does each requirement have a limit, and name a client that exists?
 
+use trial_sim::judge::client::is_client_requirement;
+
 use super::{Checker, Problem};
 use crate::scenario::{
     aliases::standard_name,
@@ -39,6 +41,8 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
         );
         it.report_at(at, title, "is judged at the end, when everything is read again");
     }
+    let is_of_programs = matches!(requirement, Requirement::NoRefusals | Requirement::NoRewinds)
+        || is_client_requirement(requirement.info().name);
     match requirement {
         Requirement::Wait(limits) => wait(it, limits, at.key("wait")),
         Requirement::Lag(limits) => lag(it, limits, at.key("lag")),
@@ -58,22 +62,14 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
                 "needs an `admin`",
             );
         }
-        Requirement::NoRefusals | Requirement::NoRewinds if !it.scenario.starts_commands() => {
+        _ if is_of_programs && !it.scenario.starts_commands() => {
             let title = format!(
                 "`{}` always holds: this scenario has no program",
                 standard_name(requirement.info().name)
             );
             it.report_at(at, title, "needs a `program`");
         }
-        Requirement::NoLoss
-        | Requirement::NoKafkaBugs
-        | Requirement::NoExcuse(_)
-        | Requirement::NoRefusals
-        | Requirement::NoRewinds
-        | Requirement::NoRepeats
-        | Requirement::NoGaps
-        | Requirement::ControllerGap(_)
-        | Requirement::NoFailedSteps => {}
+        _ => {}
     }
 }
 

@@ -1,0 +1,132 @@
+//! What can keep a correct client from its work, and since when nothing does.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use trial_model::{
+    event::Exchange,
+    protocol::ErrorCode,
+    time::Instant,
+    units::{NodeId, NodeSet},
+};
+
+use super::{
+    process::is_rebalance,
+    rule::{Context, live_leader},
+};
+use crate::{
+    judge::{scene::Scene, state::Partition},
+    trace::{names::VERIFY, world_event::WorldEvent},
+};
+
+/// A client may be blocked by a request of this age. The end is librdkafka's `socket.timeout.ms`, twice that of Java.
+const BLOCKING: std::ops::Range<Duration> = Duration::from_secs(2)..Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct Obstacles {
+    /// The faults that last, and their nodes.
+    active: Vec<(String, NodeSet)>,
+    /// Until when a fault, a quota or a refusal has hit each node.
+    hindered: BTreeMap<NodeId, Instant>,
+    /// When any fault last worked, a partition could not be written, or a program was down.
+    disturbed: Instant,
+}
+
+impl Obstacles {
+    pub(super) fn hinder(&mut self, node: NodeId, until: Instant) {
+        let known = self.hindered.entry(node).or_default();
+        *known = until.max(*known);
+    }
+
+    pub(super) fn disturb(&mut self, at: Instant) {
+        self.disturbed = at;
+    }
+
+    pub(super) fn world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
+        let nodes = match event {
+            WorldEvent::FaultBegan { id, .. } if scene.setup.hiccups.contains(id) => return,
+            WorldEvent::FaultBegan { id, nodes } => {
+                let nodes = nodes.clone().unwrap_or_default();
+                if scene.setup.lasting.contains(id) && !nodes.is_empty() {
+                    self.active.push((id.clone(), nodes.clone()));
+                }
+                nodes
+            }
+            WorldEvent::FaultEnded { id } => match self.active.iter().position(|it| it.0 == *id) {
+                Some(place) => self.active.remove(place).1,
+                None => return,
+            },
+            WorldEvent::PhaseBegan(_) if scene.at > Instant::ZERO => return self.active.clear(),
+            _ => return,
+        };
+        self.disturbed = scene.at;
+        nodes.iter().for_each(|node| self.hinder(node, scene.at));
+    }
+
+    pub(super) fn response(&mut self, at: Instant, node: NodeId, response: &Exchange) {
+        use ErrorCode::{
+            ConcurrentTransactions, CoordinatorLoadInProgress, CoordinatorNotAvailable, UnstableOffsetCommit,
+        };
+        let must_wait = |it: ErrorCode| {
+            it.is_denial()
+                || matches!(
+                    it,
+                    ConcurrentTransactions
+                        | CoordinatorLoadInProgress
+                        | CoordinatorNotAvailable
+                        | UnstableOffsetCommit
+                )
+        };
+        if let Some(millis) =
+            response.fields.throttle_ms.or(response.error().is_some_and(must_wait).then_some(0))
+        {
+            self.hinder(node, at + Duration::from_millis(millis.into()));
+        }
+    }
+
+    /// A consumer may wait for any partition that it writes or commits to, and for any other program, such as its database.
+    pub(super) fn tick(&mut self, scene: Scene<'_>) {
+        let is_unavailable = |it: &Partition| {
+            let lacks_replicas = it.truth.as_ref().map(|state| state.isr.len() < it.min_insync());
+            !it.deleted && lacks_replicas.is_some_and(|lacks| lacks || live_leader(scene, it).is_none())
+        };
+        let is_down = |node: &NodeId| {
+            *node != VERIFY && scene.cluster.process(*node).is_some_and(|it| it.lives > 0 && !it.is_running())
+        };
+        if !self.active.is_empty()
+            || scene.setup.programs.iter().any(is_down)
+            || scene.cluster.partitions.iter().any(is_unavailable)
+        {
+            self.disturbed = scene.at;
+        }
+    }
+}
+
+impl Context<'_> {
+    /// Since when no fault has hit the program itself, and no broker has made it wait.
+    pub(super) fn unhindered_since(self) -> Instant {
+        let Scene { at, node, .. } = self.scene;
+        match self.obstacles.active.iter().any(|it| it.1.contains(node)) {
+            true => at,
+            false => self.obstacles.hindered.get(&node).map_or(Instant::ZERO, |until| at.min(*until)),
+        }
+    }
+
+    /// Since when that holds, and the whole cluster is available. It is now while the program waits for a response.
+    pub(super) fn calm_since(self) -> Instant {
+        let now = self.scene.at;
+        let blocks =
+            |(at, it): &(Instant, Exchange)| is_rebalance(it.api) || BLOCKING.contains(&now.since(*at));
+        match self.process.pending.values().any(|it| blocks(it) && !is_long_poll(now, it)) {
+            true => now,
+            false => self.unhindered_since().max(self.obstacles.disturbed),
+        }
+    }
+}
+
+/// A fetch within its `fetch.max.wait.ms` blocks nothing.
+pub(super) fn is_long_poll(now: Instant, (at, request): &(Instant, Exchange)) -> bool {
+    request
+        .fields
+        .max_wait_ms
+        .is_some_and(|wait| now.since(*at) < Duration::from_millis(wait.into()) + BLOCKING.start)
+}

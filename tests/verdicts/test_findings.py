@@ -1,0 +1,94 @@
+"""Each finding about a client, with the planted bug of its witness in scenarios/gate, and with the correct client."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+GATE = Path(__file__).parents[2] / "scenarios/gate"
+EVIDENCE = {
+    "no_stalls": r"app stalls at orders-0 @\d+ for .* FETCH #\d+ to broker-1 .* high watermark",
+    "no_stale_brokers": r"app keeps trying the dead broker-1 .* broker-2 is the leader of orders-0 .* was refused",
+    "no_skipped_offsets": r"app skips orders-0 @(\d+)\.\.(\d+) .* from @\1 .* from @\2 .* auto.offset.reset",
+    "no_unfetched_commits": r"app commits orders-0 @\d+ .* has not fetched @(\d+) .* from @\1 on .* OFFSET_COMMIT #",
+    "no_zombie_commits": r"app-2 commits orders-0 .* lost that partition to app-1 .* was accepted",
+    "no_sequence_reuse": r"app reuses sequence number .* REQUEST_TIMED_OUT; the leader appended the batch at @",
+    "no_busy_retries": r"app reconnects to broker-1 without backoff: 149 attempts",
+    "no_missed_heartbeats": r"app sends no heartbeat to group ledger .* \(session timeout 6.0 s\)",
+}
+
+
+@dataclass
+class Witness:
+    """Runs changed copies of the witnesses."""
+
+    folder: Path
+
+    def trial(self, words: str, code: int = 0) -> str:
+        typed = [os.environ["TRIAL"], *words.split(), "--no-ci", "--out=../out"]
+        ended = subprocess.run(typed, cwd=self.folder, capture_output=True, text=True, check=False)
+        assert ended.returncode == code, ended.stdout + ended.stderr
+        return " ".join((ended.stdout + ended.stderr).split())
+
+    def write(self, name: str, mode: str | None = None, **changes: object) -> None:
+        scenario = json.loads((GATE / f"{name}.scenario.json").read_text())
+        del scenario["expect"], scenario["require"]
+        if mode is not None:
+            scenario["workload"][-1]["program"]["run"][-1] = mode
+        (self.folder / "it.scenario.json").write_text(json.dumps({**scenario, "name": "it", **changes}))
+
+    def result(self) -> Any:
+        return json.loads((self.folder / "../out/latest/result.json").read_text())
+
+    def findings(self) -> list[str]:
+        return [it["requirement"] for it in self.result().get("client_findings", [])]
+
+
+def witness(folder: Path, name: str, mode: str | None = None, **changes: object) -> Witness:
+    shutil.copy(GATE / "client.py", folder)
+    it = Witness(folder)
+    it.write(name, mode, **changes)
+    return it
+
+
+@pytest.mark.parametrize("name", EVIDENCE)
+def test_a_planted_bug_is_found_and_its_fix_is_not(folder: Path, name: str) -> None:
+    it = witness(folder, name)
+    report = it.trial(f"run it --require {name}", 1)
+    assert f"FAIL {name}" in report
+    assert re.search(EVIDENCE[name], report), report
+    first = it.result()["client_findings"][0]
+    assert first["requirement"] == name
+    assert 8e9 < first["at"] < 22e9
+    it.write(name, "fixed")
+    it.trial("run it --require no_client_findings")
+    assert it.findings() == []
+
+
+def test_a_finding_fails_a_run_only_if_it_is_required(folder: Path) -> None:
+    it = witness(folder, "no_skipped_offsets")
+    report = it.trial("run it --require no_stalls")
+    assert "PASS but app skips orders-0" in report
+    assert "To make this a failure: --require no_skipped_offsets" in report
+    assert "isolation.level=read_committed" in report
+    assert it.result()["client_settings"]["app"]["session.timeout.ms"] == ["6000"]
+    assert "FAIL no_client_findings" in it.trial("run it --require no_client_findings", 1)
+
+
+def test_another_failure_shows_the_finding_in_its_report_explanation_and_campaign(folder: Path) -> None:
+    it = witness(folder, "no_skipped_offsets", require=["no_gaps"])
+    for text in it.trial("run it", 1), it.trial("explain it --runs 0 --forks 0"):
+        assert re.search(EVIDENCE["no_skipped_offsets"], text), text
+    campaign = it.trial("fuzz it --seeds 2 --nemesis none --shrink-time 0s", 1)
+    assert "2 of 2 runs of it have a finding of `no_skipped_offsets`" in campaign
+
+
+def test_a_requirement_about_clients_needs_a_program(folder: Path) -> None:
+    it = witness(folder, "no_stalls", workload=[{"producer": {"name": "feed", "topic": "orders", "rate": "1/s"}}])
+    assert "this scenario has no program" in it.trial("run it --require no_stalls", 2)

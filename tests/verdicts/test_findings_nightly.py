@@ -1,0 +1,83 @@
+"""What looks like a finding and is none, and further forms of the findings."""
+
+from pathlib import Path
+
+import pytest
+from test_findings import witness
+
+LONG = {"chaos": "90s", "settle": "20s"}
+
+
+def fault(action: object, lasts: str) -> list[object]:
+    return [{"id": "it", "when": {"at": "9s"}, "do": action, "for": lasts}]
+
+
+@pytest.mark.parametrize("habit", ["pauses", "seeks_to_end", "peeks", "leaves", "closes"])
+def test_a_habit_is_no_finding(folder: Path, habit: str) -> None:
+    witness(folder, "no_stalls", habit, faults=[], phases=LONG).trial("run it --require no_client_findings")
+
+
+@pytest.mark.parametrize(
+    "action",
+    [
+        {"pause": {"node": "app"}},
+        {"cut": {"sides": [["app"], ["all:brokers"]]}},
+        {"cut": {"sides": [["app"], ["broker-1"]]}},
+        {"crash": {"node": "all:brokers"}},
+        {"pause": {"node": "all:brokers"}},
+        {"clock_offset": {"node": "app", "by": "-1h"}},
+    ],
+)
+def test_a_long_fault_is_no_finding(folder: Path, action: object) -> None:
+    it = witness(folder, "no_stalls", "fixed", faults=fault(action, "75s"), phases=LONG)
+    it.trial("run it --require no_client_findings")
+
+
+@pytest.mark.parametrize(
+    ("change", "event"),
+    [
+        ('topology.topics.0.config={"retention.ms":3000,"segment.bytes":1500}', "log.start"),
+        ('topology.topics.0.config={"cleanup.policy":"compact","segment.bytes":1500}', "log.cleaned"),
+        ('workload.0.producer.transactions={"for":"1s","abort":0.5}', "txn.marker"),
+    ],
+)
+def test_offsets_without_records_are_not_skipped(folder: Path, change: str, event: str) -> None:
+    it = witness(folder, "no_stalls", "pauses", faults=[], phases=LONG)
+    changes = [change, 'workload.0.producer.keys={"cycle":{"count":3}}']
+    changes.append("topology.broker_config[log.retention.check.interval.ms]=1000")
+    it.trial("run it --require no_client_findings --set " + " --set ".join(changes))
+    assert it.result()["events"][event] > 0
+
+
+def test_the_sequence_number_of_a_rejected_batch_is_free(folder: Path) -> None:
+    it = witness(folder, "no_sequence_reuse", "fixed", faults=[])
+    report = it.trial('run it --require no_client_findings --set topology.topics.0.config={"max.message.bytes":100}')
+    assert "29 acknowledged" in report
+    assert "app uses acks=all, enable.idempotence=true, request.timeout.ms=1000" in report
+
+
+def test_verify_has_no_findings(folder: Path) -> None:
+    verify = {"run": ["python3", "-S", "client.py", "produce", "forgets_sequence"]}
+    it = witness(folder, "no_sequence_reuse", "forgets_sequence", faults=[], verify=verify)
+    it.trial("run it")
+    assert [found["program"] for found in it.result()["client_findings"]] == ["app"]
+
+
+def test_a_producer_stalls(folder: Path) -> None:
+    it = witness(folder, "no_sequence_reuse", "stalls", phases=LONG)
+    assert "app sends no record for" in it.trial("run it --require no_stalls", 1)
+
+
+def test_a_consumer_stalls_although_it_fetches(folder: Path) -> None:
+    assert "it got these records" in witness(folder, "no_stalls", "refetches").trial("run it --require no_stalls", 1)
+
+
+def test_a_consumer_keeps_a_dead_coordinator(folder: Path) -> None:
+    faults = fault({"crash": {"node": "leader:__consumer_offsets-0"}}, "35s")
+    it = witness(folder, "no_stale_brokers", "keeps_coordinator", faults=faults)
+    assert "is the coordinator of group ledger" in it.trial("run it --require no_stale_brokers", 1)
+
+
+def test_a_consumer_repeats_a_request_without_backoff(folder: Path) -> None:
+    it = witness(folder, "no_busy_retries", "hammers", faults=[])
+    assert "app retries FETCH after OFFSET_OUT_OF_RANGE" in it.trial("run it --require no_busy_retries", 1)
