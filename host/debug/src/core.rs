@@ -1,6 +1,7 @@
 //! Writes a process as an ELF core file, with a thread for each of the program's, and without the loader.
 
 use std::{
+    collections::BTreeSet,
     ffi::OsStr,
     fs::{self, File},
     io,
@@ -103,7 +104,7 @@ fn thread_notes(thread: &ThreadState) -> Vec<u8> {
 }
 
 /// Debuggers begin with the first thread.
-fn notes(view: &ProcessView, regions: &[&MemoryRegion], running: Option<i32>) -> Vec<u8> {
+fn notes(view: &ProcessView, regions: &[MemoryRegion], running: Option<i32>) -> Vec<u8> {
     let mut threads: Vec<_> = view.state.threads.iter().collect();
     let command: Vec<u8> = stacks::command(view).bytes().take(79).collect();
     let process =
@@ -141,6 +142,28 @@ fn real_library_names(view: &ProcessView, modules: &Modules) -> (Vec<u8>, Vec<(u
     (names, pointers)
 }
 
+/// The program's readable mappings. `jhsdb` rejects one that spans two segments of a library.
+fn segments(view: &ProcessView, modules: &Modules) -> Vec<MemoryRegion> {
+    let starts = modules
+        .all(view)
+        .flat_map(|(module, bias)| module.segment_starts().into_iter().map(move |it| it.wrapping_add(bias)));
+    let (starts, mut all) = (BTreeSet::from_iter(starts), Vec::new());
+    for region in
+        view.regions.iter().filter(|it| it.range.end <= SCRATCH.start && it.permissions.starts_with('r'))
+    {
+        let mut start = region.range.start;
+        for &end in starts.range(start + 1..region.range.end).chain([&region.range.end]) {
+            all.push(MemoryRegion {
+                range: start..end,
+                offset: region.offset + start - region.range.start,
+                ..region.clone()
+            });
+            start = end;
+        }
+    }
+    all
+}
+
 /// Zeros become holes. Private memory that was never touched is not even read.
 fn copy_region(view: &ProcessView, region: &MemoryRegion, file: &File, offset: u64) -> io::Result<()> {
     const PRESENT_OR_SWAPPED: u8 = 0xc0;
@@ -169,8 +192,7 @@ pub(crate) fn write(
     running: Option<i32>,
     path: &Path,
 ) -> io::Result<()> {
-    let is_dumped = |it: &&MemoryRegion| it.range.end <= SCRATCH.start && it.permissions.starts_with('r');
-    let regions: Vec<_> = view.regions.iter().filter(is_dumped).collect();
+    let regions = segments(view, modules);
     let (notes, (names, pointers)) = (notes(view, &regions, running), real_library_names(view, modules));
     let count = u16::try_from(regions.len() + 2)
         .map_err(|_| io::Error::other("the process has too many mappings"))?;
@@ -186,7 +208,7 @@ pub(crate) fn write(
     let _ = fs::remove_file(path);
     let file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
     let load = |flags: u32| u64::from(abi::PT_LOAD) | u64::from(flags) << 32;
-    for region in regions {
+    for region in &regions {
         let (MemoryRegion { range, permissions, .. }, size) = (region, region.range.end - region.range.start);
         let flags = permissions
             .chars()

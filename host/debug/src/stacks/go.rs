@@ -66,7 +66,7 @@ fn parse(traceback: &str, thread: &Thread) -> Vec<Thread> {
         let is_internal = |it: &Frame| it.function.trim_start_matches("created by ").starts_with("runtime.");
         match frames.iter().all(is_internal) {
             true => frames.retain(|it| !it.function.starts_with("runtime.go")),
-            false => frames.retain(|it| !is_internal(it)),
+            false => frames.retain(|it| !is_internal(it) && !it.function.contains(".gowrap")),
         }
         Some(Thread {
             id: if is_own { thread.id } else { 0 },

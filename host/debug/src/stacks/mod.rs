@@ -140,6 +140,9 @@ pub(crate) fn command(view: &ProcessView) -> String {
     text::plain(String::from_utf8_lossy(&view.state.arguments).replace('\0', " ").trim(), 100)
 }
 
+/// `xor eax, eax` and `ret`.
+const SUCCEED: &[u8] = &[0x31, 0xc0, 0xc3];
+
 /// Calls the functions of a runtime on one thread of a new copy. After a call has failed, all fail.
 struct Caller<'a> {
     copy: ProcessCopy,
@@ -169,6 +172,14 @@ impl<'a> Caller<'a> {
 
     fn write(&self, address: u64, bytes: &[u8]) -> Option<u64> {
         self.copy.view.memory.write_all_at(bytes, address).ok().and(Some(address))
+    }
+
+    /// Replaces the code of functions of one library.
+    fn patch(&self, patches: &[(&str, &[u8])]) -> Option<()> {
+        let (library, bias) = self.modules.at(&self.copy.view, self.address_of(patches.last()?.0)?)?;
+        let mut versions = library.versions(&patches.iter().map(|it| it.0).collect::<Vec<_>>()).into_iter();
+        versions
+            .try_for_each(|(nth, address)| self.write(address.wrapping_add(bias), patches[nth].1).map(drop))
     }
 
     /// Puts bytes and a zero into free memory. Returns their address.

@@ -79,7 +79,7 @@ impl Modules {
         self.all(view).find_map(|(module, bias)| Some(module.export(symbol)?.wrapping_add(bias)))
     }
 
-    /// The frames at each address: more than one if functions were inlined, and none in the loader.
+    /// The frames at each address: several if functions were inlined. The loader and a runtime's unnamed functions have none.
     pub(super) fn frames(&self, view: &ProcessView, addresses: BTreeSet<u64>) -> BTreeMap<u64, Vec<Frame>> {
         let addresses = Vec::from_iter(addresses);
         let mut all = BTreeMap::new();
@@ -104,6 +104,17 @@ impl Module {
         };
         let (name, elf) = (path.rsplit('/').next()?.into(), ElfStream::open_stream(input).ok()?.into());
         Some(Module { name, elf, unwind_tables: OnceCell::new(), functions: OnceCell::new() })
+    }
+
+    /// The first page of each loaded segment.
+    pub fn segment_starts(&self) -> Vec<u64> {
+        self.elf
+            .borrow()
+            .segments()
+            .iter()
+            .filter(|it| it.p_type == abi::PT_LOAD)
+            .map(|it| it.p_vaddr & !4095)
+            .collect()
     }
 
     pub fn has_section(&self, name: &str) -> bool {
@@ -175,7 +186,8 @@ impl Module {
         let dwarf =
             addr2line::Context::from_dwarf(sections.borrow(|it| EndianSlice::new(it, gimli::LittleEndian)));
         let frames = |address| {
-            let symbol = self.function_at(address).unwrap_or_else(|| format!("{address:#x}"));
+            let symbol = self.function_at(address).or_else(|| (!is_runtime).then(|| format!("{address:#x}")));
+            let Some(symbol) = symbol else { return Vec::new() };
             let mut inlined =
                 dwarf.as_ref().ok().and_then(|it| it.find_frames(address).skip_all_loads().ok());
             let mut frames = Vec::new();

@@ -3,7 +3,7 @@
 use trial_loader::{abi::process::AT_ENTRY, line::SCRATCH};
 use trial_programs::ProcessCopy;
 
-use super::{Caller, Frame, Modules, Runtime, Thread};
+use super::{Caller, Frame, Modules, Runtime, SUCCEED, Thread};
 
 pub const NODE: Runtime = Runtime {
     name: "JavaScript",
@@ -15,6 +15,7 @@ pub const NODE: Runtime = Runtime {
 const CURRENT_ISOLATE: &str = "_ZN2v87Isolate13TryGetCurrentEv";
 const REQUEST_INTERRUPT: &str = "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_";
 const HANDLE_SCOPE: &str = "_ZN2v811HandleScopeC1EPNS_7IsolateE";
+const ALLOW_JAVASCRIPT: &str = "_ZN2v87Isolate29AllowJavascriptExecutionScopeC1EPS0_";
 const CURRENT_CONTEXT: &str = "_ZN2v87Isolate17GetCurrentContextEv";
 const NEW_STRING: &str = "_ZN2v86String11NewFromUtf8EPNS_7IsolateEPKcNS_13NewStringTypeEi";
 const COMPILE: &str = "_ZN2v86Script7CompileENS_5LocalINS_7ContextEEENS1_INS_6StringEEEPNS_12ScriptOriginE";
@@ -74,8 +75,16 @@ impl<'a> V8<'a> {
             caller.call(REQUEST_INTERRUPT, &[isolate, SCRATCH.start, 0])?;
             caller.resume(100).filter(|is_interrupted| *is_interrupted)?;
         }
-        let scope = caller.put(&[0; 64])?;
-        caller.call(HANDLE_SCOPE, &[scope, isolate])?;
+        // The threads that help the garbage collector stand, so they must not be waited for.
+        caller.patch(&[
+            ("pthread_mutex_lock", SUCCEED),
+            ("pthread_mutex_unlock", SUCCEED),
+            ("pthread_cond_signal", SUCCEED),
+        ])?;
+        for constructor in [HANDLE_SCOPE, ALLOW_JAVASCRIPT] {
+            let scope = caller.put(&[0; 64])?;
+            caller.call(constructor, &[scope, isolate])?;
+        }
         let context = caller.call(CURRENT_CONTEXT, &[isolate]).filter(|it| *it != 0)?;
         Some(V8 { caller, isolate, context })
     }

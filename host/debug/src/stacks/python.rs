@@ -2,7 +2,7 @@
 
 use trial_programs::ProcessCopy;
 
-use super::{Caller, Frame, Modules, Runtime, Thread};
+use super::{Caller, Frame, Modules, Runtime, SUCCEED, Thread};
 use crate::core::Reader;
 
 pub const PYTHON: Runtime = Runtime {
@@ -17,9 +17,7 @@ pub const PYTHON: Runtime = Runtime {
 
 const RUN: &str = "PyRun_SimpleStringFlags";
 const ATTEMPTS: usize = 6;
-/// `xor eax, eax` and `ret`.
-const SUCCEED: &[u8] = &[0x31, 0xc0, 0xc3];
-/// The same after `mov dword ptr [rdi - 16], 0`. The GIL's flag `locked` lies that far before its condition.
+/// `SUCCEED` after `mov dword ptr [rdi - 16], 0`. The GIL's flag `locked` lies that far before its condition.
 const UNLOCK_GIL: &[u8] = &[0xc7, 0x47, 0xf0, 0, 0, 0, 0, 0x31, 0xc0, 0xc3];
 /// Only one thread of the copy runs, so it takes the GIL and its mutexes from the others.
 const PATCHES: [(&str, &[u8]); 5] = [
@@ -91,10 +89,7 @@ fn add_stacks(process: &mut ProcessCopy, modules: &Modules, threads: &mut Vec<Th
 }
 
 fn run_script(mut caller: Caller<'_>) -> Option<String> {
-    let (library, bias) = caller.modules.at(&caller.copy.view, caller.address_of(PATCHES[4].0)?)?;
-    for (nth, address) in library.versions(&PATCHES.map(|it| it.0)) {
-        caller.write(address.wrapping_add(bias), PATCHES[nth].1)?;
-    }
+    caller.patch(&PATCHES)?;
     let script = format!("__import__('builtins').exec({:?}, {{}})", include_str!("python.py"));
     let script = caller.put(script.as_bytes())?;
     caller.call("PyGILState_Ensure", &[])?;
