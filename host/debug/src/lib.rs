@@ -5,6 +5,8 @@
 mod stacks;
 mod core;
 
+pub use trial_programs::{Report, Snapshot, SnapshotSink};
+
 pub use self::{
     core::{Core, write_core},
     stacks::{Stacks, stacks},

@@ -33,7 +33,7 @@ use std::net::SocketAddrV4;
 pub use disk::{Disk, DiskFault};
 pub use launch::{Launch, ServerLaunch};
 pub use machine::Machine;
-pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot};
+pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};
 pub use sockets::{Ending, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};
 pub use strace::{TracedCall, call_name};

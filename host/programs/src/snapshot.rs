@@ -63,6 +63,9 @@ pub struct Snapshot {
     pub(crate) places: Vec<(PathBuf, PathBuf)>,
 }
 
+/// Takes a snapshot while the world stands.
+pub type SnapshotSink = std::sync::Arc<dyn Fn(io::Result<Snapshot>) + Send + Sync>;
+
 impl Snapshot {
     /// The real path of a file that programs see at `seen`.
     pub fn real_path(&self, seen: &Path) -> PathBuf {

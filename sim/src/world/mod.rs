@@ -22,6 +22,7 @@
 //! - `programs`: the user's own programs.
 //! - `kafka`: Apache Kafka's own servers.
 //! - `visit`: stops the world, for a look into the machine of a program or a server.
+//! - `hang`: a moment at which a program hangs.
 //! - `tally`: the counters.
 
 pub mod clock;
@@ -48,6 +49,7 @@ mod kafka;
 mod kafka;
 #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
 pub mod visit;
+pub mod hang;
 mod slot;
 mod tally;
 
@@ -705,6 +707,8 @@ pub struct ProgramOutcome {
     pub processes: Vec<crate::judge::failure::ProcessRecord>,
     /// A sentence for each program that has not shut down cleanly after SIGTERM.
     pub unclean_shutdowns: Vec<String>,
+    /// For each program that hangs or is silent, the moment.
+    pub hangs: Vec<hang::Hang>,
     /// Their processor time.
     pub cpu: std::time::Duration,
 }

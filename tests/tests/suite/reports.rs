@@ -47,6 +47,7 @@ fn passed() -> Summary {
         waits: Vec::new(),
         timeline: Default::default(),
         not_judged: Vec::new(),
+        hangs: Vec::new(),
         excused: Vec::new(),
         assertions: Default::default(),
         files_read: Default::default(),

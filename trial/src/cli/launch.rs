@@ -88,6 +88,14 @@ impl Launch<'_> {
         self.run_prepared(readers, files, Box::new(|_| ()))
     }
 
+    /// The same for a run that is reported: a program that hangs gets its stacks. All of them are written beside `files`.
+    pub fn run_reported(&self, readers: Vec<Box<dyn Reader>>, files: Option<std::path::PathBuf>) -> Summary {
+        let stacks = super::hangs::HangStacks::default();
+        let (mut summary, _) = self.run_prepared(readers, files.clone(), stacks.preparation());
+        stacks.add_to(&mut summary, self.scenario, files.as_ref().and_then(|it| it.parent()));
+        summary
+    }
+
     /// The same. `prepare` gets the world before it begins.
     pub fn run_prepared(
         &self,

@@ -18,6 +18,7 @@ mod progress;
 
 // Single runs.
 mod launch;
+mod hangs;
 mod nemesis;
 mod require;
 mod event_filter;

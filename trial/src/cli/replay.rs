@@ -1,5 +1,7 @@
 //! `trial replay`: repeats an earlier run or a repro and compares it with the recorded trace.
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod snapshot;
 mod machine_flags;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stop;
@@ -389,7 +391,7 @@ fn run_again(
         without: before.map_or(Vec::new(), |summary| summary.without.clone()),
         bar: progress::shown(common),
     };
-    let mut summary = launch.run(readers).map_err(|why| output.fail(Exit::Usage, &why))?;
+    let mut summary = launch.run_reported(readers, None);
     summary.explain(&recording.scenario);
     if let (Some(_), Some(at), None) = (&summary.because, recording.interrupted_at(), it.until) {
         summary.because = Some(format!("the recorded run was interrupted at {} s", seconds(at.nanos(), 1)));

@@ -227,7 +227,7 @@ fn carry_out(
         without: it.without_check.clone(),
         bar,
     };
-    let (mut summary, _) = launch.run_whole(readers, Some(draft.files()));
+    let mut summary = launch.run_reported(readers, Some(draft.files()));
     let repeat = |scenario: &Scenario| {
         Launch { scenario, without: launch.without.clone(), ..launch }.run_whole(Vec::new(), None).0
     };

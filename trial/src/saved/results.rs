@@ -6,20 +6,28 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use trial_library::saved::logs::LOGS;
+use trial_library::{report::hangs::STACKS, saved::logs::LOGS};
 
 use super::findings::is_run_file;
 
 /// The files in the directory of a run.
-const OF_RUN: &[&str] =
-    &["scenario.json", "result.json", "report.txt", "trace.jsonl.zst", "view.html", VARIABLES, ".gitignore"];
+const OF_RUN: &[&str] = &[
+    "scenario.json",
+    "result.json",
+    "report.txt",
+    "trace.jsonl.zst",
+    STACKS,
+    "view.html",
+    VARIABLES,
+    ".gitignore",
+];
 /// The files in the directory of a campaign.
 const OF_CAMPAIGN: &[&str] =
     &["summary.json", "summary.md", "junit.xml", "view.html", VARIABLES, ".gitignore"];
 /// The file of a run or campaign with the values of `--env NAME=VALUE`.
 pub const VARIABLES: &str = ".variables.json";
 /// The files in a bucket of a campaign.
-const OF_BUCKET: &[&str] = &["repro.json", "found.json", "report.txt", "seeds.txt", "view.html"];
+const OF_BUCKET: &[&str] = &["repro.json", "found.json", "report.txt", "seeds.txt", STACKS, "view.html"];
 /// If an unfinished result did not change for this long, its process has died.
 const ABANDONED: Duration = Duration::from_secs(86_400);
 

@@ -137,7 +137,14 @@ fn of_process(process: &mut ProcessCopy, modules: &Modules, running: Option<i32>
 }
 
 pub(crate) fn command(view: &ProcessView) -> String {
-    text::plain(String::from_utf8_lossy(&view.state.arguments).replace('\0', " ").trim(), 100)
+    let all = String::from_utf8_lossy(&view.state.arguments);
+    // A word is whole or left out: a part of a secret would not be redacted.
+    let mut words: Vec<&str> =
+        all.split('\0').filter(|it| !it.is_empty()).map(|it| if it.len() > 60 { "…" } else { it }).collect();
+    if words.len() > 7 {
+        words.splice(3..words.len() - 3, ["…"]);
+    }
+    text::plain(&words.join(" "), 500)
 }
 
 /// `xor eax, eax` and `ret`.

@@ -16,6 +16,7 @@ const CURRENT_ISOLATE: &str = "_ZN2v87Isolate13TryGetCurrentEv";
 const REQUEST_INTERRUPT: &str = "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_";
 const HANDLE_SCOPE: &str = "_ZN2v811HandleScopeC1EPNS_7IsolateE";
 const ALLOW_JAVASCRIPT: &str = "_ZN2v87Isolate29AllowJavascriptExecutionScopeC1EPS0_";
+const TRACING_CONTROLLER: &str = "_ZN2v88internal7tracing16TraceEventHelper20GetTracingControllerEv";
 const CURRENT_CONTEXT: &str = "_ZN2v87Isolate17GetCurrentContextEv";
 const NEW_STRING: &str = "_ZN2v86String11NewFromUtf8EPNS_7IsolateEPKcNS_13NewStringTypeEi";
 const COMPILE: &str = "_ZN2v86Script7CompileENS_5LocalINS_7ContextEEENS1_INS_6StringEEEPNS_12ScriptOriginE";
@@ -54,12 +55,22 @@ fn add_stacks(process: &mut ProcessCopy, modules: &Modules, threads: &mut Vec<Th
         if !frames.is_empty() {
             (thread.native, thread.frames) = (Vec::new(), frames);
         }
-        if v8.add_suspended(&mut suspended).is_none() {
+        if thread.state != "in exit_group" && v8.add_suspended(&mut suspended).is_none() {
             result = result.and(Err("V8 has not listed all suspended async functions".into()));
         }
     }
     threads.append(&mut suspended);
     result
+}
+
+/// Node has deleted its tracing controller when it exits. Each method of this one returns its own address, where the first
+/// byte says that a category is disabled: the table of methods is the first in `SCRATCH`.
+fn switch_tracing_off(caller: &mut Caller<'_>) -> Option<u64> {
+    let function = caller.address_of(TRACING_CONTROLLER)?;
+    let methods = caller.put([function.to_le_bytes(); 8].as_flattened())?;
+    let controller = caller.put(&methods.to_le_bytes())?;
+    // `mov rax, controller` and `ret`.
+    caller.write(function, &[&[0x48, 0xb8][..], &controller.to_le_bytes(), &[0xc3]].concat())
 }
 
 struct V8<'a> {
@@ -81,6 +92,8 @@ impl<'a> V8<'a> {
             ("pthread_mutex_unlock", SUCCEED),
             ("pthread_cond_signal", SUCCEED),
         ])?;
+        caller.patch(&[("uv_async_send", SUCCEED)]);
+        switch_tracing_off(&mut caller);
         for constructor in [HANDLE_SCOPE, ALLOW_JAVASCRIPT] {
             let scope = caller.put(&[0; 64])?;
             caller.call(constructor, &[scope, isolate])?;

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use serde_json::{Value, json};
+
 use super::{Frame, Origin, ProcessStacks, Stacks, Thread};
 
 const MOST_NAMES: usize = 6;
@@ -73,6 +75,23 @@ impl ProcessStacks {
 }
 
 impl Stacks {
+    /// An array of the processes. Nothing is folded.
+    pub fn to_json(&self) -> Value {
+        let frame = |it: &Frame| {
+            let own = it.origin == Origin::User;
+            json!({ "function": it.function, "file": it.file, "line": it.line, "source": it.source, "own": own })
+        };
+        let thread = |it: &Thread| {
+            let frames: Value = it.frames.iter().map(frame).collect();
+            json!({ "kind": it.kind, "name": it.name, "state": it.state, "marked": it.is_marked, "frames": frames })
+        };
+        let process = |it: &ProcessStacks| {
+            let threads: Value = it.folded().into_iter().flatten().map(thread).collect();
+            json!({ "id": it.id, "command": it.command, "notes": it.notes, "threads": threads })
+        };
+        self.0.iter().map(process).collect()
+    }
+
     /// The lines for a report: of the first stacks, the innermost frame outside the runtime, and the user's innermost.
     pub fn summary(&self) -> Vec<String> {
         let mut groups: Vec<_> = self.0.iter().flat_map(ProcessStacks::folded).collect();

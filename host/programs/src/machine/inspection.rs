@@ -1,13 +1,17 @@
-//! Looks into a machine's processes: between two turns, or in the system call that causes a report.
+//! Looks into a machine's processes: between two turns, in the system call that causes an event, or when they hang.
+//!
+//! The caller makes events of reports only after a turn. So a watched turn keeps a snapshot of each call that may be the
+//! wanted one, and the caller tells afterwards which events came from which call.
 
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, ops::Range};
 
 use trial_loader::line::Turn;
 
 use super::Machine;
-use crate::{Exit, ProcessView, Report, Snapshot, SocketId, Stage, Trouble};
+use crate::{Exit, ProcessView, Report, Snapshot, SnapshotSink, SocketId, Stage};
 
-type Filter = Box<dyn FnMut(&Report) -> bool + Send + Sync>;
+/// The most copies of processes that a turn keeps.
+const MOST_COPIES: usize = 512;
 
 /// What a watched call has caused. Positions count from the last time that the reports were taken.
 #[derive(PartialEq)]
@@ -19,8 +23,16 @@ enum Effect {
 }
 
 pub(super) struct Watch {
-    wants: Filter,
-    /// How many reports the filter has seen, and how many bytes of each socket.
+    /// How many events come before the wanted one.
+    event: usize,
+    may_cause: Box<dyn FnMut(&Report) -> bool + Send + Sync>,
+    sink: SnapshotSink,
+    step: WatchedStep,
+}
+
+#[derive(Default)]
+struct WatchedStep {
+    /// How many reports were looked at, and how many bytes of each socket.
     seen: usize,
     sent: BTreeMap<SocketId, usize>,
     /// Each with the number of its call, which is an index of `snapshots`.
@@ -51,32 +63,46 @@ impl Machine {
         })
     }
 
-    /// Takes a snapshot in each system call that causes a report which `wants` accepts, and numbers these calls. It sees
-    /// `Sent` without the bytes, and `Ended` without the status. The run stays the same.
-    pub fn watch_calls(&mut self, wants: impl FnMut(&Report) -> bool + Send + Sync + 'static) {
-        let (sent, effects, snapshots) = Default::default();
-        self.watch =
-            Some(Watch { wants: Box::new(wants), seen: self.reports.len(), sent, effects, snapshots });
+    /// Gives `on_hang` a snapshot. `looping` is the process that has the turn.
+    pub fn show_hang(&mut self, stage: &Stage, looping: Option<i32>) {
+        if let Some(sink) = self.on_hang.clone() {
+            sink(self.snapshot_in_turn_of(stage, looping.unwrap_or(0)));
+        }
     }
 
-    /// Ends the watch. Returns the snapshots, by the numbers of their calls.
-    pub fn end_watch(&mut self) -> Vec<io::Result<Snapshot>> {
-        self.watch.take().map(|it| it.snapshots).unwrap_or_default()
+    /// Gives `sink` a snapshot from within the system call that causes an event, if a call does. `event` counts from the
+    /// next step on. `may_cause` sees each report once: `Sent` without the bytes, `Ended` without the status.
+    pub fn watch_for_event(
+        &mut self,
+        event: usize,
+        may_cause: impl FnMut(&Report) -> bool + Send + Sync + 'static,
+        sink: SnapshotSink,
+    ) {
+        self.watch =
+            Some(Watch { event, may_cause: Box::new(may_cause), sink, step: WatchedStep::default() });
+    }
+
+    /// A report of this call has given these events of the current step.
+    pub fn note_events(&mut self, call: Option<usize>, events: Range<usize>) {
+        if let Some(call) = call
+            && let Some(mut watch) = self.watch.take_if(|it| events.contains(&it.event))
+        {
+            (watch.sink)(watch.step.snapshots.swap_remove(call));
+        }
+    }
+
+    /// The caller has handled all reports of a step, which has this many events.
+    pub fn end_step(&mut self, events: usize) {
+        let next = |it: Watch| {
+            Some(Watch { event: it.event.checked_sub(events)?, step: WatchedStep::default(), ..it })
+        };
+        self.watch = self.watch.take().and_then(next);
     }
 
     /// A process waits after a call, or before its end.
     pub(super) fn look_at_call(&mut self, stage: &Stage, id: i32, ends: bool) -> io::Result<()> {
-        self.look_at_reports(stage, id, (ends && id == self.first).then_some(Report::Ended(Exit::Code(0))));
-        self.process(id).send(&Turn::default())
-    }
-
-    pub(super) fn look_at_endless_loop(&mut self, stage: &Stage, id: i32) {
-        self.look_at_reports(stage, id, Some(Report::Broken(Trouble::NeverRests)));
-    }
-
-    fn look_at_reports(&mut self, stage: &Stage, id: i32, end: Option<Report>) {
-        let Some(mut watch) = self.watch.take() else { return };
-        let mut sent = BTreeMap::new();
+        let mut watch = self.watch.take().ok_or(io::ErrorKind::InvalidData)?;
+        let (step, mut sent) = (&mut watch.step, BTreeMap::new());
         for report in &self.sockets.reports {
             if let Report::Sent(socket, bytes) = report {
                 *sent.entry(*socket).or_default() += bytes.len();
@@ -86,18 +112,26 @@ impl Machine {
             .reports
             .iter()
             .enumerate()
-            .skip(watch.seen)
+            .skip(step.seen)
             .map(|(nth, it)| (it.clone(), Effect::Report(nth)));
-        let grown = sent.iter().filter(|(socket, end)| watch.sent.get(*socket) != Some(*end));
+        let grown = sent.iter().filter(|(socket, end)| step.sent.get(*socket) != Some(*end));
         let sends =
             grown.map(|(socket, end)| (Report::Sent(*socket, Vec::new()), Effect::Sent(*socket, *end)));
-        let (number, known) = (watch.snapshots.len(), watch.effects.len());
-        let caused = own.chain(sends).chain(end.map(|it| (it, Effect::End)));
-        watch.effects.extend(caused.filter(|it| (watch.wants)(&it.0)).map(|it| (it.1, number)));
-        if watch.effects.len() > known {
-            watch.snapshots.push(self.snapshot_in_turn_of(stage, id));
+        let end = (ends && id == self.first).then_some((Report::Ended(Exit::Code(0)), Effect::End));
+        let caused: Vec<_> = own.chain(sends).chain(end).filter(|it| (watch.may_cause)(&it.0)).collect();
+        let number = step.snapshots.len();
+        if !caused.is_empty() {
+            step.effects.extend(caused.into_iter().map(|it| (it.1, number)));
+            step.snapshots.push(match number * self.processes.len() < MOST_COPIES {
+                true => self.snapshot_in_turn_of(stage, id),
+                false => {
+                    Err(io::Error::other("too many calls come at the same time; choose an earlier event"))
+                }
+            });
         }
-        self.watch = Some(Watch { seen: self.reports.len(), sent, ..watch });
+        (step.seen, step.sent) = (self.reports.len(), sent);
+        self.watch = Some(watch);
+        self.process(id).send(&Turn::default())
     }
 
     /// The reports, each with the number of the watched call that has caused it. The bytes of several calls are one
@@ -107,25 +141,27 @@ impl Machine {
         splits: impl Fn(SocketId) -> bool,
     ) -> Vec<(Report, Option<usize>)> {
         let reports = self.take_reports();
-        let Some(watch) = &mut self.watch else { return reports.into_iter().map(|it| (it, None)).collect() };
-        (watch.seen, watch.sent) = Default::default();
-        let effects = std::mem::take(&mut watch.effects);
-        let call = |effect: Effect| effects.iter().find(|it| it.0 == effect).map(|it| it.1);
+        let Some(watch) = &self.watch else { return reports.into_iter().map(|it| (it, None)).collect() };
+        let call = |effect: Effect| watch.step.effects.iter().find(|it| it.0 == effect).map(|it| it.1);
         let (mut all, mut sent) = (Vec::new(), BTreeMap::<SocketId, usize>::new());
         for (nth, report) in reports.into_iter().enumerate() {
             match report {
                 Report::Sent(socket, bytes) if splits(socket) => {
-                    let (position, mut part) = (sent.entry(socket).or_default(), Vec::new());
-                    for byte in bytes {
-                        part.push(byte);
-                        *position += 1;
-                        if let Some(number) = call(Effect::Sent(socket, *position)) {
-                            all.push((Report::Sent(socket, std::mem::take(&mut part)), Some(number)));
+                    let (position, mut rest) = (sent.entry(socket).or_default(), &bytes[..]);
+                    for (effect, number) in &watch.step.effects {
+                        if let Effect::Sent(of, end) = *effect
+                            && of == socket
+                            && end > *position
+                            && let Some(part) = rest.split_off(..end - *position)
+                        {
+                            all.push((Report::Sent(socket, part.into()), Some(*number)));
+                            *position = end;
                         }
                     }
-                    all.extend((!part.is_empty()).then_some((Report::Sent(socket, part), None)));
+                    *position += rest.len();
+                    all.extend((!rest.is_empty()).then(|| (Report::Sent(socket, rest.into()), None)));
                 }
-                Report::Ended(_) | Report::Broken(_) => all.push((report, call(Effect::End))),
+                Report::Ended(_) => all.push((report, call(Effect::End))),
                 _ => all.push((report, call(Effect::Report(nth)))),
             }
         }

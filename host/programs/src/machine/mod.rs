@@ -52,6 +52,8 @@ pub struct Machine {
     pub cpus: u32,
     tracer: Option<Tracer>,
     watch: Option<inspection::Watch>,
+    /// Gets a snapshot before [`Trouble::NeverRests`], and from [`show_hang`](Machine::show_hang).
+    pub on_hang: Option<crate::SnapshotSink>,
     /// The function and the library of the loop behind [`Trouble::NeverRests`].
     pub stuck_in: String,
 }
@@ -85,6 +87,7 @@ impl Machine {
             cpus: 1,
             tracer: None,
             watch: None,
+            on_hang: None,
             stuck_in: String::new(),
         }
     }
@@ -285,7 +288,7 @@ impl Machine {
             }
             line::Trouble::NeverRests { addresses } => {
                 self.stuck_in = self.process(id).hottest_function(&addresses);
-                self.look_at_endless_loop(stage, id);
+                self.show_hang(stage, Some(id));
                 Trouble::NeverRests
             }
             line::Trouble::TooMuchMemory => Trouble::TooMuchMemory,

@@ -150,7 +150,8 @@ impl Server {
             input => self.connections.hear(input, &mut self.machine.sockets),
         }
         let mut result = Ok(());
-        for report in self.machine.take_reports() {
+        for (report, call) in self.machine.take_reports_with_calls(|_| true) {
+            let first = effects.events.len();
             match report {
                 Report::Printed(line) => self.printed(&line, effects, around),
                 Report::Synced(file) => {
@@ -167,6 +168,7 @@ impl Server {
                     self.connections.carry_out(of_socket, &mut self.machine.sockets, effects, around)
                 }
             }
+            self.machine.note_events(call, first..effects.events.len());
         }
         if !self.process.is_listening && self.machine.sockets.listens(PORT) {
             (self.process.is_listening, self.failed_starts) = (true, 0);
@@ -180,6 +182,7 @@ impl Server {
         if versions {
             self.connections.pass_on(&mut self.machine.sockets, now, effects, around);
         }
+        self.machine.end_step(effects.events.len());
         result.and(self.connections.trouble.take().map_or(Ok(()), |why| Err(Failure::CannotRun(why))))
     }
 

@@ -118,6 +118,11 @@ impl Connections {
         self.forget_all()
     }
 
+    /// Whether a socket's bytes become frames, so that it does not matter in which parts they come.
+    pub fn has_frames(&self, socket: SocketId) -> bool {
+        self.all.values().any(|it| it.socket == socket && !matches!(it.link, Link::Program))
+    }
+
     pub fn end_step(&mut self) {
         self.closing.clear();
     }

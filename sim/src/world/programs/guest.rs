@@ -18,6 +18,7 @@ use super::{
     addresses::{Addresses, address_of},
     assertions,
     connections::Connections,
+    hangs::Hangs,
     keys::{self, Keys},
 };
 use crate::{
@@ -28,7 +29,7 @@ use crate::{
         values::{Size, Span},
     },
     trace::names::VERIFY,
-    world::{network::Arrival, visit::ClockShift},
+    world::{hang::HangSymptom, network::Arrival, visit::ClockShift},
 };
 
 const SIGTERM: i32 = 15;
@@ -67,6 +68,7 @@ pub struct Guest {
     /// Until when it waits for a start, a broker or the end of a session, in the world's time.
     active: Instant,
     refusals: BTreeSet<String>,
+    pub hangs: Hangs,
 }
 
 impl Guest {
@@ -123,6 +125,7 @@ impl Guest {
             is_over: false,
             active: Instant::ZERO,
             refusals: BTreeSet::new(),
+            hangs: Hangs::default(),
         }
     }
 
@@ -207,7 +210,8 @@ impl Guest {
             input => self.connections.hear(input, &mut self.machine.sockets, effects, around),
         }
         let mut result = Ok(());
-        for report in self.machine.take_reports() {
+        for (report, call) in self.machine.take_reports_with_calls(|it| self.connections.has_frames(it)) {
+            let first = effects.events.len();
             match report {
                 Report::Printed(line) => effects
                     .note(Event::ProgramPrinted { line: printable(&line.replace('\t', "    ")).into() }),
@@ -216,14 +220,22 @@ impl Guest {
                 Report::Wrote(file) => effects.note(Event::ProgramWrote { file: printable(&file).into() }),
                 Report::Refused(refusal) => self.connections.refused.extend(told(refusal)),
                 Report::Ended(exit) => self.ended(exit, local, effects, around),
-                Report::Broken(trouble) => result = Err(self.advice(trouble)),
+                Report::Broken(trouble) => {
+                    if trouble == Trouble::NeverRests {
+                        self.note_hang(HangSymptom::EndlessLoop, around);
+                    }
+                    result = Err(self.advice(trouble));
+                }
                 of_socket => {
                     self.connections.carry_out(of_socket, &mut self.machine.sockets, effects, around)
                 }
             }
+            self.machine.note_events(call, first..effects.events.len());
         }
         self.connections.end_step();
         self.report_refusals(effects);
+        self.machine.end_step(effects.events.len());
+        self.hangs.hear(around.now, &effects.events);
         if self.halts && !self.machine.is_running() {
             (self.halts, self.starts_at, effects.halt) = (false, None, Some(HaltReason::Shutdown));
         }
@@ -234,9 +246,11 @@ impl Guest {
         let local = now.monotonic;
         if !self.is_over && self.until.is_some_and(|until| local >= until) {
             (self.is_over, self.starts_at) = (true, None);
+            self.note_hang_at_end(around);
             self.terminate(local);
         }
         if self.killed_at.is_some_and(|at| local >= at) {
+            self.note_hang(HangSymptom::IgnoresSigterm, around);
             self.machine.stop(around.stage);
             return self.ended(Exit::Signal(9), local, effects, around);
         }

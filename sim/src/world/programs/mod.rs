@@ -11,6 +11,7 @@
 //! - `exchanges`: each of them as an event.
 //! - `assertions`: the lines that Antithesis' SDKs write.
 //! - `activity`, `ending`: whether the programs are idle, and what follows then.
+//! - `hangs`: whether a program hangs.
 //! - `interruption`: ctrl-c while a program computes.
 
 mod addresses;
@@ -27,6 +28,7 @@ mod exchanges;
 mod assertions;
 mod activity;
 mod ending;
+mod hangs;
 mod interruption;
 
 use std::path::{Path, PathBuf};
@@ -260,6 +262,7 @@ impl World {
         let Some(mut programs) = self.programs.take() else { return };
         let Programs { guests, stage, keep, .. } = &mut *programs;
         guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
+        self.of_programs.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();
         self.of_programs.files_read = stage.files_read();
         self.of_programs.never_connected =
             guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());

@@ -87,4 +87,9 @@ def ignores() -> None:
     signal.pause()
 
 
+def falls_silent() -> None:
+    socket.create_connection(("kafka", 9092)).sendall(request(1))
+    threading.Event().wait()
+
+
 globals()[sys.argv[1]]()

@@ -135,7 +135,10 @@ pub fn verdict_with(
             out.push_str(&long_waits(summary, summary.main_violation(&scenario.expect)));
             out.push_str(&remarks(summary));
         }
-        _ => out.push_str(&line(summary, scenario, next)),
+        _ => {
+            out.push_str(&line(summary, scenario, next));
+            out.extend(super::hangs::lines(&summary.hangs).into_iter().map(|it| it + "\n"));
+        }
     }
     out.push_str(&format!(
         "       {} events   trace {}",

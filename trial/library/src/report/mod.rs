@@ -4,6 +4,7 @@ pub mod build;
 pub mod origin;
 pub mod summary;
 pub mod commands;
+pub mod hangs;
 pub mod human;
 pub mod clients;
 pub mod client_findings;

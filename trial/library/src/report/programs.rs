@@ -28,6 +28,7 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
         [details(summary, main), history(summary), others(summary, main)].concat(),
         client_findings::lines(summary.client_findings.iter().filter(|it| it.headline != main.headline)),
         cause(summary, main),
+        super::hangs::lines(&summary.hangs),
         [schedule(summary, scenario, main), checks(summary)].concat(),
     ];
     sections.iter().filter(|it| !it.is_empty()).map(|it| it.join("\n") + "\n\n").collect()

@@ -230,6 +230,9 @@ pub struct Summary {
     /// The configs that the requests of programs show.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub client_settings: trial_sim::judge::client::ClientSettings,
+    /// The programs that hang, the surest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hangs: Vec<trial_sim::world::hang::Hang>,
     /// The checks that cannot judge Apache Kafka's servers, in a run on them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_judged: Vec<String>,
@@ -304,6 +307,7 @@ impl Summary {
             excused: run.excused.iter().map(ExcusedCheck::from).collect(),
             decision: None,
             record: crate::explain::RecordSummary::named_by(scenario, run),
+            hangs: super::hangs::of(run, verdict),
             goals: goals
                 .map(|g| Seen { event: g.event.clone(), at_least: g.at_least, seen: g.seen })
                 .collect(),

@@ -162,8 +162,10 @@ fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -
     let options =
         Options { readers: vec![logs], without: campaign.without.clone(), ..single_run::options(scenario) };
     let without = campaign.without.iter().map(|check| CheckName(check)).collect();
-    let run = trial_sim::simulate(scenario, seed.0, options);
+    let stacks = crate::cli::hangs::HangStacks::default();
+    let run = trial_sim::simulate::simulate_prepared(scenario, seed.0, options, stacks.preparation());
     let mut summary = Summary::of(scenario, &run, &Circumstances { without, ..Circumstances::default() });
+    stacks.add_to(&mut summary, scenario, Some(bucket));
     summary.explain(scenario);
     WorkerResponse::Judged(Box::new(summary), None)
 }

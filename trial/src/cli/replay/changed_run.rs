@@ -127,7 +127,7 @@ fn save(
         bar: progress::shown(common),
     };
     let readers = draft.logs(scenario).into_iter().chain([writer]).collect();
-    let (mut summary, _) = launch.run_whole(readers, Some(draft.files()));
+    let mut summary = launch.run_reported(readers, Some(draft.files()));
     summary.explain(scenario);
     let report = |summary: &Summary| single_run::report(summary, scenario, command);
     let place = draft.finish(scenario, &mut summary, command, report, Some(trace))?.place;

@@ -36,8 +36,12 @@ pub(super) fn main(it: &Replay, common: &Common, recording: &Recording, output: 
     let flags = &it.machine;
     let target = |flag, name: &str| Target::find(recording, common, flag, name);
     let mut run = || match flags {
-        MachineFlags { stacks: Some(node), .. } => stands(&target("--stacks", node)?, it, output),
-        MachineFlags { core: Some(node), .. } => stands(&target("--core", node)?, it, output),
+        MachineFlags { stacks: Some(node), .. } => {
+            super::snapshot::stacks(&target("--stacks", node)?, it.at, output)
+        }
+        MachineFlags { core: Some(node), .. } => {
+            super::snapshot::core(&target("--core", node)?, it.at, output)
+        }
 
         MachineFlags { exec: Some(node), .. } => stands(&target("--exec", node)?, it, output),
         MachineFlags { debug, .. } => {

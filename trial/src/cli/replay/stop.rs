@@ -38,7 +38,7 @@ pub(super) struct Stop {
     /// The event, if the moment is one of the node's own.
     pub event: Option<OwnEvent>,
     /// What the moment is, unless the user has named a time.
-    why: Option<String>,
+    pub why: Option<String>,
 }
 
 #[derive(Clone)]

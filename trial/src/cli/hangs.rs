@@ -1,0 +1,90 @@
+//! Takes the stacks of programs that hang, for the report and for `stacks.txt`.
+
+use std::{
+    collections::BTreeMap,
+    path::Path,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use trial_library::report::hangs::{self, SHOWN, STACKS};
+use trial_model::units::NodeId;
+use trial_sim::{judge::failure::redacted, scenario::variables, simulate::Preparation, world::hang::Hang};
+
+use crate::{report::Summary, scenario::Scenario};
+
+/// For each node, the lines for the report and the whole text.
+#[derive(Clone, Default)]
+pub struct HangStacks(Arc<Mutex<BTreeMap<NodeId, (Vec<String>, String)>>>);
+
+impl HangStacks {
+    /// Puts the stacks into the summary, and all of them into `directory`. A hang that only the end of the run has
+    /// revealed costs a replay up to its moment.
+    pub fn add_to(&self, summary: &mut Summary, scenario: &Scenario, directory: Option<&Path>) {
+        for hang in summary.hangs.iter().take(SHOWN).filter(|it| !it.symptom.is_sure()) {
+            self.replay(hang, scenario, summary);
+        }
+        let passed = scenario.passed_variables().into_iter();
+        let secrets: Vec<_> =
+            passed.filter_map(|name| Some((name.into(), variables::value(name)?))).collect();
+        let (taken, mut text) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), String::new());
+        for hang in &mut summary.hangs {
+            let Some((lines, whole)) = taken.get(&hang.node) else { continue };
+            hang.stacks = lines.iter().map(|it| redacted(it, &secrets)).collect();
+            text += &format!("{}\n{}\n", hangs::heading(hang), redacted(whole, &secrets));
+            if directory.is_some_and(|it| std::fs::write(it.join(STACKS), &text).is_ok()) {
+                hang.stacks.push(format!("all threads and frames: {STACKS}, beside report.txt"));
+            }
+        }
+    }
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+impl HangStacks {
+    /// Lets a run take the stacks when a program surely hangs.
+    pub fn preparation(&self) -> Preparation {
+        let all = self.clone();
+        Box::new(move |world| world.on_hang(|node| all.sink(node)))
+    }
+
+    fn sink(&self, node: NodeId) -> trial_debug::SnapshotSink {
+        let all = self.0.clone();
+        Arc::new(move |snapshot| {
+            let texts = match snapshot.map(|mut it| trial_debug::stacks(&mut it)) {
+                Ok(stacks) => (stacks.summary(), stacks.to_string()),
+                Err(error) => (vec![format!("they cannot be taken: {error}")], String::new()),
+            };
+            all.lock().unwrap_or_else(PoisonError::into_inner).insert(node, texts);
+        })
+    }
+
+    fn replay(&self, hang: &Hang, scenario: &Scenario, summary: &Summary) {
+        use trial_sim::world::visit::{AfterVisit, Point, Visit};
+        let (&Hang { node, at, .. }, sink) = (hang, self.sink(hang.node));
+        let visitor = move |visit: &mut Visit<'_>| match visit.point {
+            Point::BeforeInstant(next) if next.0 > at => {
+                if visit.machine.is_running() {
+                    sink(visit.machine.snapshot(visit.stage));
+                }
+                AfterVisit::End
+            }
+            _ => AfterVisit::Continue,
+        };
+        let options = trial_sim::Options {
+            without: summary.without.iter().map(|check| check.0).collect(),
+            progress: Some(Box::new(|_| !super::interrupt::interrupted())),
+            ..Default::default()
+        };
+        let prepare: Preparation = Box::new(move |world| world.visit(node, Box::new(visitor)));
+        trial_sim::simulate::simulate_prepared(scenario, summary.seed.0, options, prepare);
+    }
+}
+
+/// No program runs here.
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+impl HangStacks {
+    pub fn preparation(&self) -> Preparation {
+        Box::new(|_| ())
+    }
+
+    fn replay(&self, _: &Hang, _: &Scenario, _: &Summary) {}
+}
