@@ -1,13 +1,15 @@
 //! Stacks as text. Equal stacks are folded. The marked thread comes first, then those in the user's code.
 
-use std::fmt;
+use std::{cmp::Reverse, fmt};
 
 use serde_json::{Value, json};
 
 use super::{Frame, Origin, ProcessStacks, Stacks, Thread};
 
 const MOST_NAMES: usize = 6;
-const STACKS_IN_SUMMARY: usize = 8;
+const STACKS_IN_SUMMARY: usize = 6;
+/// The states in which Go and the JVM wait for a lock, or for a receiver.
+const BLOCKED: [&str; 5] = ["BLOCKED", "deadlock", "Lock", "semacquire", "chan send"];
 
 /// A program's text for one line of a terminal.
 pub fn plain(text: &str, most: usize) -> String {
@@ -18,10 +20,16 @@ pub fn plain(text: &str, most: usize) -> String {
 }
 
 impl Thread {
-    /// Threads are shown in this order.
-    pub(super) fn rank(&self) -> (bool, Origin, bool) {
-        let origin = self.frames.iter().map(|it| it.origin).min();
-        (!self.is_marked, origin.unwrap_or(Origin::Runtime), origin.is_none())
+    /// Threads are shown in this order. Idle workers come late: they wait for input, in a shallow stack.
+    pub(super) fn rank(&self) -> impl Ord + use<> {
+        let origin = self.frames.iter().map(|it| it.origin).min().unwrap_or(Origin::Runtime);
+        let is_blocked = BLOCKED.iter().any(|it| self.state.contains(it));
+        (!self.is_marked, origin, !is_blocked, Reverse(self.depth()), self.frames.is_empty())
+    }
+
+    /// Counts the frames outside the runtime that have a line.
+    fn depth(&self) -> usize {
+        self.frames.iter().filter(|it| it.origin != Origin::Runtime && it.line > 0).count()
     }
 
     /// The innermost frame outside the runtime, with a line if one has.
@@ -96,8 +104,7 @@ impl Stacks {
     pub fn summary(&self) -> Vec<String> {
         let mut groups: Vec<_> = self.0.iter().flat_map(ProcessStacks::folded).collect();
         groups.sort_by_key(|it| it[0].rank());
-        let telling =
-            groups.iter().take_while(|it| it[0].is_marked || it[0].telling_frame().is_some()).count();
+        let telling = groups.iter().take_while(|it| it[0].is_marked || it[0].depth() > 0).count();
         let mut lines: Vec<String> = self.0.iter().flat_map(|it| it.notes.clone()).collect();
         for group in groups.iter().take(telling.clamp(1, STACKS_IN_SUMMARY)) {
             let (frames, first) = (&group[0].frames, group[0].telling_frame().unwrap_or(0));
