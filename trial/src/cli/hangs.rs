@@ -29,6 +29,11 @@ impl HangStacks {
         let (taken, mut text) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), String::new());
         for hang in &mut summary.hangs {
             let Some((lines, whole)) = taken.get(&hang.node) else { continue };
+            if let Some(focus) = summary.programs.focus.as_mut().filter(|it| it.program == hang.program)
+                && hang.symptom.is_sure()
+            {
+                focus.at = Some(format!("{}s", crate::report::words::seconds(hang.at, 6)));
+            }
             hang.stacks = lines.iter().map(|it| redacted(it, &secrets)).collect();
             text += &format!("{}\n{}\n", hangs::heading(hang), redacted(whole, &secrets));
             if directory.is_some_and(|it| std::fs::write(it.join(STACKS), &text).is_ok()) {

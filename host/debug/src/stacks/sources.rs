@@ -91,17 +91,20 @@ impl<'a> Sources<'a> {
     /// A program may have been compiled elsewhere, and a JVM knows only the name of a file.
     fn own_file(&self, frame: &Frame, real: PathBuf) -> Option<PathBuf> {
         let folder = &self.snapshot.folder;
-        if frame.package.is_none() && real.is_file() {
+        let exists = frame.package.is_none() && real.is_file();
+        if exists && real.starts_with(folder) {
             return Some(real);
         }
-        let named = self.index.get_or_init(|| index(folder)).get(real.file_name()?)?;
-        let fitting = named.iter().filter(|path| match &frame.package {
+        let named = self.index.get_or_init(|| index(folder)).get(real.file_name()?);
+        let fitting = named.into_iter().flatten().filter(|path| match &frame.package {
             Some(package) => package_of(&read(path)) == package,
             // With `-trimpath`, only its version marks a Go module as a library.
             None => {
                 !frame.file.contains("@v") && path.strip_prefix(folder).is_ok_and(|it| real.ends_with(it))
             }
         });
-        fitting.max_by_key(|it| (it.iter().count(), *it)).cloned()
+        let same = fitting.filter(|it| !exists || read(it) == read(&real));
+        let best = same.max_by_key(|it| (it.iter().count(), *it)).cloned();
+        best.or(exists.then_some(real))
     }
 }

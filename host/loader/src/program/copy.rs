@@ -23,9 +23,11 @@ use crate::{
 
 /// A copy ends after this many ticks of CPU time, or this many switches, for one order.
 const MOST_TICKS: u64 = 500;
-const MOST_SWITCHES: u64 = 200_000;
+const MOST_SWITCHES: u64 = 50_000;
 /// After this many yields, a thread is taken to wait for one that is held.
 const MOST_YIELDS: u64 = 100;
+/// A held thread's call about the outside takes this long, so it ends only if the others wait for it.
+const HELD_CALL: u64 = 100 * SLICE;
 
 #[derive(Default)]
 pub struct Visit {
@@ -195,7 +197,13 @@ impl Process {
             | getpid | gettid | getrandom | rt_sigaction | rt_sigprocmask | rt_sigreturn | sigaltstack => {
                 self.dispatch(number, arguments)
             }
-            _ if number == exit || self.visit().held.contains(&current) => Err(Stop::Waits),
+            exit => Err(Stop::Waits),
+            // An error would change its stack. But a JVM waits for a compiler thread that opens a file.
+            _ if self.visit().held.contains(&current)
+                && self.wait_until(self.clock.now + HELD_CALL, Ok(0)).is_err() =>
+            {
+                Err(Stop::Waits)
+            }
             exit_group => end(),
             write if matches!(a, 1 | 2) => {
                 let bytes: Vec<u8> = UserPtr::new(b).read_all(c)?;
