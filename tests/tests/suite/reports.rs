@@ -48,6 +48,8 @@ fn passed() -> Summary {
         timeline: Default::default(),
         not_judged: Vec::new(),
         hangs: Vec::new(),
+        client_findings: Vec::new(),
+        client_settings: Default::default(),
         excused: Vec::new(),
         assertions: Default::default(),
         files_read: Default::default(),
