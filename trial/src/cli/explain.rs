@@ -34,7 +34,7 @@ use crate::{
         document, needed_with, parts_with, show, show_chain, show_rest, turned_with,
     },
     report::{
-        Summary, Verdict,
+        Summary, Verdict, commands,
         human::demand,
         summary::Decision,
         test_report::{self, Outcome, TestCase, TestReport},
@@ -171,7 +171,11 @@ fn search_and_tell(
                 if let (Answer::Record(history), Look::Human) = (&answer, look) {
                     progress.say(&format!("\n{}", record::text(it, subject, history)), output);
                 }
-                let text = known.take(answer, look);
+                let more = match &answer {
+                    Answer::Case(case, _) if look == Look::Human => further_commands(it, subject, case),
+                    _ => String::new(),
+                };
+                let text = known.take(answer, look) + &more;
                 progress.say(&text, output);
             }
             Err(RecvTimeoutError::Timeout) => progress.draw(&known, &effort),
@@ -205,6 +209,13 @@ fn search_and_tell(
         output.note(&format!("{why}: the run was not repeated yet, so its events are not known\n"));
     }
     Ok(if interrupt::interrupted() { Exit::Interrupted } else { Exit::Ok.or(written) })
+}
+
+/// The commands that show more of a program. `replay` needs a seed, and would not repeat a run that options have changed.
+fn further_commands(it: &Explain, subject: &Subject, case: &Case) -> String {
+    let can_replay = !it.options.changes_run() && (subject.saved.is_some() || subject.path.is_dir());
+    let replay = format!("{} replay {}", commands::program(), commands::path(&subject.path));
+    case.program_excerpt().filter(|_| can_replay).map_or(String::new(), |it| it.commands(case, &replay))
 }
 
 /// The parts and the causes of the longest wait, if the failure is one of time.

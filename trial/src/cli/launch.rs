@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::ValueEnum;
+use trial_library::conversation::TroublesReader;
 use trial_model::time::Instant;
 use trial_sim::{
     run::{Engine, Options, Scheduling},
@@ -107,6 +108,7 @@ impl Launch<'_> {
         if logging::wanted() {
             readers.push(Box::new(logging::TracingReader));
         }
+        let troubles = TroublesReader::among(&mut readers, self.scenario);
         let millis = |span: std::time::Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         let (chaos, end) = self.scenario.ends();
         let watch = RunProgress::start(millis(end), millis(chaos), self.bar);
@@ -139,7 +141,9 @@ impl Launch<'_> {
             without: self.without.clone(),
             cut_short,
         };
-        (Summary::of(self.scenario, &run, &around), run)
+        let mut summary = Summary::of(self.scenario, &run, &around);
+        troubles.add_to(&mut summary, self.scenario, &run.names);
+        (summary, run)
     }
 }
 

@@ -91,7 +91,7 @@ impl Verbose {
             self.end_start(at);
         }
         let number = self.chosen.seen();
-        let row = self.rows.remove(&number);
+        let row = self.rows.get(&number).map(Row::to_string);
         if !self.chosen.has_event(at, node, event, names) && row.is_none() {
             return;
         }
@@ -102,7 +102,7 @@ impl Verbose {
             return;
         }
         let column = self.column(Some(node), &names.node_name(node));
-        let text = row.map_or_else(|| event.show(names).to_string(), |it| it.to_string());
+        let text = row.unwrap_or_else(|| event.show(names).to_string());
         let text = if is_conversation(event) { format!("#{number} {text}") } else { text };
         let line = self.line(at, &column, kind.name(), &text);
         self.say(at, line, is_of_start(node, event));
@@ -166,7 +166,12 @@ impl Verbose {
                 | EventKind::LogCleaning
                 | EventKind::LogCleaned
         );
-        repeated && !self.chosen.everything && !self.chosen.filter.names_kind(kind.name())
+        // These would bury the folded requests.
+        let is_work =
+            matches!(kind, EventKind::ProgramFetched | EventKind::ProgramCommitted | EventKind::ProgramWrote);
+        (repeated || is_work && !self.rows.is_empty())
+            && !self.chosen.everything
+            && !self.chosen.filter.names_kind(kind.name())
     }
 
     /// Prints a line. Keeps it back if it belongs to the start of the cluster, and the start is not over.

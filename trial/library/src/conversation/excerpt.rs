@@ -24,7 +24,7 @@ pub fn excerpt(rows: &[Row], moments: &[(NodeId, EventMark)], most: usize) -> Ve
     for (score, place) in &mut scored {
         let row = &rows[*place];
         let before = seen.entry((row.kind, row.is_trouble, row.text.split(' ').next())).or_default();
-        *score -= 5 * *before;
+        *score -= *before * if row.kind == RowKind::Print { 8 } else { 5 };
         *before += 1;
     }
     scored.sort_by_key(|it| Reverse(*it));

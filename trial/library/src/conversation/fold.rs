@@ -7,7 +7,7 @@ use std::{
 
 use trial_model::{
     event::{ConnectionFailure, Event},
-    protocol::ApiKey,
+    protocol::{ApiKey, ErrorCode},
     time::Instant,
     units::NodeId,
 };
@@ -24,9 +24,9 @@ use trial_sim::{
 use super::{
     EventMark, Row, RowKind,
     calls::{Call, Calls},
+    printed::{gist, is_alarm, with_last_values},
     repeats::{Repeats, lane, likeness},
 };
-use crate::report::words::shortened;
 
 /// A row ends at a pause that is this long, and four times as long as its other pauses.
 const PAUSE: Duration = Duration::from_secs(3);
@@ -34,24 +34,6 @@ const PAUSE: Duration = Duration::from_secs(3);
 const FIRST_PAUSE: Duration = Duration::from_secs(12);
 /// A change, such as a new generation, begins a new row. After so many in quick succession they are a loop, and share one.
 const LOOP: u64 = 3;
-/// The width of a printed line in a row.
-const PRINTED: usize = 280;
-
-/// Whether a printed line looks like a warning or an error. The frames of a stack are indented, and do not.
-pub fn is_alarm(line: &str) -> bool {
-    const WORDS: [&str; 10] =
-        ["warn", "warning", "error", "fatal", "severe", "critical", "panic", "fail", "failed", "deadlock"];
-    let words = || line.split(|it: char| !it.is_alphanumeric() && it != '=').filter(|it| !it.is_empty());
-    let words = || words().map(|it| it.strip_prefix("level=").unwrap_or(it)).take(16);
-    let is_among = |word: &str, all: &[&str]| all.iter().any(|it| word.eq_ignore_ascii_case(it));
-    let alarms = |it: &str| is_among(it, &WORDS) || it.ends_with("Error") || it.ends_with("Exception");
-    match line.as_bytes() {
-        // librdkafka begins with the level of syslog.
-        [b'%', level, b'|', ..] => *level <= b'4',
-        [b' ', ..] => false,
-        _ => words().take_while(|it| !is_among(it, &["trace", "debug", "info"])).any(alarms),
-    }
-}
 
 /// A row that can still grow.
 struct OpenRow {
@@ -242,17 +224,6 @@ impl Conversation {
     }
 }
 
-/// `order 3…57` of `order 3` and `order 57`. A long word, such as a time, keeps only its first value.
-fn with_last_values(first: &str, last: &str) -> String {
-    if first.split(' ').count() != last.split(' ').count() {
-        return first.into();
-    }
-    let word = |(first, last): (&str, &str)| {
-        if first == last || first.len() > 10 { first.into() } else { format!("{first}…{last}") }
-    };
-    first.split(' ').zip(last.split(' ')).map(word).collect::<Vec<String>>().join(" ")
-}
-
 fn of_program(mark: EventMark, node: NodeId, event: &Event, names: &RunNames) -> Option<Row> {
     let shown = || event.show(names).to_string();
     let (kind, weight, is_trouble, text) = match event {
@@ -273,7 +244,7 @@ fn of_program(mark: EventMark, node: NodeId, event: &Event, names: &RunNames) ->
                 false if line.starts_with(' ') => 0,
                 false => 28,
             };
-            (RowKind::Print, weight, weight > 50, format!("prints: {}", shortened(line, PRINTED)))
+            (RowKind::Print, weight, weight > 50, format!("prints: {}", gist(line)))
         }
         Event::ProgramSynced { file } => (RowKind::File, 35, false, format!("syncs {file}")),
         // The requests in flight tell of the end of their connection.
@@ -290,17 +261,21 @@ fn of_program(mark: EventMark, node: NodeId, event: &Event, names: &RunNames) ->
 fn weight_of(call: &Call<'_>, is_trouble: bool) -> u8 {
     use ApiKey::*;
     let response = call.response.ok();
+    let error = response.and_then(|it| it.error());
     match call.request.api {
-        _ if is_trouble && response.and_then(|it| it.error()).is_some_and(|it| !it.is_retriable()) => 65,
-        ApiVersions | Metadata | FindCoordinator if is_trouble => 35,
+        _ if error == Some(ErrorCode::ConcurrentTransactions) => 20,
+        ApiVersions if is_trouble => 35,
+        _ if is_trouble && error.is_some_and(|it| !it.is_retriable()) => 65,
+        Metadata | FindCoordinator if is_trouble => 35,
         _ if is_trouble => 55,
         _ if response.is_some_and(|it| it.fields.assigned.is_some()) => 45,
         _ if response.is_some_and(|it| it.fields.error.is_some()) => 0,
         ApiVersions | Authenticate => 0,
+        Fetch | Metadata | FindCoordinator | OffsetForLeaderEpoch if response.is_none() => 5,
         Metadata | FindCoordinator | Heartbeat | ConsumerGroupHeartbeat | ShareGroupHeartbeat => 22,
         AddPartitionsToTxn | AddOffsetsToTxn => 25,
-        Fetch if response.is_none() => 10,
-        Fetch | ShareFetch | JoinGroup => 36,
+        OffsetFetch => 54,
+        Fetch | ShareFetch | JoinGroup | ListOffsets => 36,
         _ => 42,
     }
 }
@@ -313,12 +288,15 @@ fn mark_loops(rows: &mut [Row]) {
         else {
             continue;
         };
-        let near = (last.at.0 - first.at.0) / (times - 1) * LOOP;
+        let near = (last.at.0 - first.at.0) / (times - 1) * LOOP.max(times / 50);
+        let first_word = |it: &Row| it.text.split(' ').next().map(String::from);
+        let word = first_word(&rows[place]);
         for &other in often.iter().filter(|it| **it != place) {
             let it = &mut rows[other];
             if it.node == node
-                && it.times.abs_diff(times) <= LOOP.min(times / 4)
+                && it.times.abs_diff(times) <= LOOP.min(times / 4).max(times / 50)
                 && it.first.at.0.abs_diff(first.at.0).max(it.last.at.0.abs_diff(last.at.0)) <= near
+                && first_word(it) != word
                 && (other > place || !it.is_trouble)
             {
                 it.in_turn_with.get_or_insert(first.number);

@@ -3,6 +3,7 @@
 //! - `calls`: pairs each request with its response, or with the reason why it got none.
 //! - `fold`: makes one [`Row`] of everything that repeats.
 //! - `repeats`: the requests of a row, and their text.
+//! - `printed`: the printed lines of a row.
 //! - `excerpt`: the rows around the decisive moments of a failure.
 //! - `troubles`: sums up errors, failed connections and missing responses, each as a [`Remark`].
 //! - `stops`: what a program has ceased to do.
@@ -10,6 +11,7 @@
 mod calls;
 mod fold;
 mod repeats;
+mod printed;
 mod excerpt;
 mod troubles;
 mod stops;
@@ -22,7 +24,8 @@ use trial_sim::trace::{causes::TraceEntry, names::RunNames};
 
 pub use self::{
     excerpt::excerpt,
-    fold::{Conversation, is_alarm},
+    fold::Conversation,
+    printed::is_alarm,
     troubles::{Remark, Troubles, TroublesReader},
 };
 use crate::{
@@ -154,7 +157,7 @@ pub fn table(rows: &[Row], names: &RunNames, columns: usize) -> String {
 fn few(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
     let all: Vec<String> = items.into_iter().map(|it| it.to_string()).collect();
     match all.len() {
-        ..=4 => all.join(", "),
+        ..=6 => all.join(", "),
         count => format!("{} and {} more", all[..3].join(", "), count - 3),
     }
 }

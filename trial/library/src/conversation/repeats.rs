@@ -9,9 +9,10 @@ use std::{
 use trial_model::{
     event::{Exchange, MessageFields, PartitionFields},
     protocol::{ApiKey, NamedPartition},
+    time::Instant,
     units::NodeId,
 };
-use trial_sim::words::brief;
+use trial_sim::words::{brief, moment};
 
 use super::{
     calls::{Call, NoResponse},
@@ -21,6 +22,8 @@ use crate::report::words::shortened;
 
 /// So many partitions of a message are shown.
 const PARTITIONS: usize = 6;
+/// A partition that joins a row so much later is shown with its time.
+const LATE: Duration = Duration::from_secs(1);
 /// From this time on, the wait for a response is shown.
 const NOTABLE: Duration = Duration::from_millis(200);
 
@@ -60,11 +63,18 @@ struct Side {
     fields: [MessageFields; 2],
     partitions: BTreeMap<NamedPartition, [PartitionFields; 2]>,
     records: u64,
+    /// The partitions that were first named long after the row began, and when.
+    late: BTreeMap<NamedPartition, Instant>,
 }
 
 impl Side {
     fn new(first: &Exchange) -> Side {
-        Side { fields: [first.fields.clone(), first.fields.clone()], partitions: BTreeMap::new(), records: 0 }
+        Side {
+            fields: [first.fields.clone(), first.fields.clone()],
+            partitions: BTreeMap::new(),
+            records: 0,
+            late: BTreeMap::new(),
+        }
     }
 
     fn add(&mut self, next: &Exchange, is_shown: impl Fn(&NamedPartition) -> bool) {
@@ -87,6 +97,8 @@ impl Side {
     fn partitions(&self, text_of: impl Fn(&[PartitionFields; 2]) -> String) -> String {
         let mut all: Vec<(Vec<&NamedPartition>, String)> = Vec::new();
         for (partition, text) in self.partitions.iter().map(|(partition, it)| (partition, text_of(it))) {
+            let text = text
+                + &self.late.get(partition).map_or(String::new(), |it| format!(" from {}", moment(it.0)));
             match all.iter_mut().find(|it| it.1 == text) {
                 Some((same, _)) => same.push(partition),
                 None => all.push((vec![partition], text)),
@@ -120,6 +132,7 @@ fn details(text: &Option<String>) -> String {
 /// The calls of a row.
 pub(super) struct Repeats {
     api: ApiKey,
+    began: Instant,
     brokers: BTreeSet<NodeId>,
     request: Side,
     response: Result<Side, NoResponse>,
@@ -131,7 +144,14 @@ impl Repeats {
     /// An empty row for calls like this one.
     pub fn new(call: &Call<'_>) -> Repeats {
         let (request, response) = (Side::new(&call.request), call.response.map(Side::new));
-        Repeats { api: call.request.api, brokers: BTreeSet::new(), request, response, took: None }
+        Repeats {
+            api: call.request.api,
+            began: call.sent.at,
+            brokers: BTreeSet::new(),
+            request,
+            response,
+            took: None,
+        }
     }
 
     /// If some partitions have errors, the others are left out.
@@ -139,6 +159,11 @@ impl Repeats {
         let failed: Vec<&NamedPartition> = call.errors().into_iter().filter_map(|it| it.0).collect();
         let is_shown = |it: &NamedPartition| failed.is_empty() || failed.contains(&it);
         self.brokers.insert(call.request.broker);
+        if call.sent.at.since(self.began) >= LATE {
+            let new =
+                call.request.partitions.iter().filter(|it| !self.request.partitions.contains_key(&it.0));
+            self.request.late.extend(new.map(|it| (it.0.clone(), call.sent.at)));
+        }
         self.request.add(&call.request, is_shown);
         if let (Ok(side), Ok(response)) = (&mut self.response, call.response) {
             side.add(response, is_shown);
@@ -156,7 +181,9 @@ impl Repeats {
                 it.offset < last.offset || (is_same_epoch && it.sequence < last.sequence)
             })
         };
-        self.request.has_other_identity(&call.request)
+        // Each transaction may have an epoch of its own (KIP-890).
+        (!is_same_epoch && call.request.fields.transactional_id.is_none())
+            || self.request.has_other_identity(&call.request)
             || matches!((&self.response, call.response), (Ok(side), Ok(it)) if side.has_other_identity(it))
             || call.request.partitions.iter().any(goes_back)
     }
@@ -165,7 +192,10 @@ impl Repeats {
     pub fn request_text(&self) -> String {
         let Side { fields: both, records, .. } = &self.request;
         let mut text = format!("{:?} to {}", self.api, few(&self.brokers));
-        text += &fields!(both => group generation transactional_id producer_id producer_epoch commit topics);
+        text += &fields!(both => group generation producer_id producer_epoch commit topics);
+        if both[1].producer_id.is_none() {
+            text += &fields!(both => transactional_id);
+        }
         text += &field("records", &None, &Some(*records).filter(|it| *it > 0));
         if self.api != ApiKey::SyncGroup {
             text += &details(&both[1].details);
@@ -227,6 +257,13 @@ impl Repeats {
             ApiKey::Produce => side.partitions(|it| fields!(it => offset)),
             _ => side.partitions(|it| fields!(it => offset epoch end leader leader_epoch)),
         };
-        text + &details(&both[1].details)
+        // The request has named its only partition or topic.
+        if let ([only], 1) = (&Vec::from_iter(self.request.partitions.keys())[..], side.partitions.len())
+            && both[1].assigned.is_none()
+        {
+            text = text.replacen(&format!(" {only} "), " ", 1);
+        }
+        let has_one_topic = self.request.fields[1].topics.as_ref().is_some_and(|it| !it.contains(','));
+        if has_one_topic && both[1].error.is_some() { text } else { text + &details(&both[1].details) }
     }
 }

@@ -16,7 +16,7 @@ use trial_sim::{
 use super::{EventMark, Remark, few};
 
 /// Something has stopped if a running process has not done it for this time. Heartbeats come every 3 to 5 s.
-const STOPPED: Duration = Duration::from_secs(10);
+pub(super) const STOPPED: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Default)]
 pub(super) struct Stops {
@@ -30,6 +30,8 @@ struct Process {
     paused: Option<Instant>,
     resumed: Instant,
     last_request: Option<(ApiKey, EventMark)>,
+    /// When it last failed to connect.
+    last_attempt: Instant,
     groups: BTreeMap<GroupId, Membership>,
     /// The last fetch of each partition, and its offset.
     fetches: BTreeMap<NamedPartition, (EventMark, Offset)>,
@@ -103,6 +105,9 @@ impl Stops {
             }
             Event::ProgramStarted {} => drop(self.processes.insert(node, Process::default())),
             Event::ProgramEnded { .. } => self.processes.entry(node).or_default().ended = Some(mark.at),
+            Event::ProgramDisconnected { was_open: false, .. } => {
+                self.processes.entry(node).or_default().last_attempt = mark.at
+            }
             Event::ProgramRequest { request } => {
                 self.processes.entry(node).or_default().request(mark, request)
             }
@@ -139,11 +144,12 @@ impl Stops {
         for (&node, process) in &self.processes {
             let until = process.paused.or(process.ended).unwrap_or(now);
             let has_stopped = |last: &EventMark| until.since(last.at.max(process.resumed)) >= STOPPED;
-            let mut remark = |first, weight, text: String| {
+            let mut remark = |first, weight, silent_at, text: String| {
                 all.push(Remark {
                     node,
                     first,
                     last: first,
+                    silent_at,
                     weight,
                     text: format!("{} {text}", names.node_name(node)),
                 })
@@ -152,33 +158,46 @@ impl Stops {
                 process.fetches.iter().filter(|(it, last)| has_stopped(&last.0) && process.reads(it));
             let mut unread: Vec<_> = unread
                 .filter_map(|(it, &(last, offset))| Some((last, it, offset, self.high_watermark(it, names)?)))
-                .filter(|(_, _, offset, end)| offset < end)
+                .filter(|(_, it, offset, end)| {
+                    offset < end && process.commits.get(*it).is_none_or(|it| it.1 < *end)
+                })
                 .collect();
             unread.sort();
+            // A program that cannot connect has not stopped by itself.
+            let is_cut_off = process.last_request.is_some_and(|it| it.1.at < process.last_attempt)
+                && until.since(process.last_attempt) < STOPPED;
+            if is_cut_off {
+                continue;
+            }
             if let [(last, partition, offset, end), later @ ..] = &unread[..] {
-                let mut text = format!("stopped fetching {partition} at {last}, at offset {offset} of {end}");
-                text.extend(
-                    later.last().map(|it| format!(", and {} by {}", few(later.iter().map(|it| it.1)), it.0)),
+                let committed = process
+                    .commits
+                    .get(*partition)
+                    .map_or(String::new(), |it| format!(", committed {}", it.1));
+                let mut text = format!(
+                    "stopped fetching {partition} at {last}: fetch offset {offset}{committed}, high watermark {end}"
                 );
-                remark(*last, 92, text);
+                text.extend(
+                    later.last().map(|it| format!("; also {} by {}", few(later.iter().map(|it| it.1)), it.0)),
+                );
+                remark(*last, 92, None, text);
             }
             for (group, it) in &process.groups {
                 if let Some(last) = it.heartbeat.filter(has_stopped) {
                     remark(
                         last,
                         80,
+                        None,
                         format!("sent its last heartbeat to group {group} at {last}, and did not leave"),
                     );
                 } else if let Some(left) = it.left.filter(has_stopped) {
-                    remark(left, 80, format!("left group {group} at {left}, and did not join again"));
+                    remark(left, 80, None, format!("left group {group} at {left}, and did not join again"));
                 }
             }
             if let Some((api, last)) = process.last_request.filter(|it| has_stopped(&it.1)) {
-                remark(
-                    last,
-                    61,
-                    format!("sent no request after {api:?} at {last}, and still ran at {}", moment(until.0)),
-                );
+                let text =
+                    format!("sent no request after {api:?} at {last}, and still ran at {}", moment(until.0));
+                remark(last, 61, Some(Instant(last.at.max(process.resumed).0.midpoint(until.0))), text);
             }
         }
         all

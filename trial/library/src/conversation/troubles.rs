@@ -12,6 +12,7 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_sim::Scenario;
 use trial_sim::trace::{
     Reader, Step,
     causes::{EventSource, TraceEntry},
@@ -23,9 +24,15 @@ use super::{
     EventMark,
     calls::{Call, Calls, NoResponse},
     few,
-    stops::Stops,
+    stops::{STOPPED, Stops},
 };
-use crate::report::words::grouped;
+use crate::report::{Summary, words::grouped};
+
+/// A client needs these APIs only when something changes. So many requests that succeed are worth a remark.
+const RARE: [ApiKey; 3] = [ApiKey::OffsetForLeaderEpoch, ApiKey::SyncGroup, ApiKey::InitProducerId];
+const OFTEN: u64 = 20;
+/// So many remarks stand in the report of a failure.
+const REPORTED: usize = 3;
 
 /// A sentence about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +43,8 @@ pub struct Remark {
     pub first: EventMark,
     /// When it last happened.
     pub last: EventMark,
+    /// A time at which the program still did nothing, if it has fallen silent.
+    pub silent_at: Option<Instant>,
     /// How much it matters, below 100.
     pub weight: u8,
     /// The sentence, without a full stop.
@@ -54,6 +63,7 @@ enum Trouble {
     Error(ApiKey, String),
     NoResponse(ApiKey, NoResponse),
     CannotConnect(NodeId, ConnectionFailure),
+    Repeats(ApiKey),
 }
 
 #[derive(Clone, Default)]
@@ -63,15 +73,16 @@ struct Tally {
     last: EventMark,
     weight: u8,
     brokers: BTreeSet<NodeId>,
-    partitions: BTreeSet<NamedPartition>,
-    /// The partitions for which no later request has succeeded. `None` stands for a whole request.
-    unresolved: BTreeSet<Option<NamedPartition>>,
+    /// The last time for each partition. `None` stands for a whole request.
+    parts: BTreeMap<Option<NamedPartition>, EventMark>,
 }
 
 /// Takes the events of a run in their order, and makes [`Remark`]s of them. `verify` is left out.
 #[derive(Clone, Default)]
 pub struct Troubles {
     tallies: BTreeMap<(NodeId, Trouble), Tally>,
+    /// The last request of each API that has succeeded for a partition, or at all.
+    successes: BTreeMap<(NodeId, ApiKey, Option<NamedPartition>), EventMark>,
     calls: Calls,
     stops: Stops,
     /// The number of the next event, and the time of the last one.
@@ -137,25 +148,28 @@ impl Troubles {
             Err(why) if call.is_lost() => {
                 let tally = self.count(call.node, Trouble::NoResponse(api, why), call.sent, 38);
                 tally.brokers.insert(call.request.broker);
-                tally.unresolved.insert(None);
+                tally.parts.insert(None, tally.last);
                 return;
             }
             Err(_) => return,
         };
-        let has_succeeded = |partition: &Option<NamedPartition>| match partition {
-            None => errors.is_empty(),
-            Some(partition) => {
-                response.partitions.iter().any(|it| it.0 == *partition && it.1.error.is_none())
+        if errors.iter().all(|it| it.0.is_some()) {
+            let named = call.request.partitions.iter().chain(&response.partitions).map(|it| Some(&it.0));
+            let good: Vec<_> = named.filter(|it| errors.iter().all(|error| error.0 != *it)).collect();
+            let whole = (errors.is_empty() || !good.is_empty()).then_some(None);
+            for part in good.into_iter().chain(whole) {
+                self.successes.insert((call.node, api, part.cloned()), call.sent);
             }
-        };
-        for ((node, trouble), tally) in &mut self.tallies {
-            if *node == call.node
-                && matches!(trouble, Trouble::Error(of, _) | Trouble::NoResponse(of, _) if *of == api)
-            {
-                tally.unresolved.retain(|it| !has_succeeded(it));
+        }
+        if errors.is_empty() && RARE.contains(&api) {
+            let tally = self.count(call.node, Trouble::Repeats(api), call.sent, 42);
+            tally.brokers.insert(response.broker);
+            if api == ApiKey::OffsetForLeaderEpoch {
+                tally.parts.extend(response.partitions.iter().map(|it| (Some(it.0.clone()), call.sent)));
             }
         }
         let weight = match response.error() {
+            _ if api == ApiKey::ApiVersions => 10,
             Some(
                 ErrorCode::RebalanceInProgress
                 | ErrorCode::ConcurrentTransactions
@@ -168,10 +182,7 @@ impl Troubles {
         for name in errors.iter().map(|it| it.1).collect::<BTreeSet<_>>() {
             let tally = self.count(call.node, Trouble::Error(api, name.into()), call.sent, weight);
             tally.brokers.insert(response.broker);
-            for partition in errors.iter().filter(|it| it.1 == name).map(|it| it.0.cloned()) {
-                tally.partitions.extend(partition.clone());
-                tally.unresolved.insert(partition);
-            }
+            tally.parts.extend(errors.iter().filter(|it| it.1 == name).map(|it| (it.0.cloned(), call.sent)));
         }
     }
 
@@ -185,45 +196,62 @@ impl Troubles {
         let mut ended = self.clone();
         ended.calls.end_all(self.next.at).iter().for_each(|it| ended.call(it));
         let mut all = self.stops.remarks(self.next.at, names);
-        all.extend(ended.tallies.iter().map(|((node, trouble), tally)| remark(*node, trouble, tally, names)));
+        let told = ended
+            .tallies
+            .iter()
+            .filter(|(key, it)| !matches!(key.1, Trouble::Repeats(_)) || it.times >= OFTEN);
+        all.extend(told.map(|((node, trouble), tally)| ended.remark(*node, trouble, tally, names)));
         all.sort_by_key(|it| (Reverse(it.weight), it.first));
         all
     }
-}
 
-fn remark(node: NodeId, trouble: &Trouble, tally: &Tally, names: &RunNames) -> Remark {
-    let Tally { first, last, brokers, partitions, .. } = tally;
-    let (times, when) = match tally.times {
-        1 => (String::new(), format!("at {first}")),
-        times => (format!(" {} times", grouped(times)), format!("from {first} to {last}")),
-    };
-    let what = match trouble {
-        Trouble::Error(api, error) if partitions.is_empty() => {
-            format!("got {error}{times} for {api:?} to {}", few(brokers))
+    fn remark(&self, node: NodeId, trouble: &Trouble, tally: &Tally, names: &RunNames) -> Remark {
+        let Tally { first, last, brokers, parts, .. } = tally;
+        let partitions: Vec<_> = parts.keys().flatten().collect();
+        let target = if partitions.is_empty() {
+            format!("to {}", few(brokers))
+        } else {
+            format!("of {}", few(&partitions))
+        };
+        let (times, when) = match tally.times {
+            1 => (String::new(), format!("at {first}")),
+            times => (format!(" {} times", grouped(times)), format!("from {first} to {last}")),
+        };
+        let what = match trouble {
+            Trouble::Error(api, error) => format!("got {error}{times} for {api:?} {target}"),
+            Trouble::Repeats(api) => format!("sent {api:?} {target}{times} without an error"),
+            Trouble::NoResponse(api, why) => {
+                let why =
+                    if let NoResponse::Connection(why) = why { format!(" ({why})") } else { String::new() };
+                format!("got no response{times} for {api:?} {target}{why}")
+            }
+            Trouble::CannotConnect(peer, why) => {
+                format!("failed{times} to connect to {} ({why})", names.node_name(*peer))
+            }
+        };
+        let is_unresolved = |part: &Option<NamedPartition>, failed: &EventMark| match trouble {
+            Trouble::Error(api, _) | Trouble::NoResponse(api, _) => {
+                self.successes.get(&(node, *api, part.clone())) < Some(failed)
+            }
+            _ => false,
+        };
+        let unresolved: Vec<_> = parts.iter().filter(|it| is_unresolved(it.0, it.1)).map(|it| it.0).collect();
+        let lasts = !unresolved.is_empty() && self.next.at.since(first.at) >= STOPPED;
+        let open: Vec<_> = unresolved.into_iter().flatten().collect();
+        let end = match lasts {
+            false => String::new(),
+            true if open.is_empty() || open.len() == partitions.len() => "; none succeeded after that".into(),
+            true => format!("; none succeeded after that for {}", few(open)),
+        };
+        let weight = tally.weight + 3 * tally.times.ilog2().min(10) as u8 + if lasts { 25 } else { 0 };
+        Remark {
+            node,
+            first: *first,
+            last: *last,
+            silent_at: None,
+            weight: weight.min(89),
+            text: format!("{} {what}, {when}{end}", names.node_name(node)),
         }
-        Trouble::Error(api, error) => format!("got {error}{times} for {api:?} of {}", few(partitions)),
-        Trouble::NoResponse(api, why) => {
-            let why = if let NoResponse::Connection(why) = why { format!(" ({why})") } else { String::new() };
-            format!("got no response{times} for {api:?} to {}{why}", few(brokers))
-        }
-        Trouble::CannotConnect(peer, why) => {
-            format!("failed{times} to connect to {} ({why})", names.node_name(*peer))
-        }
-    };
-    let lasts = !tally.unresolved.is_empty();
-    let open: Vec<_> = tally.unresolved.iter().flatten().collect();
-    let end = match lasts {
-        false => String::new(),
-        true if open.is_empty() || open.len() == partitions.len() => "; none succeeded after that".into(),
-        true => format!("; none succeeded after that for {}", few(open)),
-    };
-    let weight = tally.weight + 3 * tally.times.ilog2().min(10) as u8 + if lasts { 25 } else { 0 };
-    Remark {
-        node,
-        first: *first,
-        last: *last,
-        weight: weight.min(89),
-        text: format!("{} {what}, {when}{end}", names.node_name(node)),
     }
 }
 
@@ -232,8 +260,24 @@ fn remark(node: NodeId, trouble: &Trouble, tally: &Tally, names: &RunNames) -> R
 pub struct TroublesReader(Arc<Mutex<Troubles>>);
 
 impl TroublesReader {
-    /// What it has read.
-    pub fn troubles(&self) -> MutexGuard<'_, Troubles> {
+    /// Adds one to the readers of a run, if it has programs.
+    pub fn among(readers: &mut Vec<Box<dyn Reader>>, scenario: &Scenario) -> TroublesReader {
+        let it = TroublesReader::default();
+        if scenario.starts_commands() {
+            readers.push(Box::new(it.clone()));
+        }
+        it
+    }
+
+    /// Gives the summary of a failure the grave remarks that began before it.
+    pub fn add_to(&self, summary: &mut Summary, scenario: &Scenario, names: &RunNames) {
+        let Some(failed) = summary.main_violation(&scenario.expect).map(|it| it.at) else { return };
+        let all =
+            self.troubles().remarks(names).into_iter().filter(|it| it.is_grave() && it.first.at.0 <= failed);
+        summary.programs.conversation = all.take(REPORTED).map(|it| it.text).collect();
+    }
+
+    fn troubles(&self) -> MutexGuard<'_, Troubles> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -174,6 +174,7 @@ impl Case {
     /// Whether a user's program has failed. Its wrong decision lies in its own code, which reports no events.
     fn is_of_program(&self) -> bool {
         trial_sim::check::info(self.violation.check).is_some_and(|it| it.of_programs)
+            || self.is_of_programs_group()
     }
 
     /// Whether the run has too many events to be recorded as a whole.

@@ -8,10 +8,15 @@ use super::{Case, EventSource, is_requirement, sheet::hanging};
 use crate::{
     conversation::{Conversation, EventMark, Remark, Row, RowKind, Troubles, excerpt, table},
     escape::shell,
-    report::{failure::COLUMNS, words::grouped},
+    report::{
+        failure::COLUMNS,
+        words::{grouped, seconds},
+    },
 };
 
 const REMARKS: usize = 5;
+/// Lighter remarks are about the errors of every start and every rebalance.
+const LEAST: u8 = 36;
 const MOMENTS: usize = 4;
 const ROWS: usize = 28;
 
@@ -37,12 +42,29 @@ impl Case {
             entry.event().is_none_or(|it| it.0 != VERIFY)
         });
         let mut talkers = rows.iter().filter(|it| it.peer.is_some()).filter_map(|it| it.node);
-        let is_of_all = self.is_of_program() || is_requirement(self.violation.check);
-        talkers.find(|it| is_of_all || self.focus.nodes.contains(*it))?;
+        // A long wait is that of one client or group, which need not be a program.
+        let check = self.violation.check;
+        let is_of_all = self.is_of_program() || is_requirement(check) && !["wait", "lag"].contains(&check);
+        let is_named =
+            |node| self.violation.headline.split([' ', ':']).any(|it| it == self.names.node_name(node));
+        talkers.find(|it| is_of_all || self.focus.nodes.contains(*it) || is_named(*it))?;
         let mut remarks = Troubles::of(entries).remarks(&self.names);
+        remarks.retain(|it| it.weight >= LEAST);
         remarks.truncate(REMARKS);
         let moments = self.moments(&rows, &remarks);
         Some(ProgramExcerpt { rows: excerpt(&rows, &moments, ROWS), of: rows.len(), remarks, moments })
+    }
+
+    /// Whether the violation is about a group of programs, such as its lag.
+    pub(super) fn is_of_programs_group(&self) -> bool {
+        let Some(named) = self.violation.group.as_ref().filter(|_| is_requirement(self.violation.check))
+        else {
+            return false;
+        };
+        self.record
+            .entries
+            .iter()
+            .any(|it| matches!(it.event(), Some((_, Event::ProgramRebalances { group })) if group == named))
     }
 
     fn moments(&self, rows: &[Row], remarks: &[Remark]) -> Vec<(NodeId, EventMark)> {
@@ -50,7 +72,13 @@ impl Case {
             remarks.iter().map(|it| (it.weight, it.node, it.first)).collect();
         // A program fails or ends by itself. The failure that is explained comes first.
         for it in rows.iter().filter(|it| it.weight > 90) {
-            let weight = if it.last.at == self.violation.at { 100 } else { 85 };
+            let consumes = rows.iter().any(|row| row.node == it.node && row.text.starts_with("Fetch "));
+            let weight = match it.is_trouble || consumes {
+                _ if it.last.at == self.violation.at => 100,
+                true => 93,
+                // A producer ends when its work is done.
+                false => 40,
+            };
             weighed.extend(it.node.map(|node| (weight, node, it.last)));
         }
         let is_program =
@@ -85,19 +113,29 @@ impl ProgramExcerpt {
         let count = format!("{} of {} rows; ! marks trouble", self.rows.len(), grouped(self.of as u64));
         out += &format!("\nCONVERSATION{count:>0$}\n", COLUMNS - "CONVERSATION".len());
         out += &table(&self.rows, &case.names, COLUMNS);
-        if let Some((node, moment)) = self.moments.first() {
-            let name = case.names.node_name(*node);
-            let (name, second) = (shell::word(&name), moment.at.0 / 1_000_000_000);
-            let (from, to) = (second.saturating_sub(1), second + 2);
-            out += &format!("\n  all rows  trial trace show RUN --only {name} --from {from}s --to {to}s\n");
-            // A process that has ended has no stacks. Its last warning or request has.
-            let own = self.rows.iter().filter(|it| it.node == Some(*node) && it.kind != RowKind::Process);
-            let call = own.flat_map(|it| [it.first, it.last]).filter(|it| it <= moment).max();
-            out.extend(
-                call.map(|it| {
-                    format!("  the code  trial replay RUN --at '#{}' --stacks {name}\n", it.number)
-                }),
-            );
+        out
+    }
+
+    /// The commands that show more. `replay` is the one that repeats the run.
+    pub fn commands(&self, case: &Case, replay: &str) -> String {
+        let Some(&(node, moment)) = self.moments.first() else { return String::new() };
+        let name = |node| shell::word(&case.names.node_name(node));
+        let second = moment.at.0 / 1_000_000_000;
+        let (from, to) =
+            (second.saturating_sub(1), ((second + 2) * 1_000).min(case.violation.at.0 / 1_000_000));
+        let mut out = format!(
+            "\n  more rows {replay} --show {} --from {from}s --at {}s\n",
+            name(node),
+            seconds(to * 1_000_000, 3)
+        );
+        // A process that has ended has no stacks. Its last warning or request has.
+        let own = self.rows.iter().filter(|it| it.node == Some(node) && it.kind != RowKind::Process);
+        let call = own.flat_map(|it| [it.first, it.last]).filter(|it| *it <= moment).max();
+        out.extend(
+            call.map(|it| format!("  a call    {replay} --at '#{}' --stacks {}\n", it.number, name(node))),
+        );
+        if let Some((node, at)) = self.remarks.iter().find_map(|it| Some((it.node, it.silent_at?))) {
+            out += &format!("  silence   {replay} --at {}s --stacks {}\n", seconds(at.0, 1), name(node));
         }
         out
     }

@@ -26,6 +26,8 @@ pub struct ProgramsSummary {
     pub failure: Option<String>,
     /// Errors, exits and restarts up to the failure, in their order.
     pub history: Vec<ProcessNote>,
+    /// What went wrong between the programs and Kafka, the gravest first.
+    pub conversation: Vec<String>,
     /// Where to look first.
     pub focus: Option<ProgramFocus>,
 }
@@ -80,7 +82,7 @@ impl ProgramsSummary {
         }
         history.sort_by_key(|it| it.at);
         let failure = main.evidence.failure.as_ref().map(|_| name_of_violation(main));
-        ProgramsSummary { failure, history, focus: focus(run, main) }
+        ProgramsSummary { failure, history, conversation: Vec::new(), focus: focus(run, main) }
     }
 
     pub(super) fn is_empty(&self) -> bool {

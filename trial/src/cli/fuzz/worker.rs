@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::Args;
-use trial_library::{saved::logs::LogWriter, single_run};
+use trial_library::{conversation::TroublesReader, saved::logs::LogWriter, single_run};
 use trial_model::museum::Museum;
 use trial_sim::run::{Engine, Options, Scheduling};
 
@@ -159,13 +159,15 @@ fn judge(campaign: &Campaign, scenario: &Scenario, seed: Seed, requested: JudgeE
 
 fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -> WorkerResponse {
     let logs = Box::new(LogWriter::new(bucket, scenario.passed_variables()));
-    let options =
+    let mut options =
         Options { readers: vec![logs], without: campaign.without.clone(), ..single_run::options(scenario) };
     let without = campaign.without.iter().map(|check| CheckName(check)).collect();
+    let troubles = TroublesReader::among(&mut options.readers, scenario);
     let stacks = crate::cli::hangs::HangStacks::default();
     let run = trial_sim::simulate::simulate_prepared(scenario, seed.0, options, stacks.preparation());
     let mut summary = Summary::of(scenario, &run, &Circumstances { without, ..Circumstances::default() });
     stacks.add_to(&mut summary, scenario, Some(bucket));
+    troubles.add_to(&mut summary, scenario, &run.names);
     summary.explain(scenario);
     WorkerResponse::Judged(Box::new(summary), None)
 }
