@@ -45,7 +45,7 @@ test('it opens at the commit of the record that verify names', async () => {
   assert.ok((await text(tab, '#program code')).endsWith(`--at '#${await tab.value('trial.view.moment')}' --stacks app`));
   const all = await rows(tab);
   assert.ok(all.some(([log]) => log === '<b>order</b> 3'), 'a printed line stays text');
-  assert.ok(all.some(([, , request]) => /FETCH.* \d+ times/i.test(request)), 'repeats are folded');
+  assert.ok(all.some(([, , request]) => /^Fetch.*\d+ times/.test(request)), all.join('\n'));
   const times = all.map(([, time]) => parseFloat(time)).filter(Number.isFinite);
   assert.deepEqual(times, times.toSorted((a, b) => a - b));
   await tab.value('[...document.querySelectorAll("#why li")].find(it => it.textContent.includes("(life 2) continues")).firstChild.click()');

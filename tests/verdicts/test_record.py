@@ -40,6 +40,7 @@ def test_the_report_and_explain_follow_the_record_that_verify_names(folder: Path
     text = trial(folder, "explain", "--runs=0", "--forks=0")
     in_order(text, "RECORD", "feed sends it", "app fetches it", "▶", "app (life 2) continues past it from offset 4")
     (number,) = re.findall(r"--at '#(\d+)' --stacks app", text.split("OUTCOME")[1])
+    assert f"--at '#{number}' --stacks app" in report
     event = trial(folder, "trace", "show", f"--from=#{number}", f"--to=#{number}", "--format=jsonl")
     in_order(event, "program.request", '"group":"ledger"', '"offset":4')
 
@@ -61,6 +62,13 @@ def test_the_fate_of_a_transaction(folder: Path) -> None:
     assert "abort" not in committed
     assert "OUTCOME A transaction marker" in marker
     in_order(aborted, "app sends it", "▶", "asks to abort", "the abort marker", "OUTCOME Aborted")
+
+
+def test_a_reused_sequence_number_is_no_retry(folder: Path) -> None:
+    file = scenario(folder, app("reuses_a_sequence"))
+    retried, reused = (trial(folder, "explain", file, f"--record=orders-0@{it}") for it in (0, 1))
+    in_order(retried, "as a duplicate of sequence 0", "OUTCOME Stored")
+    in_order(reused, "▶", "sends another record", 'gets this offset for "c"', "OUTCOME A sequence number is used again")
 
 
 def test_only_a_whole_name_is_a_record(folder: Path) -> None:

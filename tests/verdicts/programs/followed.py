@@ -1,6 +1,8 @@
-"""Programs that give the record orders-0@3 a fate. `python followed.py NAME` runs one."""
+"""Programs that lose, repeat, delete or abort records of orders-0. `python followed.py NAME` runs one."""
 
 import os
+import socket
+import struct
 import sys
 import time
 from collections.abc import Iterator
@@ -64,6 +66,22 @@ def aborts() -> None:
             writer.produce("orders", value)
         writer.flush()
         end()
+
+
+def reuses_a_sequence() -> None:
+    from aiokafka.record.default_records import DefaultRecordBatchBuilder
+
+    cluster = AdminClient(dict(CLUSTER)).list_topics("orders")
+    leader = cluster.brokers[cluster.topics["orders"].partitions[0].leader]
+    with socket.create_connection((leader.host, leader.port)) as connection:
+        for sequence, value in [(0, b"a"), (0, b"a"), (1, b"b"), (1, b"c")]:
+            builder = DefaultRecordBatchBuilder(2, 0, False, 77, 0, sequence, 1000)
+            builder.append(0, None, None, value, [])
+            batch = builder.build()
+            # Produce v3 with acks=all and one partition.
+            head = struct.pack(">hhihhhiih6siii", 0, 3, 1, -1, -1, -1, 5000, 1, 6, b"orders", 1, 0, len(batch))
+            connection.sendall(struct.pack(">i", len(head) + len(batch)) + head + batch)
+            connection.recv(1000)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ use super::{
     Summary, client_findings,
     commands::{NextSteps, is_requirement},
     failure::{self, paragraph},
-    processes::ProcessNote,
+    processes::{ProcessNote, ProgramFocus},
     summary::{Broken, Done},
     waits,
     words::{counted, seconds},
@@ -37,7 +37,15 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
 
 /// The commands that lead from the report to the line of code.
 pub(super) fn commands(summary: &Summary, main: &Broken, next: &NextSteps) -> String {
-    let next = next.with_focus(summary.programs.focus.as_ref()).after_violation_of(&main.check);
+    // If a program has failed by itself, the stack of its error tells more.
+    let turning = summary.record.as_ref().and_then(|it| it.turning_point.as_ref());
+    let call =
+        turning.filter(|it| it.is_call && (main.check == "verify_passes" || is_requirement(&main.check)));
+    let of_record =
+        call.map(|it| ProgramFocus { program: it.node.clone(), at: Some(format!("#{}", it.event)) });
+    let next = next
+        .with_focus(of_record.as_ref().or(summary.programs.focus.as_ref()))
+        .after_violation_of(&main.check);
     next.lines().iter().map(|line| format!("{line}\n")).collect()
 }
 

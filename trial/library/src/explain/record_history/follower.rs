@@ -36,6 +36,8 @@ pub(super) enum Stage {
     Replicated,
     Acknowledged,
     Deduplicated,
+    /// Another record is acknowledged with the offset.
+    Misacknowledged,
     LeaderWithout,
     Truncated,
     DeleteRequested,
@@ -57,6 +59,7 @@ pub(super) enum Stage {
     Started,
     Stopped,
     Elected,
+    Rejected,
     Rebalanced,
     Revoked,
 }

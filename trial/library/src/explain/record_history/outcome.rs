@@ -8,7 +8,7 @@ use trial_sim::trace::names::RunNames;
 use super::follower::{RecordFollower, Sighting, Stage};
 use crate::report::words::{brief, seconds};
 
-/// A sentence names a crash or a rebalance within so many nanoseconds after a commit.
+/// A sentence names a crash or a rebalance within so many nanoseconds after a commit or the last fetch.
 const SOON: u64 = 10_000_000_000;
 
 pub(super) struct RecordOutcome {
@@ -92,7 +92,10 @@ impl Narrator<'_> {
             text += &match before {
                 None => format!(" At {} s {} {}", seconds(it.at.0, 3), event.who(), event.what),
                 Some(before) if (before.node, before.life) == (it.node, it.life) => {
-                    format!(", {} later {}", brief(it.at.0 - before.at.0), event.what)
+                    match it.at.0 - before.at.0 {
+                        ..100_000 => format!(", then {}", event.what),
+                        nanos => format!(", {} later {}", brief(nanos), event.what),
+                    }
                 }
                 Some(_) => format!("; at {} s {} {}", seconds(it.at.0, 3), event.who(), event.what),
             };
@@ -127,16 +130,10 @@ impl Narrator<'_> {
         if logs.versions[version].is_control {
             return tell("A transaction marker, which no application gets", appended, &[]);
         }
-        if let Some(other) =
-            all(Stage::Acknowledged).find(|it| acknowledged.is_some_and(|first| first.text != it.text))
-        {
+        if let Some(other) = all(Stage::Misacknowledged).next() {
             let before = |stage| all(stage).rfind(|it| it.number < other.number);
-            let others = [acknowledged, before(Stage::Deduplicated), Some(other)];
-            return tell(
-                "Two records are acknowledged with this offset",
-                before(Stage::Sent).unwrap_or(other),
-                &others,
-            );
+            let others = [Some(appended), before(Stage::Deduplicated), Some(other)];
+            return tell("A sequence number is used again", before(Stage::Sent).unwrap_or(other), &others);
         }
         if let Some(marker) = all(Stage::Aborted).next() {
             let ends = || all(Stage::Transaction).filter(|it| it.number < marker.number);
@@ -202,7 +199,8 @@ impl Narrator<'_> {
                 ),
                 None => {
                     let last = all(Stage::LastFetch).next_back().unwrap_or(stored);
-                    tell(Severity::Missed, "never fetches it", last, &[Some(stored), self.interruption(last)])
+                    let stop = self.interruption(last).filter(|it| it.at.0 < last.at.0 + SOON);
+                    tell(Severity::Missed, "never fetches it", last, &[Some(stored), stop])
                 }
             };
         };

@@ -17,6 +17,8 @@ struct ConsumerProcess {
     /// The offset and the broker of its last fetch.
     position: Option<(Offset, Option<NodeId>)>,
     has_record: bool,
+    /// The committed offset that it was told last. Some libraries ask again and again.
+    learned: Option<Option<Offset>>,
     /// The groups in which it owns the partition.
     owns: BTreeSet<GroupId>,
     /// The numbers of its requests that commit past the record.
@@ -119,6 +121,10 @@ impl RecordFollower {
     }
 
     fn receives(&mut self, response: &Exchange) -> Option<()> {
+        if matches!(response.api, ApiKey::Fetch | ApiKey::OffsetForLeaderEpoch | ApiKey::ListOffsets) {
+            let error = self.part(response)?.error?;
+            self.note(Stage::Rejected, format!("gets {error} for {:?}", response.api));
+        }
         let (group, part) = (response.fields.group.as_ref()?, self.part(response));
         let error = response.fields.error.or(part.and_then(|it| it.error));
         if self.process().commits.remove(&response.nth) {
@@ -173,6 +179,9 @@ impl RecordFollower {
     fn learns(&mut self, group: &GroupId, offset: Option<Offset>) {
         // A new coordinator may lack a commit that the old one has appended.
         let is_back = offset <= Some(self.name.offset) && self.consumers.past.remove(group);
+        if self.process().learned.replace(offset) == Some(offset) && !is_back {
+            return;
+        }
         let text =
             offset.map_or("gets no committed offset".into(), |it| format!("gets the committed offset {it}"));
         self.note_of(group, if is_back { Stage::Rewound } else { Stage::Rebalanced }, text);

@@ -36,13 +36,25 @@ impl RecordFollower {
             it.stage < Stage::Started && !matches!(it.stage, Stage::Skipped | Stage::LastFetch)
         };
         let first = self.sightings.values().find(|it| is_own(it) || cited.contains(&it.number));
-        let last = cited_events().chain(resumed).chain(self.all(Stage::Fetched)).max_by_key(|it| it.number);
+        // If a consumer stops fetching, it matters which errors it gets from then on.
+        let is_stalled = cited_events().any(|it| it.stage == Stage::LastFetch);
+        let errors = self.all(Stage::Rejected).filter(|_| is_stalled);
+        let last = cited_events()
+            .chain(resumed)
+            .chain(errors)
+            .chain(self.all(Stage::Fetched))
+            .max_by_key(|it| it.number);
         let (Some(first), Some(last)) = (first, last) else { return Vec::new() };
         let mut nodes: BTreeSet<_> =
             self.sightings.values().filter(|it| is_own(it)).map(|it| it.node).collect();
         nodes.extend(self.consumers.groups.keys());
         // What happens to brokers and the network matters up to the turning points.
-        let decided = outcomes.iter().map(|it| self.sightings[&it.turning_point].at).max().unwrap_or(last.at);
+        let decided = outcomes
+            .iter()
+            .map(|it| self.sightings[&it.turning_point].at)
+            .max()
+            .filter(|_| !is_stalled)
+            .unwrap_or(last.at);
         let is_between = |it: &Sighting| {
             let is_involved = match &it.group {
                 Some(_) => self.consumers.groups.values().any(|group| *group == it.group),
@@ -54,15 +66,19 @@ impl RecordFollower {
         for it in
             self.sightings.values().filter(|it| !cited.contains(&it.number) && (is_own(it) || is_between(it)))
         {
-            // Each printed line may say something else.
+            // Each printed line and each error may say something else.
             alike
-                .entry((it.node, it.stage, (it.stage == Stage::Printed).then_some(&it.text)))
+                .entry((
+                    it.node,
+                    it.stage,
+                    matches!(it.stage, Stage::Printed | Stage::Rejected).then_some(&it.text),
+                ))
                 .or_default()
                 .push(it);
         }
         let mut events: Vec<RecordEvent> = cited_events().map(|it| self.described(it, names)).collect();
-        for all in alike.values() {
-            let (shown, more) = all.split_at(all.len().min(MOST_ALIKE));
+        for ((_, _, text), all) in &alike {
+            let (shown, more) = all.split_at(all.len().min(if text.is_some() { 1 } else { MOST_ALIKE }));
             events.extend(shown.iter().map(|it| self.described(it, names)));
             if let (Some(event), Some(last)) = (events.last_mut(), more.last()) {
                 event.what +=

@@ -38,6 +38,7 @@ pub(super) struct Logs {
     pub open: BTreeSet<ProducerId>,
     /// The client that has sent the last version.
     writer: Option<NodeId>,
+    acknowledged: Vec<Payload>,
     unacknowledged: BTreeMap<(NodeId, RecordTag), (Sighting, Payload)>,
     /// The Produce requests of programs that have no response yet.
     requests: BTreeMap<(NodeId, u64), (Sighting, Exchange)>,
@@ -68,6 +69,14 @@ impl RecordFollower {
                 let (sent, value) = sent.filter(|_| *offset == Some(self.name.offset))?;
                 let is_program = self.programs.contains(&node);
                 let version = self.logs.version_at(if is_program { Some(node) } else { self.peer });
+                if self.is_other_record(&sent, &value, version) {
+                    let request = self.all(Stage::Sent).rfind(|it| it.node == node).filter(|_| is_program);
+                    let request = self.keep(request.cloned().unwrap_or(sent));
+                    request.text = request.text.replacen(IT, "another record", 1);
+                    self.note(Stage::Misacknowledged, format!("gets this offset for {value}"));
+                    return None;
+                }
+                self.logs.acknowledged.push(value.clone());
                 if !is_program {
                     self.keep(sent).version = version;
                 }
@@ -187,6 +196,16 @@ impl RecordFollower {
             _ => {}
         }
         None
+    }
+
+    /// Whether an acknowledged record was first sent after the append, and was taken for a duplicate.
+    fn is_other_record(&self, sent: &Sighting, value: &Payload, version: Option<usize>) -> bool {
+        let Some(appended) = self.all(Stage::Appended).find(|it| it.version == version) else { return false };
+        let mut earlier = self.logs.unacknowledged.values().filter(|it| it.0.number < appended.number);
+        sent.number > appended.number
+            && self.all(Stage::Deduplicated).any(|it| it.number > sent.number)
+            && !self.logs.acknowledged.contains(value)
+            && earlier.all(|it| it.1 != *value)
     }
 
     fn holds(&mut self, batch: StoredBatch) -> Option<usize> {
