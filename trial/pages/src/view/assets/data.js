@@ -25,6 +25,14 @@
  * @typedef {{ count: number, sent: Float64Array, arrived: Float64Array, wire: Uint16Array | Uint32Array,
  *   wires: [number, number, string, 0 | 1][], usual: number, slow: Uint32Array }} Messages
  */
+/** @typedef {{ event: number, title: string, caption: string, program: string | null, partition: string | null }} DecisiveMoment */
+/** @typedef {{ event: number, at: number, text: string }} ToldEvent */
+/**
+ * As programs.rs writes it. Its events have the numbers of the trace. Requests that are alike have their first and last
+ * event, their number, a text, and whether they have failed.
+ * @typedef {{ lanes: number[], verify: number, decisive: DecisiveMoment | null, requests: [number, number, number, string, boolean][], findings: ToldEvent[],
+ *   record: { name: string, turning_point: number | null, events: ToldEvent[] } | null }} Programs
+ */
 /**
  * Everything about the run but its columns, as trial/pages/src/view/mod.rs writes it.
  * @typedef {{

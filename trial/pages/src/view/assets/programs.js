@@ -1,15 +1,6 @@
 'use strict';
 // Shows the log of each program beside its requests, in the order of time, and the history of the record that a failure names.
 
-/** @typedef {{ event: number, title: string, caption: string, program: string | null, partition: string | null }} DecisiveMoment */
-/** @typedef {{ event: number, at: number, text: string }} ToldEvent */
-/**
- * As programs.rs writes it. Its events have the numbers of the trace. Requests that are alike have their first and last
- * event, their number, a text, and whether they have failed.
- * @typedef {{ lanes: number[], verify: number, decisive: DecisiveMoment | null, requests: [number, number, number, string, boolean][], findings: ToldEvent[],
- *   record: { name: string, turning_point: number | null, events: ToldEvent[] } | null }} Programs
- */
-
 /** So many rows stand before and after the moment. */
 const PROGRAM_ROWS = 60;
 /** The events of the log that are no printed lines. @type {Record<string, string>} */
