@@ -72,7 +72,7 @@ def relays(protocol: str, security: str = "") -> None:
     config = {"bootstrap.servers": "kafka:9092"}
     if security:
         lines = Path(security, "client.conf").read_text().splitlines()
-        config.update(line.split("=", 1) for line in lines if "=" in line)
+        config.update(dict(line.split("=", 1) for line in lines if "=" in line))
         Path("password").write_text(config["sasl.password"])
     reading = {"group.id": "relay", "group.protocol": protocol, "auto.offset.reset": "earliest"}
     reader = Consumer({**config, **reading, "enable.auto.commit": "false"})
