@@ -71,7 +71,8 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 impl Launch {
     /// Mounts the machine's files, and returns what the first process is told. `own` has its private directories.
-    pub(crate) fn setup(&self, stage: &mut Stage, own: &Path, bell: Bell) -> Result<Setup, Trouble> {
+    /// Without a `bell`, the process joins a machine that has its files.
+    pub(crate) fn setup(&self, stage: &mut Stage, own: &Path, bell: Option<Bell>) -> Result<Setup, Trouble> {
         let command = self.run.first().ok_or(Trouble::NoCommand)?;
         let path = self.search_path(&stage.folder);
         let program = match command.contains('/') {
@@ -86,7 +87,10 @@ impl Launch {
             self.run.iter().chain(self.environment.values()).flat_map(|it| words(it)).map(PathBuf::from);
         let named: Vec<PathBuf> = real.into_iter().chain(path.clone()).chain(in_texts).collect();
         let table = mounts::table(self, stage, own, &named);
-        let directory = stage.files.mount_all(&table, bell)?;
+        let directory = match bell {
+            Some(bell) => stage.files.mount_all(&table, bell)?,
+            None => stage.files.mount_missing(&table)?,
+        };
         let relocation = &stage.files.relocation;
         let (seen, text) =
             (|path: &Path| relocation.seen(path), |it: &String| relocation.of_text(it.as_bytes()));
@@ -121,6 +125,14 @@ impl Launch {
             patience: self.patience.as_secs(),
             ..Setup::default()
         })
+    }
+
+    /// The program's `PATH`, then all of the user's. The system's directories come last.
+    pub(crate) fn path_with_that_of_user(&self, folder: &Path) -> String {
+        let mut all = self.search_path(folder);
+        all.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
+        all.sort_by_key(|directory| USUAL_PATH.iter().any(|usual| directory == Path::new(usual)));
+        all.iter().map(|it| it.to_string_lossy()).collect::<Vec<_>>().join(":")
     }
 
     /// The program's `PATH`, with real directories. Of the user's own it has only those in which a word of the command is

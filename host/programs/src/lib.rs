@@ -32,7 +32,11 @@ use std::net::SocketAddrV4;
 
 pub use disk::{Disk, DiskFault};
 pub use launch::{Launch, ServerLaunch};
-pub use machine::Machine;
+pub use machine::{
+    Machine,
+    command::{CommandPipes, CommandState},
+    debugger::{Debugger, Execution, Tracee},
+};
 pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};
 pub use sockets::{Ending, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};

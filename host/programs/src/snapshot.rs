@@ -116,7 +116,7 @@ impl ProcessView {
 
 impl Process {
     /// `prints` takes the output, and says whether to wait for more.
-    fn order<T: Field>(
+    pub(crate) fn order<T: Field>(
         &mut self,
         id: i32,
         order: Order,

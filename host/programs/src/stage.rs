@@ -87,6 +87,11 @@ impl Stage {
         self.root.join(&WORKING_DIRECTORY[1..])
     }
 
+    /// Real directories, each with the path at which programs see it.
+    pub fn places(&self) -> &[(PathBuf, PathBuf)] {
+        self.files.relocation.places()
+    }
+
     /// Sets the seed that orders the entries of directories. Call it before a machine starts.
     pub fn set_seed(&mut self, seed: u64) {
         self.files.seed = seed;

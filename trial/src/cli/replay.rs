@@ -2,6 +2,10 @@
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod snapshot;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod debug;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod exec;
 mod machine_flags;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stop;
@@ -64,7 +68,7 @@ pub struct Replay {
     /// With --show: print what changed since this moment.
     #[arg(long, value_name = "T|#E", requires = "show")]
     from: Option<Moment>,
-    /// The moment for --show, --stacks, --core, --exec or --debug. Default: the first violation.
+    /// The moment for --show, --stacks, --core, --exec or --debug. Default: the first violation; for --debug the start.
     #[arg(long, value_name = "T|#E", requires = "looks", conflicts_with = "until")]
     at: Option<Moment>,
     /// Use the exit codes of `git bisect run`: 0 good, 1 bad, 125 skip this commit, 129 stop.

@@ -57,7 +57,7 @@ impl RecordedFailure {
         })
     }
 
-    fn is_shown_by(&self, scenario: &Scenario, summary: &Summary) -> bool {
+    pub fn is_shown_by(&self, scenario: &Scenario, summary: &Summary) -> bool {
         let main = summary.main_violation(&scenario.expect).filter(|it| it.check == self.check);
         let (Some(main), Some(name)) = (main, &self.name) else { return main.is_some() };
         // Without a stack trace, the hash in a name covers the last printed line. A log changes that line.
@@ -68,12 +68,12 @@ impl RecordedFailure {
     }
 
     /// Runs the `changed` scenario with the faults that the recorded `seed` draws, until one of `seeds` seeds shows the
-    /// failure. The recorded seed is first; `first` is its summary if it has run already. Ctrl-c ends the search.
+    /// failure. The recorded seed is first. `run` makes each run. Ctrl-c ends the search.
     pub fn search(
         &self,
         changed: &Scenario,
         seed: Seed,
-        mut first: Option<Summary>,
+        mut run: impl FnMut(&Launch<'_>) -> Summary,
         seeds: u64,
         shows_progress: bool,
     ) -> SeedSearch {
@@ -92,7 +92,7 @@ impl RecordedFailure {
                 without: self.without.clone(),
                 bar: false,
             };
-            let summary = first.take().unwrap_or_else(|| launch.run_whole(Vec::new(), None).0);
+            let summary = run(&launch);
             search.tried += 1;
             if self.is_shown_by(&scenario, &summary) {
                 search.found = Some((scenario, summary));

@@ -36,9 +36,31 @@ structs! {
         /// The arguments, each with a zero.
         arguments: Vec<u8>,
     }
+
+    /// How a process goes on after a debugger has held it.
+    Resumption {
+        /// Whether it halts again.
+        is_traced: bool,
+        /// The thread that halts after one instruction, or 0.
+        steps: i32,
+        /// Whether the program gets the signal of the halt.
+        delivers_signal: bool,
+        /// The threads with new registers.
+        changed: Vec<ThreadState>,
+    }
 }
 
 enums! {
+    /// Why a traced process halts.
+    Halt {
+        /// After a single step, or before the first instruction of a program.
+        0 Stepped,
+        /// At a fault, an `int3` or an `abort`.
+        1 Signal { number: i32 },
+        /// Now and then while it computes.
+        2 Computes,
+    }
+
     /// The answer is [`Message::Obeyed`](super::Message::Obeyed). Only a copy runs code for an order. It sends what that
     /// code prints, and ends if the code cannot go on.
     Order {
@@ -52,6 +74,8 @@ enums! {
         3 Resume { thread: i32, ticks: u64 },
         /// Runs the handler of a signal on a thread. When it returns, the threads run that it has woken. No answer.
         4 Signal { thread: i32, number: i32 },
+        /// Sets how the process goes on. Answers with one byte.
+        5 Trace { resumption: Resumption },
     }
 }
 

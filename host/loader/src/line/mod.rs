@@ -185,6 +185,10 @@ structs! {
         cpus: u32,
         /// Whether the process sends `Traced`.
         traces_calls: bool,
+        /// Whether it sends `Executes`.
+        has_debugger: bool,
+        /// The real paths of its three standard streams, if it is a command of the user.
+        streams: Vec<Vec<u8>>,
     }
 
     /// Lets a process run.
@@ -209,6 +213,8 @@ structs! {
         seed: u64,
         /// Whether the process sends `Called`.
         is_watched: bool,
+        /// Whether the machine has sent bytes to a debugger since its last turn.
+        serves_debugger: bool,
     }
 
     /// The simulator's answer to a message.
@@ -246,6 +252,13 @@ enums! {
         8 Called { ends: bool },
         /// The answer to an [`Order`].
         9 Obeyed { data: Vec<u8> },
+
+        /// A new program is about to be loaded. The reply has its arguments, and 1 if it is traced.
+        13 Executes { path: Vec<u8>, arguments: Vec<Vec<u8>> },
+        /// A traced process takes orders until an empty turn comes.
+        14 Halted { why: Halt },
+        /// A thread waits for the first of `Setup::streams`. `Rest` follows. No reply.
+        15 AwaitsInput,
 
         /// About files.
         10 OfFiles { message: FileMessage },

@@ -12,7 +12,10 @@ use super::{
     vdso::{self, VDSO},
     x86_64::{self, Frame},
 };
-use crate::{abi::threads::*, line::Trouble};
+use crate::{
+    abi::threads::*,
+    line::{Halt, Trouble},
+};
 
 /// How often in a second of CPU time the real timer looks at the program.
 const TICKS_PER_SECOND: u64 = 100;
@@ -98,8 +101,14 @@ impl Process {
     /// Stops the current thread, does `work`, and goes on with the thread that is current then.
     pub fn switch(&mut self, frame: &mut Frame, is_fault: bool, work: impl FnOnce(&mut Process)) {
         self.spins.note_progress(frame);
+        if self.tracing.is_on {
+            frame.set_single_step(false);
+        }
         self.thread().context.save(frame, is_fault);
         work(self);
+        if self.tracing.is_on {
+            return self.resume_traced(frame);
+        }
         self.thread().context.restore(frame);
         if self.thread().spun > 0 && self.visit.is_none() {
             self.spins.look_again(frame);
@@ -117,14 +126,20 @@ extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
         return;
     }
     let (at, code, address) = (frame.address(), info[1] as i32, info[2]);
+    // A debugger's step passes through the loader's clocks.
+    if (signal, code) == (SIGTRAP, TRAP_TRACE) && (LOADER..LOADER + LOADER_SIZE).contains(&at) {
+        return;
+    }
     assert!(!(LOADER..LOADER + LOADER_SIZE).contains(&at), "signal {signal} at {at:#x}, about {address:#x}");
     with_process(|process| match signal {
         SIGTRAP if code == TRAP_TRACE && process.spins.is_looking() => process.on_single_step(frame),
+        SIGTRAP if code == TRAP_TRACE && process.tracing.is_on => process.switch(frame, false, |_| ()),
         SIGSEGV if process.visit.is_some() && process.takes_fault_in_copy(frame, address) => {}
         SIGSEGV if process.spins.note_write(address) => {}
         SIGTRAP if super::go_loops::is_counter(at) => process.switch(frame, false, Process::preempt_go),
         _ => process.switch(frame, true, |process| {
-            if (signal, code) != (SIGSEGV, SI_KERNEL) || !process.emulate_instruction() {
+            let is_emulated = (signal, code) == (SIGSEGV, SI_KERNEL) && process.emulate_instruction();
+            if !is_emulated && process.halt(Halt::Signal { number: signal }) {
                 process.handle_fault(signal, *info);
             }
         }),
@@ -145,6 +160,7 @@ extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
         if process.spins.tick(frame).is_multiple_of(TICKS_PER_SECOND / 10) {
             simulator::end_if_alone();
             process.end_if_too_large();
+            process.offer_halt(frame);
         }
         if process.line.ticks_in_turn > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
             process.switch(frame, false, |it| {

@@ -32,8 +32,11 @@ fn state_of(thread: &Thread) -> ThreadState {
 }
 
 impl Process {
-    /// Carries out `Describe` or `Copy`. The answer is empty if that fails.
+    /// Carries out `Trace`, `Describe` or `Copy`. The answer is empty if that fails.
     pub fn obey(&mut self, order: &Order) {
+        if let Order::Trace { resumption } = order {
+            return self.take_resumption(resumption);
+        }
         let answer =
             with_spare_descriptors(|| if *order == Order::Copy { self.fork_copy() } else { self.describe() });
         let (data, descriptor) = answer.ok().unzip();

@@ -17,6 +17,7 @@
 //! - `spins`, `go_loops`: loops that wait without a call.
 //! - `clocks`, `vdso`: time.
 //! - `inspection`, `copy`: what a debugger sees, and the fork in which a runtime tells its stacks.
+//! - `tracing`: breakpoints and single steps.
 //! - `files/`, `io/`, `process/`: all other calls.
 
 #[macro_use]
@@ -37,6 +38,7 @@ mod clocks;
 mod vdso;
 mod inspection;
 mod copy;
+mod tracing;
 mod files;
 mod io;
 mod process;
@@ -61,6 +63,7 @@ struct Process {
     current: usize,
     scheduler: threads::Scheduler,
     spins: spins::Spins,
+    tracing: tracing::Tracing,
     cpu: cpuid::Cpu,
     /// The commands of `membarrier` that the process has registered for.
     barriers: u32,

@@ -137,6 +137,7 @@ impl Process {
     /// Gives the turn to the simulator until `until`, or until it has news.
     pub fn rest(&mut self, until: u64) {
         self.end_if_too_large();
+        self.tell_of_wait_for_input();
         let touched = core::mem::take(&mut self.line.touched);
         self.line.tell(Message::Rest { now: self.clock.now, until, touched });
         self.line.flush(None);
@@ -147,11 +148,16 @@ impl Process {
     /// In a watched turn, lets the simulator look at the current call.
     pub fn show_call(&mut self, ends: bool) {
         if self.line.is_watched && (self.line.has_sent || ends) {
-            self.line.note(Message::Called { ends });
-            self.line.flush(None);
-            self.receive_turn();
+            self.take_orders_after(Message::Called { ends });
             self.line.has_sent = false;
         }
+    }
+
+    /// Sends all messages and this one, and waits for an empty turn.
+    pub fn take_orders_after(&mut self, message: Message) {
+        self.line.note(message);
+        self.line.flush(None);
+        self.receive_turn();
     }
 
     fn receive_turn(&mut self) -> Turn {
@@ -167,6 +173,9 @@ impl Process {
     fn begin_turn(&mut self, turn: Turn) {
         self.line.ticks_in_turn = 0;
         (self.line.is_due, self.line.is_watched) = (false, turn.is_watched);
+        if turn.serves_debugger {
+            self.scheduler.excuse_calls();
+        }
         self.begin_file_turn(turn.files);
         let jump = self.clock.begin_turn(turn.now, turn.wall_offset);
         if jump != 0 {

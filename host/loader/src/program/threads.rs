@@ -106,6 +106,11 @@ impl Scheduler {
         self.order.next() % below
     }
 
+    /// The calls of a debug agent are no loop that polls. A JVM's reports each class that is loaded.
+    pub fn excuse_calls(&mut self) {
+        self.busy = 0;
+    }
+
     fn count_call(&mut self, number: u64, arguments: [u64; 6]) {
         let is_repeat = self.free_calls > 0 && number != nr::read && self.last_call == (number, arguments);
         (self.last_call, self.repeats) = ((number, arguments), if is_repeat { self.repeats + 1 } else { 0 });

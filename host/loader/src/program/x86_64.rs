@@ -289,6 +289,11 @@ impl Context {
         self.registers[RIP]
     }
 
+    pub fn set_values(&mut self, registers: &[u64], vectors: &[u8]) {
+        self.registers[..=FLAGS].copy_from_slice(registers);
+        self.vectors.copy_from_slice(vectors);
+    }
+
     pub fn set_address(&mut self, address: u64) {
         self.registers[RIP] = address;
     }

@@ -66,11 +66,28 @@ impl FileSystem {
             }
         }
         mounts.iter().try_for_each(|mount| self.mount(mount))?;
+        self.working_directory()
+    }
+
+    /// The same for a machine that has a name space. Only the paths that it lacks are mounted.
+    pub fn mount_missing(&mut self, mounts: &[Mount]) -> io::Result<u64> {
+        for mount in mounts {
+            let at = PathAt { start: 0, path: as_bytes(&mount.0).into(), follows: false };
+            if matches!(mount.1, Source::Real(_) | Source::Environment(_))
+                && self.walk(&at, false).ok().and_then(|it| it.inode).is_none()
+            {
+                self.mount(mount)?;
+            }
+        }
+        self.working_directory()
+    }
+
+    fn working_directory(&mut self) -> io::Result<u64> {
         let at = PathAt { start: 0, path: crate::WORKING_DIRECTORY.into(), follows: true };
         Ok(self.walk(&at, false).ok().and_then(|it| it.inode).ok_or(io::ErrorKind::NotFound)?)
     }
 
-    fn mount(&mut self, mount @ Mount(seen, _): &Mount) -> io::Result<()> {
+    pub fn mount(&mut self, mount @ Mount(seen, _): &Mount) -> io::Result<()> {
         let root = self.root_of(mount)?;
         let (Some(parent), Some(name)) = (seen.parent(), seen.file_name()) else {
             self.namespace_mut().root = root.ok_or(io::ErrorKind::NotFound)?;

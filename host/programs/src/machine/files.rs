@@ -121,7 +121,7 @@ impl Machine {
 
     /// Stops the machine. Of the changes of files that it has not synced, its seed decides which are lost.
     pub fn lose_power(&mut self, stage: &mut Stage, now: u64) {
-        self.files.now = self.files.now.max(now);
+        self.files.now = self.files.now.max(now + self.debugging.ahead);
         let seed = self.draw();
         // The disk goes first: no `close` flushes anything.
         self.files_of(stage, 0).lose_power(seed);

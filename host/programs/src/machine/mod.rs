@@ -4,12 +4,17 @@ mod files;
 mod sockets;
 mod processes;
 mod ipc;
+pub mod debugger;
+pub mod command;
 mod inspection;
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
 use rustix::io::Errno;
-use trial_loader::line::{self, Message, NEVER, Reply, Signal, Turn};
+use trial_loader::{
+    abi::process::SIGKILL,
+    line::{self, Message, NEVER, Reply, Signal, Turn},
+};
 
 use self::{ipc::Ipc, processes::Member};
 use crate::{Disk, Launch, Refusal, Report, Sockets, Stage, TracedCall, Trouble, process::Process};
@@ -51,6 +56,8 @@ pub struct Machine {
     /// How many CPUs it shows from its next start on. Its threads still run one at a time.
     pub cpus: u32,
     tracer: Option<Tracer>,
+    debugging: debugger::Debugging,
+    command: Option<command::UserCommand>,
     watch: Option<inspection::Watch>,
     /// Gets a snapshot before [`Trouble::NeverRests`], and from [`show_hang`](Machine::show_hang).
     pub on_hang: Option<crate::SnapshotSink>,
@@ -86,6 +93,8 @@ impl Machine {
             reports: Vec::new(),
             cpus: 1,
             tracer: None,
+            debugging: Default::default(),
+            command: None,
             watch: None,
             on_hang: None,
             stuck_in: String::new(),
@@ -110,14 +119,15 @@ impl Machine {
         let mut start = || -> Result<Process, Trouble> {
             self.files_of(stage, 0);
             crate::system_files::write_own(&self.own, &self.launch)?;
-            let mut setup = self.launch.setup(stage, &self.own, self.files.bell.clone())?;
+            let mut setup = self.launch.setup(stage, &self.own, Some(self.files.bell.clone()))?;
+            self.debugging.prepare(stage, &mut setup)?;
             (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
             let mut process = Process::start()?;
             process.send(&setup)?;
             Ok(process)
         };
         match start() {
-            Ok(process) => self.add_first(process),
+            Ok(process) => _ = self.add_leader(process),
             Err(trouble) => self.reports.push(Report::Broken(trouble)),
         }
     }
@@ -129,6 +139,7 @@ impl Machine {
 
     /// Kills all processes. Their sockets are gone without a report.
     pub fn stop(&mut self, stage: &mut Stage) {
+        self.debugging.call(|it| self.processes.keys().for_each(|id| it.ended(*id, SIGKILL)));
         let members = std::mem::take(&mut self.processes).into_values();
         members
             .flat_map(|it| it.process)
@@ -149,6 +160,8 @@ impl Machine {
 
     /// What has happened since the last call.
     pub fn take_reports(&mut self) -> Vec<Report> {
+        self.divert_taps();
+        self.debugging.has_reports = false;
         self.reports.append(&mut self.sockets.reports);
         std::mem::take(&mut self.reports)
     }
@@ -166,6 +179,13 @@ impl Machine {
 
     /// When [`run`](Machine::run) must be called next.
     pub fn due(&self) -> Option<u64> {
+        match self.debugging.has_reports {
+            true => Some(0),
+            false => self.next_turn().map(|due| due.saturating_sub(self.debugging.ahead)),
+        }
+    }
+
+    fn next_turn(&self) -> Option<u64> {
         let first =
             self.wishes().map(|(_, due)| due).chain(self.sockets.due()).min().filter(|due| *due != NEVER)?;
         Some(first.max(self.busy_until))
@@ -173,15 +193,19 @@ impl Machine {
 
     /// Gives one process its turn, if one is due. `wall_offset` is the wall clock minus the monotonic one.
     pub fn run(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) {
+        let now = now + self.debugging.ahead;
         self.sockets.advance(now);
         if self.files.bell.take() {
             self.processes.values_mut().for_each(|it| it.has_news = true);
         }
-        let due: Vec<i32> = self.wishes().filter(|(_, due)| *due <= now).map(|(id, _)| id).collect();
+        let mut due: Vec<i32> = self.wishes().filter(|(_, due)| *due <= now).map(|(id, _)| id).collect();
         if due.is_empty() || now < self.busy_until {
             return;
         }
+        self.prefer_command(&mut due);
         let id = due[(self.draw() % due.len() as u64) as usize];
+        self.note_wait_for_input(id, false);
+        self.debugging.call(|it| it.takes_turn(id));
         self.busy_until = now + SHORTEST_TURN;
         let (has_news, seed) = (self.sockets.woken.remove(&id), self.draw());
         let member = self.member(id);
@@ -195,6 +219,7 @@ impl Machine {
             notices: std::mem::take(&mut member.notices),
             process: id,
             seed,
+            serves_debugger: std::mem::take(&mut self.debugging.has_sent),
             is_watched: self.watch.is_some(),
             sockets: self.sockets.news_for(id),
             files: self.begin_file_turn(stage, now, wall_offset),
@@ -261,6 +286,11 @@ impl Machine {
                     let call = TracedCall { now, process: id, thread, number, arguments, path, result };
                     self.tracer.iter_mut().for_each(|tracer| tracer(&call));
                 }
+                Message::Executes { path, arguments } => {
+                    self.hear_of_execution(id, debugger::Execution { path, arguments })?
+                }
+                Message::Halted { why } => self.hear_of_halt(id, why)?,
+                Message::AwaitsInput => self.note_wait_for_input(id, true),
                 Message::OfFiles { message } => self.handle_files(stage, turn, message)?,
                 Message::OfSockets { message } => self.handle_sockets(turn, message)?,
                 Message::OfProcesses { message: line::ProcessMessage::Answer { error, data } } => {

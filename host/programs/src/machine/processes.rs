@@ -171,10 +171,10 @@ impl Machine {
         Ok(Ok(std::mem::take(&mut self.member(process).answer)))
     }
 
-    /// Adds the process that runs the command. It leads a group, like a job of a shell, and starts at its first turn.
-    pub(super) fn add_first(&mut self, process: Process) {
+    /// Adds a process that runs a command. It leads a group, like a job of a shell, and starts at its first turn.
+    pub(super) fn add_leader(&mut self, process: Process) -> i32 {
         let row = ProcessRow { parent: INIT, session: INIT, exit_signal: SIGCHLD, ..ProcessRow::default() };
-        self.add(process, ProcessRow { group: self.first, started: NEVER, ..row }, Family::default());
+        self.add(process, ProcessRow { group: self.last_id + 1, started: NEVER, ..row }, Family::default())
     }
 
     fn add(&mut self, process: Process, row: ProcessRow, family: Family) -> i32 {
@@ -199,6 +199,7 @@ impl Machine {
         let child = self.add(child, row, Family { reaps_at_once, creator: parent, ..Family::default() });
         self.ipc.inherit(parent, child);
         self.sockets.inherit(parent, child);
+        self.tell_of_fork(parent, child);
         Ok(child)
     }
 
@@ -307,11 +308,13 @@ impl Machine {
         self.ipc.release(id);
         self.sockets.release_all(id);
         self.files_of(stage, id).ended(id);
+        let Signal { code, value, .. } = Signal::of_child(SIGCHLD, id, status);
+        let exit = if code == CLD_EXITED { Exit::Code(value as u8) } else { Exit::Signal(value as u8) };
+        self.debugging.call(|it| it.ended(id, status));
+        self.command.iter_mut().for_each(|it| it.ended(id, exit));
         if id == self.first {
             self.stop(stage);
             self.reports.append(&mut self.sockets.reports);
-            let Signal { code, value, .. } = Signal::of_child(SIGCHLD, id, status);
-            let exit = if code == CLD_EXITED { Exit::Code(value as u8) } else { Exit::Signal(value as u8) };
             return self.reports.push(Report::Ended(exit));
         }
         for member in self.processes.values_mut().filter(|it| !it.row.is_zombie) {

@@ -74,8 +74,10 @@ pub(super) fn follow(
     if let Some(failure) = failure {
         let seeds =
             it.seeds.unwrap_or(if has_other_code { recording.enough_seeds() } else { same_failure::SEEDS });
-        let search =
-            failure.search(scenario, recording.seed, Some(first.clone()), seeds, progress::shown(common));
+        let mut known = Some(first.clone());
+        let simulate =
+            |it: &super::Launch<'_>| known.take().unwrap_or_else(|| it.run_whole(Vec::new(), None).0);
+        let search = failure.search(scenario, recording.seed, simulate, seeds, progress::shown(common));
         let fails = search.found.is_some() || search.others > 0;
         let (check, tried) = (&failure.check, search.tried);
         let (outcome, message) = match fails {

@@ -19,6 +19,9 @@ pub struct MachineFlags {
     /// Wait for a debugger on 127.0.0.1, from the node's start or from --at. Simulated time stands at a breakpoint.
     #[arg(long, value_name = "NODE[:PORT]", groups = ["looks", "stops"])]
     debug: Option<String>,
+    /// With --debug: speak gdb's protocol for Python, the JVM or Node, too, such as for librdkafka.
+    #[arg(long, requires = "debug")]
+    native: bool,
     /// With --exec: the command and its arguments.
     #[arg(last = true, requires = "exec")]
     command: Vec<String>,
@@ -42,10 +45,12 @@ pub(super) fn main(it: &Replay, common: &Common, recording: &Recording, output: 
         MachineFlags { core: Some(node), .. } => {
             super::snapshot::core(&target("--core", node)?, it.at, output)
         }
-
-        MachineFlags { exec: Some(node), .. } => stands(&target("--exec", node)?, it, output),
-        MachineFlags { debug, .. } => {
-            stands(&target("--debug", debug.as_deref().unwrap_or_default())?, it, output)
+        MachineFlags { exec: Some(node), command, .. } => {
+            super::exec::main(&target("--exec", node)?, it.at, command)
+        }
+        MachineFlags { debug, native, .. } => {
+            let (node, port) = super::debug::node_and_port(debug.as_deref().unwrap_or_default())?;
+            super::debug::main(&target("--debug", node)?, port, *native, it, output)
         }
     };
     match run() {
@@ -53,16 +58,6 @@ pub(super) fn main(it: &Replay, common: &Common, recording: &Recording, output: 
         Ok(exit) => exit,
         Err(why) => output.fail(Exit::Usage, &why),
     }
-}
-
-/// Stops the world, and names the command that runs then.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn stands(target: &super::stop::Target<'_>, it: &Replay, output: &mut Output) -> Result<Exit, String> {
-    let stop = target.stop(it.at)?;
-    let after = trial_sim::world::visit::AfterVisit::Continue;
-    let (command, summary) = target.look(&stop, after, |visit| visit.machine.launch_mut().run.join(" "))?;
-    output.say(&format!("{} {stop}: {command}\n{}", target.name, target.comparison(&summary)));
-    Ok(Exit::Ok)
 }
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

@@ -57,6 +57,11 @@ impl fmt::Display for Stop {
 }
 
 impl Stop {
+    /// The moment before the node causes the event, if this is one of its own.
+    pub fn before_own_event(self) -> Stop {
+        Stop { at: if self.event.is_some() { just_before(self.at) } else { self.at }, ..self }
+    }
+
     /// Whether everything up to this moment has happened.
     pub fn is_reached(&self, visit: &Visit<'_>) -> bool {
         matches!(visit.point, Point::BeforeInstant(next) if next > self.at)
@@ -135,34 +140,6 @@ impl<'a> Target<'a> {
         (state, summary, run)
     }
 
-    /// Replays up to `stop`, and calls `work` there. Fails if the node is not running then.
-    pub fn look<T: Send + 'static>(
-        &self,
-        stop: &Stop,
-        after: AfterVisit,
-        work: impl FnOnce(&mut Visit<'_>) -> T + Send + 'static,
-    ) -> Result<(T, Summary), String> {
-        let (wanted, mut work) = (stop.clone(), Some(work));
-        let ((result, lives), summary, run) = self.visit(
-            &self.launch(),
-            Vec::new(),
-            (None, Lives::default()),
-            move |(result, lives), visit| {
-                lives.note(visit);
-                match work.take_if(|_| wanted.is_reached(visit)) {
-                    Some(work) if visit.machine.is_running() => {
-                        *result = Some(work(visit));
-                        after
-                    }
-                    // The error names the next start.
-                    _ if work.is_none() && result.is_none() && visit.machine.is_running() => AfterVisit::End,
-                    _ => AfterVisit::Continue,
-                }
-            },
-        );
-        Ok((result.ok_or_else(|| self.missed(stop, &lives, &run))?, summary))
-    }
-
     /// Why the node was not running at `stop`.
     pub fn missed(&self, stop: &Stop, lives: &Lives, run: &Run) -> String {
         let Target { flag, name, .. } = self;
@@ -180,6 +157,11 @@ impl<'a> Target<'a> {
             before.unwrap_or_default(),
             after.unwrap_or_default()
         )
+    }
+
+    pub fn never_runs(&self, run: &Run) -> String {
+        let why = run.violations.first().map(|it| format!(": {}", it.headline)).unwrap_or_default();
+        format!("{}: {} never runs{why}", self.flag, self.name)
     }
 
     /// The line that tells whether a whole replay was identical to the recording.
@@ -219,10 +201,10 @@ impl<'a> Target<'a> {
             Some(first) => (just_before(first.at), format!("just before {} fails", first.check)),
             None => (Instant::ZERO + launch.scenario.phases.chaos.0, "the end of the chaos phase".into()),
         };
-        let Some(at) = lives.last_up_to(wanted).or(lives.0.first().map(|it| it.1)) else {
-            let why = run.violations.first().map(|it| format!(": {}", it.headline)).unwrap_or_default();
-            return Err(format!("{}: {} never runs{why}", self.flag, self.name));
-        };
+        let at = lives
+            .last_up_to(wanted)
+            .or(lives.0.first().map(|it| it.1))
+            .ok_or_else(|| self.never_runs(&run))?;
         let event = exits.into_iter().find(|it| just_before(it.at) == at).and_then(|it| it.event);
         Ok(Stop { at, event, why: Some(if at == wanted { why } else { "just before it ends".into() }) })
     }

@@ -60,6 +60,8 @@ pub struct Descriptors {
     pub(super) sockets: Sockets,
     pub(super) epolls: Epolls,
     pub(super) notifications: Vec<Notification>,
+    /// The device and the inode of the user's input, in a command of the user.
+    pub(super) input: Option<[u64; 2]>,
 }
 
 impl Descriptors {
@@ -141,6 +143,9 @@ impl Process {
     /// All three are really `/dev/null`. What the program writes goes over the line.
     pub fn open_standard_streams(&mut self) {
         let _ = syscall!(close_range, 0, line() - 1, 0);
+        if !self.setup.streams.is_empty() {
+            return self.open_pipes_of_user();
+        }
         for kind in [Kind::Plain, Kind::Output, Kind::Output] {
             let descriptor = syscall!(openat, 0, c"/dev/null", O_RDWR).expect("there is /dev/null");
             self.descriptors.set(descriptor, kind);

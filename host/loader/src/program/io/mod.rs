@@ -2,6 +2,7 @@
 //!
 //! - `descriptors`, `control`: what each descriptor is; `fcntl`, `ioctl` and `O_ASYNC`.
 //! - `transfer`, `reading`, `splicing`: `read` and `write`; `sendfile`, `splice` and `tee`.
+//! - `streams`: the standard streams of a command of the user.
 //! - `polling`, `epoll`: waiting for several descriptors.
 //! - `sockets`, `messages`, `ancillary`: the calls on sockets, which the simulator carries out.
 
@@ -9,6 +10,7 @@ pub mod descriptors;
 mod control;
 pub mod transfer;
 mod reading;
+mod streams;
 mod splicing;
 mod polling;
 mod epoll;

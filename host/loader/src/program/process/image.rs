@@ -132,6 +132,9 @@ impl Process {
                     .interpreter()?
                     .map(|path| Elf::of(self.open_program(AT_FDCWD, &path, 0)?))
                     .transpose()?;
+                if self.setup.has_debugger {
+                    self.announce_program(&program.file.path, &mut command.arguments);
+                }
                 // From here on there is no program to return an error to.
                 return self.replace_program(program, linker, &command).or_else(|_| self.exit(SIGSEGV));
             };

@@ -110,7 +110,7 @@ impl Process {
 
     fn become_child(&mut self, it: &CloneArgs) {
         let has = |flag: u64| it.flags & flag != 0;
-        (self.line, self.family, self.clock.spent) = Default::default();
+        (self.line, self.family, self.tracing, self.clock.spent) = Default::default();
         self.keep_only_this_thread();
         self.signals.pending.clear();
         self.timers.after_fork();

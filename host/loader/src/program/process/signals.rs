@@ -174,6 +174,9 @@ impl Process {
                 self.rest(self.clock.now);
                 at = 0;
             } else {
+                if number == SIGABRT {
+                    self.halt(crate::line::Halt::Signal { number });
+                }
                 self.exit(number);
             }
         }
