@@ -12,7 +12,7 @@ def test_a_program_runs_with_the_python_of_the_test(simulate):
 
 
 def test_a_failure_has_the_report_and_a_command_that_repeats_it(simulate):
-    with pytest.raises(SimulationFailed, match="^greeter: not today\n") as failure:
+    with pytest.raises(SimulationFailed, match=r"^greeter: not today\n") as failure:
         simulate("greeter", env={"GREETING": "FAIL not today"}, options=["--shrink-time=0s"])
     command = re.search(r"^ +replay +(.*)", str(failure.value), re.MULTILINE)[1]
     replay = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)

@@ -107,7 +107,7 @@ def test_a_failed_verify_has_the_exits_and_errors_of_the_program() -> None:
         ),
         (
             "panic: full\ngoroutine 7 [running]:\npanic({0x1})\n\t/go/src/runtime/panic.go:8 +0x1\n"
-            "q.push()\n\t/go/pkg/mod/q@v1.0.0/q.go:9 +0x1\n",
+            "example.com/q.push()\n\t/go/pkg/mod/q@v1.0.0/q.go:9 +0x1\n",
             "panic: full (in a library: q.go:9 in q.push)",
         ),
         (
@@ -121,6 +121,13 @@ def test_the_headline_has_the_best_frame(output: str, headline: str) -> None:
     Path("output").write_text(output)
     scenario("true", "cat output; exit 1")
     assert_in_order(typed("trial run it"), headline)
+
+
+def test_the_stacks_of_a_printed_failure_are_those_of_its_event() -> None:
+    scenario("echo fine; sleep 1; echo FAIL orders are lost; sleep 1")
+    at = re.search(r"--at '#(\d+)' --stacks app$", command(typed("trial run it"), "stacks"))
+    events = typed("trial trace show --only program.print --format jsonl", 0).splitlines()
+    assert at and [json.loads(it)["i"] for it in events if "FAIL" in it] == [int(at[1])]
 
 
 def test_a_log_has_no_secret() -> None:

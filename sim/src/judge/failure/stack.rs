@@ -80,7 +80,10 @@ impl Exception {
 
 impl fmt::Display for Exception {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}{}", self.short_type(), if self.message.is_empty() { "" } else { ": " }, self.message)
+        let kind = self.short_type();
+        // Some libraries repeat the type in the message.
+        let message = self.message.strip_prefix(&format!("{kind}: ")).unwrap_or(&self.message);
+        write!(f, "{kind}{}{message}", if message.is_empty() { "" } else { ": " })
     }
 }
 
@@ -113,7 +116,11 @@ impl fmt::Display for Frame {
             return f.write_str(&self.function);
         }
         write!(f, "{}:{}", self.file_name(), self.line)?;
-        if self.function.is_empty() { Ok(()) } else { write!(f, " in {}", self.function) }
+        // Go adds the import path, and the methods that a closure is inlined into.
+        let function = self.function.rsplit('/').next().unwrap_or_default();
+        let function =
+            function.match_indices(".(").skip(1).last().map_or(function, |it| &function[it.0 + 1..]);
+        if function.is_empty() { Ok(()) } else { write!(f, " in {function}") }
     }
 }
 

@@ -61,7 +61,7 @@ pub fn phases(summary: &Summary) -> String {
         line.push_str(&format!("   acked/s {curve}"));
     }
     line.push_str(&format!("   {}", counted(summary.faults.len(), "fault")));
-    let mut out = match elections(summary) {
+    let mut out = match elections(summary).filter(|_| summary.programs.failure.is_none()) {
         Some(told) if line.chars().count() + told.chars().count() + 3 <= COLUMNS => {
             format!("{line}   {told}\n")
         }
@@ -170,6 +170,8 @@ fn remarks(summary: &Summary) -> String {
         // These have lines of their own.
         let others =
             summary.against.iter().filter(|it| !["no_loss", "lag", "no_excuse"].contains(&it.check.as_str()));
+        // So have the latencies, and the failure of a program is not about them.
+        let others = others.filter(|it| it.check != "wait" || summary.programs.failure.is_none());
         out.push_str(&lost(summary));
         // The report of a failure has them above.
         let is_told = |it: &Broken| summary.verdict == Verdict::Fail && is_client_requirement(&it.check);

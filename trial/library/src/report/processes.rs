@@ -95,9 +95,12 @@ fn exit_of(process: &ProcessRecord, main: &Violation) -> Option<Instant> {
     process.ended.filter(|(at, how)| *at <= main.at && matches!(how, ProcessEnd::Exit(_))).map(|it| it.0)
 }
 
-/// The last error of a process, and the first one shortly before its exit. The headline's own is left out.
+/// The last error of a process, and the first one shortly before its exit. The headline's own is left out, and all that
+/// follow it.
 fn errors<'a>(process: &'a ProcessRecord, main: &Violation) -> Vec<&'a PrintedError> {
-    let before = || process.errors.iter().filter(|it| it.at <= main.at);
+    let own = process.errors.iter().rposition(|it| it.at <= main.at && main.headline.contains(&it.text));
+    let before =
+        || process.errors[..own.unwrap_or(process.errors.len())].iter().filter(|it| it.at <= main.at);
     let last = before().rfind(|it| it.is_severe).or_else(|| before().next_back());
     let first = exit_of(process, main)
         .and_then(|end| before().find(|it| it.is_severe && end.since(it.at) <= BEFORE_EXIT));
@@ -136,7 +139,7 @@ fn ending(
     Some((at, label, format!("{what} at {}{then}", moment(at.0))))
 }
 
-/// The program that has failed. Otherwise the last one that a fault has killed, that has exited, or that has started.
+/// The program that has failed. Otherwise that of the first finding, or the last one that was killed, has exited or has started.
 fn focus(run: &Run, main: &Violation) -> Option<ProgramFocus> {
     let all = || run.programs.processes.iter().filter(|it| it.started <= main.at);
     let programs = || all().filter(|it| it.node != VERIFY);
@@ -155,11 +158,21 @@ fn focus(run: &Run, main: &Violation) -> Option<ProgramFocus> {
             let error = process.errors.last().filter(|it| main.at.since(it.at) <= BEFORE_EXIT);
             (process, event.or_else(|| just_before(process, error.map_or(main.at, |it| it.at))))
         }
+        None if let Some(it) = run.programs.findings.iter().min_by_key(|it| it.requirement != main.check) => {
+            let at = format!("{}s", seconds(it.stuck_at.unwrap_or(it.at), 6));
+            return Some(ProgramFocus { program: it.program.clone(), at: Some(at) });
+        }
         None => {
             let rank = |it: &&ProcessRecord| {
                 let end =
                     it.ended.filter(|(at, how)| *at <= main.at && !matches!(how, ProcessEnd::Shutdown(_)));
-                (Some(it.node) == main.node, it.uses_kafka, end.map(|it| it.0), it.started)
+                (
+                    Some(it.node) == main.node,
+                    it.uses_kafka,
+                    just_before(it, main.at).is_some(),
+                    end.map(|it| it.0),
+                    it.started,
+                )
             };
             let process = programs().max_by_key(rank).or_else(|| all().next_back())?;
             let verify = all().rfind(|it| it.node == VERIFY && process.node != VERIFY);

@@ -25,7 +25,7 @@ pub fn is_of_cluster(name: &str) -> bool {
 pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> String {
     let sections = [
         failure::title(summary, main, 4),
-        [details(summary, main), history(summary), others(summary, main)].concat(),
+        [details(summary, main), history(summary), allowed(main), others(summary, main)].concat(),
         client_findings::lines(summary.client_findings.iter().filter(|it| it.headline != main.headline)),
         summary.programs.conversation.iter().flat_map(|it| paragraph("wire", it, 3)).collect(),
         cause(summary, main),
@@ -58,15 +58,22 @@ fn details(summary: &Summary, main: &Broken) -> Vec<String> {
         [Label::RaisedAt, Label::Printed, Label::Where].iter().any(|it| it.text() == label)
             && is_told(text.trim())
     };
-    if main.lines.is_empty() {
+    // The time of `verify` says nothing about that of the mistake.
+    if main.lines.is_empty() && main.check != "verify_passes" {
         return paragraph("at", &format!("{} s", seconds(main.at, 3)), 1);
     }
     main.lines
         .iter()
-        .filter(|it| !repeats(it))
+        .filter(|it| !repeats(it) && it.0 != Label::Allowed.text())
         .take(8)
         .flat_map(|(label, text)| paragraph(label, text, 3))
         .collect()
+}
+
+/// How a scenario permits the exit that the history ends with.
+fn allowed(main: &Broken) -> Vec<String> {
+    let lines = main.lines.iter().filter(|it| it.0 == Label::Allowed.text());
+    lines.flat_map(|(label, text)| paragraph(label, text, 2)).collect()
 }
 
 /// The last errors, exits and restarts. Those of processes that have exited by themselves are the last to be left out.
