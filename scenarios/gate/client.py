@@ -100,7 +100,9 @@ class Consumer:
         generation, _, _, self.member = it.skip(4).check().number(4), it.text(), it.text(), it.text()
         first = sorted((it.text(), it.text(4))[0] for _ in range(it.number(4)))[:1]
         shares = b"".join(text(member) + text(pack("h", 0) + PARTITION + pack("i", 0), "i") for member in first)
-        it = self.coordinator.call(SYNC, GROUP + pack("i", generation) + text(self.member) + pack("i", len(first)) + shares)
+        it = self.coordinator.call(
+            SYNC, GROUP + pack("i", generation) + text(self.member) + pack("i", len(first)) + shares
+        )
         # BUG(keeps_partition): a rebalance revokes nothing.
         self.owns = bool(it.check().text(4)) or (self.owns and MODE == "keeps_partition")
         it = self.coordinator.call(OFFSET_FETCH, GROUP + PARTITION).skip(len(PARTITION))
@@ -116,8 +118,11 @@ class Consumer:
             self.coordinator.call(HEARTBEAT, self.identity()).check()
             # BUG(commits_ahead): takes the position for the last record that it has read.
             offset = self.position + (self.has_failed and MODE == "commits_ahead")
-            if self.owns:
-                self.coordinator.call(OFFSET_COMMIT, self.identity() + pack("q", -1) + PARTITION + pack("qh", offset, 0))
+            # BUG(hoards): neither processes what it has fetched, nor fetches again.
+            if self.owns and not (MODE == "hoards" and self.position > 100):
+                self.coordinator.call(
+                    OFFSET_COMMIT, self.identity() + pack("q", -1) + PARTITION + pack("qh", offset, 0)
+                )
         except OSError as error:
             if error.args in [(ILLEGAL_GENERATION,), (UNKNOWN_MEMBER_ID,), (REBALANCE_IN_PROGRESS,)]:
                 self.generation, self.member = -1, b"" if error.args == (UNKNOWN_MEMBER_ID,) else self.member
@@ -135,7 +140,9 @@ class Consumer:
             if self.must_reset:
                 self.seek(LATEST if MODE == "resets" else EARLIEST)
                 self.must_reset = False
-            it = self.leader.call(FETCH, pack("iiiib", -1, 0, 0, 1 << 20, 1) + PARTITION + pack("qi", self.position, 1 << 20))
+            it = self.leader.call(
+                FETCH, pack("iiiib", -1, 0, 0, 1 << 20, 1) + PARTITION + pack("qi", self.position, 1 << 20)
+            )
             it.skip(4 + len(PARTITION)).check().skip(16)
             batches = Response(it.skip(16 * max(it.number(4), 0)).text(4))
             # BUG(refetches): drops every response.
@@ -162,6 +169,7 @@ def consume() -> None:
             it.fetch()
         # Correct habits that look like bugs.
         is_paused = (MODE == "pauses" and 10 <= turn < 150) or (MODE == "seeks_to_end" and 10 <= turn < 15)
+        is_paused |= MODE == "hoards" and it.position > 100
         if turn == 15 and MODE == "seeks_to_end":
             it.seek(LATEST)
         if turn in (15, 18) and MODE == "peeks":
@@ -175,7 +183,8 @@ def consume() -> None:
             time.sleep(1e6)
         if it.owns and not is_paused and not (it.has_failed and MODE == "stalls"):
             # BUG(spins): makes all its attempts at once.
-            if not any(it.fetch() for _ in range(150 if MODE == "spins" else 1)) and MODE == "spins":
+            has_fetched = any(it.fetch() for _ in range(150 if MODE == "spins" else 1))
+            if not has_fetched and MODE == "spins":
                 it.leader = Connection()
         time.sleep(0.5)
 
@@ -189,9 +198,14 @@ def crc32c(data: bytes) -> int:
     return crc ^ 0xFFFFFFFF
 
 
+def with_varint(value: bytes) -> bytes:
+    size = 2 * len(value)
+    return bytes([size] if size < 128 else [size % 128 + 128, size // 128]) + value
+
+
 def batch(value: bytes, producer: int, sequence: int) -> bytes:
-    now, record = int(time.time() * 1000), bytes([0, 0, 0, 1, 2 * len(value)]) + value + b"\0"
-    body = pack("hiqqqhiib", 0, 0, now, now, producer, 0, sequence, 1, 2 * len(record)) + record
+    now, record = int(time.time() * 1000), bytes([0, 0, 0, 1]) + with_varint(value) + b"\0"
+    body = pack("hiqqqhii", 0, 0, now, now, producer, 0, sequence, 1) + with_varint(record)
     return pack("q", 0) + text(pack("ibI", -1, 2, crc32c(body)) + body, "i")
 
 
@@ -201,12 +215,14 @@ def produce() -> None:
         time.sleep(0.5)
         producer = leader.call(INIT_PRODUCER_ID, pack("hi", -1, 0)).skip(6).number(8)
     for number in range(30):
-        records = batch(b"%d" % number * (50 if number == 5 else 1), producer, sequence)
+        records = batch(b"%d" % number * (1000 if number == 5 else 1), producer, sequence)
         while True:
             time.sleep(0.5)
             try:
                 leader = leader if leader.host else find_leader()
-                leader.call(PRODUCE, pack("hhi", -1, -1, 1000) + PARTITION + text(records, "i")).skip(len(PARTITION)).check()
+                leader.call(PRODUCE, pack("hhi", -1, -1, 1000) + PARTITION + text(records, "i")).skip(
+                    len(PARTITION)
+                ).check()
                 # BUG(forgets_sequence): does not count one batch.
                 sequence += not (MODE == "forgets_sequence" and number == 9)
                 break

@@ -1,4 +1,4 @@
-"""Each finding about a client, with the planted bug of its witness in scenarios/gate, and with the correct client."""
+"""Findings about clients in reports, explanations and campaigns. The bugs are those of scenarios/gate/client.py."""
 
 import json
 import os
@@ -8,8 +8,6 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-
-import pytest
 
 GATE = Path(__file__).parents[2] / "scenarios/gate"
 EVIDENCE = {
@@ -57,20 +55,6 @@ def witness(folder: Path, name: str, mode: str | None = None, **changes: object)
     return it
 
 
-@pytest.mark.parametrize("name", EVIDENCE)
-def test_a_planted_bug_is_found_and_its_fix_is_not(folder: Path, name: str) -> None:
-    it = witness(folder, name)
-    report = it.trial(f"run it --require {name}", 1)
-    assert f"FAIL {name}" in report
-    assert re.search(EVIDENCE[name], report), report
-    first = it.result()["client_findings"][0]
-    assert first["requirement"] == name
-    assert 8e9 < first["at"] < 22e9
-    it.write(name, "fixed")
-    it.trial("run it --require no_client_findings")
-    assert it.findings() == []
-
-
 def test_a_finding_fails_a_run_only_if_it_is_required(folder: Path) -> None:
     it = witness(folder, "no_skipped_offsets")
     report = it.trial("run it --require no_stalls")
@@ -90,5 +74,7 @@ def test_another_failure_shows_the_finding_in_its_report_explanation_and_campaig
 
 
 def test_a_requirement_about_clients_needs_a_program(folder: Path) -> None:
-    it = witness(folder, "no_stalls", workload=[{"producer": {"name": "feed", "topic": "orders", "rate": "1/s"}}])
+    it = witness(
+        folder, "no_stalls", faults=[], workload=[{"producer": {"name": "feed", "topic": "orders", "rate": "1/s"}}]
+    )
     assert "this scenario has no program" in it.trial("run it --require no_stalls", 2)

@@ -1,15 +1,30 @@
-"""What looks like a finding and is none, and further forms of the findings."""
+"""Each finding with a planted bug and its fix, and what looks like a finding and is none."""
 
+import re
 from pathlib import Path
 
 import pytest
-from test_findings import witness
+from test_findings import EVIDENCE, witness
 
 LONG = {"chaos": "90s", "settle": "20s"}
 
 
 def fault(action: object, lasts: str) -> list[object]:
     return [{"id": "it", "when": {"at": "9s"}, "do": action, "for": lasts}]
+
+
+@pytest.mark.parametrize("name", EVIDENCE)
+def test_a_planted_bug_is_found_and_its_fix_is_not(folder: Path, name: str) -> None:
+    it = witness(folder, name)
+    report = it.trial(f"run it --require {name}", 1)
+    assert f"FAIL {name}" in report
+    assert re.search(EVIDENCE[name], report), report
+    first = it.result()["client_findings"][0]
+    assert first["requirement"] == name
+    assert 8e9 < first["at"] < 22e9
+    it.write(name, "fixed")
+    it.trial("run it --require no_client_findings")
+    assert it.findings() == []
 
 
 @pytest.mark.parametrize("habit", ["pauses", "seeks_to_end", "peeks", "leaves", "closes"])
@@ -51,7 +66,7 @@ def test_offsets_without_records_are_not_skipped(folder: Path, change: str, even
 
 def test_the_sequence_number_of_a_rejected_batch_is_free(folder: Path) -> None:
     it = witness(folder, "no_sequence_reuse", "fixed", faults=[])
-    report = it.trial('run it --require no_client_findings --set topology.topics.0.config={"max.message.bytes":100}')
+    report = it.trial('run it --require no_client_findings --set topology.topics.0.config={"max.message.bytes":999}')
     assert "29 acknowledged" in report
     assert "app uses acks=all, enable.idempotence=true, request.timeout.ms=1000" in report
 
@@ -63,6 +78,11 @@ def test_verify_has_no_findings(folder: Path) -> None:
     assert [found["program"] for found in it.result()["client_findings"]] == ["app"]
 
 
+def test_a_consumer_skips_after_its_own_timeout(folder: Path) -> None:
+    report = witness(folder, "no_stalls", "resets").trial("run it --require no_skipped_offsets", 1)
+    assert "was closed without a response" in report
+
+
 def test_a_producer_stalls(folder: Path) -> None:
     it = witness(folder, "no_sequence_reuse", "stalls", phases=LONG)
     assert "app sends no record for" in it.trial("run it --require no_stalls", 1)
@@ -70,6 +90,11 @@ def test_a_producer_stalls(folder: Path) -> None:
 
 def test_a_consumer_stalls_although_it_fetches(folder: Path) -> None:
     assert "it got these records" in witness(folder, "no_stalls", "refetches").trial("run it --require no_stalls", 1)
+
+
+def test_a_consumer_stalls_with_the_last_records_fetched(folder: Path) -> None:
+    it = witness(folder, "no_stalls", "hoards", faults=[])
+    assert "it has the records before @101" in it.trial("run it --require no_stalls", 1)
 
 
 def test_a_consumer_keeps_a_dead_coordinator(folder: Path) -> None:

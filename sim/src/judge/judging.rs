@@ -181,7 +181,8 @@ impl Judge {
             self.history.apply(at, node, event);
         }
         if !self.setup.programs.is_empty() {
-            self.client_watch.event(Scene::new(at, node, &self.cluster, &self.history, &self.setup), event);
+            let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
+            self.client_watch.event(scene, self.events - 1, event);
         }
         if self.history.programs.has(node) {
             self.history.programs.event(at, node, event);

@@ -29,6 +29,9 @@ pub struct ClientFinding {
     /// The number of the decisive request, as `nth` in `program.request`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<u64>,
+    /// The number of its event in the trace, for `replay --at`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<usize>,
     /// The partition, such as `orders-0`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partition: Option<String>,

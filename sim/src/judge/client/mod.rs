@@ -65,7 +65,8 @@ pub(crate) struct ClientWatch {
 }
 
 impl ClientWatch {
-    pub(super) fn event(&mut self, scene: Scene<'_>, event: &Event) {
+    /// `number` is that of the event in the trace.
+    pub(super) fn event(&mut self, scene: Scene<'_>, number: usize, event: &Event) {
         let node = scene.node;
         self.tick(scene);
         match event {
@@ -83,6 +84,9 @@ impl ClientWatch {
                 self.ends(node);
             }
             Event::ProgramRequest { request } => {
+                if let Some(process) = self.processes.get_mut(&node) {
+                    process.events.insert(request.nth, number);
+                }
                 self.settings.request(node, request);
                 self.commits.request(scene.at, node, request);
                 self.observe(scene, Observation::Request(request));

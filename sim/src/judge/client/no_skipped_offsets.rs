@@ -70,7 +70,7 @@ fn jump(cx: Context<'_>, request: &Exchange, name: &NamedPartition, to: Offset) 
     // After an eager rebalance a consumer finds all its positions anew.
     let is_reassigned =
         cx.process.members.iter().any(|it| it.assigned.contains(name) && it.assigned_at > before.at);
-    if is_new_consumer || is_reassigned || (is_listed && read.setbacks.is_none()) {
+    if is_reassigned || ((is_new_consumer || is_listed) && read.setbacks.is_none()) {
         return None;
     }
     let partition = partition_named(cx.scene, name)?;

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, fmt, time::Duration};
 
 use trial_model::{
-    event::{ConnectionFailure, Exchange},
+    event::Exchange,
     offsets_topic::{self, OFFSETS_TOPIC},
     protocol::{ApiKey, ErrorCode, NamedPartition},
     transaction::{self, TRANSACTIONS_TOPIC},
@@ -164,10 +164,10 @@ impl Watch {
         let streak = Streak::extended(before.filter(goes_on), setback);
         let Streak { first, last, count } = streak;
         let is_first = self.found.as_ref().is_none_or(|it| it.0 == *duty && it.1.at == first.at().0);
-        if is_first && count >= ATTEMPTS && streak.length() >= PATIENCE {
-            let was_dead =
-                matches!(first, Setback::Connection(_, it) if it.why == ConnectionFailure::Refused);
-            let dead = if was_dead || !cx.scene.cluster.alive(broker) { "the dead " } else { "" };
+        // What follows the return of a dead broker does not change a finding.
+        let is_same = self.found.is_none() || first.request().is_some() == last.request().is_some();
+        if is_first && is_same && count >= ATTEMPTS && streak.length() >= PATIENCE {
+            let dead = if cx.scene.cluster.alive(broker) { "" } else { "the dead " };
             let what = format!(
                 "keeps trying {dead}{broker} for {}, although {holder} is {duty}",
                 span(streak.length())

@@ -60,14 +60,9 @@ struct Unsent {
 }
 
 impl Unsent {
-    fn of(at: Instant, exchange: &Exchange, setback: Setback) -> Option<Unsent> {
+    fn of(request: RequestRef, exchange: &Exchange, setback: Setback) -> Option<Unsent> {
         let (partition, fields) = exchange.partitions.iter().find(|it| it.1.error == exchange.error())?;
-        Some(Unsent {
-            request: RequestRef::of(at, exchange),
-            partition: partition.clone(),
-            records: fields.records?,
-            setback,
-        })
+        Some(Unsent { request, partition: partition.clone(), records: fields.records?, setback })
     }
 }
 
@@ -87,14 +82,16 @@ impl Rule for Watch {
             }
             Observation::Response { response, .. } if response.api == ApiKey::Produce => {
                 if let Some(error) = response.error().filter(|it| it.is_retriable()) {
-                    self.unsent = Unsent::of(now, response, Setback::Error(cx.cite(response), error));
+                    self.unsent =
+                        Unsent::of(cx.cite(response), response, Setback::Error(cx.cite(response), error));
                 }
             }
             // A client that closes the connection itself may have reached `delivery.timeout.ms`.
             Observation::Disconnect(it) if it.why != ConnectionFailure::Abandoned => {
                 let mut lost = cx.process.pending.values().filter(|of| of.1.connection == it.connection);
                 if let Some((at, request)) = lost.rfind(|of| of.1.api == ApiKey::Produce) {
-                    self.unsent = Unsent::of(*at, request, Setback::Connection(now, it));
+                    self.unsent =
+                        Unsent::of(cx.process.cite(*at, request), request, Setback::Connection(now, it));
                 }
             }
             Observation::Tick { is_last } => {
@@ -132,7 +129,7 @@ impl Watch {
         is_last: bool,
     ) -> Option<ClientFinding> {
         let (scene, now) = (cx.scene, cx.scene.at);
-        let waits_since = self.waiting.remove(name).unwrap_or(now);
+        let waits_since = self.waiting.remove(name);
         let partition = partition_named(scene, name)?;
         let is_recent = |at: Instant| now.since(at) < AFTER_SETBACK / 3;
         let is_trying = read.setbacks.is_some_and(|it| it.count >= ATTEMPTS && is_recent(it.last.at()));
@@ -144,14 +141,18 @@ impl Watch {
         }
         let group = member.and_then(|it| scene.history.programs.groups.get(&it.group));
         let committed = group.and_then(|it| it.committed.get(&partition.id)).copied();
-        let repeats = read.repeats >= ATTEMPTS;
+        let stopped_at = read.fetch.map(|it| it.0.at).filter(|at| !is_recent(*at));
+        let repeats = read.repeats >= ATTEMPTS && stopped_at.is_none();
         let position = read.position().max(read.received.filter(|_| !repeats).map(|it| it.1));
         let from = position.or(read.reached.last().copied()).max(committed).unwrap_or_default();
+        // Once it no longer fetches, the records that it has not committed wait, too.
+        let from = committed.filter(|_| stopped_at.is_some()).unwrap_or(from);
         let next = first_record(
             partition,
             from..partition.high_watermark,
             read.read_committed || position.is_none(),
         )?;
+        let waits_since = waits_since.or(stopped_at.filter(|_| Some(next) < position)).unwrap_or(now);
         // `fetch.min.bytes` can hold records back.
         let fetch = read.fetch.and_then(|it| cx.process.pending.get(&it.0.nth));
         let is_polling = !repeats && read.setbacks.is_none() && fetch.is_some_and(|it| is_long_poll(now, it));
@@ -173,8 +174,8 @@ impl Watch {
         if now.since(since) < AFTER_SETBACK {
             return None;
         }
-        let is_stuck =
-            is_trying || repeats || (setback.is_some() && !cx.process.reads.iter().any(has_backlog));
+        let has_failed = setback.is_some_and(|it| now.since(it.at()) >= AFTER_SETBACK);
+        let is_stuck = repeats || (has_failed && (is_trying || !cx.process.reads.iter().any(has_backlog)));
         let idle_since = if has_backlog((name, read)) { since.max(self.worked_at) } else { since };
         if !(is_stuck || (is_last && now.since(idle_since) >= FOR_GOOD)) {
             return None;
@@ -194,13 +195,19 @@ impl Watch {
             Some((last, offset)) if repeats => {
                 format!("{last}, from @{offset}: it got these records {} times", grouped(read.repeats + 1))
             }
+            Some((last, offset)) if Some(next) < position => format!(
+                "{last}, from @{offset}: it has the records before @{}, and has committed @{from}",
+                position?
+            ),
             Some((last, offset)) => format!("{last}, from @{offset}"),
             None => format!("no fetch since it was assigned at {}", moment(member?.assigned_at.0)),
         };
         let later = read.setbacks.filter(|it| it.count > 1);
         let (end, calm) = (partition.high_watermark, moment(self.calm_since.0));
-        let log =
-            format!("at {} {leader} led, with high watermark {end}; no obstacle since {calm}", moment(now.0));
+        let log = format!(
+            "at {} {leader} led, with high watermark {end}; the cluster was available from {calm}",
+            moment(now.0)
+        );
         let doubt = "unknown: a hung application, or a partition that stays paused, looks the same";
         Some(
             cx.finding(INFO, at, request, &what)
@@ -238,7 +245,7 @@ impl Watch {
                     format!("{request}, with {count} for {partition}: no acknowledgement, and no retry"),
                 )
                 .line(Label::Failed, setback.to_string())
-                .line(Label::Leader, format!("{leader}; no obstacle since {}", moment(since.0)))
+                .line(Label::Leader, format!("{leader}; the cluster was available from {}", moment(since.0)))
                 .line(
                     Label::Cause,
                     "unknown: a producer whose last records have expired looks the same".to_string(),

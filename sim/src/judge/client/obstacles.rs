@@ -15,7 +15,10 @@ use super::{
 };
 use crate::{
     judge::{scene::Scene, state::Partition},
-    trace::{names::VERIFY, world_event::WorldEvent},
+    trace::{
+        names::VERIFY,
+        world_event::{Phase, WorldEvent},
+    },
 };
 
 /// A client may be blocked by a request of this age. The end is librdkafka's `socket.timeout.ms`, twice that of Java.
@@ -55,7 +58,10 @@ impl Obstacles {
                 Some(place) => self.active.remove(place).1,
                 None => return,
             },
-            WorldEvent::PhaseBegan(_) if scene.at > Instant::ZERO => return self.active.clear(),
+            // A fault that had nothing to undo has no end of its own.
+            WorldEvent::PhaseBegan(Phase::Settle) if !self.active.is_empty() => {
+                std::mem::take(&mut self.active).iter().flat_map(|it| it.1.iter()).collect()
+            }
             _ => return,
         };
         self.disturbed = scene.at;
@@ -93,7 +99,7 @@ impl Obstacles {
             *node != VERIFY && scene.cluster.process(*node).is_some_and(|it| it.lives > 0 && !it.is_running())
         };
         if !self.active.is_empty()
-            || scene.setup.programs.iter().any(is_down)
+            || (scene.cluster.phase.0 == Phase::Chaos && scene.setup.programs.iter().any(is_down))
             || scene.cluster.partitions.iter().any(is_unavailable)
         {
             self.disturbed = scene.at;

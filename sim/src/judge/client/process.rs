@@ -8,7 +8,7 @@ use std::{
 };
 
 use trial_model::{
-    event::Exchange,
+    event::{ConnectionFailure, Exchange},
     protocol::{ApiKey, ErrorCode, NamedPartition},
     time::Instant,
     units::{GroupId, Offset},
@@ -21,6 +21,8 @@ use crate::judge::scene::Scene;
 pub(super) struct ClientProcess {
     /// The requests without a response, by their numbers.
     pub(super) pending: BTreeMap<u64, (Instant, Exchange)>,
+    /// The number in the trace of each request.
+    pub(super) events: BTreeMap<u64, usize>,
     pub(super) members: Vec<Membership>,
     pub(super) reads: BTreeMap<NamedPartition, PartitionRead>,
     /// The connections that were open and have failed.
@@ -71,7 +73,7 @@ pub(super) struct PartitionRead {
     pub(super) reached: BTreeSet<Offset>,
     /// The offsets that ListOffsets has returned.
     pub(super) listed: BTreeSet<Offset>,
-    /// The setbacks since the last fetch without an error.
+    /// The setbacks since the last fetch without an error, unless a retry of the first has succeeded.
     pub(super) setbacks: Option<Streak>,
 }
 
@@ -98,6 +100,11 @@ pub(super) fn has_closed(scene: Scene<'_>, connection: u32) -> bool {
 }
 
 impl ClientProcess {
+    pub(super) fn cite(&self, at: Instant, it: &Exchange) -> RequestRef {
+        let event = self.events.get(&it.nth).copied().unwrap_or_default();
+        RequestRef { at, nth: it.nth, event, api: it.api, broker: it.broker, connection: it.connection }
+    }
+
     pub(super) fn is_open(&self, scene: Scene<'_>, connection: u32) -> bool {
         !self.lost.contains(&connection) && !has_closed(scene, connection)
     }
@@ -126,8 +133,16 @@ impl ClientProcess {
                 for member in self.members.iter_mut().filter(|of| of.contact.connection == it.connection) {
                     member.setback.get_or_insert(setback);
                 }
-                for (_, (_, request)) in self.pending.extract_if(.., |_, of| of.1.connection == it.connection)
+                for (_, (sent, request)) in
+                    self.pending.extract_if(.., |_, of| of.1.connection == it.connection)
                 {
+                    // A consumer that is closed abandons its fetch before that is overdue.
+                    let wait = Duration::from_millis(request.fields.max_wait_ms.unwrap_or(0).into());
+                    if it.why == ConnectionFailure::Abandoned
+                        && scene.at.since(sent) < wait + Duration::from_secs(1)
+                    {
+                        continue;
+                    }
                     for (partition, _) in
                         request.partitions.into_iter().filter(|_| request.api == ApiKey::Fetch)
                     {
@@ -152,7 +167,7 @@ impl ClientProcess {
     }
 
     fn request(&mut self, at: Instant, request: &Exchange) {
-        let (cited, fields) = (RequestRef::of(at, request), &request.fields);
+        let (cited, fields) = (self.cite(at, request), &request.fields);
         if fields.acks != Some(0) {
             self.pending.insert(request.nth, (at, request.clone()));
         }
@@ -172,7 +187,7 @@ impl ClientProcess {
     }
 
     fn group_response(&mut self, scene: Scene<'_>, request: &Exchange, response: &Exchange) {
-        let (cited, fields) = (RequestRef::of(scene.at, response), &response.fields);
+        let (cited, fields) = (self.cite(scene.at, response), &response.fields);
         let (Some(group), Some(id)) =
             (&fields.group, fields.member.as_ref().or(request.fields.member.as_ref()))
         else {
@@ -229,7 +244,7 @@ impl ClientProcess {
         if !matches!(request.api, Fetch | ListOffsets | OffsetFetch | OffsetForLeaderEpoch) {
             return;
         }
-        let cited = RequestRef::of(at, response);
+        let cited = self.cite(at, response);
         // An incremental fetch response leaves out the partitions without news.
         let failed: Vec<_> =
             response.partitions.iter().filter(|it| it.1.error.is_some()).map(|it| &it.0).collect();
@@ -240,6 +255,10 @@ impl ClientProcess {
         }
         for (partition, fields) in &response.partitions {
             let read = self.reads.entry(partition.clone()).or_default();
+            if fields.error.is_none() {
+                read.setbacks
+                    .take_if(|it| matches!(it.first, Setback::Error(of, _) if of.api == request.api));
+            }
             match (fields.error, request.api, fields.end) {
                 (Some(error), ..) => {
                     read.setbacks = Some(Streak::extended(read.setbacks, Setback::Error(cited, error)));

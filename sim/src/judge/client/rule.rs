@@ -58,20 +58,16 @@ pub(crate) struct Disconnect {
 pub(super) struct RequestRef {
     pub(super) at: Instant,
     pub(super) nth: u64,
+    /// The number of the request's event in the trace.
+    pub(super) event: usize,
     pub(super) api: ApiKey,
     pub(super) broker: NodeId,
     pub(super) connection: u32,
 }
 
-impl RequestRef {
-    pub(super) fn of(at: Instant, it: &Exchange) -> RequestRef {
-        RequestRef { at, nth: it.nth, api: it.api, broker: it.broker, connection: it.connection }
-    }
-}
-
 impl fmt::Display for RequestRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} #{} to {} at {}", self.api.name(), self.nth, self.broker, moment(self.at.0))
+        write!(f, "{} #{} to {} at {}", self.api.name(), self.event, self.broker, moment(self.at.0))
     }
 }
 
@@ -158,6 +154,7 @@ impl Context<'_> {
             at: at.0,
             stuck_at: None,
             request,
+            event: request.and_then(|nth| self.process.events.get(&nth).copied()),
             partition: None,
             offset: None,
             evidence: Vec::new(),
@@ -165,7 +162,7 @@ impl Context<'_> {
     }
 
     pub(super) fn cite(self, exchange: &Exchange) -> RequestRef {
-        RequestRef::of(self.scene.at, exchange)
+        self.process.cite(self.scene.at, exchange)
     }
 }
 
