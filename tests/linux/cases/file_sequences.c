@@ -1,5 +1,6 @@
 /* Random sequences of calls about files. No path leaves the working directory. */
 #include "files.h"
+#include <sys/utsname.h>
 
 #define PICK(...) ({ __typeof__((0, __VA_ARGS__)) all[] = {__VA_ARGS__}; all[random() % (sizeof all / sizeof *all)]; })
 #pragma GCC diagnostic ignored "-Wunused-value"
@@ -16,6 +17,25 @@ static void show_bytes(int fd, long offset) {
   unsigned hash = 0;
   for (long i = 0; i < length; i++) hash = hash * 31 + bytes[i];
   printf("  hash %x\n", hash);
+}
+
+static int has_slash(const char *path) { return path[strlen(path) - 1] == '/'; }
+
+static int is_no_directory(int at, const char *path) {
+  struct stat it;
+  return !fstatat(at, strndupa(path, strlen(path) - has_slash(path)), &it, AT_SYMLINK_NOFOLLOW) && !S_ISDIR(it.st_mode);
+}
+
+/* Linux 5.15, which the loader is, rejects a slash after a file before it rejects a move onto an ancestor. Kernels with
+   start_renaming() check in the other order. Their result is translated; the loader's is not. */
+static int move(int at, const char *from, const char *to, int flags) {
+  struct utsname kernel;
+  int result = renameat2(at, from, AT_FDCWD, to, flags), error = errno;
+  if (result && (error == EINVAL || error == ENOTEMPTY) && !uname(&kernel) && atoi(kernel.release) > 5) {
+    int moves_file = is_no_directory(at, from), hits_file = flags == RENAME_EXCHANGE ? is_no_directory(AT_FDCWD, to) : moves_file;
+    if ((moves_file && has_slash(from)) || (hits_file && has_slash(to))) error = ENOTDIR;
+  }
+  return errno = error, result;
 }
 
 /* The files with which a sequence begins. */
@@ -53,7 +73,7 @@ PROGRAM(sequence) {
     case 11: SHOW(fallocate(*fd, random() % 2 * (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE), offset, length)); break;
     case 12: SHOW(mkdirat(at, path, 0777)); break;
     case 13 ... 14: SHOW(unlinkat(at, path, random() % 2 * AT_REMOVEDIR)); break;
-    case 15 ... 16: printf("%d ", flags = random() % 4 % 3), SHOW(renameat2(at, path, AT_FDCWD, other, flags)); break;
+    case 15 ... 16: printf("%d ", flags = random() % 4 % 3), SHOW(move(at, path, other, flags)); break;
     case 17: SHOW(linkat(at, path, AT_FDCWD, other, random() % 2 * AT_SYMLINK_FOLLOW)); break;
     case 18: SHOW(symlinkat(other, at, path)); break;
     case 19: flags = PICK(0755, 0700, 0700, 0500, 0300, 0600), SHOW(fchmodat(at, path, flags, 0)); break;
