@@ -8,7 +8,7 @@ mod words;
 use std::{fs, path::PathBuf};
 
 fn files() -> Vec<PathBuf> {
-    let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/conversations");
+    let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../model/tests/conversations");
     let entries = fs::read_dir(dir).expect("tests/conversations can be listed");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("the entry can be read").path()).collect();
     files.retain(|file| file.extension().is_some_and(|extension| extension == "txt"));

@@ -28,7 +28,7 @@ use std::{fs, path::PathBuf};
 
 /// The name and the text of each file in `promises/` that contains tests.
 fn files() -> Vec<(String, String)> {
-    let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/promises");
+    let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../model/tests/promises");
     let entries = fs::read_dir(dir)
         .expect("tests/promises can be listed")
         .map(|entry| entry.expect("the entry can be read").path());
