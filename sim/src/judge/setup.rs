@@ -351,6 +351,10 @@ pub struct JudgeSetup {
     pub hiccups: BTreeSet<String>,
     /// The ids of the faults that work until they end, such as a network partition.
     pub lasting: BTreeSet<String>,
+    /// `group.consumer.session.timeout.ms`, which the wire does not show.
+    pub consumer_session_timeout: Duration,
+    /// `group.share.session.timeout.ms`.
+    pub share_session_timeout: Duration,
     /// The settings of MirrorMaker, if the cluster is its source or its target.
     pub mirror: Option<MirrorConfig>,
     /// Checks to leave out.

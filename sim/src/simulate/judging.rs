@@ -90,6 +90,8 @@ pub(super) fn judge_setup(
         rolls: faults_that(scenario, |act| matches!(act, Action::Roll(_) | Action::Upgrade(_))),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),
         lasting: faults_that(scenario, |act| act.about().length == Length::Lasts),
+        consumer_session_timeout: broker.group_consumer_session_timeout_ms,
+        share_session_timeout: broker.group_share_session_timeout_ms,
         hiccups: super::calm::hiccups(scenario),
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
         may_fail: programs(scenario, |it| it.may_fail).collect(),

@@ -174,6 +174,7 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
     let changed = (same == Some(false))
         .then(|| changed_run::follow(it, common, &recording, &summary, &again, output))
         .flatten();
+    let replayed = &summary;
     let (scenario, summary) =
         changed.as_ref().map_or((&recording.scenario, &summary), |it| (&it.scenario, &it.summary));
     let saved = changed.as_ref().and_then(|it| it.place.as_deref());
@@ -195,6 +196,13 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
             };
             output.say(&coloured(&human::verdict_with(summary, scenario, place, &next)));
             output.say(after);
+            if search.is_some()
+                && !it.bisect
+                && recording.changed_files.is_empty()
+                && !recording.is_by_this_build()
+            {
+                output.say(&bisect(&recording.path));
+            }
         }
         format => {
             let mut document = serde_json::json!({
@@ -203,9 +211,10 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
                 "changed_files": recording.changed_files,
                 "recorded": recording.digest,
                 "recorded_by": recording.build,
-                "result": summary,
+                "result": replayed,
             });
             if let Some(changed) = &changed {
+                document["found"] = serde_json::json!(saved.map(|_| summary));
                 document["seeds_tried"] = changed.tried.into();
                 document["saved_in"] = saved.map(Path::to_string_lossy).into();
             }
@@ -486,7 +495,9 @@ fn comparison_text(
     // Another program or a changed scenario explains the difference already.
     let cause = recording.is_of_this_code() && !recording.changed;
     let has_programs = recording.scenario.starts_commands();
-    if let Some(difference) = difference.filter(|_| !recording.has_only_variables) {
+    // The digest leaves out the requests of programs, and the traces of older builds lack them.
+    let lacks_requests = has_programs && same == Some(true) && !recording.is_by_this_build();
+    if let Some(difference) = difference.filter(|_| !recording.has_only_variables && !lacks_requests) {
         out.push_str(&difference.show_with(("recorded", "now"), cause && !has_programs));
     }
     if same == Some(false) && cause && has_programs {

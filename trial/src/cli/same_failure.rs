@@ -50,6 +50,8 @@ impl RecordedFailure {
                 (origin.bucket.as_ref()?.split_once('/')?.0, &origin.cause)
             }
         };
+        // No run violates `run_timeout` or a check that was renamed, so a search for it would always say "fixed".
+        trial_sim::check::info(check)?;
         Some(RecordedFailure {
             check: check.into(),
             name: name.clone().filter(|it| is_program_failure(it)),

@@ -80,7 +80,7 @@ pub fn save(arguments: &[VariableArg], dir: &Path) -> Result<(), String> {
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let opened = options.write(true).create_new(true).open(&file);
     // The results may lie inside a repository that does not ignore them.
-    let written = fs::write(dir.join(".gitignore"), format!("/{VARIABLES}\n/.gitignore\n"))
+    let written = fs::write(dir.join(".gitignore"), format!("/{VARIABLES}\nlogs/\n/.gitignore\n"))
         .and_then(|()| opened?.write_all(&serde_json::to_vec(&values)?));
     written.map_err(|error| format!("{} cannot be written: {error}", file.shown()))
 }

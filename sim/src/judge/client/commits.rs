@@ -38,6 +38,8 @@ struct CommitRequest {
     offset: Offset,
     /// When its member had committed before.
     previous: Instant,
+    /// Whether no commit of the partition up to this one has gone back.
+    is_ascending: bool,
 }
 
 fn median(mut all: Vec<Duration>) -> Duration {
@@ -56,8 +58,10 @@ impl Commits {
             (*last, *previous) = (at, *last);
         }
         for (partition, fields) in &request.partitions {
-            let sent = fields.offset.map(|offset| CommitRequest { at, offset, previous: *previous });
-            group.sent.entry(partition.clone()).or_default().extend(sent);
+            let Some(offset) = fields.offset else { continue };
+            let sent = group.sent.entry(partition.clone()).or_default();
+            let is_ascending = sent.last().is_none_or(|it| it.is_ascending && it.offset <= offset);
+            sent.push(CommitRequest { at, offset, previous: *previous, is_ascending });
         }
     }
 
@@ -69,7 +73,9 @@ impl Commits {
             let name =
                 NamedPartition { topic: scene.cluster.topic_name(id.topic)?.into(), partition: id.partition };
             let (sent, offset) = (group.sent.get(&name)?, ledger.produced[record].offset?);
-            sent[sent.partition_point(|it| it.at < fetched)..].iter().find(|it| it.offset > offset).copied()
+            let first =
+                sent.partition_point(|it| it.at < fetched || (it.is_ascending && it.offset <= offset));
+            sent[first..].iter().find(|it| it.offset > offset).copied()
         };
         let records = ledger.consumed(reader).filter_map(|it| {
             let (from, fetched) = it.latency?;
@@ -79,7 +85,9 @@ impl Commits {
         let records: Vec<_> = records.collect();
         // A program that commits each record at once has long intervals if records are rare. They are no timer.
         let delay = median(records.iter().filter_map(|it| Some(it.2?.at.since(it.1))).collect());
-        let rhythm = median(group.intervals.clone()).min(delay * 4).min(SLOWEST);
+        // A single commit may be that of the default timer.
+        let interval = if group.intervals.is_empty() { SLOWEST } else { median(group.intervals.clone()) };
+        let rhythm = interval.min(delay * 4).min(SLOWEST);
         let latencies = records.into_iter().map(|(from, fetched, commit)| {
             // A timer that fires in `poll` is a little late.
             let is_late = |it: &CommitRequest| it.at > fetched + rhythm * 6 / 5;

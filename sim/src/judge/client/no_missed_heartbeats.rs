@@ -25,8 +25,6 @@ declare! {
     finds ClientStopsHeartbeats "a client stops its heartbeats";
 }
 
-/// The default `group.consumer.session.timeout.ms` and `group.share.session.timeout.ms`. The wire does not show them.
-const MODERN_SESSION: Duration = Duration::from_secs(45);
 /// `socket.connection.setup.timeout.max.ms`. The wire does not show a connection that is being opened.
 const RECONNECT: Duration = Duration::from_secs(30);
 
@@ -69,7 +67,14 @@ impl Rule for Watch {
 impl Watch {
     fn silence(&self, cx: Context<'_>, member: &Membership) -> Option<ClientFinding> {
         let (now, Membership { group, contact, setback, .. }) = (cx.scene.at, member);
-        let session = member.session_timeout.unwrap_or(MODERN_SESSION.max(member.heartbeat_interval * 3));
+        let of_brokers = match contact.api {
+            ApiKey::ShareGroupHeartbeat => cx.scene.setup.share_session_timeout,
+            _ => cx.scene.setup.consumer_session_timeout,
+        };
+        // A longer interval shows that the group has configs of its own.
+        let of_group =
+            if member.heartbeat_interval < of_brokers { of_brokers } else { member.heartbeat_interval * 3 };
+        let session = member.session_timeout.unwrap_or(of_group);
         let busy = self.busy.get(&contact.connection).max(self.searched.get(group)).copied();
         let mut since = contact.at.max(cx.unhindered_since()).max(busy.unwrap_or_default());
         let fetch = cx.process.fetches_of(member).max_by_key(|it| it.at).filter(|it| it.at > contact.at);
@@ -83,7 +88,7 @@ impl Watch {
         if member.is_fenced() || alive_at <= since + session {
             return None;
         }
-        let timeout = member.session_timeout.map_or(format!("{} by default", span(MODERN_SESSION)), span);
+        let timeout = member.session_timeout.map_or(format!("{} by default", span(of_brokers)), span);
         let what = format!(
             "sends no heartbeat to group {group} for {} (session timeout {timeout})",
             span(now.since(contact.at))

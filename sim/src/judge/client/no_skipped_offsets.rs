@@ -1,20 +1,20 @@
 //! Does a consumer's position jump over records that its program never fetches?
 //!
 //! A first position is no jump: it may come from a database. Nor is a seek to an offset that ListOffsets has returned, unless
-//! an error came before. Then it is a reset.
+//! an error came before. Then it may be a reset.
 
 use std::ops::Range;
 
 use trial_model::{
     event::Exchange,
-    protocol::{ApiKey, NamedPartition},
+    protocol::{ApiKey, ErrorCode, NamedPartition},
     units::{Offset, TopicPartition},
 };
 
 use super::{
     ClientFinding,
     process::has_closed,
-    rule::{Context, Observation, Rule, first_record, first_unfetched, partition_named},
+    rule::{Context, Observation, Rule, Setback, first_record, first_unfetched, partition_named},
 };
 use crate::{
     judge::{findings::declare, found::Label, scene::Scene},
@@ -77,8 +77,13 @@ fn jump(cx: Context<'_>, request: &Exchange, name: &NamedPartition, to: Offset) 
     let first = first_record(partition, from..to, read.read_committed)?;
     let what = format!("skips {name} @{first}..{to} at {}", moment(cx.scene.at.0));
     let got = if from > asked { format!(", returned the records before @{from}") } else { String::new() };
+    let is_reset =
+        read.setbacks.is_some_and(|it| matches!(it.last, Setback::Error(_, ErrorCode::OffsetOutOfRange)));
     let cause = match is_listed {
-        true => "it has taken that offset from LIST_OFFSETS: see auto.offset.reset",
+        true if is_reset => "it has taken that offset from LIST_OFFSETS: see auto.offset.reset",
+        true => {
+            "unknown: the offset is from LIST_OFFSETS, by auto.offset.reset or by a seek of the application"
+        }
         false => "unknown: a seek of the application looks the same",
     };
     let finding = cx

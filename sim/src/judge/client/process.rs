@@ -67,6 +67,8 @@ pub(super) struct PartitionRead {
     pub(super) read_committed: bool,
     /// The last response with other records than the one before, and their end.
     pub(super) received: Option<(RequestRef, Offset)>,
+    /// The fetch offset of that response.
+    received_from: Option<Offset>,
     /// How many responses have repeated it.
     pub(super) repeats: u64,
     /// The offsets that it has fetched from, has got records up to, or was given as committed.
@@ -259,13 +261,18 @@ impl ClientProcess {
                 read.setbacks
                     .take_if(|it| matches!(it.first, Setback::Error(of, _) if of.api == request.api));
             }
+            let from = read.fetch.map(|it| it.1);
             match (fields.error, request.api, fields.end) {
                 (Some(error), ..) => {
                     read.setbacks = Some(Streak::extended(read.setbacks, Setback::Error(cited, error)));
                 }
-                (_, Fetch, Some(end)) if read.received.is_some_and(|it| it.1 == end) => read.repeats += 1,
+                (_, Fetch, Some(end))
+                    if read.received.is_some_and(|it| it.1 == end) && read.received_from == from =>
+                {
+                    read.repeats += 1
+                }
                 (_, Fetch, Some(end)) => {
-                    (read.received, read.repeats) = (Some((cited, end)), 0);
+                    (read.received, read.received_from, read.repeats) = (Some((cited, end)), from, 0);
                     read.reached.insert(end);
                 }
                 (_, ListOffsets, _) => read.listed.extend(fields.offset),

@@ -32,7 +32,7 @@ impl FailureReader {
     pub(super) fn errors(&self, lines: &[PrintedLine]) -> Vec<PrintedError> {
         let traces = stack::traces(&lines.iter().map(|it| it.text.as_str()).collect::<Vec<_>>());
         let headers: BTreeSet<String> =
-            traces.iter().flat_map(|it| &it.chain).map(ToString::to_string).collect();
+            traces.iter().rev().take(20).flat_map(|it| &it.chain).map(ToString::to_string).collect();
         let plain = lines.iter().enumerate().filter_map(|(nth, line)| {
             let is_severe = severity(&line.text)?;
             let is_header = headers.iter().any(|it| line.text.ends_with(it));

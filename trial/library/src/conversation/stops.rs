@@ -9,7 +9,10 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 use trial_sim::{
-    trace::{names::RunNames, world_event::WorldEvent},
+    trace::{
+        names::RunNames,
+        world_event::{Phase, WorldEvent},
+    },
     words::moment,
 };
 
@@ -22,6 +25,8 @@ pub(super) const STOPPED: Duration = Duration::from_secs(10);
 pub(super) struct Stops {
     processes: BTreeMap<NodeId, Process>,
     high_watermarks: BTreeMap<TopicPartition, Offset>,
+    /// The records of the audit are not for the programs.
+    is_audit: bool,
 }
 
 #[derive(Clone, Default)]
@@ -100,7 +105,7 @@ impl Process {
 impl Stops {
     pub fn event(&mut self, mark: EventMark, node: NodeId, event: &Event) {
         match event {
-            Event::HighWatermarkAdvanced { partition, to, .. } => {
+            Event::HighWatermarkAdvanced { partition, to, .. } if !self.is_audit => {
                 self.high_watermarks.insert(*partition, *to);
             }
             Event::ProgramStarted {} => drop(self.processes.insert(node, Process::default())),
@@ -119,6 +124,7 @@ impl Stops {
     }
 
     pub fn world(&mut self, at: Instant, event: &WorldEvent) {
+        self.is_audit |= *event == WorldEvent::PhaseBegan(Phase::Audit);
         let (WorldEvent::NodeStopped { node, .. }
         | WorldEvent::Paused { node }
         | WorldEvent::Resumed { node }) = event

@@ -45,6 +45,8 @@ pub(super) fn core(target: &Target<'_>, at: Option<Moment>, output: &mut Output)
     let (directory, name) = (target.common.out.join("cores"), target.name.clone());
     let work = move |snapshot: &mut Snapshot| {
         let cores = trial_debug::write_core(snapshot, &directory, &name)
+            // A core file has the program's secrets.
+            .and_then(|cores| std::fs::write(directory.join(".gitignore"), "*\n").map(|()| cores))
             .map_err(|error| trial_library::saved::rundir::no_place(&directory, &error))?;
         let mut text = String::new();
         for core in &cores {
