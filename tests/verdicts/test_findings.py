@@ -78,3 +78,9 @@ def test_a_requirement_about_clients_needs_a_program(folder: Path) -> None:
         folder, "no_stalls", faults=[], workload=[{"producer": {"name": "feed", "topic": "orders", "rate": "1/s"}}]
     )
     assert "this scenario has no program" in it.trial("run it --require no_stalls", 2)
+
+
+def test_a_topic_may_be_too_small_for_the_records_of_the_audit(folder: Path) -> None:
+    topic = {"name": "orders", "partitions": 1, "replication": 1, "config": {"max.message.bytes": 100}}
+    it = witness(folder, "no_sequence_reuse", "fixed", faults=[], topology={"controllers": 1, "brokers": 1, "topics": [topic]})
+    assert "PASS" in it.trial("run it")

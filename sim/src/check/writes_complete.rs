@@ -72,7 +72,10 @@ impl Check for WritesComplete {
             return None;
         }
         let unwritten = scene.cluster.partitions.iter().find(|known| {
-            let acked = scene.history.partition(known.id).is_some_and(|partition| partition.audit_acked > 0);
+            let acked = scene
+                .history
+                .partition(known.id)
+                .is_some_and(|it| it.audit_acked > 0 || (it.audit_too_large && scene.setup.has_tiny_batches));
             let ours = !scene.cluster.is_internal(known.id.topic);
             ours && known.truth_since <= scene.cluster.phase.1 && is_writable(scene, known) && !acked
         })?;

@@ -98,6 +98,8 @@ pub struct Partition {
     audit_gaps: Vec<Range<Offset>>,
     /// How many records of the prober were acknowledged.
     pub audit_acked: u32,
+    /// Whether the leader has rejected one as too large.
+    pub audit_too_large: bool,
 }
 
 impl Partition {
@@ -379,9 +381,12 @@ impl History {
             Event::RecordAcked { tag, partition, offset } => {
                 self.acked(now, node, tag.0, *partition, *offset)
             }
-            Event::RecordFailed { tag, maybe_written, error, .. } => {
+            Event::RecordFailed { tag, maybe_written, error, partition, .. } => {
                 if !self.auditors.contains(&node) {
                     *self.given_up.entry(*error).or_default() += 1;
+                } else if let (ErrorCode::MessageTooLarge, Some(partition)) = (error, partition) {
+                    let place = self.place(*partition);
+                    self.partitions[place as usize].audit_too_large = true;
                 }
                 let outcome = if *maybe_written { SendOutcome::Unknown } else { SendOutcome::Failed };
                 let sent = self.set_outcome(now, node, tag.0, outcome).map(|at| self.records[at as usize].at);
@@ -463,6 +468,7 @@ impl History {
             audit_complete: false,
             audit_gaps: Vec::new(),
             audit_acked: 0,
+            audit_too_large: false,
         });
         self.index.insert(id, at);
         at

@@ -351,6 +351,8 @@ pub struct JudgeSetup {
     pub hiccups: BTreeSet<String>,
     /// The ids of the faults that work until they end, such as a network partition.
     pub lasting: BTreeSet<String>,
+    /// Whether a `max.message.bytes` is too small for the records of the audit.
+    pub has_tiny_batches: bool,
     /// `group.consumer.session.timeout.ms`, which the wire does not show.
     pub consumer_session_timeout: Duration,
     /// `group.share.session.timeout.ms`.

@@ -92,6 +92,7 @@ pub(super) fn judge_setup(
         lasting: faults_that(scenario, |act| act.about().length == Length::Lasts),
         consumer_session_timeout: broker.group_consumer_session_timeout_ms,
         share_session_timeout: broker.group_share_session_timeout_ms,
+        has_tiny_batches: has_tiny_batches(topology, &broker),
         hiccups: super::calm::hiccups(scenario),
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
         may_fail: programs(scenario, |it| it.may_fail).collect(),
@@ -149,6 +150,18 @@ fn default_rules(
         rules.delete_retention = rules.delete_retention.min(topic.delete_retention_ms);
     }
     rules
+}
+
+fn has_tiny_batches(topology: &file::Topology, broker: &BrokerConfig) -> bool {
+    // A batch header, a record's own fields, its key and its value.
+    let audit_batch = 61 + 8 + 32 + 32;
+    let defaults = trial_model::config::TopicConfig::of_broker(broker);
+    let limits = topology.topics.iter().map(|topic| {
+        let mut config = defaults.clone();
+        apply(&topic.config, None, |key, value| config.set(key, value).is_ok());
+        config.max_message_bytes
+    });
+    limits.chain([defaults.max_message_bytes]).any(|it| it < audit_batch)
 }
 
 fn quota_windows(topology: &file::Topology) -> Vec<(NodeId, QuotaWindows)> {

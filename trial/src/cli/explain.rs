@@ -345,7 +345,7 @@ enum Answer {
     /// The run fails no check.
     Passes,
     Case(Arc<Case>, Vec<Line>),
-    Record(RecordHistory),
+    Record(Box<RecordHistory>),
     Parts(Option<Parts>),
     Needed(Needed),
     Turned(Turned),
@@ -373,7 +373,7 @@ impl Search {
         let (lines, check) = (case.chain(self.depth), case.violation.check);
         answers.send(Answer::Case(case.clone(), lines.clone()))?;
         if let Some(history) = case.record_history(scenario, seed) {
-            answers.send(Answer::Record(history))?;
+            answers.send(Answer::Record(Box::new(history)))?;
         }
         if case.wrong.is_none() && !case.is_long() {
             answers.send(Answer::Parts(parts_with(scenario, seed, check, effort)))?;
@@ -420,7 +420,7 @@ impl Known {
                 text
             }
             Answer::Record(history) => {
-                self.record = Some(history);
+                self.record = Some(*history);
                 String::new()
             }
             Answer::Parts(parts) => {

@@ -100,6 +100,8 @@ fn forward(bytes: &[u8], to: &mut Vec<u8>) -> Option<(Value, usize)> {
 
 impl Protocol for Dap {
     fn debugger_sent(&mut self, bytes: &[u8], dialogue: &mut Dialogue) -> Option<usize> {
+        // A web page can send an HTTP request to this port, and debugpy would take its body.
+        bytes.starts_with(b"Content-Length:").then_some(())?;
         let (message, length) = forward(bytes, &mut dialogue.to_agent)?;
         self.is_leaving |= message["command"] == "disconnect";
         match message["command"].as_str().filter(|_| message["type"] == "request") {

@@ -70,6 +70,10 @@ impl Case {
     fn moments(&self, rows: &[Row], remarks: &[Remark]) -> Vec<(NodeId, EventMark)> {
         let mut weighed: Vec<(u8, NodeId, EventMark)> =
             remarks.iter().map(|it| (it.weight, it.node, it.first)).collect();
+        let found = self.client_findings.iter().filter(|it| it.at <= self.violation.at.0);
+        weighed.extend(found.filter_map(|it| {
+            Some((99, it.node, EventMark { number: it.event?, at: trial_model::time::Instant(it.at) }))
+        }));
         // A program fails or ends by itself. The failure that is explained comes first.
         for it in rows.iter().filter(|it| it.weight > 90) {
             let consumes = rows.iter().any(|row| row.node == it.node && row.text.starts_with("Fetch "));

@@ -135,12 +135,15 @@ impl RecordHistory {
         for it in &self.events {
             let mark = if self.summary.turning_point.as_ref() == Some(it) { '▶' } else { ' ' };
             let (at, node) = (seconds(it.at, 3), shortened(&it.who(), who));
-            out += &hanging(&format!("{mark} {at:>time$}  #{:<number$}  {node:<who$}  ", it.event), &printable(&it.what), COLUMNS);
+            out += &hanging(
+                &format!("{mark} {at:>time$}  #{:<number$}  {node:<who$}  ", it.event),
+                &printable(&it.what),
+                COLUMNS,
+            );
         }
         out + "\n" + &hanging("OUTCOME     ", &printable(&self.summary.outcome.join(" ")), COLUMNS)
     }
 }
-
 
 impl Case {
     /// Follows the record that the failure of a run with programs names. Without programs, the chain has its events.
