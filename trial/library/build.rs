@@ -23,7 +23,9 @@ fn main() -> io::Result<()> {
     // Similar files stand together and are compressed as one text.
     let text: String = files.iter().map(|(name, text)| format!("{name}\0{text}\0")).collect();
     let packed = miniz_oxide::deflate::compress_to_vec(text.as_bytes(), 8);
-    fs::write(PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it")).join("scenarios"), packed)
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
+    fs::write(out.join("client.py"), fs::read(folder.join("gate/client.py"))?)?;
+    fs::write(out.join("scenarios"), packed)
 }
 
 /// The folder of the scenarios. Git without support for links writes a file with the target's path instead.

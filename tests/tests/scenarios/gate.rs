@@ -43,7 +43,8 @@ fn witness(check: &'static str) -> Result<(), Failed> {
     if !path.is_file() {
         return Err(format!("nothing shows that {check} can fail: there is no {}", path.display()).into());
     }
-    let scenario = load(&path);
+    let mut scenario = load(&path);
+    scenario.anchor_folder(&path);
     let info = gate::check_of(&scenario)?;
     let shown = gate::show(&scenario, info, Engine::Direct, &BTreeSet::new());
     match shown.wrong {

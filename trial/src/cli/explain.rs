@@ -53,8 +53,8 @@ pub struct Explain {
     /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check,
     /// unless --record is given. Default: the latest run.
     pub what: Option<PathBuf>,
-    /// Follow one record instead, such as orders-0@181: who produced, stored, fetched and committed it.
-    #[arg(long, value_name = "PARTITION@OFFSET", conflicts_with_all = ["depth", "forks", "runs", "time"])]
+    /// Follow one record instead, such as orders-0@181: who produced, stored, fetched and committed it. It makes no search.
+    #[arg(long, value_name = "PARTITION@OFFSET")]
     record: Option<RecordName>,
     #[command(flatten)]
     require: RequireArgs,

@@ -1,6 +1,6 @@
 //! `trial museum gate`: shows for each check that it can fail, by running a scenario that must violate it.
 
-use std::{collections::BTreeSet, path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, fs, path::PathBuf, time::Duration};
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ pub fn main(it: &Gate, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn run(it: &Gate, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let witnesses = read(it, output)?;
+    let witnesses = read(it, common, output)?;
     let without: BTreeSet<&str> = it.without_check.iter().map(|check| check.0).collect();
     interrupt::listen();
     if common.format == Format::Human && !common.quiet {
@@ -97,12 +97,23 @@ fn run(it: &Gate, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
 }
 
 /// Reads the witnesses, sorted by file name. Refuses a second witness for the same check.
-fn read(it: &Gate, output: &mut Output) -> Result<Vec<(CheckInfo, Scenario)>, Exit> {
+fn read(it: &Gate, common: &Common, output: &mut Output) -> Result<Vec<(CheckInfo, Scenario)>, Exit> {
     let files = input::scenarios(std::slice::from_ref(&it.dir));
     let files = files.map_err(|why| output.fail(Exit::Usage, &why))?;
     let mut witnesses: Vec<(CheckInfo, Scenario)> = Vec::new();
     for file in files {
-        let scenario = input::load(&file, &[], output)?.scenario;
+        let input::LoadedScenario { source, mut scenario } = input::load(&file, &[], output)?;
+        // Without a checkout, the witnesses' program has to be unpacked.
+        if source.file.is_none() && scenario.starts_commands() {
+            let folder = common.out.join("gate");
+            let client = folder.join("client.py");
+            let written = fs::create_dir_all(&folder)
+                .and_then(|()| fs::write(&client, trial_library::scenario::GATE_CLIENT));
+            written.map_err(|error| {
+                output.fail(Exit::Usage, &format!("{} cannot be written: {error}", client.shown()))
+            })?;
+            scenario.anchor_folder(&client);
+        }
         let check = gate::check_of(&scenario).and_then(|check| {
             let twice = witnesses.iter().any(|(other, _)| other.name == check.name);
             if twice {

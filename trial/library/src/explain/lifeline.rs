@@ -5,15 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_model::{event::Event, units::NodeId};
+use trial_model::{event::Event, protocol::ApiKey, units::NodeId};
 use trial_sim::trace::world_event::WorldEvent;
 
 use super::{Case, EventSource};
 
 /// At most `room` entries of the trace, the most telling ones.
 pub(super) fn entries(case: &Case, room: usize) -> Vec<usize> {
-    // The last entry of each kind of work, by program.
-    let mut last: BTreeMap<NodeId, BTreeMap<&str, usize>> = BTreeMap::new();
+    // The last entry of each kind of work, and the last commit of each partition, by program.
+    let mut last: BTreeMap<NodeId, BTreeMap<_, usize>> = BTreeMap::new();
     let mut weighed: BTreeSet<(u8, usize)> = BTreeSet::new();
     let entries =
         case.record.entries.iter().enumerate().take_while(|(_, entry)| entry.at <= case.violation.at);
@@ -27,12 +27,20 @@ pub(super) fn entries(case: &Case, room: usize) -> Vec<usize> {
                 Event::ProgramRefused { .. } | Event::ProgramEnded { asked: false, .. } => {
                     weighed.insert((4, nth));
                 }
+                // Every JVM writes its counters there.
+                Event::ProgramWrote { file } if file.starts_with("/tmp/hsperfdata_") => {}
+                Event::ProgramRequest { request } if request.api == ApiKey::DeleteRecords => {
+                    last.entry(*node).or_default().insert((event.kind(), None), nth);
+                }
                 Event::ProgramCommitted { .. }
                 | Event::ProgramSynced { .. }
                 | Event::ProgramWrote { .. }
                 | Event::ProgramPrinted { .. }
                 | Event::RecordAcked { .. } => {
-                    last.get_mut(node).into_iter().for_each(|work| work.extend([(event.kind().name(), nth)]));
+                    let committed = event.group().and(event.partition());
+                    last.get_mut(node)
+                        .into_iter()
+                        .for_each(|work| work.extend([((event.kind(), committed), nth)]));
                 }
                 _ => {}
             },

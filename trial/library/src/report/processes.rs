@@ -1,6 +1,6 @@
 //! What the processes of programs did before a failure: their errors, exits and restarts.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use trial_model::time::Instant;
@@ -62,7 +62,7 @@ impl ProgramsSummary {
             return ProgramsSummary::default();
         };
         let all = &run.programs.processes;
-        let mut history = Vec::new();
+        let (mut history, mut warned) = (Vec::new(), BTreeSet::new());
         for (nth, process) in all.iter().enumerate() {
             let name = run.names.node_name(process.node);
             let has_exited = exit_of(process, main).is_some() && process.node != VERIFY;
@@ -75,7 +75,9 @@ impl ProgramsSummary {
             let printed = |it: &PrintedError| {
                 note(it.at, "printed", format!("{name} at {}: {}", moment(it.at.0), it.text))
             };
-            history.extend(errors(process, main).into_iter().map(printed));
+            // A warning at every start is listed once.
+            let is_new = |it: &&PrintedError| warned.insert((process.node, it.text.clone())) || it.is_severe;
+            history.extend(errors(process, main).into_iter().filter(is_new).map(printed));
             let next = all[nth + 1..].iter().find(|it| it.node == process.node);
             let end = ending(process, next, main);
             history.extend(end.map(|(at, label, text)| note(at, label, format!("{name} {text}"))));
@@ -170,6 +172,7 @@ fn focus(run: &Run, main: &Violation) -> Option<ProgramFocus> {
                     Some(it.node) == main.node,
                     it.uses_kafka,
                     just_before(it, main.at).is_some(),
+                    end.is_some_and(|it| it.1 != ProcessEnd::Exit(0)),
                     end.map(|it| it.0),
                     it.started,
                 )

@@ -38,9 +38,13 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
 /// The commands that lead from the report to the line of code.
 pub(super) fn commands(summary: &Summary, main: &Broken, next: &NextSteps) -> String {
     // If a program has failed by itself, the stack of its error tells more.
-    let turning = summary.record.as_ref().and_then(|it| it.turning_point.as_ref());
-    let call =
-        turning.filter(|it| it.is_call && (main.check == "verify_passes" || is_requirement(&main.check)));
+    let is_of_records = main.check == "verify_passes" || is_requirement(&main.check);
+    // A finding is nearer to the cause than the fate of a record.
+    let call = summary
+        .record
+        .as_ref()
+        .and_then(|it| it.last_call.as_ref())
+        .filter(|_| is_of_records && summary.client_findings.is_empty());
     let of_record =
         call.map(|it| ProgramFocus { program: it.node.clone(), at: Some(format!("#{}", it.event)) });
     let next = next

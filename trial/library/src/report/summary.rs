@@ -434,9 +434,16 @@ fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
         format!("verify started at {at}, after {idle} s without new work. {advice}")
     });
     // For an inconclusive run, this is the reason for the verdict.
-    let untested =
-        run.unshown.iter().filter(|it| verdict == Verdict::Fail && matches!(it, Unshown::Program(_)));
+    let is_decided =
+        |why: &str| run.violations.iter().any(|it| why.starts_with(&format!("{} is undecided", it.check)));
+    let untested = run
+        .unshown
+        .iter()
+        .filter(|it| verdict == Verdict::Fail && matches!(it, Unshown::Program(why) if !is_decided(why)));
+    let misses_records =
+        run.violations.iter().any(|it| it.check == "verify_passes") && !run.clients.groups.is_empty();
     let said = [
+        (misses_records, "a program's record counts as processed once it is fetched and committed"),
         (programs.never_rested && run.unshown.is_empty(), restless),
         (programs.is_unchecked && verdict == Verdict::Pass, UNCHECKED),
     ];

@@ -155,6 +155,10 @@ fn mistake(
     }
     let mistyped = message.strip_prefix("invalid type: ").or_else(|| message.strip_prefix("invalid value: "));
     if let Some((found, wanted)) = mistyped.and_then(|m| m.split_once(", expected ")) {
+        if found == "unit variant" {
+            let title = "expected an object with this name as its key, and its settings as the value";
+            return Problem::new(shown(title.into()), location.bytes(), "not the name alone");
+        }
         let title = format!("expected {}", in_words(wanted));
         let quoted = found.strip_prefix("string ").map(|text| text.trim_matches('"'));
         let help = quoted.filter(|text| title.contains("number") && text.trim().parse::<f64>().is_ok());

@@ -50,7 +50,9 @@ pub fn follow(it: &Explain, name: &RecordName, common: &Common, output: &mut Out
 /// The history, and the command that shows the program's code at the turning point, or at its last event before.
 pub fn text(it: &Explain, subject: &Subject, history: &RecordHistory) -> String {
     // `replay` would repeat the unchanged run, whose events have other numbers.
-    let Some(RecordEvent { event, node, .. }) = history.last_call().filter(|_| !it.changes_run()) else {
+    let Some(RecordEvent { event, node, .. }) =
+        history.summary.last_call.as_ref().filter(|_| !it.changes_run())
+    else {
         return history.show();
     };
     let (program, run, node) = (commands::program(), commands::path(&subject.path), commands::quoted(node));

@@ -263,9 +263,10 @@ impl RecordFollower {
         let first = outcomes.first().ok_or_else(|| self.why_missing(names))?;
         let events = self.selected(&outcomes, names, faults);
         let turning_point = events.iter().find(|it| it.event == first.turning_point).cloned();
+        let last_call = events.iter().rfind(|it| it.is_call && it.event <= first.turning_point).cloned();
         let outcome = outcomes.into_iter().map(|it| it.text).collect();
         Ok(RecordHistory {
-            summary: RecordSummary { name: self.name.to_string(), outcome, turning_point },
+            summary: RecordSummary { name: self.name.to_string(), outcome, turning_point, last_call },
             events,
         })
     }

@@ -48,6 +48,8 @@ pub struct RecordSummary {
     pub outcome: Vec<String>,
     /// The event that decided the first sentence.
     pub turning_point: Option<RecordEvent>,
+    /// The last call of a program up to the turning point.
+    pub last_call: Option<RecordEvent>,
 }
 
 /// An event in the history of a record.
@@ -82,7 +84,12 @@ impl RecordSummary {
     pub(crate) fn named_by(scenario: &Scenario, run: &Run) -> Option<RecordSummary> {
         scenario.programs().next()?;
         let name = RecordName::in_violation(&super::reported(scenario, run)?, &run.names)?;
-        Some(RecordSummary { name: name.to_string(), outcome: Vec::new(), turning_point: None })
+        Some(RecordSummary {
+            name: name.to_string(),
+            outcome: Vec::new(),
+            turning_point: None,
+            last_call: None,
+        })
     }
 
     /// Its name and the first sentence.
@@ -116,12 +123,6 @@ impl RecordHistory {
         let mut follower = (trace.entries.len() == trace.events).then(|| RecordFollower::new(name))?;
         follower.read(trace, names);
         follower.finish(names, faults).ok()
-    }
-
-    /// The last call of a program up to the turning point.
-    pub fn last_call(&self) -> Option<&RecordEvent> {
-        let turning = self.summary.turning_point.as_ref()?;
-        self.events.iter().rfind(|it| it.is_call && it.event <= turning.event)
     }
 
     /// The events and the outcome, for a screen.
