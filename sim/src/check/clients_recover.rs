@@ -62,7 +62,11 @@ impl Check for ClientsRecover {
             if since.done > 0 || since.sent <= since.timed_out + excused {
                 continue;
             }
-            if scene.sends_to_deleted_topics(client.node, since) {
+            // `writes_complete` judges the audit in each of the other partitions.
+            let is_too_large = client.auditor
+                && scene.setup.has_tiny_batches
+                && scene.history.partitions.iter().any(|it| it.audit_too_large);
+            if is_too_large || scene.sends_to_deleted_topics(client.node, since) {
                 continue;
             }
             let first = since.first.map_or(String::new(), |first| format!("the first at {first}s"));
