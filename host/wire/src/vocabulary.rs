@@ -164,8 +164,8 @@ mod tests {
     fn errors_have_the_names_that_kafka_gives_them() {
         for error in KafkaError::all() {
             assert_eq!(error.name().parse(), Ok(error));
-            if let Some(known) = ErrorCode::from_code(error.code()) {
-                assert_eq!(error.name(), known.name());
+            if error.code() != 0 {
+                assert_eq!(ErrorCode::from_code(error.code()).map(ErrorCode::name), Some(&*error.name()));
             }
         }
         assert_eq!(

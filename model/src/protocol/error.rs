@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $code:literal $spelled:literal $retriable:literal,)*) => {
-        /// Kafka's error codes, as far as the model uses them. Success is the absence of an error.
+        /// Kafka's error codes. Success is the absence of an error.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
         #[repr(i16)]
@@ -246,6 +246,68 @@ codes! {
     InvalidRegularExpression = 128 "INVALID_REGULAR_EXPRESSION" false,
     /// The broker has as many share sessions as `group.share.max.share.sessions` allows.
     ShareSessionLimitReached = 133 "SHARE_SESSION_LIMIT_REACHED" true,
+
+    // The model gives none of these. Programs get them from the wire's handshakes, or from Apache Kafka.
+    /// The size of a fetch is not allowed.
+    InvalidFetchSize = 4 "INVALID_FETCH_SIZE" false,
+    /// The request does not fit this step of SASL.
+    IllegalSaslState = 34 "ILLEGAL_SASL_STATE" false,
+    /// The log's message format is too old for the request.
+    UnsupportedForMessageFormat = 43 "UNSUPPORTED_FOR_MESSAGE_FORMAT" false,
+    /// The credentials are wrong.
+    SaslAuthenticationFailed = 58 "SASL_AUTHENTICATION_FAILED" false,
+    /// The partition is being reassigned.
+    ReassignmentInProgress = 60 "REASSIGNMENT_IN_PROGRESS" false,
+    /// The cluster has no delegation tokens.
+    DelegationTokenAuthDisabled = 61 "DELEGATION_TOKEN_AUTH_DISABLED" false,
+    /// There is no such token.
+    DelegationTokenNotFound = 62 "DELEGATION_TOKEN_NOT_FOUND" false,
+    /// The user neither owns the token nor may renew it.
+    DelegationTokenOwnerMismatch = 63 "DELEGATION_TOKEN_OWNER_MISMATCH" false,
+    /// This connection may not ask for tokens.
+    DelegationTokenRequestNotAllowed = 64 "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED" false,
+    /// The client may not use the token.
+    DelegationTokenAuthorizationFailed = 65 "DELEGATION_TOKEN_AUTHORIZATION_FAILED" false,
+    /// The token has expired.
+    DelegationTokenExpired = 66 "DELEGATION_TOKEN_EXPIRED" false,
+    /// The type of the principal is not allowed.
+    InvalidPrincipalType = 67 "INVALID_PRINCIPAL_TYPE" false,
+    /// The broker has no such fetch session.
+    FetchSessionIdNotFound = 70 "FETCH_SESSION_ID_NOT_FOUND" true,
+    /// The request is not the next one of its fetch session.
+    InvalidFetchSessionEpoch = 71 "INVALID_FETCH_SESSION_EPOCH" true,
+    /// The leader lacks the client's listener.
+    ListenerNotFound = 72 "LISTENER_NOT_FOUND" true,
+    /// The request's version is too old for the codec.
+    UnsupportedCompressionType = 76 "UNSUPPORTED_COMPRESSION_TYPE" false,
+    /// The server could not change a feature.
+    FeatureUpdateFailed = 96 "FEATURE_UPDATE_FAILED" false,
+    /// The controller cannot read the principal of a forwarded request.
+    PrincipalDeserializationFailure = 97 "PRINCIPAL_DESERIALIZATION_FAILURE" false,
+    /// The fetch session mixes topic ids and names.
+    FetchSessionTopicIdError = 106 "FETCH_SESSION_TOPIC_ID_ERROR" true,
+    /// Only the remote log has the offset.
+    OffsetMovedToTieredStorage = 109 "OFFSET_MOVED_TO_TIERED_STORAGE" false,
+    /// A request for brokers went to a controller, or the reverse.
+    MismatchedEndpointType = 114 "MISMATCHED_ENDPOINT_TYPE" false,
+    /// There is no such type of endpoint.
+    UnsupportedEndpointType = 115 "UNSUPPORTED_ENDPOINT_TYPE" false,
+    /// There is no such controller.
+    UnknownControllerId = 116 "UNKNOWN_CONTROLLER_ID" false,
+    /// The client's telemetry subscription is not the current one.
+    UnknownSubscriptionId = 117 "UNKNOWN_SUBSCRIPTION_ID" false,
+    /// The metrics exceed `telemetry.max.bytes`.
+    TelemetryTooLarge = 118 "TELEMETRY_TOO_LARGE" false,
+    /// The controller rejects the broker's registration.
+    InvalidRegistration = 119 "INVALID_REGISTRATION" false,
+    /// The client must return to its bootstrap servers.
+    RebootstrapRequired = 129 "REBOOTSTRAP_REQUIRED" false,
+    /// The topology of a streams group is not valid.
+    StreamsInvalidTopology = 130 "STREAMS_INVALID_TOPOLOGY" false,
+    /// The epoch does not fit the topology.
+    StreamsInvalidTopologyEpoch = 131 "STREAMS_INVALID_TOPOLOGY_EPOCH" false,
+    /// The group has a newer topology.
+    StreamsTopologyFenced = 132 "STREAMS_TOPOLOGY_FENCED" false,
 }
 
 impl ErrorCode {

@@ -55,7 +55,7 @@ const ABORTABLE: i16 = 11;
 /// Since version 12 the client follows `transaction.version` 2 (KIP-890).
 const PRODUCE_BUMPS: i16 = 12;
 /// An error code that no node sends.
-pub(super) const UNSUPPORTED_COMPRESSION_TYPE: i16 = 76;
+pub(super) const UNSUPPORTED_COMPRESSION_TYPE: i16 = ErrorCode::UnsupportedCompressionType.code();
 
 impl Codec for Produce {
     type Node = Self;
@@ -368,7 +368,9 @@ fn refuse(of: &PartitionRef, error_code: i16) -> PartitionProduceResponse {
     PartitionProduceResponse {
         index: of.partition as i32,
         error_code,
-        error_message: ErrorCode::from_code(error_code).map(|error| string(&messages::general(error))),
+        error_message: ErrorCode::from_code(error_code)
+            .filter(|it| *it != ErrorCode::UnsupportedCompressionType)
+            .map(|error| string(&messages::general(error))),
         base_offset: -1,
         ..Default::default()
     }

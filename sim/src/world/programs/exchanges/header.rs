@@ -1,7 +1,7 @@
 //! The header of a request, and the error code of a response that is no message of the model.
 
 use trial_model::protocol::{ApiKey, ErrorCode};
-use trial_wire::{Api, KafkaError};
+use trial_wire::Api;
 
 use super::content::Content;
 
@@ -79,16 +79,13 @@ impl Header {
         )
     }
 
-    /// An error that the model has no code for is named in the details.
     pub fn read_error(self, response: &[u8], content: &mut Content<'_>) {
         let Some(code) = self.place_of_error().and_then(|at| int16(response, at)) else {
             return content.detail("not decoded");
         };
         content.fields.error = ErrorCode::from_code(code);
         if code != 0 && content.fields.error.is_none() {
-            let name =
-                KafkaError::all().find(|it| it.code() == code).map_or(code.to_string(), KafkaError::name);
-            content.detail(format_args!("error {name}"));
+            content.detail(format_args!("error {code}"));
         }
     }
 }
