@@ -1810,6 +1810,42 @@ pub enum Event {
         /// How many requests are left without a response.
         in_flight: u32,
     } = 228,
+    /// `program.ready`: A program passes its readiness check, or a job has completed.
+    ProgramReady {
+        /// What has shown it.
+        how: String,
+    } = 229,
+    /// `http.request`: A built-in HTTP client sends a request.
+    HttpRequest {
+        /// The id of the input that it carries.
+        id: u64,
+        /// Its method and URL.
+        request: String,
+    } = 230,
+    /// `http.response`: A built-in HTTP client gets a response, or gives up.
+    HttpResponse {
+        /// The id of the request's input.
+        id: u64,
+        /// The server, if it was reached.
+        peer: Option<NodeId>,
+        /// The status code, if there is a response.
+        status: Option<u16>,
+        /// Whether the request has taken effect. `None` if the client cannot know.
+        accepted: Option<bool>,
+        /// The start of the body, or why there is no response.
+        details: String,
+    } = 231,
+    /// `http.serve`: A built-in HTTP server handles a request.
+    HttpServed {
+        /// The client.
+        peer: NodeId,
+        /// The method and path.
+        request: String,
+        /// The status code, unless it sends no response.
+        status: Option<u16>,
+        /// What else matters.
+        details: String,
+    } = 232,
     /// `admin.done`: An operator's request got its response.
     AdminDone {
         /// The request.

@@ -273,6 +273,10 @@ kinds! {
     ProgramRequest = "program.request" by Client, "A program sends a request to a broker.";
     ProgramResponse = "program.response" by Client, "A program's machine gets a response.";
     ProgramDisconnected = "program.disconnect" by Client, "A program cannot connect, or loses a connection.";
+    ProgramReady = "program.ready" by Client, "A program passes its readiness check, or a job has completed.";
+    HttpRequest = "http.request" by Client, "A built-in HTTP client sends a request.";
+    HttpResponse = "http.response" by Client, "A built-in HTTP client gets a response, or gives up.";
+    HttpServed = "http.serve" by Client, "A built-in HTTP server handles a request.";
 }
 
 #[cfg(test)]

@@ -562,6 +562,7 @@ impl fmt::Display for EventText<'_> {
             Event::ProgramEnded { status, .. } => write!(f, "with exit code {status}"),
             Event::ProgramPrinted { line: text }
             | Event::ProgramSynced { file: text }
+            | Event::ProgramReady { how: text }
             | Event::ProgramWrote { file: text }
             | Event::ProgramRefused { what: text } => f.write_str(text),
             Event::ProgramAsserted { message, holds, .. } => write!(f, "{message}: {holds}"),
@@ -578,6 +579,18 @@ impl fmt::Display for EventText<'_> {
                 let what = if *was_open { "loses its connection" } else { "cannot connect" };
                 write!(f, "{what} to {}: {why}", Named(n, peer))?;
                 if *in_flight == 0 { Ok(()) } else { write!(f, ", {in_flight} in flight") }
+            }
+            Event::HttpRequest { id, request } => write!(f, "id {id}: {request}"),
+            Event::HttpResponse { id, status, accepted, details, .. } => {
+                let outcome = accepted.map_or("open", |it| if it { "accepted" } else { "refused" });
+                write!(f, "id {id}: {outcome}")?;
+                status.map_or(Ok(()), |status| write!(f, " with {status}"))?;
+                if details.is_empty() { Ok(()) } else { write!(f, ", {details}") }
+            }
+            Event::HttpServed { peer, request, status, details } => {
+                write!(f, "{request} from {}", Named(n, peer))?;
+                status.map_or(Ok(()), |status| write!(f, ": {status}"))?;
+                if details.is_empty() { Ok(()) } else { write!(f, ", {details}") }
             }
             Event::AdminStep { what, step } => write!(f, "{what}: {step}"),
             Event::DiskFailed { file, error } => write!(f, "{file} {}", error),

@@ -1,0 +1,1 @@
+//! Container images without Docker: finds them, and unpacks each once.

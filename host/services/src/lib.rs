@@ -1,0 +1,1 @@
+//! What stands around a user's stack: HTTP, a schema registry, input with ids, and the search for those ids.
