@@ -1,1 +1,3 @@
 //! What stands around a user's stack: HTTP, a schema registry, input with ids, and the search for those ids.
+
+pub mod http;
