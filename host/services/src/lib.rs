@@ -1,3 +1,4 @@
 //! What stands around a user's stack: HTTP, a schema registry, input with ids, and the search for those ids.
 
 pub mod http;
+pub mod registry;
