@@ -119,6 +119,9 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
     let report_first = scenario.origin.as_ref().and_then(|it| it.report_first.as_ref());
     options.stop_at_first &= report_first.is_none();
     let mut world = build(scenario, seed, options, &names);
+    if scenario.has_input() {
+        world.add_inputs(scenario, seed);
+    }
     if scenario.starts_commands() {
         world.add_programs(scenario, seed, options.keep_files.as_deref());
     }

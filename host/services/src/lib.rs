@@ -2,3 +2,5 @@
 
 pub mod http;
 pub mod registry;
+pub mod ids;
+pub mod input;

@@ -186,6 +186,10 @@ pub struct History {
     /// The texts in front of the numbers in values.
     prefixes: Vec<Vec<u8>>,
     by_prefix: Lookup<Vec<u8>, u32>,
+    /// The producers with `input`. The tags of their records are ids.
+    with_input: Vec<NodeId>,
+    /// Their values. The id may be anywhere in one, so all bytes count.
+    inputs: Lookup<bytes::Bytes, Value>,
     /// The number of the last record of each producer.
     counts: Vec<(NodeId, u32)>,
     /// What each client has achieved since the settle phase began.
@@ -245,6 +249,11 @@ impl History {
     /// The same history with these nodes, which run programs.
     pub(super) fn with_programs(self, nodes: Vec<NodeId>) -> History {
         History { programs: super::programs::ProgramHistory::of(nodes), ..self }
+    }
+
+    /// The same history with these producers, which have `input`.
+    pub(super) fn with_input(self, with_input: Vec<NodeId>) -> History {
+        History { with_input, ..self }
     }
 
     /// The transaction that a record belongs to, if it belongs to one.
@@ -515,7 +524,11 @@ impl History {
     fn sent(&mut self, now: Instant, node: NodeId, tag: u64, id: TopicPartition, payload: &Payload) {
         let place = self.place(id);
         self.latest.place = place;
-        let value = self.value(payload);
+        let value = if self.with_input.contains(&node) {
+            self.input_value(tag, payload)
+        } else {
+            self.value(payload)
+        };
         if let Some(known) = self.tagged(node, tag) {
             let sent = &self.records[known as usize];
             if sent.value == value && sent.place == place && sent.outcome == SendOutcome::InFlight {
@@ -620,7 +633,10 @@ impl History {
         let acknowledged = self.of_programs.acknowledged_at(place, offset, value);
         let record = match acknowledged {
             Some(_) => None,
-            None => self.valued(id.topic, value).or_else(|| self.find_in_namesakes(id, value, offset)),
+            None => {
+                let value = self.inputs.get(&payload.0).copied().unwrap_or(value);
+                self.valued(id.topic, value).or_else(|| self.find_in_namesakes(id, value, offset))
+            }
         };
         let auditor = self.is_auditor(node);
         if let Some(at) = acknowledged.filter(|_| auditor) {

@@ -113,7 +113,10 @@ impl Judge {
         Judge {
             found: Found::new(names, setup.keep),
             cluster: Cluster::new(&setup),
-            history: History::new(auditors).with_isolated(committed).with_programs(setup.programs.clone()),
+            history: History::new(auditors)
+                .with_isolated(committed)
+                .with_programs(setup.programs.clone())
+                .with_input(setup.with_input.clone()),
             accounts: Accounts::new(&setup),
             client_watch: ClientWatch::default(),
             clients: None,

@@ -300,6 +300,8 @@ pub struct RackInfo {
 pub struct JudgeSetup {
     /// The nodes that run the user's programs, with `verify`.
     pub programs: Vec<NodeId>,
+    /// The clients that send ids.
+    pub with_input: Vec<NodeId>,
     /// The programs that may end with an error.
     pub may_fail: Vec<NodeId>,
     /// Where the source code of the programs is.

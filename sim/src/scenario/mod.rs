@@ -3,6 +3,7 @@
 //! - `file`: the structure of the file and its topology, with the help that editors show.
 //! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
 //! - `variables`: the values of the variables that programs get by name.
+//! - `input`: templates and samples that clients send.
 //! - `faults`: what goes wrong, one file each.
 //! - `kafka`, `kafka_limits`: Apache Kafka's own servers in place of the model's, and what they cannot have.
 //! - `operations`: what operators do, one file each.
@@ -21,6 +22,7 @@
 
 pub mod file;
 pub mod workload;
+pub mod input;
 pub mod transactions;
 pub mod request_costs;
 pub mod quotas;

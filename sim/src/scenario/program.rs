@@ -173,7 +173,7 @@ impl Scenario {
 
     /// Makes `folder` independent of the place of the scenario's `file`, so that copies and repros find the programs.
     pub fn anchor_folder(&mut self, file: &Path) {
-        if !self.starts_commands() {
+        if !self.starts_commands() && !self.has_input() {
             return;
         }
         let directory = file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));

@@ -106,6 +106,10 @@ pub struct Producer {
     pub max_in_flight: Option<u32>,
     /// Records that each of the clients sends, such as `"400/s"`.
     pub rate: Rate,
+    /// Keys, values and headers that your programs can parse, such as `{ "samples": "orders.jsonl" }`. If left out, a value is
+    /// the record's name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub input: Option<Box<super::input::Input>>,
     /// How keys are chosen. If left out, records have no key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Keys>,

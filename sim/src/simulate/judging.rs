@@ -97,6 +97,12 @@ pub(super) fn judge_setup(
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
         may_fail: programs(scenario, |it| it.may_fail).collect(),
         program_context: program_context(scenario),
+        with_input: all_nodes
+            .clients
+            .iter()
+            .filter(|it| scenario.workload[it.actor].sender().is_some())
+            .map(|it| it.id)
+            .collect(),
         mirror: scenario.second_cluster.as_ref().map(|it| it.mirror.settings()),
         except,
         patience: patience(scenario, &broker, &controller),

@@ -17,6 +17,7 @@
 //! - `batch`: steps that the observers have not seen yet.
 //! - `controls`: what the director does to processes, disks, clocks and links.
 //! - `credentials`: the certificates and passwords on the machines.
+//! - `inputs`: the samples and templates that clients send.
 //! - `observers`: readers, counters and checks, on this thread or another.
 //! - `pair`: the world of a second cluster, and the mirror between the two.
 //! - `programs`: the user's own programs.
@@ -35,6 +36,8 @@ mod agenda;
 mod batch;
 mod controls;
 mod credentials;
+#[cfg_attr(not(feature = "wire"), path = "no_inputs.rs")]
+pub mod inputs;
 mod observers;
 mod pair;
 #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
@@ -145,6 +148,8 @@ pub struct World {
     /// Apache Kafka's servers, if they run in place of the model's.
     kafka: Option<Box<kafka::Cluster>>,
     of_programs: ProgramOutcome,
+    #[cfg(feature = "wire")]
+    inputs: std::sync::Arc<inputs::Inputs>,
     #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
     visitor: Option<visit::Visitor>,
 }
@@ -230,6 +235,8 @@ impl World {
             programs: None,
             kafka: None,
             of_programs: ProgramOutcome::default(),
+            #[cfg(feature = "wire")]
+            inputs: Default::default(),
             #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
             visitor: None,
         }
@@ -620,6 +627,7 @@ impl World {
     /// If `orderly` is false, a node has panicked. Then the checks that need a complete run are skipped.
     pub fn finish(mut self, orderly: bool) -> Outcome {
         self.finish_programs();
+        self.finish_inputs();
         self.finish_kafka();
         self.close_instant();
         self.show_batch();

@@ -64,6 +64,7 @@ fn dispatch(words: &[String]) -> Result<Exit, String> {
     };
     let lacking = [
         (scenario.starts_commands(), "cannot run programs"),
+        (scenario.has_input(), "cannot send `input`"),
         (scenario.kafka.is_some(), "cannot run Apache Kafka"),
         (scenario.wire == Some(true), "cannot encode Kafka's wire protocol"),
     ];

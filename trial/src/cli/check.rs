@@ -20,7 +20,7 @@ use crate::{
         words::counted,
     },
     scenario::{
-        self, Scenario, Source,
+        Scenario, Source,
         diagnostic::{self, Problem},
     },
     shown::ShowPath,
@@ -104,8 +104,8 @@ fn check_files(
                 continue;
             }
         };
-        match scenario::load(&source.text, &options.set) {
-            Ok(mut scenario) => {
+        match super::samples::load(&source, &options.set) {
+            Ok((mut scenario, inputs)) => {
                 let changed = options.configure(&mut scenario, output);
                 if let Err(exit) = changed.and_then(|()| options.on.choose(&mut scenario, output)) {
                     checked.documents.push(json!({ "file": source.path, "ok": false, "problems": [] }));
@@ -114,7 +114,7 @@ fn check_files(
                     continue;
                 }
                 if common.format == Format::Human && !common.quiet {
-                    output.say(&valid(&scenario));
+                    output.say(&(valid(&scenario) + &inputs));
                     output.note(&input::notes(&source, &scenario));
                 }
                 checked.documents.push(json!({ "file": source.path, "name": scenario.name, "ok": true }));

@@ -12,7 +12,7 @@ use trial_model::time::billionths;
 pub use super::names::{bug_name, check_name};
 use super::{Exit, Output, named};
 use crate::{
-    scenario::{self, Change, Scenario, Source, diagnostic, values::Seed},
+    scenario::{Change, Scenario, Source, diagnostic, values::Seed},
     shown::ShowPath,
 };
 
@@ -35,10 +35,9 @@ pub fn load(path: &Path, changes: &[Change], output: &mut Output) -> Result<Load
 /// Does the same as [`load`] without notes about settings: they would hide the result of a command with many files.
 pub fn load_quietly(path: &Path, changes: &[Change], output: &mut Output) -> Result<LoadedScenario, Exit> {
     let source = named::read(path).map_err(|why| output.fail(Exit::Usage, &why))?;
-    match scenario::load(&source.text, changes) {
-        Ok(mut scenario) => {
+    match super::samples::load(&source, changes) {
+        Ok((scenario, _)) => {
             if let Some(file) = &source.file {
-                scenario.anchor_folder(file);
                 super::variables::restore(file, &scenario).map_err(|why| output.fail(Exit::Usage, &why))?;
             }
             Ok(LoadedScenario { source, scenario })

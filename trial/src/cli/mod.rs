@@ -13,6 +13,7 @@ mod input;
 mod kafka_settings;
 mod subject;
 mod run_options;
+mod samples;
 mod logging;
 mod progress;
 

@@ -155,6 +155,9 @@ pub fn one(it: &OneNode, common: &Common, output: &mut Output) -> Exit {
 
 fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let scenario = scenario_of(it, output)?;
+    if it.workload && scenario.has_input() {
+        return Err(output.fail(Exit::Usage, "--workload cannot send `input`: use `trial run`"));
+    }
     let possible = possible::of(&scenario, it.workload);
     let mut layout = layout(&scenario, &it.place, if it.for_tests { 0 } else { 9092 }, output)?;
     let (hand, orders) = OrderSender::new();

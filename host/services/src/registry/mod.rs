@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::error::RegistryError;
+pub(crate) use self::{formats::guarded, proto_imports::text as known_import};
 use self::{config::Settings, formats::ParsedSchema};
 
 type Result<T, E = RegistryError> = std::result::Result<T, E>;

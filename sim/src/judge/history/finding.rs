@@ -19,6 +19,9 @@ pub struct Value {
     number: u64,
 }
 
+/// The `width` of the value of an `input`. Its `number` is the id.
+const OF_INPUT: u8 = u8::MAX;
+
 /// Finds records by number. Most numbers count up from 0 and index a list. Only numbers far beyond need a hash map.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RecordIndex {
@@ -65,6 +68,7 @@ impl History {
             .map_or("".into(), |bytes| String::from_utf8_lossy(bytes));
         match value.width {
             0 => format!("\"{prefix}\""),
+            OF_INPUT => format!("id {}", value.number),
             width => format!("\"{prefix}/{:0width$}\"", value.number, width = usize::from(width)),
         }
     }
@@ -110,6 +114,19 @@ impl History {
             }
         };
         Value { prefix, width, number }
+    }
+
+    /// The value of the input with this id. Consumers' records with the same bytes have it, too.
+    pub(super) fn input_value(&mut self, id: u64, payload: &Payload) -> Value {
+        let value = Value { width: OF_INPUT, number: id, ..self.value(&Payload::default()) };
+        self.inputs.insert(payload.0.clone(), value);
+        value
+    }
+
+    /// The records of a producer with `input`, each with its id, in the order of sending.
+    pub fn inputs_of(&self, node: NodeId) -> impl Iterator<Item = (u64, &SentRecord)> {
+        let own = self.records.iter().filter(move |it| it.node == node && it.value.width == OF_INPUT);
+        own.map(|it| (it.value.number, it))
     }
 
     /// The record to which the client gave this number.

@@ -164,7 +164,7 @@ pub struct PhaseEnds {
 /// Runs a scenario: decides what has to happen, and when.
 pub struct Director {
     plan: Plan,
-    workload: Workload,
+    pub(super) workload: Workload,
     view: ClusterView,
     built_in: BuiltInClients,
     phase: Phase,

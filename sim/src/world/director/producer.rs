@@ -17,10 +17,14 @@ use crate::scenario::{
     values::Chance,
 };
 
+/// Gives a numbered record its content at a time. `None` stops the producer.
+pub type RecordFiller = Box<dyn Fn(NewRecord, Instant) -> Option<NewRecord> + Send + Sync>;
+
 /// A producer that sends at a fixed rate, apart from its peaks.
 pub struct Producer {
     topic: TopicName,
     partition: Option<u32>,
+    pub(super) input: Option<RecordFiller>,
     keys: Option<KeyDraw>,
     tombstones: Option<Chance>,
     size: usize,
@@ -94,6 +98,7 @@ impl Producer {
         Producer {
             topic: it.topic.as_str().into(),
             partition: it.partition,
+            input: None,
             keys: it.keys.map(KeyDraw::new),
             tombstones: it.tombstones,
             size: usize::try_from(it.size.0).unwrap_or(usize::MAX),
@@ -177,6 +182,10 @@ impl Producer {
             // A tombstone has no value, so a header contains the record's name.
             record.value = None;
             record.headers.insert(0, ("name".into(), named_by(name, self.sent, 0).into()));
+        }
+        if let Some(input) = &self.input {
+            let Some(filled) = input(record, now) else { return (None, None) };
+            record = filled;
         }
         self.sent += 1;
         self.backlog = self.backlog.saturating_sub(1);

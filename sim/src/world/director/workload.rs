@@ -21,7 +21,7 @@ use trial_model::{
 };
 
 use super::{
-    producer::{Producer, record},
+    producer::{Producer, RecordFiller, record},
     setup::{MOST_SINGLE_REQUESTS, Setup},
     view::ClusterView,
 };
@@ -209,6 +209,14 @@ impl Workload {
             None,
         );
         workload
+    }
+
+    /// Lets `input` fill the records of a client, if it is a producer.
+    pub fn set_input(&mut self, node: NodeId, input: RecordFiller) {
+        let actor = self.actors.iter_mut().find(|actor| actor.node == node);
+        if let Some(Actor { behaviour: Behaviour::Producer(producer), .. }) = actor {
+            producer.input = Some(input);
+        }
     }
 
     fn add(&mut self, node: NodeId, name: &str, behaviour: Behaviour, first: Option<Instant>) {

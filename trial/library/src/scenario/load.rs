@@ -162,6 +162,13 @@ fn checked(value: &Value, location: JsonLocation<'_>, source: &str) -> Result<Sc
     }
 }
 
+/// The bytes of a key of an actor's `input`, or of the actor itself.
+pub fn place_in_input(source: &str, actor: usize, key: &str) -> std::ops::Range<usize> {
+    let Ok(root) = text::parse(source) else { return 0..0 };
+    let actor = JsonLocation::root(&root).key("workload").nth(actor).variant();
+    if actor.key(key).exists() { actor.key(key).bytes() } else { actor.key("input").key(key).bytes() }
+}
+
 /// A repro says how its run begins. One that does not was written when every run began under load.
 fn start_of_old_repro(value: &mut Value) {
     let is_repro = ["/origin/seed", "/origin/build"].iter().any(|key| value.pointer(key).is_some());
@@ -206,7 +213,8 @@ fn whole_numbers(value: &mut Value, in_config: bool) {
         }
         Value::Array(list) => list.iter_mut().for_each(|entry| whole_numbers(entry, in_config)),
         Value::Object(map) => {
-            for (key, entry) in map.iter_mut() {
+            // An `input` has the user's own JSON.
+            for (key, entry) in map.iter_mut().filter(|it| it.0 != "input") {
                 let config = in_config || key == "config" || key.ends_with("_config");
                 if entry.is_object() || !in_config || takes_whole_numbers(key) {
                     whole_numbers(entry, config);

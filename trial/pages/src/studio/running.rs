@@ -55,6 +55,9 @@ impl Limits {
                     .into(),
             );
         }
+        if scenario.has_input() {
+            return Err("a page cannot send `input`: run this scenario by `trial run`".into());
+        }
         let (_, end) = scenario.ends();
         if end <= self.simulated {
             return Ok(());

@@ -290,7 +290,14 @@ struct Read {
 fn origin(value: &Payload) -> Option<String> {
     let shown = value.to_string();
     let whole = shown.strip_suffix('"')?.strip_prefix('"').filter(|text| !text.ends_with('…'))?;
-    Some(whole.rsplit(" of ").next().unwrap_or(whole).into())
+    // A processor's result begins with its name. The text of an `input` may have an "of", too.
+    let mut origin = whole;
+    while let Some((_, rest)) =
+        origin.split_once(" of ").filter(|it| it.0.contains('/') && !it.0.contains('"'))
+    {
+        origin = rest;
+    }
+    Some(origin.into())
 }
 
 fn time(at: Instant) -> String {

@@ -6,6 +6,7 @@ mod index;
 mod topology;
 mod config;
 mod workload;
+mod input;
 mod zookeeper;
 mod operations;
 mod groups;

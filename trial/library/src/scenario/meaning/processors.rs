@@ -78,7 +78,9 @@ fn store(it: &mut Checker<'_>, processor: &Processor, at: JsonLocation<'_>) {
         _ => None,
     });
     let mut producers = producers.peekable();
-    if producers.peek().is_some() && producers.all(|producer| producer.keys.is_none()) {
+    if producers.peek().is_some()
+        && producers.all(|producer| producer.keys.is_none() && producer.input.is_none())
+    {
         let title = format!("`{name}` would count nothing: the records of `{input}` have no keys");
         let problem = Problem::new(title, at.key("store").bytes(), "counts the records of each key");
         it.report(problem.with_help(Some(format!("add `keys` to the producer of `{input}`"))));

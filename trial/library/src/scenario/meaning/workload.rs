@@ -33,6 +33,7 @@ pub fn check(it: &mut Checker<'_>) {
     for (i, actor) in scenario.workload.iter().enumerate() {
         let at = it.root.key("workload").nth(i).variant();
         name(it, actor, at, i);
+        super::input::check(it, actor, at);
         match actor {
             Actor::Producer(producer) => check_producer(it, producer, at),
             Actor::Consumer(consumer) => check_consumer(it, consumer, at),
