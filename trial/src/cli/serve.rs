@@ -3,6 +3,7 @@
 mod data;
 mod defaults;
 mod printer;
+mod registry;
 mod security;
 
 use std::{
@@ -24,7 +25,7 @@ use trial_sim::{
     scenario::operations::create_topic::new_topic, simulate, world::director::nemesis::written_out,
 };
 
-use self::{data::DataRoot, printer::Printer};
+use self::{data::DataRoot, printer::Printer, registry::RegistryServer};
 use super::{Common, Exit, Output, arguments::SeedArg, input, kafka_settings, nemesis};
 use crate::{
     live::{
@@ -71,6 +72,10 @@ pub struct Serve {
     /// win.
     #[arg(long)]
     for_tests: bool,
+    /// Also serve a schema registry with Confluent's REST API, over plain HTTP: PORT (on localhost only) or HOST:PORT.
+    /// Default: port 8081 on the brokers' host, or a free port if the brokers pick theirs.
+    #[arg(long, value_name = "ADDRESS")]
+    schema_registry: Option<Option<String>>,
 }
 
 /// Run a single node of a scenario's cluster, so that every node can be a process of its own.
@@ -166,6 +171,8 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     let record = recording(it, &scenario, &possible.faults, output)?;
     let data = DataRoot::of(it.place.data.as_deref()).map_err(|why| output.fail(Exit::Usage, &why))?;
     let security = security::put(&mut layout, &scenario, &it.place, &data.path, output)?;
+    let registry = schema_registry(it, &layout, &data, hand.clone())
+        .map_err(|why| output.fail(Exit::Usage, &format!("--schema-registry: {why}")))?;
     let (course, teller) =
         Course::begin(&scenario, possible.faults, it.workload, hand.clone(), record.clone());
     layout.clients = course.clients.iter().map(|(id, _, role)| (*id, role.clone())).collect();
@@ -211,8 +218,14 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
     };
     console::read_commands(&hand, nodes, it.last_order());
     let outcome = command::cluster(layout, &data.path, means, until, |bootstrap| {
-        let facts = json!({ "bootstrap": bootstrap, "data": data.path.to_string_lossy(), "ignored": possible.not_done });
-        printer.ready(&head(bootstrap), security::facts(security.as_deref(), facts));
+        let mut facts = json!({ "bootstrap": bootstrap, "data": data.path.to_string_lossy(), "ignored": possible.not_done });
+        let mut text = head(bootstrap);
+        if let Some(registry) = registry {
+            text += &format!("  schema.registry.url={}\n", registry.url);
+            facts["schema_registry"] = registry.url.as_str().into();
+            registry.start();
+        }
+        printer.ready(&text, security::facts(security.as_deref(), facts));
         course.ready();
     });
     course.end();
@@ -226,6 +239,22 @@ fn serve(it: &Serve, common: &Common, output: &mut Output) -> Result<Exit, Exit>
         _ => {}
     }
     Ok(Exit::Ok)
+}
+
+fn schema_registry(
+    it: &Serve,
+    layout: &Layout,
+    data: &DataRoot,
+    hand: OrderSender,
+) -> Result<Option<RegistryServer>, String> {
+    let address = match &it.schema_registry {
+        None => return Ok(None),
+        Some(None) => format!("{}:{}", layout.host, if layout.port == 0 { 0 } else { 8081 }),
+        Some(Some(address)) => address.clone(),
+    };
+    let hint = if it.file.is_none() { "; a scenario goes before this option" } else { "" };
+    let address = metrics_address(&address).map_err(|why| why + hint)?;
+    RegistryServer::bind(address, &data.path, move |line| hand.order(Order::Say(line))).map(Some)
 }
 
 /// Starts the recording if `--record` is given. It contains the scenario with only those faults and clients that take

@@ -139,7 +139,14 @@ fn canonicalize(schema: &mut Value, namespace: &str, logical_types: bool) {
         }
         Value::Array(union) => union.iter_mut().for_each(|it| canonicalize(it, namespace, logical_types)),
         Value::Object(object) => {
-            object.retain(|key, _| logical_types || key != "logicalType");
+            // Unlike the library, Java's parser ignores a doc that is no text, rejects such a type, and knows `error`.
+            object.retain(|key, value| match key.as_str() {
+                "doc" | "type" => value.is_string(),
+                key => logical_types || key != "logicalType",
+            });
+            if let Some(kind) = object.get_mut("type").filter(|it| *it == "error") {
+                *kind = "record".into();
+            }
             let text = |key| object.get(key).and_then(Value::as_str);
             let mut namespace = namespace.to_owned();
             match (text("type"), text("name")) {
@@ -161,7 +168,10 @@ fn canonicalize(schema: &mut Value, namespace: &str, logical_types: bool) {
                 match (key.as_str(), value) {
                     ("items" | "values", value) => inner(value),
                     ("fields", Value::Array(fields)) => {
-                        fields.iter_mut().filter_map(|it| it.get_mut("type")).for_each(inner)
+                        for field in fields.iter_mut().filter_map(Value::as_object_mut) {
+                            field.retain(|key, value| key != "doc" || value.is_string());
+                            field.get_mut("type").into_iter().for_each(inner);
+                        }
                     }
                     _ => {}
                 }

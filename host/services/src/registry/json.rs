@@ -172,7 +172,10 @@ impl<'a> Subschema<'a> {
 
     fn type_name(self) -> Option<&'a str> {
         let selected = if let Keywords::Plain(name) = self.part { name } else { None };
-        selected.or(self.value["type"].as_str()).or(self.has("properties").then_some("object"))
+        let is_object = ["properties", "patternProperties", "additionalProperties", "required"]
+            .iter()
+            .any(|it| self.has(it));
+        selected.or(self.value["type"].as_str()).or(is_object.then_some("object"))
     }
 
     fn constants(self) -> Option<&'a [Value]> {
@@ -283,6 +286,12 @@ impl<'a> Comparison<'a> {
         let changed = NOT_COMPARED.split(' ').filter(|key| writer.value[key] != reader.value[key]);
         self.unchecked.extend(changed.map(|key| format!("`{key}`")));
         if may_be("array") {
+            // Confluent's registry compares this also where it has no effect.
+            self.check(
+                writer.child("additionalItems"),
+                reader.child("additionalItems"),
+                &format!("{path}[*]"),
+            )?;
             let ((from, other_from), (to, other_to)) = (writer.items(), reader.items());
             for index in 0..=from.len().max(to.len()) {
                 let from = from.get(index).map_or(other_from, |it| writer.at(it));
@@ -299,8 +308,8 @@ impl<'a> Comparison<'a> {
     fn check_object(&mut self, writer: Subschema<'a>, reader: Subschema<'a>, path: &str) -> Compared {
         let required =
             list(&reader.value["required"]).iter().filter(|it| !list(&writer.value["required"]).contains(it));
-        if let Some(name) = required.filter_map(Value::as_str).find(|it| !reader.property(it).has("default"))
-        {
+        let mut declared = required.filter_map(Value::as_str).filter(|it| reader.child("properties").has(it));
+        if let Some(name) = declared.find(|it| !reader.property(it).has("default")) {
             return Err(format!(
                 "{path}.{name}: the data may lack it, but it is required and has no default"
             ));

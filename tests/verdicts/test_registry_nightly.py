@@ -1,0 +1,41 @@
+"""Confluent's Python serializers with the schema registry, served and simulated."""
+
+import base64
+import importlib
+import pkgutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+from registry.compare import proto
+from test_registry import serve
+
+
+def test_serializers_with_a_served_registry(folder: Path, tmp_path: Path) -> None:
+    with serve(tmp_path) as it:
+        printed = subprocess.check_output([sys.executable, folder / "serializers.py", it.url], text=True)
+    assert printed == "avro ok\njson ok\nprotobuf ok\nrejected 409\n"
+    assert not [line for line in it.log if ": not " in line]
+
+
+def test_serializers_in_a_simulation(trial: Any) -> None:
+    program, registry = "serializers.py http://registry:8081", {"schema_registry": {"name": "registry"}}
+    result = trial(program, feed=False, clients=[registry])
+    result.expect("PASS", "shop.Order cannot be read as int", without=["not checked", "not supported"])
+
+
+def test_googles_types_are_known_and_keep_their_id_as_text(tmp_path: Path) -> None:
+    modules = pkgutil.iter_modules(importlib.import_module("google.type").__path__, "google.type.")
+    # Confluent's registry lacks this one, too.
+    files = [importlib.import_module(it.name).DESCRIPTOR for it in modules if "localized_text" not in it.name]
+    assert len(files) == 16
+    with serve(tmp_path) as it:
+        it.ok("PUT /config", {"compatibility": "NONE"})
+        for file in files:
+            names = [*file.message_types_by_name, *file.enum_types_by_name]
+            fields = "".join(f"google.type.{name} f{number} = {number};" for number, name in enumerate(names, 1))
+            it.ok("POST /subjects/a/versions", proto(f'import "{file.name}"; message M {{ {fields} }}'))
+            descriptor = {"schemaType": "PROTOBUF", "schema": base64.b64encode(file.serialized_pb).decode()}
+            first = it.ok("POST /subjects/a/versions", descriptor)
+            assert it.ok("POST /subjects/a/versions", it.ok(f"GET /schemas/ids/{first['id']}")) == first

@@ -1,0 +1,143 @@
+//! `--schema-registry`: the registry on a real socket, with its state in the data directory.
+
+use std::{
+    collections::BTreeSet,
+    fs::{self, File},
+    io::{self, Read, Write},
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError},
+    thread,
+    time::Duration,
+};
+
+use trial_model::printable::printable;
+use trial_services::{
+    http::{CONTINUE, Parser, Request, Response},
+    registry::{Registry, RegistryError},
+};
+
+use crate::shown::ShowPath;
+
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+/// The libraries parse nested schemas by recursion.
+const STACK_BYTES: usize = 16 << 20;
+
+/// A registry that listens, but does not respond yet.
+pub struct RegistryServer {
+    pub url: String,
+    listener: TcpListener,
+    store: RegistryStore,
+}
+
+struct RegistryStore {
+    registry: Registry,
+    file: PathBuf,
+    say: Box<dyn Fn(String) + Send>,
+    /// The notes about limits and rejections so far. Each is printed once.
+    said: BTreeSet<String>,
+}
+
+impl RegistryServer {
+    /// `say` prints a line of the log.
+    pub fn bind(
+        address: SocketAddr,
+        data: &Path,
+        say: impl Fn(String) + Send + 'static,
+    ) -> Result<RegistryServer, String> {
+        let file = data.join("schema-registry.json");
+        let registry = match fs::read(&file) {
+            Ok(bytes) => serde_json::from_slice(&bytes)
+                .map_err(|why| format!("{} is damaged: {}", file.shown(), printable(&why.to_string())))?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Registry::default(),
+            Err(error) => return Err(format!("{}: {error}", file.shown())),
+        };
+        let failed =
+            |error| format!("cannot listen at {address}: {error}; --schema-registry=0 picks a free port");
+        let listener = TcpListener::bind(address).map_err(failed)?;
+        let mut bound = listener.local_addr().map_err(failed)?;
+        if bound.ip().is_unspecified() {
+            bound.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        let store = RegistryStore { registry, file, say: Box::new(say), said: BTreeSet::new() };
+        Ok(RegistryServer { url: format!("http://{bound}"), listener, store })
+    }
+
+    /// Serves until the process ends. Call it once the nodes have locked the data directory.
+    pub fn start(self) {
+        let store = Arc::new(Mutex::new(self.store));
+        thread::spawn(move || {
+            for stream in self.listener.incoming() {
+                let (store, builder) = (Arc::clone(&store), thread::Builder::new().stack_size(STACK_BYTES));
+                if stream.and_then(|stream| builder.spawn(move || converse(stream, &store))).is_err() {
+                    // Out of file descriptors or threads, until a connection closes.
+                    thread::sleep(Duration::from_millis(50));
+                }
+            }
+        });
+    }
+}
+
+fn converse(mut stream: TcpStream, store: &Mutex<RegistryStore>) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    stream.set_read_timeout(Some(IDLE_TIMEOUT))?;
+    stream.set_write_timeout(Some(IDLE_TIMEOUT))?;
+    let store = || store.lock().unwrap_or_else(PoisonError::into_inner);
+    let (mut parser, mut buffer) = (Parser::default(), [0; 16 << 10]);
+    loop {
+        match parser.request() {
+            Ok(Some(request)) => {
+                let response = store().handle(&request);
+                stream.write_all(&response.to_bytes(&request))?;
+                if request.closes() {
+                    return Ok(());
+                }
+            }
+            Ok(None) if parser.take_continue() => stream.write_all(CONTINUE)?,
+            Ok(None) => match stream.read(&mut buffer) {
+                Ok(0) => return Ok(()),
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => parser.push(&buffer[..read?]),
+            },
+            Err(error) => {
+                store().note(&format!("rejected: {error}"));
+                return stream.write_all(&error.to_bytes());
+            }
+        }
+    }
+}
+
+impl RegistryStore {
+    /// A change is on the disk before its response is sent. If that fails, the change is undone.
+    fn handle(&mut self, request: &Request) -> Response {
+        let before = (request.method != "GET").then(|| self.registry.clone());
+        let response = self.registry.handle(request);
+        let notes = self.registry.take_notes();
+        if let Some(before) = before.filter(|it| *it != self.registry)
+            && let Err(error) = self.save()
+        {
+            self.registry = before;
+            let why = format!("cannot write {}: {error}", self.file.shown());
+            self.note(&why);
+            return RegistryError::store(&why).response();
+        }
+        notes.iter().for_each(|it| self.note(it));
+        response
+    }
+
+    fn note(&mut self, note: &str) {
+        let note = format!("{note:.600}");
+        if note.starts_with("registered") || self.said.insert(note.clone()) {
+            (self.say)(format!("schema registry: {}", printable(&note)));
+        }
+    }
+
+    fn save(&self) -> io::Result<()> {
+        let temporary = self.file.with_extension("tmp");
+        let mut file = File::create(&temporary)?;
+        file.write_all(&serde_json::to_vec(&self.registry)?)?;
+        file.sync_all()?;
+        fs::rename(&temporary, &self.file)?;
+        File::open(self.file.with_file_name("."))?.sync_all()
+    }
+}
