@@ -224,6 +224,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         }
         ClusterStart::UnderLoad => director,
     };
+    let director = director.waiting_for_stack(scenario);
     let except = options.without.iter().map(|check| (*check).to_string()).collect();
     let judged = (!options.unjudged).then(|| judging::judge_setup(scenario, &all_nodes, except));
     let inspector = judged.as_ref().map(|setup| Inspector::new(setup, Box::new(names.clone())));
@@ -712,6 +713,9 @@ fn report(
             .insert(0, Violation { at: ended, ..Violation::new(Finding::ProgramCannotRun, why).by(node) });
     }
     if let Some(judge) = &judge {
+        if let Some(unready) = programs.unready.take() {
+            violations.push(Violation { at: ended, ..unready.violation(judge) });
+        }
         programs.unclean_shutdowns = judge.history().programs.output.unclean_shutdowns(&names.get());
         if !violations.is_empty() && scenario.starts_commands() {
             programs.processes =

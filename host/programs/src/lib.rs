@@ -36,6 +36,7 @@ pub use machine::{
     Machine,
     command::{CommandPipes, CommandState},
     debugger::{Debugger, Execution, Tracee},
+    exec::{ExecId, ExecOutput},
 };
 pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};
 pub use sockets::{Ending, SocketId, Sockets};
@@ -75,6 +76,18 @@ pub enum Report {
     Ended(Exit),
     /// The machine cannot run the program. Its processes are gone.
     Broken(Trouble),
+}
+
+impl Report {
+    /// The socket that it is about.
+    pub fn socket(&self) -> Option<SocketId> {
+        match *self {
+            Report::Connects(it, _) | Report::Sent(it, _) | Report::StoppedSending(it) => Some(it),
+            Report::WantsAck(it, _) | Report::Acknowledges(it, _) | Report::KeepsAlive(it) => Some(it),
+            Report::Closed(it) | Report::Resets(it) => Some(it),
+            _ => None,
+        }
+    }
 }
 
 /// What a program cannot have in the simulation.

@@ -64,6 +64,8 @@ struct Application {
     group: Option<GroupId>,
     /// The plan of its clients; the slowest counts.
     plan: WorkPlan,
+    /// The moment from which the times of `plan.calls` count.
+    origin: Instant,
     /// Its last result.
     last: Option<Instant>,
     /// When it last had a result, or was seen without work.
@@ -165,6 +167,7 @@ impl Application {
             clients: vec![node],
             group,
             plan,
+            origin: Instant::ZERO,
             last: None,
             rested: Instant::ZERO,
             waits: None,
@@ -177,6 +180,18 @@ impl Application {
             idle: None,
             reported: false,
         }
+    }
+
+    /// The stack is ready, and its work begins.
+    fn begins(&mut self, now: Instant) {
+        let delay = now.since(Instant::ZERO);
+        (self.origin, self.plan.from, self.plan.until) =
+            (now, self.plan.from + delay, self.plan.until + delay);
+    }
+
+    /// How many calls an operator has made up to `at`.
+    fn calls_until(&self, at: Instant) -> u64 {
+        if at < self.origin { 0 } else { self.plan.calls.made(Instant::ZERO + at.since(self.origin)) }
     }
 
     /// Another member of its group.
@@ -365,8 +380,8 @@ impl Application {
             (WorkResult::Answer, _) => {
                 // A process that starts again has forgotten its calls.
                 let restarted = scene.cluster.process(self.clients[0]).filter(|process| process.lives > 1);
-                let forgotten = restarted.map_or(0, |process| self.plan.calls.made(process.since));
-                (self.plan.calls.made(scene.at) > self.answers.max(forgotten)).then_some(None)
+                let forgotten = restarted.map_or(0, |process| self.calls_until(process.since));
+                (self.calls_until(scene.at) > self.answers.max(forgotten)).then_some(None)
             }
         }
     }
@@ -379,7 +394,7 @@ impl Application {
         let process = scene.cluster.process(self.clients[0]).filter(|process| process.lives == 1);
         self.plan.result == WorkResult::Answer
             && process.is_some_and(|process| process.is_running() && scene.at >= process.since + slack)
-            && self.plan.calls.made(Instant::ZERO + due) > self.answers
+            && self.calls_until(Instant::ZERO + due) > self.answers
     }
 
     /// Whether it still has to show that it gets on after the faults, which ended at `began`.
@@ -487,6 +502,13 @@ impl Check for ClientsMakeProgress {
     fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
         match event {
             WorldEvent::PhaseBegan(Phase::Settle) => self.settling = Some(scene.at),
+            WorldEvent::PhaseBegan(Phase::Chaos) if scene.cluster.stack_ready.is_some() => {
+                self.applications
+                    .insert(Applications::new(scene))
+                    .all
+                    .iter_mut()
+                    .for_each(|it| it.begins(scene.at));
+            }
             WorldEvent::PhaseBegan(_) => {}
             // The first process of each node belongs to an ordinary run.
             WorldEvent::NodeStarted { node }

@@ -8,6 +8,7 @@ declare! {
     judged_by Check: ProgramsCanRun;
     leads_to [];
     finds ProgramCannotRun "a program cannot run";
+    finds ProgramNeverReady "the program {detail} never gets ready";
 }
 
 /// The world reports the violation, because it ends the run.

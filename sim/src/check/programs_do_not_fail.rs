@@ -5,7 +5,7 @@ use trial_model::event::{Event, EventKind};
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, declare};
 use crate::{
     judge::failure::{FailureReader, ProcessExit, output::failure_in},
-    trace::names::VERIFY,
+    trace::{names::VERIFY, world_event::Phase},
 };
 
 declare! {
@@ -53,6 +53,8 @@ impl Check for ProgramsDoNotFail {
                         violation.line(Label::Where, details.clone())
                     })
                 }),
+            // It may restart until its dependencies are up. The world reports it if it never gets ready.
+            Event::ProgramEnded { .. } if scene.cluster.phase.0 == Phase::Startup => {}
             &Event::ProgramEnded { status, asked }
                 if status != 0 && node != VERIFY && !scene.setup.may_fail.contains(&node) =>
             {

@@ -40,10 +40,10 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
     let nodes = |name: &str| {
         scene.setup.clients.iter().filter(|it| it.application == name).map(|it| it.node).collect()
     };
-    let all: Vec<_> = scenario
+    let (jobs, all): (Vec<_>, Vec<_>) = scenario
         .programs()
         .map(|program| Application { scene, program, nodes: nodes(&program.name) })
-        .collect();
+        .partition(|it| it.program.job);
     let topics = topics(ledger);
     let unread = topics.iter().find(|it| it.records > 0 && !it.is_read);
     let input = topics.iter().find(|it| it.is_fed && !it.is_read);
@@ -61,9 +61,13 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
     });
     let is_admin_job =
         |it: &Traffic| it.administers && it.exited_at().is_some() && it.coordinators.is_empty();
+    // A job that only prepares the stack says nothing about the services.
+    let is_batch = !scenario.workload.iter().any(|it| it.is_load())
+        && !all.iter().any(|it| it.has_address() || it.any(|it| it.dials_kafka));
     if own.is_some()
         || (input.is_some() && all.iter().all(|it| it.any(is_admin_job)))
-        || all.iter().any(|it| it.has_records() || it.any(|it| !it.records.is_empty()))
+        || all.iter().any(Application::has_worked)
+        || jobs.iter().any(|it| (is_batch || !it.program.from.0.is_zero()) && it.has_worked())
     {
         return own;
     }
@@ -154,6 +158,10 @@ impl Application<'_> {
         let mut shared =
             self.scene.cluster.shares.groups().filter(|it| is_member(it.0)).flat_map(|it| it.1.values());
         self.any(Traffic::has_fetched) || shared.any(|log| !log.records.is_empty())
+    }
+
+    fn has_worked(&self) -> bool {
+        self.has_records() || self.any(|it| !it.records.is_empty())
     }
 
     fn has_stored(&self) -> bool {

@@ -4,6 +4,7 @@
 //! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
 //! - `variables`: the values of the variables that programs get by name.
 //! - `input`: templates and samples that clients send.
+//! - `readiness`: when programs are ready.
 //! - `faults`: what goes wrong, one file each.
 //! - `kafka`, `kafka_limits`: Apache Kafka's own servers in place of the model's, and what they cannot have.
 //! - `operations`: what operators do, one file each.
@@ -30,6 +31,7 @@ pub mod security;
 pub mod processor;
 pub mod share_consumer;
 pub mod program;
+pub mod readiness;
 pub mod results;
 pub mod variables;
 pub mod kafka;

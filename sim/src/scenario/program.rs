@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     file::{Actor, Scenario, one},
     node_sets::SetKind,
+    readiness::{Ready, RestartPolicy},
     values::{Selector, Size, Span},
 };
 
@@ -49,7 +50,20 @@ pub struct Program {
     /// Time of the run at which it gets SIGTERM and stays away. Default: after `verify`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Span>,
-    /// Whether it may end with an error without failing the run. It starts again in either case. Default: false.
+    /// What shows that it is ready. With `ready`, `after`, `job` or `restart`, the times of load, faults and phases count
+    /// from the moment at which all programs are ready.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ready: Option<Ready>,
+    /// It first starts when these services are ready: jobs have completed, and programs without `ready` have started.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub after: Vec<String>,
+    /// Whether it runs once and must exit with 0, like a migration. The nemesis spares it. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub job: bool,
+    /// Whether it starts again after an exit. Default: `"on-failure"`, and `"no"` for a job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart: Option<RestartPolicy>,
+    /// Whether it may end with an error without failing the run. `restart` applies in either case. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_fail: bool,
     /// The most memory for each of its processes. Default: `"4GiB"`.
@@ -99,6 +113,10 @@ impl Verify {
             hosts: Vec::new(),
             from: Span::default(),
             until: None,
+            ready: None,
+            after: Vec::new(),
+            job: false,
+            restart: None,
             may_fail: false,
             memory: None,
             computes: None,

@@ -131,7 +131,8 @@ fn of_operator(scenario: &Scenario, it: &file::Admin, recovery: Duration) -> Opt
             every,
             until: chaos_ends,
             timeout: ADMIN_TIMEOUT,
-            begins_late: scenario.phases.start == crate::scenario::file::ClusterStart::Running,
+            begins_late: scenario.phases.start == crate::scenario::file::ClusterStart::Running
+                && !scenario.waits_for_stack(),
         },
         ..WorkPlan::endless(WorkResult::Answer, pace, recovery + ADMIN_TIMEOUT)
     })

@@ -25,6 +25,8 @@ pub enum Stop {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
+    /// The programs start, and there is no load yet. Only a scenario that waits for its stack has this phase.
+    Startup,
     /// Faults happen.
     Chaos,
     /// All faults have ended and all nodes run. The cluster recovers.

@@ -110,6 +110,7 @@ impl World {
                 }
                 self.look_at_programs();
             }
+            Control::LookAtStack => self.look_at_stack(),
             Control::End => self.ended = true,
         }
     }

@@ -24,6 +24,7 @@
 //! - `kafka`: Apache Kafka's own servers.
 //! - `visit`: stops the world, for a look into the machine of a program or a server.
 //! - `hang`: a moment at which a program hangs.
+//! - `unready`: a program that never gets ready.
 //! - `tally`: the counters.
 
 pub mod clock;
@@ -53,6 +54,7 @@ mod kafka;
 #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
 pub mod visit;
 pub mod hang;
+pub mod unready;
 mod slot;
 mod tally;
 
@@ -691,6 +693,12 @@ pub struct Outcome {
 pub struct ProgramOutcome {
     /// Why the run could not go on, and the node whose program was the cause.
     pub trouble: Option<(Option<NodeId>, String)>,
+    /// When the stack was ready, if the scenario waits for it. The scenario's times count from then.
+    pub ready: Option<Instant>,
+    /// When each program was ready, in words.
+    pub readiness: Vec<String>,
+    /// The program that has kept the stack from getting ready.
+    pub unready: Option<unready::UnreadyProgram>,
     /// The servers that have ended themselves with an error, when, and with which.
     pub fatal: Vec<(Instant, NodeId, String)>,
     /// Whether the programs were still at work when their time to come to rest was over.

@@ -26,6 +26,8 @@ impl World {
 
     pub(super) fn program_ended(&mut self, _: NodeIndex, _: Stop) {}
 
+    pub(super) fn look_at_stack(&mut self) {}
+
     pub(super) fn look_at_programs(&mut self) {}
 
     pub(super) fn finish_programs(&mut self) {}

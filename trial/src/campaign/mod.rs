@@ -5,6 +5,7 @@ pub mod pool;
 pub mod wire;
 pub mod standstill;
 pub mod desk;
+pub mod first_run;
 pub mod runs;
 pub mod totals;
 pub mod summary;

@@ -23,7 +23,7 @@ use crate::{
     interrupt,
     report::campaign::FILE,
     saved::findings::{CampaignDir, KEPT_RUNS, run_file, text, write_file},
-    search::fuzz::{BestRun, Campaign, FinishedRun, FoundFailure, Proposal},
+    search::fuzz::{BestRun, Campaign, FinishedRun, FoundFailure, Proposal, record_failure},
 };
 
 /// How often the summary is saved while the campaign runs.
@@ -39,12 +39,14 @@ pub enum CampaignEvent<'a> {
     Finished { run: &'a FinishedRun, seen: &'a CampaignTotals, found: &'a BTreeMap<String, FoundFailure> },
 }
 
-/// Runs the campaign. Returns the failures, by kind, or why a worker could not run.
+/// Runs the campaign. Returns the failures, by kind, or why a worker could not run. If there are `finished` runs, they
+/// are its only ones.
 pub fn run(
     plan: &Plan,
     executor: &RunExecutor<'_>,
     findings: &CampaignDir,
     began: Instant,
+    finished: &[FinishedRun],
     seen: &mut CampaignTotals,
     report: &mut dyn FnMut(CampaignEvent<'_>),
 ) -> Result<BTreeMap<String, FoundFailure>, String> {
@@ -73,7 +75,7 @@ pub fn run(
     let is_new = |kind: &str, seen: &CampaignTotals| {
         plan.is_new(kind, seen.noticed.get(kind).unwrap_or(&BTreeSet::new()))
     };
-    let found = plan.campaign.run_by(new_runner, going_on, |tried, found| {
+    let mut count = |tried: &FinishedRun, found: &BTreeMap<String, FoundFailure>| {
         seen.add(tried);
         if let Some(kind) = tried.kind() {
             let is_first = found.get(&kind).is_some_and(|found| found.times == 1);
@@ -99,7 +101,15 @@ pub fn run(
             save_draft(plan, executor, findings, seen, found, began.elapsed());
         }
         report(CampaignEvent::Finished { run: tried, seen, found });
-    });
+    };
+    let mut found = BTreeMap::new();
+    for (runs, run) in (1..).zip(finished) {
+        record_failure(run, runs, began.elapsed(), &mut found);
+        count(run, &found);
+    }
+    if finished.is_empty() {
+        found = plan.campaign.run_by(new_runner, going_on, count);
+    }
     match trouble.into_inner().ok().flatten() {
         // The failures found so far are saved in their buckets.
         Some(why) => Err(why),

@@ -155,7 +155,18 @@ fn valid(scenario: &Scenario) -> String {
             variables.chain(it.run.iter().cloned()).map(|it| crate::report::commands::quoted(&it)).collect();
         format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
     };
-    let commands: String = scenario.programs().chain(&verify).map(command).collect();
+    let probe = |it: &Program| {
+        let run = it.ready.as_ref()?.run.clone()?;
+        Some(Program {
+            name: format!("the probe of {}", it.name),
+            run,
+            env: [].into(),
+            pass_env: Vec::new(),
+            ..it.clone()
+        })
+    };
+    let probes: Vec<Program> = scenario.programs().filter_map(probe).collect();
+    let commands: String = scenario.programs().chain(&probes).chain(&verify).map(command).collect();
     format!("ok    {:<40} {}, {checks}\n{commands}", scenario.name, counted(scenario.faults.len(), "fault"))
 }
 

@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     campaign::{
-        bugs, causes, corpus_dir, desk, known,
+        bugs, causes, corpus_dir, desk, first_run, known,
         plan::Plan,
         pool,
         runs::{self, CampaignEvent, save_draft},
@@ -205,16 +205,23 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let mut seen = CampaignTotals { interesting, past, ..CampaignTotals::default() };
     // Without a failure, too, a campaign that is killed leaves what it has done.
     save_draft(&plan, &executor, &findings, &seen, &BTreeMap::new(), Duration::ZERO);
-    let found = runs::run(&plan, &executor, &findings, watch.began, &mut seen, &mut |event| match event {
-        CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new, output),
-        CampaignEvent::Unsaved { kind, why, repro } => print_unsaved(kind, why, repro, common, output),
-        CampaignEvent::Finished { run, seen, found } => {
-            if common.format == Format::Jsonl {
-                output.say(&line(run));
-            }
-            watch.tried(seen, found, output);
-        }
+    let broken = first_run::check(&plan, &executor, &mut |text| {
+        // Standard error keeps it out of JSON output.
+        if common.format == Format::Human { output.say(text) } else { output.note(text) }
     });
+    let broken = broken.map_err(|why| output.fail(Exit::Internal, &why))?;
+    let executor = RunExecutor { causes: KnownCauses::default(), ..executor };
+    let found =
+        runs::run(&plan, &executor, &findings, watch.began, &broken, &mut seen, &mut |event| match event {
+            CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new, output),
+            CampaignEvent::Unsaved { kind, why, repro } => print_unsaved(kind, why, repro, common, output),
+            CampaignEvent::Finished { run, seen, found } => {
+                if common.format == Format::Jsonl {
+                    output.say(&line(run));
+                }
+                watch.tried(seen, found, output);
+            }
+        });
     let mut found = found.map_err(|why| output.fail(Exit::Internal, &why))?;
     bugs::uncover(&mut found, &mut seen, &executor, &plan, &findings, watch.took());
     save_draft(&plan, &executor, &findings, &seen, &found, watch.took());
@@ -228,7 +235,10 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     // After ctrl-c, `GRACE` remains to save the failures.
     let interrupted = interrupt::interrupted();
     let _ = examining.set(Instant::now());
-    let executor = RunExecutor { shrink: if interrupted { Duration::ZERO } else { plan.shrink }, ..executor };
+    let executor = RunExecutor {
+        shrink: if interrupted || !broken.is_empty() { Duration::ZERO } else { plan.shrink },
+        ..executor
+    };
     let examined = executor.examine(&findings, &found, &seen, &plan, &|bucket| watch.examining(bucket));
     watch.over();
     let buckets = examined.iter().map(|it| it.bucket.clone()).collect();

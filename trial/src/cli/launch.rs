@@ -150,9 +150,12 @@ impl Launch<'_> {
 fn report_progress(
     clock: &Arc<std::sync::atomic::AtomicU64>,
 ) -> Box<dyn FnMut(trial_sim::run::Progress) -> bool + Send> {
-    let clock = clock.clone();
+    let (clock, mut origin) = (clock.clone(), 0);
     Box::new(move |progress| {
-        clock.store(progress.at.0 / 1_000_000, Ordering::Relaxed);
+        if progress.phase == trial_sim::trace::world_event::Phase::Startup {
+            origin = progress.at.0;
+        }
+        clock.store((progress.at.0 - origin) / 1_000_000, Ordering::Relaxed);
         !interrupt::interrupted()
     })
 }

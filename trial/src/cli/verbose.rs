@@ -115,7 +115,9 @@ impl Verbose {
             return;
         }
         let (line, of_start) = match line {
-            WorldLine::Phase(phase) => (format!("{:>8}  ── {phase}", seconds(at.0, 3)), phase == "chaos"),
+            WorldLine::Phase(phase) => {
+                (format!("{:>8}  ── {phase}", seconds(at.0, 3)), phase == "chaos" && at.0 == 0)
+            }
             WorldLine::Node { name, kind, text } => {
                 let node = node_called(name, names);
                 let in_column =

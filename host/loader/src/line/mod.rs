@@ -185,6 +185,8 @@ structs! {
         cpus: u32,
         /// Whether the process sends `Traced`.
         traces_calls: bool,
+        /// Whether it sends its standard error as `Assert`.
+        splits_output: bool,
         /// Whether it sends `Executes`.
         has_debugger: bool,
         /// The real paths of its three standard streams, if it is a command of the user.

@@ -6,6 +6,7 @@ mod processes;
 mod ipc;
 pub mod debugger;
 pub mod command;
+pub mod exec;
 mod inspection;
 
 use std::{collections::BTreeMap, io, path::PathBuf};
@@ -58,6 +59,7 @@ pub struct Machine {
     tracer: Option<Tracer>,
     debugging: debugger::Debugging,
     command: Option<command::UserCommand>,
+    execs: exec::Execs,
     watch: Option<inspection::Watch>,
     /// Gets a snapshot before [`Trouble::NeverRests`], and from [`show_hang`](Machine::show_hang).
     pub on_hang: Option<crate::SnapshotSink>,
@@ -95,6 +97,7 @@ impl Machine {
             tracer: None,
             debugging: Default::default(),
             command: None,
+            execs: Default::default(),
             watch: None,
             on_hang: None,
             stuck_in: String::new(),
@@ -145,6 +148,7 @@ impl Machine {
             .flat_map(|it| it.process)
             .for_each(|process| stage.processor_time += process.processor_time());
         self.sockets.forget_all();
+        self.execs.machine_stopped();
         self.ipc = Ipc::default();
         self.files_of(stage, 0).stopped();
         if !self.unfinished[0].is_empty() {
@@ -224,7 +228,8 @@ impl Machine {
             sockets: self.sockets.news_for(id),
             files: self.begin_file_turn(stage, now, wall_offset),
         };
-        if let Err(trouble) = self.give_turn(stage, &turn) {
+        let give_turn = if self.execs.has(id) { Self::give_turn_to_exec } else { Self::give_turn };
+        if let Err(trouble) = give_turn(self, stage, &turn) {
             self.stop(stage);
             self.reports.push(Report::Broken(trouble));
         }
@@ -267,6 +272,8 @@ impl Machine {
                     self.end(stage, id, status);
                     return Ok(());
                 }
+                Message::Print { bytes } if self.execs.has(id) => self.print_of_exec(id, false, &bytes)?,
+                Message::Assert { bytes } if self.execs.has(id) => self.print_of_exec(id, true, &bytes)?,
                 Message::Print { bytes } => self.print(0, &bytes)?,
                 Message::Assert { bytes } => self.print(1, &bytes)?,
                 Message::Trouble { trouble } => self.hear(stage, id, trouble)?,

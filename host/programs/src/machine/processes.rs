@@ -199,6 +199,7 @@ impl Machine {
         let child = self.add(child, row, Family { reaps_at_once, creator: parent, ..Family::default() });
         self.ipc.inherit(parent, child);
         self.sockets.inherit(parent, child);
+        self.execs.forked(parent, child);
         self.tell_of_fork(parent, child);
         Ok(child)
     }
@@ -312,6 +313,7 @@ impl Machine {
         let exit = if code == CLD_EXITED { Exit::Code(value as u8) } else { Exit::Signal(value as u8) };
         self.debugging.call(|it| it.ended(id, status));
         self.command.iter_mut().for_each(|it| it.ended(id, exit));
+        self.end_process_of_exec(id, exit);
         if id == self.first {
             self.stop(stage);
             self.reports.append(&mut self.sockets.reports);

@@ -44,6 +44,24 @@ impl Sockets {
         Some(self.enqueue_connection(listener, to, from.into(), None))
     }
 
+    /// The same from a port of the machine itself. The caller has that end.
+    pub fn incoming_from_self(&mut self, to: SocketAddr, port: u16) -> Option<SocketId> {
+        let from = (to.ip(), port).into();
+        let listener = self.receiver(Protocol::Tcp, from, to)?;
+        Some(self.enqueue_connection(listener, to, from, None))
+    }
+
+    /// Whether another machine could connect to a port.
+    pub fn is_reachable(&self, port: u16) -> bool {
+        self.receiver(Protocol::Tcp, (self.address, 0).into(), (self.address, port).into()).is_some()
+    }
+
+    /// The addresses at which its TCP sockets listen.
+    pub fn listeners(&self) -> std::collections::BTreeSet<SocketAddr> {
+        let all = self.all.values().filter(|it| it.protocol == Protocol::Tcp && it.state == State::Listening);
+        all.map(|it| it.inet.local).collect()
+    }
+
     /// The address of a socket.
     pub fn address(&self, id: SocketId) -> Option<SocketAddrV4> {
         self.all.get(&id).map(|socket| as_v4(socket.inet.local))

@@ -99,6 +99,7 @@ impl Obstacles {
             *node != VERIFY && scene.cluster.process(*node).is_some_and(|it| it.lives > 0 && !it.is_running())
         };
         if !self.active.is_empty()
+            || scene.cluster.phase.0 == Phase::Startup
             || (scene.cluster.phase.0 == Phase::Chaos && scene.setup.programs.iter().any(is_down))
             || scene.cluster.partitions.iter().any(is_unavailable)
         {

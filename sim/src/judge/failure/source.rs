@@ -44,7 +44,7 @@ impl ProgramContext {
     }
 
     /// A text with `$NAME` for the value of each passed variable. Repros contain the headline and the name of a failure.
-    pub(super) fn redacted(&self, text: &str) -> String {
+    pub(crate) fn redacted(&self, text: &str) -> String {
         redacted(text, &self.variables)
     }
 }

@@ -100,6 +100,8 @@ pub struct Cluster {
     pub truth_at: Instant,
     /// The current phase of the run, and when it began.
     pub phase: (Phase, Instant),
+    /// When the stack was ready, if the scenario waits for it.
+    pub stack_ready: Option<Instant>,
     /// When a process last started, ended, was paused or continued, or a fault began or ended.
     pub disturbed: Instant,
     /// The clients that brokers have throttled.
@@ -145,6 +147,7 @@ impl Cluster {
             truth: (Offset::ZERO, NodeId(0)),
             truth_at: Instant::ZERO,
             phase: (Phase::Chaos, Instant::ZERO),
+            stack_ready: None,
             disturbed: Instant::ZERO,
             faults: Vec::new(),
             calm: Calm::default(),
@@ -651,7 +654,10 @@ impl Cluster {
     pub fn world(&mut self, now: Instant, event: &WorldEvent) {
         self.calm_before(now, event);
         match event {
-            WorldEvent::PhaseBegan(phase) => self.phase = (*phase, now),
+            WorldEvent::PhaseBegan(phase) => {
+                self.stack_ready = self.stack_ready.or((self.phase.0 == Phase::Startup).then_some(now));
+                self.phase = (*phase, now);
+            }
             WorldEvent::DiskDamaged { .. } => {}
             _ => self.disturbed = now,
         }

@@ -2,6 +2,7 @@
 //!
 //! - `workload`, `producer`, `setup`: the commands for clients.
 //! - `startup`: when a new cluster runs, so that the clients begin.
+//! - `stack`: the phase in which the programs start.
 //! - `plan`: the faults, and when they begin and end.
 //! - `presence`: the clients that a failover moves, and the mirror.
 //! - `triggers`: counts the events that faults wait for.
@@ -24,6 +25,7 @@ pub mod plan;
 pub mod presence;
 pub mod select;
 mod setup;
+mod stack;
 mod startup;
 mod triggers;
 mod turns;
@@ -132,12 +134,14 @@ pub enum Control {
     ReviveServersAndClients,
     /// Asks the checks whether the cluster has recovered, and calls `Director::looked`.
     LookWhetherSettled,
+    /// Starts the programs whose turn it is, and calls `Director::begin_chaos` if all are ready.
+    LookAtStack,
     /// Ends the run.
     End,
 }
 
-/// How often the recovery is checked.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// How often the start of a stack and the recovery are checked.
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// How often the recovery is checked in the overtime: see [`PhaseEnds::overtime`].
 const LOOK_IN_OVERTIME_EVERY: Duration = Duration::from_secs(1);
 /// How often producers without a result send again while the cluster has not settled.
@@ -168,6 +172,8 @@ pub struct Director {
     view: ClusterView,
     built_in: BuiltInClients,
     phase: Phase,
+    /// How long the stack took to get ready. The workload's clock is so far behind.
+    delay: Duration,
     ends: PhaseEnds,
     in_overtime: bool,
     audit_began: Option<Instant>,
@@ -210,6 +216,7 @@ impl Director {
             built_in,
             phase: Phase::Chaos,
             ends,
+            delay: Duration::ZERO,
             in_overtime: false,
             audit_began: None,
             next_look: None,
@@ -289,7 +296,7 @@ impl Director {
 
     /// Whether the chaos phase is over.
     pub(super) fn is_past_chaos(&self) -> bool {
-        self.phase != Phase::Chaos
+        self.phase > Phase::Chaos
     }
 
     /// Whether the cluster was at rest when the checks were last asked.
@@ -308,9 +315,11 @@ impl Director {
         if !self.started {
             return Instant::ZERO;
         }
-        let (plan, presence) = (self.plan.next_due(), self.presence.next_due());
+        let plan = self.plan.next_due().filter(|_| self.phase != Phase::Startup);
+        let (workload, presence) =
+            (self.workload.next_due().map(|it| it + self.delay), self.presence.next_due());
         let startup = self.startup.as_ref().map(|startup| startup.next_due());
-        [self.until, self.next_look, startup, plan, presence, self.workload.next_due()]
+        [self.until, self.next_look, startup, plan, presence, workload]
             .iter()
             .fold(self.phase().1, |due, other| due.min(other.unwrap_or(Instant::FOREVER)))
     }
@@ -320,23 +329,28 @@ impl Director {
         let mut out = Vec::new();
         if !self.started {
             self.started = true;
-            out.push(Control::Say(WorldEvent::PhaseBegan(Phase::Chaos)));
+            out.push(Control::Say(WorldEvent::PhaseBegan(self.phase)));
             let built_in = self.audit_clients();
             let late: Vec<NodeId> = self.workload.late().collect();
             let now = |node: &NodeId| !built_in.contains(node) && !late.contains(node) && *node != VERIFY;
             out.extend(self.view.all().iter().copied().filter(now).map(Control::Start));
         }
-        while let Some(node) = self.workload.starts_late(now) {
+        let of_workload = self.time_of_workload(now);
+        while let Some(node) = self.workload.starts_late(of_workload) {
             out.push(Control::Start(node));
         }
         if self.until.is_some_and(|until| now >= until) {
             out.push(Control::End);
             return out;
         }
+        if self.phase == Phase::Startup {
+            self.await_stack(now, names, &mut out);
+            return out;
+        }
         self.presence.due(now, &mut out);
-        let stays_away = |node| self.workload.has_finished(node, now);
+        let stays_away = |node| self.workload.has_finished(node, of_workload);
         self.plan.due(now, &self.view, names, stays_away, &mut out);
-        self.advance_startup(now, names, &mut out);
+        self.advance_startup(now, self.ends.chaos, names, &mut out);
         if self.phase == Phase::Chaos && now >= self.ends.chaos {
             self.begin_settling(now, &mut out);
             out.extend((now >= self.ends.settle).then(|| self.end()));
@@ -355,14 +369,14 @@ impl Director {
         out
     }
 
-    /// Lets the topics be created, or the clients begin, if it is time. The chaos phase ends with clients that work.
-    fn advance_startup(&mut self, now: Instant, names: &RunNames, out: &mut Vec<Control>) {
+    /// Lets the topics be created, or the clients begin, if it is time. They begin at `latest` in any case.
+    fn advance_startup(&mut self, now: Instant, latest: Instant, names: &RunNames, out: &mut Vec<Control>) {
         let Some(startup) = &mut self.startup else { return };
         if out.iter().any(|it| matches!(it, Control::Say(WorldEvent::FaultBegan { .. }))) {
             startup.disturbed(now);
         }
         let held: Vec<NodeId> = self.view.all().iter().copied().filter(|it| startup.holds(*it)).collect();
-        let Some(stage) = startup.advance(now, now >= self.ends.chaos, &self.view, names) else { return };
+        let Some(stage) = startup.advance(now, now >= latest, &self.view, names) else { return };
         out.extend(held.into_iter().filter(|it| !startup.holds(*it)).map(Control::Release));
         self.workload.create_topics(now);
         if stage == Stage::Running {
@@ -377,7 +391,7 @@ impl Director {
         self.plan.heal(now, out);
         out.push(self.repairs.mend_credentials());
         out.push(Control::ReviveServersAndClients);
-        self.workload.probe_producers(now + LOOK_EVERY);
+        self.workload.probe_producers(self.time_of_workload(now) + LOOK_EVERY);
         self.next_probe = now + LOOK_EVERY * 10;
         self.next_look = Some(now + LOOK_EVERY * 2);
     }
@@ -396,7 +410,7 @@ impl Director {
 
     fn go_on(&mut self, now: Instant, recovery: Recovery, at_rest: bool) -> Vec<Control> {
         if !at_rest && now >= self.next_probe {
-            self.workload.probe_again(now + LOOK_EVERY);
+            self.workload.probe_again(self.time_of_workload(now) + LOOK_EVERY);
             self.next_probe = now + PROBE_EVERY;
         }
         self.at_rest = at_rest;
@@ -452,7 +466,9 @@ impl Director {
     /// Whether a client's process is not started with the settle phase: those of the audit start later, and those that
     /// the scenario has ended stay away.
     pub fn stays_down(&self, node: NodeId, now: Instant) -> bool {
-        self.audit_clients().contains(&node) || node == VERIFY || self.workload.has_finished(node, now)
+        self.audit_clients().contains(&node)
+            || node == VERIFY
+            || self.workload.has_finished(node, self.time_of_workload(now))
     }
 
     /// Whether all topics of the scenario exist, as far as the client that creates them has seen. Until then, no other
@@ -468,7 +484,8 @@ impl Director {
 
     /// The next command for a client that is due at `now`.
     pub fn next_told(&mut self, now: Instant, names: &RunNames) -> Option<ClientTask> {
-        let mut tasks = std::iter::from_fn(|| self.workload.next_told(now, &self.view, names));
+        let of_workload = self.time_of_workload(now);
+        let mut tasks = std::iter::from_fn(|| self.workload.next_told(of_workload, &self.view, names));
         tasks.find(|task| !self.presence.is_away(task.node, now))
     }
 
@@ -480,7 +497,7 @@ impl Director {
             if let Some(startup) = &mut self.startup {
                 startup.observe(now, node, event);
             }
-            if self.phase != Phase::Chaos {
+            if self.phase > Phase::Chaos {
                 self.workload.observe(node, event);
             }
         }
@@ -501,7 +518,7 @@ impl Director {
     pub fn started(&mut self, now: Instant, node: NodeId, names: &RunNames) {
         self.view.started(node);
         self.repairs.started(node);
-        self.workload.started(node, now);
+        self.workload.started(node, self.time_of_workload(now));
         self.plan.observe_world(now, WorldKind::Start, node, &self.view, names);
     }
 
@@ -530,6 +547,7 @@ impl Director {
     /// The current phase, and when it ends at the latest.
     pub fn phase(&self) -> (Phase, Instant) {
         let ends = match self.phase {
+            Phase::Startup => Instant::FOREVER,
             Phase::Chaos => self.ends.chaos,
             _ if self.in_overtime => self.ends.settle + self.ends.overtime,
             _ => self.ends.settle,

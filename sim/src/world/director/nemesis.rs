@@ -225,7 +225,8 @@ impl NemesisDraw<'_> {
     }
 
     fn client(&mut self) -> Option<Selector> {
-        let clients = self.scenario.clients();
+        let mut clients = self.scenario.clients();
+        clients.retain(|it| !self.scenario.workload[it.actor].is_job());
         Some(Selector::Client(self.rng.pick(&clients)?.name.clone()))
     }
 

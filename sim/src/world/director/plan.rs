@@ -55,6 +55,8 @@ pub struct Plan {
     healed: bool,
     /// Counts the events that faults wait for.
     triggers: Triggers,
+    /// The same while the stack starts, and no event counts.
+    suspended: Triggers,
     /// The faults that begin after another one, or count events only after it, by its id.
     followers: BTreeMap<String, Vec<usize>>,
 }
@@ -118,6 +120,7 @@ impl Plan {
             chaos_ends,
             healed: false,
             triggers: Triggers::default(),
+            suspended: Triggers::default(),
             followers: BTreeMap::new(),
         };
         for at in 0..plan.faults.len() {
@@ -149,6 +152,19 @@ impl Plan {
     #[must_use]
     pub fn with_sets(self, sets: NodeSets) -> Plan {
         Plan { sets, ..self }
+    }
+
+    /// No event counts until [`Plan::resume`].
+    pub(super) fn suspend(&mut self) {
+        self.suspended = std::mem::take(&mut self.triggers);
+    }
+
+    /// Events count from now on, and all times are so much later.
+    pub(super) fn resume(&mut self, delay: Duration) {
+        let later =
+            |((at, nth), due): ((Instant, u64), Due)| ((at.max(Instant::ZERO + TICK) + delay, nth), due);
+        self.agenda = std::mem::take(&mut self.agenda).into_iter().map(later).collect();
+        (self.triggers, self.chaos_ends) = (std::mem::take(&mut self.suspended), self.chaos_ends + delay);
     }
 
     /// When something is due next.

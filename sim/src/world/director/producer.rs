@@ -25,6 +25,8 @@ pub struct Producer {
     topic: TopicName,
     partition: Option<u32>,
     pub(super) input: Option<RecordFiller>,
+    /// How far its times are behind those of the run.
+    pub(super) delay: Duration,
     keys: Option<KeyDraw>,
     tombstones: Option<Chance>,
     size: usize,
@@ -99,6 +101,7 @@ impl Producer {
             topic: it.topic.as_str().into(),
             partition: it.partition,
             input: None,
+            delay: Duration::ZERO,
             keys: it.keys.map(KeyDraw::new),
             tombstones: it.tombstones,
             size: usize::try_from(it.size.0).unwrap_or(usize::MAX),
@@ -184,7 +187,7 @@ impl Producer {
             record.headers.insert(0, ("name".into(), named_by(name, self.sent, 0).into()));
         }
         if let Some(input) = &self.input {
-            let Some(filled) = input(record, now) else { return (None, None) };
+            let Some(filled) = input(record, now + self.delay) else { return (None, None) };
             record = filled;
         }
         self.sent += 1;

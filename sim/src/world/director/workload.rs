@@ -55,6 +55,8 @@ pub struct Workload {
     late: Vec<(Instant, NodeId)>,
     /// While clients wait for the cluster: those of `actors` that have become due.
     held: Option<Vec<usize>>,
+    /// While the stack starts: the entries of `agenda` for the load. No late process starts then.
+    suspended: Option<Vec<Reverse<(Instant, usize)>>>,
     /// The producers that have had a result since the settle phase began.
     worked: Vec<NodeId>,
 }
@@ -159,6 +161,7 @@ impl Workload {
             has_set_up_topics: scenario.topology.topics.is_empty(),
             late: Vec::new(),
             held: None,
+            suspended: None,
             worked: Vec::new(),
         };
         for client in clients {
@@ -264,11 +267,35 @@ impl Workload {
         }
     }
 
+    /// These clients start only after [`Workload::resume`].
+    pub(super) fn suspend(&mut self, load: impl Iterator<Item = NodeId>) {
+        let at_once: Vec<NodeId> = load.filter(|node| self.late.iter().all(|it| it.1 != *node)).collect();
+        self.late.extend(at_once.into_iter().rev().map(|node| (Instant::ZERO, node)));
+        let setup = self.setup().0;
+        let (of_setup, of_load): (Vec<_>, Vec<_>) = self.agenda.drain().partition(|it| it.0.1 == setup);
+        (self.agenda, self.suspended) = (of_setup.into(), Some(of_load));
+    }
+
+    /// The load begins. From here on, all times of the workload count from `now`.
+    pub(super) fn resume(&mut self, now: Instant) {
+        for actor in &mut self.actors {
+            if let Behaviour::Producer(producer) = &mut actor.behaviour {
+                producer.delay = now.since(Instant::ZERO);
+            }
+        }
+        let of_setup =
+            self.agenda.drain().map(|Reverse((due, at))| Reverse((Instant::ZERO + due.since(now), at)));
+        self.agenda = of_setup.chain(self.suspended.take().unwrap_or_default()).collect();
+    }
+
     /// When the next command or the next late process is due at the earliest.
     #[inline]
     pub fn next_due(&self) -> Option<Instant> {
         let command = self.agenda.peek().map(|Reverse((due, _))| *due);
-        trial_model::time::earliest(command, self.late.last().map(|(due, _)| *due))
+        trial_model::time::earliest(
+            command,
+            self.late.last().filter(|_| self.suspended.is_none()).map(|(due, _)| *due),
+        )
     }
 
     /// The clients whose processes start only later.
@@ -278,7 +305,7 @@ impl Workload {
 
     /// A client whose process has to start now.
     pub fn starts_late(&mut self, now: Instant) -> Option<NodeId> {
-        self.late.pop_if(|(due, _)| *due <= now).map(|(_, node)| node)
+        self.late.pop_if(|(due, _)| *due <= now && self.suspended.is_none()).map(|(_, node)| node)
     }
 
     /// The next command that is due at `now` or earlier.

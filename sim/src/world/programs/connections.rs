@@ -45,7 +45,7 @@ pub struct Connections {
     /// The events of what has arrived since the last step.
     pub heard: Effects,
     /// Addresses of its own machine at which nothing listened. A server there may just not have started yet.
-    unheard: BTreeSet<SocketAddrV4>,
+    pub unheard: BTreeSet<SocketAddrV4>,
     /// What the program was refused in this step, each as the end of a sentence.
     pub refused: Vec<String>,
     /// Its credentials, if the cluster has security.
@@ -123,6 +123,19 @@ impl Connections {
         self.all.values().any(|it| it.socket == socket && !matches!(it.link, Link::Program))
     }
 
+    pub fn socket_to(&self, peer: NodeId, end: StreamEnd) -> Option<SocketId> {
+        self.all.get(&(peer, end)).map(|it| it.socket)
+    }
+
+    /// The socket that an input is for, if the machine has opened its connection.
+    pub fn socket_for(&self, input: &Input) -> Option<SocketId> {
+        let (Input::Response { from: peer, channel, .. } | Input::Disconnected { peer, channel, .. }) = input
+        else {
+            return None;
+        };
+        self.socket_to(*peer, StreamEnd::Client(*channel))
+    }
+
     pub fn end_step(&mut self) {
         self.closing.clear();
     }
@@ -155,13 +168,10 @@ impl Connections {
         effects: &mut Effects,
         around: &mut Surroundings<'_>,
     ) {
-        let socket = match report {
-            Report::Connects(socket, to) => return self.connect(socket, to, sockets, effects, around),
-            Report::Sent(socket, _) | Report::StoppedSending(socket) | Report::Closed(socket) => socket,
-            Report::WantsAck(socket, _) | Report::Acknowledges(socket, _) => socket,
-            Report::KeepsAlive(socket) | Report::Resets(socket) => socket,
-            _ => return,
-        };
+        let Some(socket) = report.socket() else { return };
+        if let Report::Connects(_, to) = report {
+            return self.connect(socket, to, sockets, effects, around);
+        }
         let Some((&key, connection)) = self.all.iter_mut().find(|(_, it)| it.socket == socket) else {
             return;
         };

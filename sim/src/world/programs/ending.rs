@@ -46,6 +46,11 @@ pub struct Ending {
 }
 
 impl Ending {
+    /// The chaos phase begins so late.
+    pub fn postpone(&mut self, delay: Duration) {
+        (self.chaos_ends, self.deadline) = (self.chaos_ends + delay, self.deadline + delay);
+    }
+
     pub fn of(scenario: &Scenario) -> Ending {
         let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         let quiet = scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0);

@@ -20,12 +20,14 @@ use super::{
     connections::Connections,
     hangs::Hangs,
     keys::{self, Keys},
+    readiness::Readiness,
 };
 use crate::{
     judge::wire::WireFact,
     scenario::{
         Scenario,
         file::{Action, Program, Verify},
+        readiness::RestartPolicy,
         values::{Size, Span},
     },
     trace::names::VERIFY,
@@ -50,7 +52,13 @@ pub struct Guest {
     launch: Launch,
     seed: u64,
     lives: u64,
-    connections: Connections,
+    pub connections: Connections,
+    pub placeholders: [(&'static str, String); 5],
+    restart: RestartPolicy,
+    /// How far it is, while the stack starts.
+    pub readiness: Option<Box<Readiness>>,
+    /// Whether its first start waits for other programs.
+    pub is_held: bool,
     /// When the command starts, while it does not run.
     starts_at: Option<Instant>,
     /// When it last started, or first may.
@@ -91,6 +99,9 @@ impl Guest {
                 text
             }
         };
+        let placeholders =
+            ["{bootstrap}", "{name}", "{nth}", "{security}", "{user}"].map(|it| (it, filled(&it.into())));
+        let is_in_stack = node != VERIFY && scenario.waits_for_stack();
         let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
         let launch = Launch {
             address: address_of(node),
@@ -116,10 +127,14 @@ impl Guest {
             seed,
             lives: 0,
             connections: Connections::new(node),
+            placeholders,
+            restart: program.restart_policy(),
+            readiness: is_in_stack.then(|| Box::new(Readiness::of(program))),
+            is_held: is_in_stack && !(program.after.is_empty() && program.from.0.is_zero()),
             starts_at: None,
             started: Instant::ZERO + program.from.0,
             wait: Duration::from_secs(1),
-            until: program.until.map(|until| Instant::ZERO + until.0),
+            until: program.until.filter(|_| !is_in_stack).map(|until| Instant::ZERO + until.0),
             killed_at: None,
             halts: false,
             is_over: false,
@@ -133,7 +148,21 @@ impl Guest {
         // Simulated time has whole microseconds.
         let turn = self.machine.due().map(|due| Instant(due.saturating_add(999) / 1_000 * 1_000));
         let until = self.until.filter(|_| !self.is_over);
-        [turn, self.starts_at, until, self.killed_at].into_iter().flatten().min()
+        let probe = self.readiness.as_ref().and_then(|it| it.probe.as_ref()?.due);
+        [turn, self.starts_at, until, self.killed_at, probe].into_iter().flatten().min()
+    }
+
+    /// Lets a program that is held start at this time.
+    pub fn release(&mut self, at: Instant) {
+        (self.is_held, self.started, self.starts_at) = (false, at, Some(at));
+    }
+
+    /// The stack is ready. `from` and `until` count from `local`, and earlier failures are forgotten.
+    pub fn count_from(&mut self, local: Instant, program: &Program) {
+        (self.until, self.wait) = (program.until.map(|it| local + it.0), Duration::from_secs(1));
+        if self.is_held {
+            self.release(local + program.from.0);
+        }
     }
 
     /// Until when the program has to wait, as far as can be seen from outside.
@@ -177,7 +206,8 @@ impl Guest {
     }
 
     pub fn arrive(&mut self, arrival: Arrival, around: &mut Surroundings<'_>) {
-        self.connections.arrive(arrival, &mut self.machine.sockets, around);
+        let socket = self.connections.socket_to(arrival.from, arrival.end);
+        self.with_socket(socket, &mut Effects::new(), |it, sockets, _| it.arrive(arrival, sockets, around));
     }
 
     /// Fails with a sentence if the program cannot run.
@@ -201,13 +231,18 @@ impl Guest {
             Input::Start if self.node == VERIFY => {
                 (self.starts_at, self.until) = (Some(local), Some(local + Verify::PATIENCE))
             }
+            Input::Start if self.is_held => {}
             Input::Start => self.starts_at = (!self.is_over).then_some(local.max(self.started)),
             Input::Told(command) if *command == NodeCommand::Shutdown => {
                 self.halts = true;
                 self.terminate(local);
             }
             Input::Deadline => self.go_on(now, effects, around),
-            input => self.connections.hear(input, &mut self.machine.sockets, effects, around),
+            input => {
+                self.with_socket(self.connections.socket_for(&input), effects, |it, sockets, effects| {
+                    it.hear(input, sockets, effects, around)
+                })
+            }
         }
         let mut result = Ok(());
         for (report, call) in self.machine.take_reports_with_calls(|it| self.connections.has_frames(it)) {
@@ -227,13 +262,17 @@ impl Guest {
                     result = Err(self.advice(trouble));
                 }
                 of_socket => {
-                    self.connections.carry_out(of_socket, &mut self.machine.sockets, effects, around)
+                    self.readiness.iter_mut().flat_map(|it| &mut it.probe).for_each(|it| it.hear(&of_socket));
+                    self.with_socket(of_socket.socket(), effects, |it, sockets, effects| {
+                        it.carry_out(of_socket, sockets, effects, around)
+                    });
                 }
             }
             self.machine.note_events(call, first..effects.events.len());
         }
         self.connections.end_step();
         self.report_refusals(effects);
+        self.watch_readiness(effects, around);
         self.machine.end_step(effects.events.len());
         self.hangs.hear(around.now, &effects.events);
         if self.halts && !self.machine.is_running() {
@@ -312,7 +351,9 @@ impl Guest {
         // The refusals may be the cause, so they come first.
         self.report_refusals(effects);
         effects.note(Event::ProgramEnded { status, asked });
-        self.is_over |= !asked && (status == 0 || self.node == VERIFY);
+        let restarts =
+            self.restart == RestartPolicy::Always || self.restart == RestartPolicy::OnFailure && status != 0;
+        self.is_over |= !asked && (!restarts || self.node == VERIFY);
         if !asked && !self.is_over {
             let wait =
                 if now.since(self.started) > LONGEST_WAIT { Duration::from_secs(1) } else { self.wait };

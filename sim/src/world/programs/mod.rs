@@ -2,6 +2,8 @@
 //!
 //! - `addresses`: the addresses and host names of the nodes.
 //! - `guest`: one program under its supervisor.
+//! - `exec`, `probe`, `readiness`: a command beside it, its readiness probe, and how far its start is.
+//! - `stack`, `diagnosis`: the order in which programs start, and why one never gets ready.
 //! - `disk`: the faults of its disk.
 //! - `connections`, `connection`: its sockets on the simulated network.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
@@ -16,6 +18,11 @@
 
 mod addresses;
 mod guest;
+mod exec;
+mod probe;
+mod readiness;
+mod stack;
+mod diagnosis;
 mod disk;
 mod connections;
 mod connection;
@@ -68,6 +75,8 @@ pub(super) struct Programs {
     book: ClusterBook,
     /// Whether the brokers are Apache Kafka's.
     on_kafka: bool,
+    /// While the stack starts: since when all programs have been ready.
+    ready_since: Option<Instant>,
     ending: Ending,
     /// Where the files that the programs have written are kept.
     keep: Option<PathBuf>,
@@ -139,6 +148,7 @@ impl World {
             book: addresses.book(scenario),
             on_kafka: false,
             addresses,
+            ready_since: None,
             ending: Ending::of(scenario),
             keep: keep.map(Path::to_owned),
         }));

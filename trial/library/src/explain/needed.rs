@@ -352,7 +352,8 @@ fn room(lab: &mut Lab, whole: &Scenario, id: &str, name: &str) -> Vec<Need> {
     let strides = || std::iter::successors(Some(EXACT), |it| Some(*it * 4)).take_while(|it| *it <= FAR);
     let earliest = Boundary::find(base, strides().map_while(|by| round(base).checked_sub(by)), &mut moved);
     let latest = Boundary::find(base, strides().map(|by| round(base) + by), &mut moved);
-    needs.push(Boundary::need(name, if when.at.is_some() { "at" } else { "delay" }, &[earliest, latest]));
+    let at = if whole.waits_for_stack() { "at readiness +" } else { "at" };
+    needs.push(Boundary::need(name, if when.at.is_some() { at } else { "delay" }, &[earliest, latest]));
     needs
 }
 

@@ -51,12 +51,26 @@ pub fn head(scenario: &Scenario, seed: Seed) -> String {
     line
 }
 
-/// The lines about the chaos phase and the settle phase.
+/// The lines about the phases.
 pub fn phases(summary: &Summary) -> String {
+    let Some(startup) = &summary.programs.startup else { return phases_from(summary, 0) };
+    let told = match startup.ready {
+        None => "the stack is not ready".into(),
+        Some(_) if startup.programs.is_empty() => "the stack is ready".into(),
+        Some(_) => format!("ready: {}", startup.programs.join(", ")),
+    };
+    let told = wrapped(&told, COLUMNS - 20, 3).join(&format!("\n{:20}", ""));
+    let later = startup.ready.map(|at| phases_from(summary, at)).unwrap_or_default();
+    format!("  startup{:>6} s   {told}\n{later}", seconds(startup.ready.unwrap_or(summary.ended), 1))
+}
+
+/// The lines about the chaos phase, which began at this time, and the settle phase.
+fn phases_from(summary: &Summary, began: u64) -> String {
     let chaos = summary.settle_began.unwrap_or(summary.ended);
     let whole_seconds = usize::try_from(chaos.div_ceil(1_000_000_000)).unwrap_or(usize::MAX);
-    let curve = sparkline(&summary.acked[..summary.acked.len().min(whole_seconds)], 30);
-    let mut line = format!("  chaos  {:>6} s", seconds(chaos, 1));
+    let acked = summary.acked.get((began / 1_000_000_000) as usize..summary.acked.len().min(whole_seconds));
+    let curve = sparkline(acked.unwrap_or_default(), 30);
+    let mut line = format!("  chaos  {:>6} s", seconds(chaos.saturating_sub(began), 1));
     if !curve.is_empty() {
         line.push_str(&format!("   acked/s {curve}"));
     }

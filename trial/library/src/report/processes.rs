@@ -30,6 +30,18 @@ pub struct ProgramsSummary {
     pub conversation: Vec<String>,
     /// Where to look first.
     pub focus: Option<ProgramFocus>,
+    /// The start of the stack, if the scenario waits for it. A run that passes has it, too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub startup: Option<StackStartup>,
+}
+
+/// The phase in which the programs start.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StackStartup {
+    /// When all were ready, in nanoseconds. The scenario's times count from then.
+    pub ready: Option<u64>,
+    /// When each was ready, in words.
+    pub programs: Vec<String>,
 }
 
 /// An error that a process has printed, or its end.
@@ -56,14 +68,27 @@ pub struct ProgramFocus {
 
 impl ProgramsSummary {
     pub(super) fn of(scenario: &Scenario, run: &Run) -> ProgramsSummary {
+        let ready = run.programs.ready;
+        let startup = scenario
+            .waits_for_stack()
+            .then(|| StackStartup { ready: ready.map(|it| it.0), programs: run.programs.readiness.clone() });
         let checks: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
         let reported = scenario.expect.reported(&checks);
         let Some(main) = run.violations.iter().find(|it| Some(it.check) == reported) else {
-            return ProgramsSummary::default();
+            return ProgramsSummary { startup, ..ProgramsSummary::default() };
         };
         let all = &run.programs.processes;
+        let jobs = scenario.clients().into_iter().filter(|it| scenario.workload[it.actor].is_job());
+        let jobs: Vec<_> = jobs.map(|it| it.id).collect();
         let (mut history, mut warned) = (Vec::new(), BTreeSet::new());
         for (nth, process) in all.iter().enumerate() {
+            let next = all[nth + 1..].iter().find(|it| it.node == process.node);
+            let is_of_startup = startup.is_some()
+                && process.ended.is_some_and(|(at, _)| ready.is_none_or(|ready| at < ready));
+            // Restarts are ordinary while a stack starts.
+            if is_of_startup && next.is_some_and(|it| it.started <= main.at) {
+                continue;
+            }
             let name = run.names.node_name(process.node);
             let has_exited = exit_of(process, main).is_some() && process.node != VERIFY;
             let note = |at: Instant, label: &str, text| ProcessNote {
@@ -78,13 +103,12 @@ impl ProgramsSummary {
             // A warning at every start is listed once.
             let is_new = |it: &&PrintedError| warned.insert((process.node, it.text.clone())) || it.is_severe;
             history.extend(errors(process, main).into_iter().filter(is_new).map(printed));
-            let next = all[nth + 1..].iter().find(|it| it.node == process.node);
-            let end = ending(process, next, main);
+            let end = ending(process, next, main).filter(|_| !is_of_startup || !jobs.contains(&process.node));
             history.extend(end.map(|(at, label, text)| note(at, label, format!("{name} {text}"))));
         }
         history.sort_by_key(|it| it.at);
         let failure = main.evidence.failure.as_ref().map(|_| name_of_violation(main));
-        ProgramsSummary { failure, history, conversation: Vec::new(), focus: focus(run, main) }
+        ProgramsSummary { failure, history, conversation: Vec::new(), focus: focus(run, main), startup }
     }
 
     pub(super) fn is_empty(&self) -> bool {

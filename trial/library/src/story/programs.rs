@@ -28,6 +28,7 @@ pub(super) fn moment(at: Instant, node: NodeId, event: &Event, names: &RunNames)
     let (weight, text) = match event {
         Event::ProgramStarted {} if node == VERIFY => (80, "verify begins.".into()),
         Event::ProgramStarted {} => (55, format!("{} runs its command.", me())),
+        Event::ProgramReady { how } => (60, format!("{} is ready: {how}.", me())),
         Event::ProgramEnded { status, asked } => {
             (if *asked { 30 } else { 95 }, format!("{} {}.", me(), how_it_ends(*status)))
         }

@@ -253,6 +253,9 @@ impl Teller {
                 let text = format!("The disk of {} is damaged: {what}.", names.node_name(*node));
                 Some(Moment::sentence(at, 85, text))
             }
+            WorldEvent::PhaseBegan(Phase::Chaos) if at > Instant::ZERO => {
+                Some(Moment::sentence(at, 80, "The stack is ready. Load and faults begin.".into()))
+            }
             WorldEvent::PhaseBegan(Phase::Settle) => {
                 Some(Moment::sentence(at, 62, "All faults are over, and all processes run.".into()))
             }

@@ -265,6 +265,7 @@ fn phases_of(record: &CausalTrace) -> Value {
     let began = record.entries.iter().filter_map(|entry| match &entry.what {
         EventSource::Done(WorldEvent::PhaseBegan(phase)) => {
             let name = match phase {
+                Phase::Startup => "startup",
                 Phase::Chaos => "chaos",
                 Phase::Settle => "settle",
                 Phase::Audit => "audit",

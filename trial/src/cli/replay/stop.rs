@@ -199,7 +199,10 @@ impl<'a> Target<'a> {
         }
         let (wanted, why) = match run.violations.first() {
             Some(first) => (just_before(first.at), format!("just before {} fails", first.check)),
-            None => (Instant::ZERO + launch.scenario.phases.chaos.0, "the end of the chaos phase".into()),
+            None => (
+                run.programs.ready.unwrap_or_default() + launch.scenario.phases.chaos.0,
+                "the end of the chaos phase".into(),
+            ),
         };
         let at = lives
             .last_up_to(wanted)

@@ -407,6 +407,7 @@ impl CourseThread {
             Control::Say(_)
             | Control::Release(_)
             | Control::LookWhetherSettled
+            | Control::LookAtStack
             | Control::ReviveServersAndClients
             | Control::End => return None,
         })

@@ -422,7 +422,7 @@ impl Campaign {
     }
 }
 
-fn record_failure(
+pub(crate) fn record_failure(
     run: &FinishedRun,
     runs: u64,
     elapsed: Duration,

@@ -53,7 +53,7 @@ pub use self::{
     strategy::{Proposal, Proposed, RunFeedback, Strategy, StrategyKind},
 };
 pub(crate) use self::{
-    campaign::{ADVANCES, Findings},
+    campaign::{ADVANCES, Findings, record_failure},
     draw::unconditional_checks,
 };
 

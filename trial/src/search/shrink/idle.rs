@@ -1,7 +1,5 @@
 //! Shrinking pass: removes faults that hit no node.
 
-use std::time::Duration;
-
 use trial_sim::{Run, Scenario, run::FaultRecord};
 
 use super::{lab::Lab, mend};
@@ -39,7 +37,7 @@ pub fn without(scenario: &Scenario, run: &Run) -> Scenario {
         if (is_gone(&fault.when.step) || is_gone(&after))
             && let Some(first) = records(fault).first()
         {
-            let at = Span(Duration::from_nanos(first.at.0));
+            let at = Span(first.at.since(run.programs.ready.unwrap_or_default()));
             fault.when = When { at: Some(at), ..When::default() };
         }
     }

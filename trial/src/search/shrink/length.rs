@@ -20,9 +20,10 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, slack: bool) {
     let Some((run, _)) = reading::read(lab, now) else { return };
     let Some(violation) = run.violations.first() else { return };
     let chaos = now.phases.chaos.0;
-    let noticed = Duration::from_nanos(violation.at.0);
-    let last = run.faults.iter().map(|fault| fault.at.0).max().unwrap_or(0);
-    let from = if noticed < chaos { noticed } else { Duration::from_nanos(last) };
+    let origin = run.programs.ready.unwrap_or_default();
+    let noticed = violation.at.since(origin);
+    let last = run.faults.iter().map(|fault| fault.at.since(origin)).max().unwrap_or_default();
+    let from = if noticed < chaos { noticed } else { last };
     let steps = [0, 100, 200, 500, 1_000, 2_000, 3_000, 5_000, 8_000];
     for step in steps {
         let ends = round_up(from + Duration::from_millis(step)) + if slack { SLACK } else { Duration::ZERO };

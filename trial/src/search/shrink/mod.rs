@@ -217,9 +217,10 @@ pub(crate) fn put_unexpected_first(scenario: &mut Scenario, seed: Seed) {
     }
 }
 
-/// Whether a safety check failed during the chaos phase. Candidates then need not run beyond that phase.
+/// Whether a safety check failed during the chaos phase. Candidates then need not run beyond that phase, if its
+/// end is known in advance.
 fn in_chaos(scenario: &Scenario, run: &Run) -> bool {
-    run.violations.first().is_some_and(|first| {
+    run.violations.first().filter(|_| !scenario.waits_for_stack()).is_some_and(|first| {
         let safety = |info: &CheckInfo| info.name == first.check && info.kind == Kind::Safety;
         Duration::from_nanos(first.at.0) < scenario.phases.chaos.0 && CATALOGUE.iter().any(safety)
     })

@@ -28,7 +28,8 @@ const DELAYS: [u64; 9] = [0, 1, 2, 5, 10, 20, 50, 100, 200];
 /// Lets faults wait for events instead of fixed times, wherever at least as many of the other seeds then fail. Returns
 /// how many of the other seeds make `now` fail.
 pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, mut strength: usize) -> usize {
-    let Some((run, observed)) = reading::read(lab, now) else { return strength };
+    let Some((run, mut observed)) = reading::read(lab, now) else { return strength };
+    observed.retain(|it| Some(it.at) >= run.programs.ready);
     let mut order: Vec<(Instant, String)> =
         run.faults.iter().map(|fault| (fault.at, fault.id.clone())).collect();
     order.dedup_by(|a, b| a.1 == b.1);

@@ -274,7 +274,7 @@ impl Process {
             (_, Kind::Timer { .. }) => b"anon_inode:[timerfd]".into(),
             (_, Kind::Pidfd(_)) => b"anon_inode:[pidfd]".into(),
             (_, Kind::Signals { .. }) => b"anon_inode:[signalfd]".into(),
-            (S_IFIFO, _) | (_, Kind::Output) => format!("pipe:[{}]", status.inode).into(),
+            (S_IFIFO, _) | (_, Kind::Output | Kind::Assertions) => format!("pipe:[{}]", status.inode).into(),
             (S_IFSOCK, _) => format!("socket:[{}]", status.inode).into(),
             (S_IFREG, _) if !real.starts_with(b"/memfd:") => format!("/#{} (deleted)", status.inode).into(),
             _ => real[..length as usize].into(),

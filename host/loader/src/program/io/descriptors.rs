@@ -146,7 +146,8 @@ impl Process {
         if !self.setup.streams.is_empty() {
             return self.open_pipes_of_user();
         }
-        for kind in [Kind::Plain, Kind::Output, Kind::Output] {
+        let errors = if self.setup.splits_output { Kind::Assertions } else { Kind::Output };
+        for kind in [Kind::Plain, Kind::Output, errors] {
             let descriptor = syscall!(openat, 0, c"/dev/null", O_RDWR).expect("there is /dev/null");
             self.descriptors.set(descriptor, kind);
         }

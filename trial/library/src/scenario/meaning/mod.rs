@@ -14,6 +14,7 @@ mod share_consumers;
 mod transactions;
 mod processors;
 mod programs;
+mod readiness;
 mod kafka;
 mod faults;
 mod triggers;

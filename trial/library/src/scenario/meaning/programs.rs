@@ -29,6 +29,7 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
             it.report_at(at, format!("the host name `{host}` is taken"), "choose another");
         }
     }
+    super::readiness::check(it, program, at);
     if program.count > MOST_INSTANCES {
         it.report_at(
             at.key("count"),
@@ -83,7 +84,7 @@ pub fn check_whole(it: &mut Checker<'_>) {
     }
 }
 
-fn command(
+pub(super) fn command(
     it: &mut Checker<'_>,
     name: &str,
     run: &[String],

@@ -1,0 +1,56 @@
+//! The phase in which the programs start. Load, faults and the other phases count from its end.
+
+use trial_model::time::Instant;
+
+use super::{Control, Director, LOOK_EVERY};
+use crate::{
+    scenario::{Scenario, readiness::Ready},
+    trace::{
+        names::RunNames,
+        world_event::{Phase, WorldEvent},
+    },
+};
+
+impl Director {
+    /// The same run with this phase, if the scenario waits for its stack.
+    #[must_use]
+    pub fn waiting_for_stack(mut self, scenario: &Scenario) -> Director {
+        if scenario.waits_for_stack() {
+            let load = scenario.clients().into_iter().filter(|it| scenario.workload[it.actor].is_load());
+            self.workload.suspend(load.map(|it| it.id));
+            self.plan.suspend();
+            (self.phase, self.next_look) = (Phase::Startup, Some(Instant::ZERO + LOOK_EVERY));
+        }
+        self
+    }
+
+    /// The moment from which the scenario's times count. `None` while the stack starts.
+    pub fn stack_ready(&self) -> Option<Instant> {
+        (self.phase != Phase::Startup).then_some(Instant::ZERO + self.delay)
+    }
+
+    /// The stack is ready. Returns what the world has to do now.
+    pub fn begin_chaos(&mut self, now: Instant, names: &RunNames) -> Vec<Control> {
+        (self.phase, self.next_look, self.delay) = (Phase::Chaos, None, now.since(Instant::ZERO));
+        (self.ends.chaos, self.ends.settle) = (self.ends.chaos + self.delay, self.ends.settle + self.delay);
+        self.plan.resume(self.delay);
+        self.workload.resume(now);
+        let mut out = vec![Control::Say(WorldEvent::PhaseBegan(Phase::Chaos))];
+        // The first faults come a moment later, so that they find the clients running.
+        out.extend(self.controls(now, names));
+        out
+    }
+
+    #[inline]
+    pub(super) fn time_of_workload(&self, now: Instant) -> Instant {
+        Instant(now.0 - (Instant::ZERO + self.delay).0)
+    }
+
+    pub(super) fn await_stack(&mut self, now: Instant, names: &RunNames, out: &mut Vec<Control>) {
+        self.advance_startup(now, Instant::ZERO + Ready::WITHIN, names, out);
+        if self.next_look.is_some_and(|look| now >= look) {
+            self.next_look = Some(now + LOOK_EVERY);
+            out.extend(self.startup.is_none().then_some(Control::LookAtStack));
+        }
+    }
+}

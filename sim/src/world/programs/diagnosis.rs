@@ -1,0 +1,115 @@
+//! Why a program never gets ready, and what its user should try.
+
+use trial_model::{printable::printable, time::Instant};
+
+use super::{guest::Guest, readiness::Readiness, stack::awaited};
+use crate::{
+    check::Label, judge::programs::how_it_ends, scenario::values::Span, trace::names::RunNames,
+    world::unready::UnreadyProgram,
+};
+
+pub fn diagnose(
+    now: Instant,
+    guest: &Guest,
+    it: &Readiness,
+    all: &[Guest],
+    names: &RunNames,
+) -> UnreadyProgram {
+    let name = names.node_name(guest.node);
+    let what = if it.program.job {
+        format!("the job {name} does not complete")
+    } else {
+        format!("{name} does not get ready")
+    };
+    let headline = match (it.status, it.failures) {
+        (Some(status), ..2) => format!("{what}: it {}", how_it_ends(status)),
+        (Some(status), starts) => format!("{what} in {starts} starts: it {}", how_it_ends(status)),
+        _ if it.probe.as_ref().is_some_and(|it| it.is_broken) => format!("{what}: its probe cannot start"),
+        _ => format!("{what} within {}", Span(it.waited)),
+    };
+    let probe = it.probe.as_ref().filter(|_| it.status.is_none()).map(|it| {
+        let last = it.failure.as_ref().map_or(String::new(), |why| format!(". Last attempt: {why}"));
+        format!("waits until {}{last}", it.condition())
+    });
+    let others = awaited(all).filter(|(other, it)| other.node != guest.node && !it.is_ready(now));
+    let state = |(other, it): (&Guest, &Readiness)| match other.is_held {
+        true => format!("{} starts after {}", names.node_name(other.node), it.program.after.join(" and ")),
+        false => format!("{} is not ready either", names.node_name(other.node)),
+    };
+    let others: Vec<String> = others.map(state).collect();
+    let lines = [
+        (Label::Probe, probe),
+        (Label::Waits, (!others.is_empty()).then(|| others.join("; "))),
+        (Label::Try, Some(next_step(guest, it, all))),
+    ];
+    let lines =
+        lines.into_iter().filter_map(|(label, text)| Some((label, printable(&text?).into()))).collect();
+    UnreadyProgram { node: guest.node, program: it.program.name.clone(), headline, lines }
+}
+
+/// The addresses on which a machine listens.
+fn listeners(guest: &Guest) -> Option<String> {
+    let all: Vec<String> = guest.machine.sockets.listeners().iter().map(ToString::to_string).collect();
+    (!all.is_empty()).then(|| all.join(" and "))
+}
+
+fn next_step(guest: &Guest, it: &Readiness, all: &[Guest]) -> String {
+    let (name, probe, sockets) = (&it.program.name, it.probe.as_ref(), &guest.machine.sockets);
+    let port = probe.and_then(|it| it.ready.port.or(it.ready.url().map(|url| url.1)));
+    if let (Some(port), Some(listeners)) = (port, listeners(guest)) {
+        if !sockets.listens(port) {
+            return format!("{name} listens on {listeners}, not on port {port}: correct the port in `ready`");
+        } else if !sockets.is_reachable(port) {
+            return format!("{name} listens only on {listeners}: let it listen on 0.0.0.0");
+        }
+    }
+    let step = match it.status {
+        _ if probe.is_some_and(|it| it.is_broken) => {
+            "install the command of `ready.run`, or use `ready.port`"
+        }
+        Some(126 | 127) => "a command is missing or not executable: install it, or correct `run`",
+        _ if let Some(step) = after_refused_connection(guest, it, all) => return step,
+        _ if it.goes_outside => {
+            "if it needs that host, add it as a program or an `http_stub`, or give its name to a program with `hosts`"
+        }
+        Some(0) => {
+            r#"if it runs once, give it `"job": true` in place of `ready`. A server must stay in the foreground"#
+        }
+        Some(_) => {
+            "read its log, and check `run` and `env`: of your own variables it gets only those in `pass_env`"
+        }
+        None if it.program.job => {
+            r#"a server is no `job`. If it needs more time, set `"ready": { "within": "10m" }`"#
+        }
+        None if probe.is_some_and(|it| it.ready.log.is_some()) => {
+            "compare `ready.log` with its log, and let it flush that line. If it needs more time, raise `ready.within`"
+        }
+        None => "read its log, and check `ready`. If it needs more time, raise `ready.within`",
+    };
+    step.into()
+}
+
+fn after_refused_connection(guest: &Guest, it: &Readiness, all: &[Guest]) -> Option<String> {
+    let (peer, other) = awaited(all).find(|(peer, _)| Some(peer.node) == it.refused_by)?;
+    let (name, server) = (&it.program.name, &other.program.name);
+    let was_ready = other.passed.is_some_and(|at| Some(at) <= it.started);
+    let step = match listeners(peer) {
+        _ if peer.node == guest.node => {
+            // A start script may poll its own server.
+            return it.status.map(|_| format!("{name} was refused at localhost, which is its own machine: reach other programs by their names"));
+        }
+        Some(listeners) if was_ready || it.failures > 1 => {
+            format!("it listens on {listeners}. Check the port, and that it listens on 0.0.0.0")
+        }
+        // A running program may have connected since.
+        Some(_) if it.status.is_none() => return None,
+        _ if peer.is_held && other.program.after.contains(name) => {
+            format!("it starts only after {name}. Correct `after`")
+        }
+        None if !guest.is_done() => "it listens on no port. Read its log".into(),
+        _ if it.program.after.contains(server) => format!("give {server} a `ready` with its port"),
+        _ if other.probe.is_some() => format!(r#"give {name} `"after": ["{server}"]`"#),
+        _ => format!(r#"give {server} a `ready`, and {name} `"after": ["{server}"]`"#),
+    };
+    Some(format!("{server} has refused a connection of {name}: {step}"))
+}

@@ -1,0 +1,165 @@
+//! The readiness probe of a program. It runs on the program's own machine and clock.
+
+use std::time::Duration;
+
+use trial_model::{event::Event, time::Instant};
+use trial_programs::{Ending, ExecId, ExecOutput, Exit, Report, SocketId, Stage};
+use trial_services::http::{Parser, Request, Url};
+
+use super::guest::Guest;
+use crate::scenario::{readiness::Ready, values::Span};
+
+const EVERY: Duration = Duration::from_millis(500);
+const TIMEOUT: Span = Span(Duration::from_secs(5));
+
+pub struct Probe {
+    pub ready: Ready,
+    /// When the program's process started.
+    started: Instant,
+    /// When the next attempt begins, or the present one times out.
+    pub due: Option<Instant>,
+    attempt: Option<Attempt>,
+    attempts: u16,
+    /// Why the last attempt has failed.
+    pub failure: Option<String>,
+    /// Whether its command cannot start.
+    pub is_broken: bool,
+}
+
+enum Attempt {
+    Request { socket: SocketId, parser: Box<Parser>, is_closed: bool },
+    Command(ExecId),
+}
+
+impl Probe {
+    pub fn new(ready: Ready) -> Probe {
+        Probe {
+            ready,
+            started: Instant::ZERO,
+            due: None,
+            attempt: None,
+            attempts: 0,
+            failure: None,
+            is_broken: false,
+        }
+    }
+
+    /// The condition, as the end of a sentence.
+    pub fn condition(&self) -> String {
+        match &self.ready {
+            Ready { port: Some(port), .. } => format!("it listens on port {port}"),
+            Ready { http: Some(url), .. } => format!("GET {url} succeeds"),
+            Ready { run: Some(run), .. } => format!("`{}` succeeds", run.join(" ")),
+            Ready { log, .. } => format!("it prints `{}`", log.as_deref().unwrap_or_default()),
+        }
+    }
+
+    /// A process of the program has started.
+    pub fn begin(&mut self, now: Instant) {
+        self.started = now;
+        self.pause(now);
+    }
+
+    pub fn stop(&mut self) {
+        (self.due, self.attempt) = (None, None);
+    }
+
+    fn pause(&mut self, now: Instant) {
+        let growing = Duration::from_millis(now.since(self.started).as_millis() as u64 / 4).max(EVERY);
+        let repeats = self.ready.http.is_some() || self.ready.run.is_some();
+        (self.due, self.attempt) = (repeats.then(|| now + self.ready.every.map_or(growing, |it| it.0)), None);
+    }
+
+    /// Takes what a socket of the machine does.
+    pub fn hear(&mut self, report: &Report) {
+        let Some(Attempt::Request { socket, parser, is_closed }) = &mut self.attempt else { return };
+        match report {
+            Report::Sent(of, bytes) if of == socket => parser.push(bytes),
+            Report::StoppedSending(of) | Report::Closed(of) if of == socket => {
+                parser.close();
+                *is_closed = true;
+            }
+            _ => {}
+        }
+    }
+
+    /// Goes on after a step of the running program, which had these events.
+    pub fn passes(&mut self, now: Instant, events: &[Event], guest: &mut Guest, stage: &mut Stage) -> bool {
+        if let Some(port) = self.ready.port {
+            return guest.machine.sockets.is_reachable(port);
+        }
+        if let Some(text) = &self.ready.log {
+            return events
+                .iter()
+                .any(|it| matches!(it, Event::ProgramPrinted { line } if line.contains(text)));
+        }
+        let Some(result) = self.advance(now, guest, stage) else { return false };
+        match self.attempt {
+            Some(Attempt::Request { socket, .. }) => guest.machine.sockets.end(socket, Ending::Closed),
+            Some(Attempt::Command(id)) => guest.machine.kill_exec(id),
+            None => {}
+        }
+        self.pause(now);
+        self.failure = result.err();
+        self.failure.is_none()
+    }
+
+    /// The result of an attempt, if one ends now.
+    fn advance(&mut self, now: Instant, guest: &mut Guest, stage: &mut Stage) -> Option<Result<(), String>> {
+        let (is_due, timeout) = (now >= self.due?, self.ready.timeout.unwrap_or(TIMEOUT));
+        let result = match &mut self.attempt {
+            None if is_due => {
+                self.due = Some(now + timeout.0);
+                return self.start_attempt(guest, stage).map(|it| self.attempt = Some(it)).err().map(Err);
+            }
+            None => None,
+            Some(Attempt::Command(id)) => guest.machine.take_exec(*id).as_ref().map(result_of),
+            Some(Attempt::Request { parser, is_closed, .. }) => match parser.response("GET") {
+                Ok(Some(it)) if (200..400).contains(&it.status) => Some(Ok(())),
+                Ok(Some(it)) => Some(Err(with_last_line(format!("status {}", it.status), &it.body))),
+                Ok(None) => is_closed.then(|| Err("closed without a response".into())),
+                Err(error) => Some(Err(error.why)),
+            },
+        };
+        result.or_else(|| is_due.then(|| Err(format!("no result within the `timeout` of {timeout}"))))
+    }
+
+    fn start_attempt(&mut self, guest: &mut Guest, stage: &mut Stage) -> Result<Attempt, String> {
+        let Some((host, port, path)) = self.ready.url() else {
+            let started = guest.exec(stage, self.ready.run.as_deref().unwrap_or_default());
+            self.is_broken = started.is_err();
+            return started.map(Attempt::Command);
+        };
+        self.attempts = self.attempts.wrapping_add(1);
+        let url = Url { host: guest.filled(host), port, target: guest.filled(path) };
+        let addresses = match host {
+            "localhost" => vec![[127, 0, 0, 1].into(), std::net::Ipv6Addr::LOCALHOST.into()],
+            "127.0.0.1" | "0.0.0.0" => vec![[127, 0, 0, 1].into()],
+            _ => vec![std::net::IpAddr::V4(super::address_of(guest.node))],
+        };
+        // These ports are above those that `connect` chooses.
+        let (sockets, from) = (&mut guest.machine.sockets, 61_000 + self.attempts % 4_000);
+        let socket = addresses.into_iter().find_map(|it| sockets.incoming_from_self((it, port).into(), from));
+        let socket = socket.ok_or("connection refused")?;
+        let mut request = Request::new("GET", &url);
+        request.headers.push(("Connection".into(), "close".into()));
+        sockets.receive(socket, &request.to_bytes());
+        Ok(Attempt::Request { socket, parser: Box::default(), is_closed: false })
+    }
+}
+
+fn result_of(output: &ExecOutput) -> Result<(), String> {
+    let how = match output.exit {
+        Exit::Code(0) => return Ok(()),
+        Exit::Code(code) => format!("exit code {code}"),
+        Exit::Signal(signal) => format!("signal {signal}"),
+    };
+    Err(with_last_line(how, if output.stderr.is_empty() { &output.stdout } else { &output.stderr }))
+}
+
+fn with_last_line(what: String, output: &[u8]) -> String {
+    match String::from_utf8_lossy(output).trim().lines().next_back() {
+        Some(line) => format!("{what}, {:.2000}", line.trim()),
+        None => what,
+    }
+}

@@ -1,0 +1,44 @@
+//! The failure of a stack that never gets ready.
+
+use trial_model::units::NodeId;
+
+use crate::{
+    check::{Finding, Label, Violation},
+    judge::{Judge, failure::ProcessRecord},
+};
+
+/// A program that never gets ready.
+#[derive(Debug)]
+pub struct UnreadyProgram {
+    /// Its node.
+    pub node: NodeId,
+    /// The name of its entry in the workload.
+    pub program: String,
+    /// What is missing.
+    pub headline: String,
+    /// What its probe has shown, which programs wait for it, and the likely next step.
+    pub lines: Vec<(Label, String)>,
+}
+
+impl UnreadyProgram {
+    /// Adds the program's own error to the headline.
+    pub(crate) fn violation(self, judge: &Judge) -> Violation {
+        let (programs, context) = (&judge.history().programs, &judge.scene().setup.program_context);
+        let processes = programs.output.processes(context);
+        let last_error =
+            |it: &ProcessRecord| it.errors.iter().rfind(|it| it.is_severe).map(|it| it.text.clone());
+        let error = processes.iter().rfind(|it| it.node == self.node).and_then(last_error);
+        let last_line = || {
+            programs.output.lines(self.node).last().map(|it| format!("{:.240}", context.redacted(&it.text)))
+        };
+        let headline = match (error, last_line()) {
+            (Some(error), _) => format!("{}. Its last error: {error}", self.headline),
+            (None, Some(line)) => format!("{}. Its last line: {line}", self.headline),
+            (None, None) => self.headline,
+        };
+        let violation =
+            Violation::new(Finding::ProgramNeverReady, headline).by(self.node).detailed(&self.program);
+        let violation = programs.with_refusals(violation, self.node);
+        context.redact(self.lines.into_iter().fold(violation, |it, (label, text)| it.line(label, text)))
+    }
+}
