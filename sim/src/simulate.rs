@@ -36,7 +36,7 @@ use crate::{
         findings::Finding,
         losses::GivenUp,
         totals::{ClientTotals, timeline::Surroundings},
-        unshown::unshown,
+        unshown::{Unshown, unshown},
     },
     panics,
     run::{Engine, Goal, Options, Run},
@@ -397,6 +397,7 @@ impl AllNodes {
                 }))
             }
             Actor::Admin(_) | Actor::Program(_) => Role::Admin,
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => Role::Admin,
             Actor::Processor(it) => {
                 let mut config = processor_config(it, &client.name);
                 follow_brokers(&scenario.topology, &it.producer_config, &mut config.producer);
@@ -754,9 +755,13 @@ fn report(
     Run {
         timeline: timeline.unwrap_or_default(),
         end_state: end_state.unwrap_or_default(),
-        unshown: judge
-            .as_ref()
-            .map_or(Vec::new(), |judge| unshown(scenario, &checks, judge, attempts, &names.get())),
+        unshown: judge.as_ref().map_or(Vec::new(), |judge| {
+            let without_load = programs.without_load.clone().filter(|_| complete).map(Unshown::Program);
+            without_load
+                .into_iter()
+                .chain(unshown(scenario, &checks, judge, attempts, &names.get()))
+                .collect()
+        }),
         digest,
         chains: chains.into_iter().map(|(node, chain)| (name(node), chain)).collect(),
         seed,

@@ -45,7 +45,7 @@ test('every failure is there and leads to its run, also when the folder was move
     const runs = Object.values(times).reduce((sum, runs) => sum + runs, 0);
     assert.deepEqual(rows[nth].slice(0, 2), [kind, String(runs)]);
   });
-  assert.match(rows[0][2], /crash|cut|pause|no fault is needed/);
+  assert.match(rows[0][2], /crash|cut|pause|no fault is scheduled/);
   assert.deepEqual(
     tab.requests.filter(url => !url.startsWith('file:')),
     [],

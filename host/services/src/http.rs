@@ -199,7 +199,7 @@ impl Parser {
                 Err(ParseError::new(431, why))
             }
             Err(error) => Err(match &self.unread[..] {
-                [0x15 | 0x16, ..] => ParseError::new(400, "this is TLS, and only plain HTTP is supported"),
+                [0x15 | 0x16, ..] => ParseError::new(400, "this is TLS, not plain HTTP"),
                 [b'P', b'R', b'I', b' ', ..] => {
                     ParseError::new(505, "this is HTTP/2, and only HTTP/1 is supported")
                 }

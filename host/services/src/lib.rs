@@ -4,3 +4,5 @@ pub mod http;
 pub mod registry;
 pub mod ids;
 pub mod input;
+pub mod client;
+pub mod stub;

@@ -182,7 +182,10 @@ impl Application<'_> {
         let mut of_network =
             refusals.filter(|it| it.1.contains("outside the simulation") || it.1.contains("a broker"));
         let seen = of_network.next().map_or(String::new(), |it| format!(": it {}", it.1));
-        format!("{} never reached a broker{seen}. The brokers are at kafka:9092", self.program.name)
+        format!(
+            "{} never reached a broker{seen}. The brokers are at kafka:9092, and at `topology.listeners`",
+            self.program.name
+        )
     }
 
     /// Each process has failed, or was ended before it could. None has committed an offset or stored a record.

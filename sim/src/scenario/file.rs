@@ -189,6 +189,9 @@ pub struct Topology {
     /// TLS, SASL and ACLs. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub security: Option<Box<super::security::Security>>,
+    /// Further addresses at which programs reach the brokers, such as `{ "host": "kafka", "port": 29092 }`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub listeners: Vec<super::services::BrokerListener>,
     /// Nodes whose clocks are wrong. All other clocks are exact.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clocks: Vec<Clock>,

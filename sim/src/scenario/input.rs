@@ -83,6 +83,10 @@ impl Actor {
             Actor::Producer(it) if it.input.is_some() => {
                 Some(Sender { input: it.input.as_deref(), target: Target::Topic(&it.topic) })
             }
+            Actor::HttpClient(it) => {
+                let target = Target::Url { url: &it.url, needs_id: it.id_from.is_none() };
+                Some(Sender { input: it.input.as_deref(), target })
+            }
             _ => None,
         }
     }

@@ -4,6 +4,7 @@
 //! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
 //! - `variables`: the values of the variables that programs get by name.
 //! - `input`: templates and samples that clients send.
+//! - `services`: HTTP clients, stubs, the schema registry, and the brokers' listeners.
 //! - `readiness`: when programs are ready.
 //! - `faults`: what goes wrong, one file each.
 //! - `kafka`, `kafka_limits`: Apache Kafka's own servers in place of the model's, and what they cannot have.
@@ -34,6 +35,7 @@ pub mod program;
 pub mod readiness;
 pub mod results;
 pub mod variables;
+pub mod services;
 pub mod kafka;
 pub mod kafka_limits;
 pub mod faults;

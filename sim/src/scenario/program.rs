@@ -139,9 +139,11 @@ impl Scenario {
         })
     }
 
-    /// Whether a run of the scenario starts commands.
+    /// Whether a run of the scenario starts commands, or has a node that lives among them.
     pub fn starts_commands(&self) -> bool {
-        self.verify.is_some() || self.programs().next().is_some()
+        self.verify.is_some()
+            || self.programs().next().is_some()
+            || self.workload.iter().any(Actor::is_service)
     }
 
     /// Whether a selector names a program, or all instances of one.

@@ -130,6 +130,7 @@ impl Scenario {
             Actor::ShareConsumer(it) => (None, Some(&it.config)),
             Actor::Processor(it) => (Some(&it.producer_config), Some(&it.consumer_config)),
             Actor::Admin(_) | Actor::Program(_) => (None, None),
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => (None, None),
         };
         ClientNames { producing: named(producing), otherwise: named(otherwise) }
     }

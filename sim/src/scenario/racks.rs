@@ -65,6 +65,7 @@ impl Scenario {
                 Actor::ShareConsumer(it) => &it.config,
                 Actor::Processor(it) => &it.consumer_config,
                 Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => return None,
+                Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => return None,
             };
             Some((client.id, config.get(CLIENT_RACK)?.0.trim().to_owned()))
         });

@@ -75,7 +75,7 @@ impl Actor {
     /// Whether it is a built-in client, which starts when the stack is ready.
     pub fn is_load(&self) -> bool {
         use Actor::*;
-        matches!(self, Producer(_) | Consumer(_) | Processor(_) | ShareConsumer(_) | Admin(_))
+        matches!(self, Producer(_) | Consumer(_) | Processor(_) | ShareConsumer(_) | Admin(_) | HttpClient(_))
     }
 
     /// Whether it is a program that runs once.
@@ -91,6 +91,7 @@ impl Scenario {
             Actor::Program(it) => {
                 it.ready.is_some() || !it.after.is_empty() || it.job || it.restart.is_some()
             }
+            Actor::HttpClient(_) => true,
             _ => false,
         })
     }

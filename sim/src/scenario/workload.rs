@@ -11,6 +11,7 @@ use super::{
     operations::AdminAction,
     processor::Processor,
     program::Program,
+    services::{HttpClient, HttpStub, SchemaRegistry},
     share_consumer::ShareConsumer,
     transactions::Transactions,
     values::{Chance, Rate, Size, Span},
@@ -32,6 +33,12 @@ pub enum Actor {
     Program(Program),
     /// Members of a share group: they take single records, and acknowledge each.
     ShareConsumer(ShareConsumer),
+    /// A client that sends HTTP requests to your programs.
+    HttpClient(HttpClient),
+    /// An HTTP server that stands in for an outside API.
+    HttpStub(HttpStub),
+    /// A schema registry for your programs.
+    SchemaRegistry(SchemaRegistry),
 }
 
 impl Actor {
@@ -44,6 +51,9 @@ impl Actor {
             Actor::Processor(it) => &it.name,
             Actor::Program(it) => &it.name,
             Actor::ShareConsumer(it) => &it.name,
+            Actor::HttpClient(it) => &it.name,
+            Actor::HttpStub(it) => &it.name,
+            Actor::SchemaRegistry(it) => &it.name,
         }
     }
 
@@ -56,6 +66,7 @@ impl Actor {
             Actor::Processor(it) => it.user.as_deref(),
             Actor::Program(it) => it.user.as_deref(),
             Actor::ShareConsumer(it) => it.user.as_deref(),
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => None,
         }
     }
 
@@ -69,7 +80,7 @@ impl Actor {
         match self {
             Actor::Producer(it) => it.count,
             Actor::Consumer(it) => it.count,
-            Actor::Admin(_) => 1,
+            Actor::Admin(_) | Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => 1,
             Actor::Processor(it) => it.count,
             Actor::Program(it) => it.count,
             Actor::ShareConsumer(it) => it.count,

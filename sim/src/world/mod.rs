@@ -705,6 +705,8 @@ pub struct ProgramOutcome {
     pub never_rested: bool,
     /// Whether no program has opened a connection to a broker.
     pub never_connected: bool,
+    /// Why the run has not tested them, if they have accepted no request of an HTTP client.
+    pub without_load: Option<String>,
     /// Whether neither `verify` nor an assertion has judged their results.
     pub is_unchecked: bool,
     /// What their Kafka clients did wrong, the earliest first.

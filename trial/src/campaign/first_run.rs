@@ -24,7 +24,7 @@ pub fn check(
     let (mut names, mut broken) = (BTreeSet::new(), Vec::new());
     for scenario in campaign.scenarios.iter().filter(|it| names.insert(&it.name)) {
         let mut calm = Scenario { faults: Vec::new(), nemesis: None, ..scenario.clone() };
-        calm.faults.clear(); // STUBS
+        calm.remove_stub_faults();
         let is_meant_to_fail = !scenario.expect.violated().is_empty()
             || !scenario.plant.is_empty()
             || !plan.what.planted.is_empty();

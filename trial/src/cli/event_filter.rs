@@ -245,7 +245,8 @@ fn subjects(event: &Event) -> NodeSet {
         | Event::BrokerLeaving { broker, .. } => Some(*broker),
         Event::MemberAdded { node, .. } => Some(*node),
         Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it } => Some(it.broker),
-        Event::ProgramDisconnected { peer, .. } => Some(*peer),
+        Event::ProgramDisconnected { peer, .. } | Event::HttpServed { peer, .. } => Some(*peer),
+        Event::HttpResponse { peer, .. } => *peer,
         Event::ProducerIdGiven { to, .. } => Some(*to),
         Event::LeaderElected { from, state, .. } => {
             return from.iter().chain(&state.leader).copied().collect();

@@ -324,6 +324,7 @@ impl<'a> Edit<'a> {
             Actor::Producer(producer) => producer.transactions.is_some(),
             Actor::Processor(processor) => processor.guarantee == Guarantee::ExactlyOnce,
             Actor::Consumer(_) | Actor::ShareConsumer(_) | Actor::Admin(_) | Actor::Program(_) => false,
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => false,
         })
     }
 

@@ -122,7 +122,7 @@ fn row(summary: &CampaignSummary, it: &ViewedBucket<'_>) -> String {
 
 fn schedule(faults: &[(Instant, String)]) -> String {
     if faults.is_empty() {
-        return "no fault is needed".into();
+        return "no fault is scheduled".into();
     }
     let more = faults.len().saturating_sub(MOST_FAULTS);
     let more = if more > 0 { format!("<li>and {more} more</li>") } else { String::new() };

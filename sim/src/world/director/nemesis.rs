@@ -15,7 +15,7 @@ use crate::{
     scenario::{
         Scenario,
         file::{
-            Action, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages,
+            Action, Actor, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages,
             FailDisk, Fault, Keep, KeepRule, Length, LossyLink, NemesisKind, OnNode, ShiftClock, SlowLink,
             SlowNode, When,
         },
@@ -226,6 +226,7 @@ impl NemesisDraw<'_> {
 
     fn client(&mut self) -> Option<Selector> {
         let mut clients = self.scenario.clients();
+        clients.retain(|it| !matches!(self.scenario.workload[it.actor], Actor::HttpClient(_)));
         clients.retain(|it| !self.scenario.workload[it.actor].is_job());
         Some(Selector::Client(self.rng.pick(&clients)?.name.clone()))
     }

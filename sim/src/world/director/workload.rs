@@ -182,6 +182,9 @@ impl Workload {
                 }
                 // These take no commands.
                 file::Actor::Program(_) | file::Actor::ShareConsumer(_) => continue,
+                file::Actor::HttpClient(_) | file::Actor::HttpStub(_) | file::Actor::SchemaRegistry(_) => {
+                    continue;
+                }
                 file::Actor::Admin(it) => {
                     let admin = Admin::new(it, rng);
                     let first = admin.due(chaos_ends);

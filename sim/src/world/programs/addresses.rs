@@ -1,6 +1,9 @@
 //! The addresses and host names that programs know the nodes by. No real machine is reached by them.
 
-use std::{collections::BTreeMap, net::Ipv4Addr};
+use std::{
+    collections::BTreeMap,
+    net::{Ipv4Addr, SocketAddrV4},
+};
 
 use trial_model::units::{NodeId, NodeRole};
 use trial_programs::Host;
@@ -9,7 +12,8 @@ use trial_wire::{ClusterBook, Endpoint};
 use crate::{
     scenario::{
         Scenario,
-        file::{Actor, Verify},
+        file::{Topology, Verify},
+        services::BrokerListener,
     },
     simulate::broker_config,
     trace::names::VERIFY,
@@ -17,13 +21,14 @@ use crate::{
 
 /// The port of every broker.
 pub const BROKER_PORT: u16 = 9092;
-/// The name of all brokers together.
+/// The name of all brokers together, unless a listener has it.
 const KAFKA: &str = "kafka";
 
 pub struct Addresses {
     nodes: BTreeMap<Ipv4Addr, NodeId>,
     pub hosts: Vec<Host>,
     pub brokers: u32,
+    listeners: Vec<BrokerListener>,
 }
 
 /// Brokers are in 10.1.0.0/16, clients in 10.2.0.0/16, and controllers in 10.3.0.0/16.
@@ -36,40 +41,93 @@ pub fn address_of(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::from_bits(net + node.nth())
 }
 
-/// The names by which a program may reach a broker. Its certificate has them all.
-pub fn host_names(broker: NodeId) -> [String; 5] {
-    [broker.to_string(), KAFKA.into(), address_of(broker).to_string(), "localhost".into(), "127.0.0.1".into()]
-}
-
 /// The broker or controller with this address.
 pub fn server_at(address: Ipv4Addr) -> Option<NodeId> {
     let nth = address.to_bits() & 0xffff;
     [NodeId::broker(nth), NodeId::controller(nth)].into_iter().find(|node| address_of(*node) == address)
 }
 
+fn is_of(listener: &BrokerListener, broker: NodeId) -> bool {
+    listener.broker.is_none_or(|nth| nth == broker.nth())
+}
+
+/// The address of a listener whose host needs no entry in `/etc/hosts`.
+fn fixed_address(listener: &BrokerListener) -> Option<Ipv4Addr> {
+    if listener.host == "localhost" { Some(Ipv4Addr::LOCALHOST) } else { listener.host.parse().ok() }
+}
+
+/// The names of a broker in `/etc/hosts`. `broker-2` stays with that broker, because the metadata has this name.
+fn broker_names(broker: NodeId, Topology { brokers, listeners, .. }: &Topology) -> Vec<String> {
+    let mut names = vec![broker.to_string()];
+    names.extend(listeners.iter().all(|it| it.host != KAFKA).then(|| KAFKA.into()));
+    for it in listeners.iter().filter(|it| is_of(it, broker) && fixed_address(it).is_none()) {
+        if !names.contains(&it.host) && (1..=*brokers).all(|nth| NodeId::broker(nth).to_string() != it.host) {
+            names.push(it.host.clone());
+        }
+    }
+    names
+}
+
 impl Addresses {
     pub fn of(scenario: &Scenario) -> Addresses {
         let brokers = (1..=scenario.topology.brokers).map(NodeId::broker);
-        let brokers = brokers.map(|node| (node, vec![node.to_string(), KAFKA.into()]));
-        let programs =
-            scenario.clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
-                Actor::Program(it) => {
-                    let shared = (it.count > 1).then(|| it.name.clone()).into_iter().chain(it.hosts.clone());
-                    Some((client.id, [client.name].into_iter().chain(shared).collect()))
-                }
-                _ => None,
-            });
+        let listeners = &scenario.topology.listeners;
+        let brokers = brokers.map(|node| (node, broker_names(node, &scenario.topology)));
+        let programs = scenario.clients().into_iter().map(|client| (client.id, scenario.host_names(&client)));
+        let programs = programs.filter(|(_, names)| !names.is_empty());
         let all: Vec<_> = brokers.chain(programs).chain([(VERIFY, vec![Verify::NAME.into()])]).collect();
         let nodes = all.iter().filter(|(node, _)| *node != VERIFY || scenario.verify.is_some());
         Addresses {
             nodes: nodes.map(|(node, _)| (address_of(*node), *node)).collect(),
             hosts: all.into_iter().map(|(node, names)| Host { address: address_of(node), names }).collect(),
             brokers: scenario.topology.brokers,
+            listeners: listeners.clone(),
         }
     }
 
     pub fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
         self.nodes.get(&address).copied()
+    }
+
+    /// The nodes with a host name.
+    pub fn resolve(&self, name: &str) -> Vec<NodeId> {
+        let named =
+            self.hosts.iter().filter(|host| host.names.iter().any(|it| it.eq_ignore_ascii_case(name)));
+        named.filter_map(|host| self.node_at(host.address)).collect()
+    }
+
+    /// The broker that a connection reaches. Brokers that share an address take turns, as all do at `localhost:9092`.
+    pub fn broker_at(&self, to: SocketAddrV4, is_own_machine: bool, turn: u32) -> Option<NodeId> {
+        let node = self.node_at(*to.ip()).filter(|it| it.role() == NodeRole::Broker);
+        let is_dialled = |it: &&BrokerListener| match fixed_address(it) {
+            Some(address) if address.is_loopback() || address.is_unspecified() => is_own_machine,
+            Some(address) => address == *to.ip(),
+            None => node.is_some_and(|node| self.resolve(&it.host).contains(&node)),
+        };
+        let dialled: Vec<_> =
+            self.listeners.iter().filter(|it| it.port == to.port()).filter(is_dialled).collect();
+        let listens = |broker: &NodeId| {
+            dialled.iter().any(|it| is_of(it, *broker))
+                || (to.port() == BROKER_PORT
+                    && (node == Some(*broker) || (is_own_machine && dialled.is_empty())))
+        };
+        let all: Vec<NodeId> = (1..=self.brokers).map(NodeId::broker).filter(listens).collect();
+        node.filter(listens).or_else(|| Some(all[(turn as usize).checked_rem(all.len())?]))
+    }
+
+    /// The names by which a program may reach a broker. Its certificate has them all.
+    pub fn certified_names(&self, broker: NodeId) -> Vec<String> {
+        let usual = [
+            broker.to_string(),
+            KAFKA.into(),
+            address_of(broker).to_string(),
+            "localhost".into(),
+            "127.0.0.1".into(),
+        ];
+        usual
+            .into_iter()
+            .chain(self.listeners.iter().filter(|it| is_of(it, broker)).map(|it| it.host.clone()))
+            .collect()
     }
 
     /// `bootstrap.servers`.

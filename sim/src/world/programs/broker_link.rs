@@ -87,7 +87,7 @@ enum Answer {
 }
 
 impl BrokerLink {
-    pub fn new(flow: Flow, channel: Channel, listener: ListenerSecurity) -> BrokerLink {
+    pub fn new(flow: Flow, channel: Channel, listener: ListenerSecurity, hosts: Vec<String>) -> BrokerLink {
         let Flow { program: client, broker, connection, .. } = flow;
         let session = FetchSession::default().numbered(connection);
         BrokerLink {
@@ -98,7 +98,7 @@ impl BrokerLink {
             unread: BytesMut::new(),
             last: CorrelationId(0),
             waiting: VecDeque::new(),
-            handshakes: Handshakes::new(broker, listener),
+            handshakes: Handshakes::new(broker, listener, hosts),
             principal: Principal::ANONYMOUS.into(),
             exchanges: Exchanges::new(flow),
         }

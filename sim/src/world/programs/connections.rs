@@ -263,16 +263,15 @@ impl Connections {
     ) {
         self.opened += 1;
         let is_own = to.ip().is_loopback() || *to.ip() == address_of(self.node);
-        let peer = match around.addresses.node_at(*to.ip()) {
-            // `localhost:9092` is each broker in turn.
-            _ if is_own => {
-                (to.port() == BROKER_PORT).then(|| NodeId::broker(1 + self.opened % around.addresses.brokers))
-            }
-            peer => peer.filter(|peer| peer.role() == NodeRole::Client || to.port() == BROKER_PORT),
-        };
+        let broker = around.addresses.broker_at(to, is_own, self.opened);
+        let peer = broker
+            .or(around.addresses.node_at(*to.ip()).filter(|it| !is_own && it.role() == NodeRole::Client));
         // Compose files have listeners such as `kafka:29092`.
         let is_kafkas_port = (BROKER_PORT..BROKER_PORT + 3).contains(&(to.port() % 10_000));
-        if around.addresses.node_at(*to.ip()).map_or(is_kafkas_port, |it| it.role() != NodeRole::Client) {
+        if broker
+            .or(around.addresses.node_at(*to.ip()))
+            .map_or(is_kafkas_port, |it| it.role() != NodeRole::Client)
+        {
             self.observer.facts.push(WireFact::DialsKafka);
         }
         let (connection, why) = (self.opened, ConnectionFailure::Refused);
@@ -305,7 +304,8 @@ impl Connections {
             _ if around.on_kafka => Link::Kafka(Box::new(KafkaLink::new(Exchanges::new(flow)))),
             _ => {
                 let listener = self.keys.as_ref().map(|it| it.listener).unwrap_or_default();
-                Link::Broker(Box::new(BrokerLink::new(flow, channel, listener)))
+                let hosts = around.addresses.certified_names(peer);
+                Link::Broker(Box::new(BrokerLink::new(flow, channel, listener, hosts)))
             }
         };
         let knock = matches!(link, Link::Program).then_some(Segment::Knock { from, to: to.port() });

@@ -113,11 +113,11 @@ impl World {
 
     /// Whether the programs are idle, or their time is over. If so, tells the judge.
     fn begins_to_verify(&mut self, programs: &mut Programs) -> bool {
-        let (now, Programs { guests, ending, .. }) = (self.now, programs);
+        let (now, Programs { guests, ending, services, .. }) = (self.now, programs);
         let Activity { worked, stirred, .. } = ending.activity;
         let active = ending.chaos_ends.max(if ending.has_failed_early { stirred } else { worked });
         let waiting = guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
-        let busy = waiting.fold(active, Instant::max).min(now);
+        let busy = waiting.fold(active.max(services.busy_until()), Instant::max).min(now);
         let (is_quiet, is_late) = (now.since(busy) >= ending.quiet, now >= ending.deadline);
         let is_running = guests.iter().any(|it| it.machine.is_running());
         // A producer's last record may be sent just after the chaos phase.

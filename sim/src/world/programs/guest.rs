@@ -77,6 +77,8 @@ pub struct Guest {
     active: Instant,
     refusals: BTreeSet<String>,
     pub hangs: Hangs,
+    /// Whether a stub speaks HTTPS.
+    has_https: bool,
 }
 
 impl Guest {
@@ -141,6 +143,7 @@ impl Guest {
             active: Instant::ZERO,
             refusals: BTreeSet::new(),
             hangs: Hangs::default(),
+            has_https: scenario.has_https(),
         }
     }
 
@@ -315,6 +318,9 @@ impl Guest {
 
     fn write_keys(&mut self) {
         self.machine.rescan_files();
+        if self.has_https {
+            self.connections.refused.extend(super::services::https::write_authority(&self.machine).err());
+        }
         let written = self
             .connections
             .keys

@@ -13,11 +13,13 @@ use trial_model::{
 };
 use trial_secure::{Claim, Decision, Received, SaslServer, rustls::ServerConnection, simulated, tls};
 
-use super::{addresses::host_names, keys::Keys};
+use super::keys::Keys;
 
 /// The handshakes of one connection.
 pub struct Handshakes {
     broker: NodeId,
+    /// The names in the broker's certificate.
+    hosts: Vec<String>,
     tls: Tls,
     /// The broker's certificate, and what the program has sent in the handshake of TLS.
     opened: Option<(Certificate, Vec<u8>)>,
@@ -56,9 +58,10 @@ impl From<String> for Refusal {
 }
 
 impl Handshakes {
-    pub fn new(broker: NodeId, listener: ListenerSecurity) -> Handshakes {
+    pub fn new(broker: NodeId, listener: ListenerSecurity, hosts: Vec<String>) -> Handshakes {
         Handshakes {
             broker,
+            hosts,
             tls: if listener.tls.is_some() { Tls::Opening(Vec::new()) } else { Tls::None },
             opened: None,
             client_auth: listener.tls.unwrap_or_default(),
@@ -192,7 +195,7 @@ impl Handshakes {
         let is_of_tls = matches!(asked, AuthenticateRequest::Hello | AuthenticateRequest::Certificate(_));
         let decision = match (answer, &self.claimed) {
             (AuthenticateResponse::Certificate(shown), _) => {
-                let session = simulated::session(&shown, &host_names(self.broker), self.client_auth)?;
+                let session = simulated::session(&shown, &self.hosts, self.client_auth)?;
                 self.opened = Some(((*shown).clone(), Vec::new()));
                 let Tls::Opening(sent) =
                     std::mem::replace(&mut self.tls, Tls::Session(session.into(), Some(*shown)))
@@ -203,7 +206,7 @@ impl Handshakes {
             }
             (AuthenticateResponse::Refused(why), _) => {
                 if let Some((own, sent)) = self.opened.as_ref().filter(|_| is_of_tls) {
-                    self.output.extend(simulated::alert(own, &host_names(self.broker), sent)?);
+                    self.output.extend(simulated::alert(own, &self.hosts, sent)?);
                 }
                 // The broker ends the connection at once. So a client of OAUTHBEARER is not asked to acknowledge the error.
                 let told = self.sasl.as_mut().filter(|_| !is_of_tls).and_then(|it| it.refusal());

@@ -11,6 +11,7 @@
 //! - `kafka_link`: the same frames on their way to a real server.
 //! - `observer`: what the requests and responses tell about the program.
 //! - `exchanges`: each of them as an event.
+//! - `services`: the built-in nodes that speak HTTP with the programs.
 //! - `assertions`: the lines that Antithesis' SDKs write.
 //! - `activity`, `ending`: whether the programs are idle, and what follows then.
 //! - `hangs`: whether a program hangs.
@@ -32,6 +33,7 @@ mod keys;
 mod kafka_link;
 mod observer;
 mod exchanges;
+mod services;
 mod assertions;
 mod activity;
 mod ending;
@@ -48,7 +50,7 @@ use trial_model::{
 use trial_programs::{Machine, Stage};
 use trial_wire::ClusterBook;
 
-use self::{addresses::Addresses, ending::Ending, guest::Guest};
+use self::{addresses::Addresses, ending::Ending, guest::Guest, services::Services};
 pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
@@ -71,6 +73,7 @@ pub(super) struct Programs {
     /// In the order of their nodes. They must be gone before the stage is.
     guests: Vec<Guest>,
     stage: Stage,
+    services: Services,
     addresses: Addresses,
     book: ClusterBook,
     /// Whether the brokers are Apache Kafka's.
@@ -103,6 +106,11 @@ impl Programs {
         self.guests.binary_search_by_key(&node, |guest| guest.node).ok()
     }
 
+    /// Whether a node is a program or a service.
+    fn has(&self, node: NodeId) -> bool {
+        self.place_of(node).is_some() || self.services.nodes().any(|it| it == node)
+    }
+
     pub(super) fn machine_of(&mut self, node: NodeId) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
         let place = self.place_of(node)?;
         Some((&mut self.guests[place].machine, &mut self.stage, ClockShift::default()))
@@ -117,6 +125,10 @@ impl World {
             return self.give_up_programs(None, why);
         }
         let addresses = Addresses::of(scenario);
+        let services = match Services::new(scenario, seed, &addresses, &self.inputs) {
+            Ok(services) => services,
+            Err(why) => return self.give_up_programs(None, why),
+        };
         let folder = scenario.real_folder();
         let mut stage = match Stage::new(&folder, &addresses.hosts) {
             Ok(stage) => stage,
@@ -137,14 +149,18 @@ impl World {
                 _ => None,
             });
         let of_verify = scenario.verify.iter().map(|it| (VERIFY, Verify::NAME.into(), 0, it.program()));
-        let guests = of_workload.chain(of_verify).map(|(node, name, nth, program)| {
+        let guests = of_workload.chain(of_verify).map(|(node, name, nth, mut program)| {
+            if scenario.has_https() {
+                services::https::trust_stubs(&mut program);
+            }
             Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses)
         });
         let guests: Vec<Guest> = guests.collect();
-        self.network.programs = guests.iter().map(|guest| guest.node).collect();
+        self.network.programs = guests.iter().map(|guest| guest.node).chain(services.nodes()).collect();
         self.programs = Some(Box::new(Programs {
             guests,
             stage,
+            services,
             book: addresses.book(scenario),
             on_kafka: false,
             addresses,
@@ -162,7 +178,7 @@ impl World {
     }
 
     pub(super) fn runs_program(&self, index: NodeIndex) -> bool {
-        self.programs.as_ref().is_some_and(|programs| programs.place_of(self.slots[index].id).is_some())
+        self.programs.as_ref().is_some_and(|programs| programs.has(self.slots[index].id))
     }
 
     /// Takes the nodes with programs from those that are ready, and lets them step.
@@ -176,18 +192,23 @@ impl World {
         }
         // A machine's kernel takes what arrives, even while its program is paused.
         for arrival in self.network.take_arrivals(|_| true) {
-            let (index, Some(place)) = (self.index_of(arrival.to), programs.place_of(arrival.to)) else {
+            if !programs.has(arrival.to) {
                 continue;
-            };
+            }
+            let index = self.index_of(arrival.to);
             self.slots[index].chain.step(self.now, &arrival);
-            let (guest, mut around) = self.surroundings(&mut programs, place);
-            guest.arrive(arrival, &mut around);
+            if let Some(place) = programs.place_of(arrival.to) {
+                let (guest, mut around) = self.surroundings(&mut programs, place);
+                guest.arrive(arrival, &mut around);
+            } else {
+                programs.services.arrive(self.now, arrival, &mut self.network);
+            }
             self.instant.ready.push(index);
         }
         self.instant.ready.sort_unstable();
         self.instant.ready.dedup();
         let slots = &self.slots;
-        let ready = self.instant.ready.extract_if(.., |index| programs.place_of(slots[*index].id).is_some());
+        let ready = self.instant.ready.extract_if(.., |index| programs.has(slots[*index].id));
         for index in ready.collect::<Vec<_>>() {
             self.step_program(&mut programs, index);
         }
@@ -231,7 +252,9 @@ impl World {
 
     fn step_program(&mut self, programs: &mut Programs, index: NodeIndex) {
         let (node, mut effects) = (self.slots[index].id, Effects::new());
-        let Some(place) = programs.place_of(node) else { return };
+        let Some(place) = programs.place_of(node) else {
+            return self.step_service(&mut programs.services, index);
+        };
         while !self.ended
             && let Some((now, input)) = self.take_input(index, || programs.guests[place].deadline())
         {
@@ -254,6 +277,7 @@ impl World {
     /// A fault has ended the process of a node, or has taken its power.
     pub(super) fn program_ended(&mut self, index: NodeIndex, how: Stop) {
         let slot = &self.slots[index];
+        self.programs.iter_mut().for_each(|it| it.services.crash(self.now, slot.id));
         if let Some(programs) = &mut self.programs
             && let Some(place) = programs.place_of(slot.id)
         {
@@ -270,6 +294,7 @@ impl World {
     /// Ends all processes, and keeps what they have read and written.
     pub(super) fn finish_programs(&mut self) {
         let Some(mut programs) = self.programs.take() else { return };
+        programs.services.report(&mut self.of_programs);
         let Programs { guests, stage, keep, .. } = &mut *programs;
         guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
         self.of_programs.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();

@@ -243,6 +243,18 @@ pub fn needed_with(
         found.needs.extend(times);
         found.untried -= 1;
     }
+    if whole.has_stub_faults() {
+        let mut reliable = whole.clone();
+        reliable.remove_stub_faults();
+        match lab.outcome(&reliable, seed) {
+            Outcome::Fails => {}
+            Outcome::NotRun => found.untried += 1,
+            other => found.needs.push(Need {
+                what: "`slow` or `fails` of a stub".into(),
+                room: format!("without them: {}", other.text()),
+            }),
+        }
+    }
     for nth in 1..=SEEDS {
         let failed = lab.outcome(&whole, nth_seed(seed, nth)) == Outcome::Fails;
         if lab.stopped {

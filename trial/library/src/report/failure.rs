@@ -183,7 +183,9 @@ pub(super) fn schedule(
         later => format!("; {} came later", grouped(later as u64)),
     };
     if begun.is_empty() {
-        return vec![labelled("schedule", &format!("no fault was needed{later}"))];
+        let but =
+            if scenario.has_stub_faults() { ", apart from any by `slow` and `fails` of stubs" } else { "" };
+        return vec![labelled("schedule", &format!("no fault was needed{but}{later}"))];
     }
     let mut lines = vec![labelled("schedule", &format!("{}{later}", counted(begun.len(), "fault")))];
     let before = begun.len() - shown;

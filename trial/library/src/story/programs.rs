@@ -44,6 +44,25 @@ pub(super) fn moment(at: Instant, node: NodeId, event: &Event, names: &RunNames)
             (99, format!("{} breaks its assertion: {message}", me()))
         }
         Event::ProgramRefused { what } => (90, format!("{} {what}.", me())),
+        Event::HttpResponse { status, accepted: None | Some(false), details, .. } => {
+            let what = status.map_or_else(|| details.clone(), |it| format!("status {it}"));
+            return Some(
+                Moment::sentence(at, 65, format!("A request of {} fails: {what}.", me())).repeated(),
+            );
+        }
+        Event::HttpServed { peer, request, details, .. }
+            if details.contains("`fails`") || details.contains("`slow`") =>
+        {
+            (
+                75,
+                format!(
+                    "{} gets {request} from {}: it {}",
+                    me(),
+                    names.node_name(*peer),
+                    shortened(details, 160)
+                ),
+            )
+        }
         Event::ProgramCommitted { partition, offset, .. } => {
             return Some(Moment::new(
                 at,

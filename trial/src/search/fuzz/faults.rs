@@ -128,7 +128,10 @@ impl FaultTargets {
             modern: are_modern(scenario),
             brokers: scenario.topology.brokers,
             controllers: scenario.topology.voter_count(),
-            clients: scenario.clients().into_iter().map(|client| client.name).collect(),
+            clients: (scenario.clients().into_iter())
+                .filter(|it| !matches!(scenario.workload[it.actor], Actor::HttpClient(_)))
+                .map(|client| client.name)
+                .collect(),
             chaos: u64::try_from(scenario.phases.chaos.0.as_millis()).unwrap_or(u64::MAX),
         }
     }
@@ -495,6 +498,7 @@ fn members_of(scenario: &Scenario) -> Vec<String> {
         Actor::Consumer(consumer) => consumer.group.is_some(),
         Actor::Processor(_) => true,
         Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) | Actor::ShareConsumer(_) => false,
+        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => false,
     };
     let clients = scenario.clients().into_iter();
     clients.filter(|it| is_member(&scenario.workload[it.actor])).map(|it| it.name).collect()

@@ -62,6 +62,7 @@ fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
             Actor::Processor(it) => it.user = None,
             Actor::Admin(it) => it.user = None,
             Actor::Program(_) => {}
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
         });
         lab.adopt(now, candidate);
     }
@@ -97,6 +98,7 @@ fn configs(scenario: &mut Scenario) -> Vec<&mut Config> {
         Actor::ShareConsumer(it) => vec![&mut it.config],
         Actor::Processor(it) => vec![&mut it.consumer_config, &mut it.producer_config],
         Actor::Admin(_) | Actor::Program(_) => Vec::new(),
+        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => Vec::new(),
     }));
     if let Some(SecondCluster { mirror, .. }) = scenario.second_cluster.as_deref_mut() {
         all.extend([&mut mirror.config, &mut mirror.consumer_config, &mut mirror.producer_config]);

@@ -66,6 +66,7 @@ fn counts(lab: &mut Lab<'_>, now: &mut Scenario) {
                 Actor::ShareConsumer(it) => it.count = fewer,
                 Actor::Processor(it) => it.count = fewer,
                 Actor::Admin(_) | Actor::Program(_) => continue,
+                Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => continue,
             }
             forget_clients(now, &mut candidate);
             if lab.adopt(now, candidate) {
@@ -140,6 +141,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                 });
             }
             Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_) | Actor::ShareConsumer(_) => {}
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
         }
     }
 }

@@ -87,6 +87,7 @@ pub fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) 
     for actor in &mut scenario.workload {
         match actor {
             Actor::Program(_) => {}
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
             Actor::Producer(it) => {
                 if let Some(partition) = it.partition
                     && !exists(&PartitionName { topic: it.topic.clone(), partition })
@@ -140,6 +141,7 @@ pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
     scenario.topology.topics.retain(|it| it.name != topic);
     scenario.workload.retain_mut(|actor| match actor {
         Actor::Program(_) => true,
+        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => true,
         Actor::Producer(it) => it.topic != topic,
         Actor::ShareConsumer(it) => it.topic != topic,
         Actor::Consumer(it) => {
@@ -171,6 +173,7 @@ pub fn drop_groups(scenario: &mut Scenario) -> Vec<String> {
         Actor::ShareConsumer(it) => Some(it.group.clone()),
         Actor::Processor(it) => Some(it.name.clone()),
         Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => None,
+        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => None,
     });
     let groups: Vec<String> = groups.collect();
     let is_there = |action: &mut AdminAction| {

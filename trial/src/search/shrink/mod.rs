@@ -183,7 +183,7 @@ pub fn shrink(
     lab.go_on_until(100);
     let (strength_after, tried_after) = lab.strength(&now);
     let last = simulate(&now, now.seed.unwrap_or(seed).0, options(false));
-    now.about = about::shown(&last).or(now.about);
+    now.about = about::shown(&last, now.has_stub_faults()).or(now.about);
     tell_origin(&mut now, seed, &last);
     if let Some(origin) = now.origin.as_mut().filter(|_| tried_after > 0) {
         origin.strength = Some([strength_after as u64, tried_after as u64]);

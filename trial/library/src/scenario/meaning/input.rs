@@ -32,7 +32,7 @@ pub fn check(it: &mut Checker<'_>, actor: &Actor, of_actor: JsonLocation<'_>) {
     ];
     let framing = one_of(it, at, &framings);
     let registers = framing.map_or(matches!(sender.target, Target::Topic(_)), |it| it == "subject");
-    let has_registry = true;
+    let has_registry = it.scenario.workload.iter().any(|it| matches!(it, Actor::SchemaRegistry(_)));
     match (schema, framing) {
         (None, Some(key)) => {
             it.report_at(

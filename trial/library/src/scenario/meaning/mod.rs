@@ -24,6 +24,7 @@ mod require;
 mod second_cluster;
 mod security;
 mod servers;
+mod services;
 
 use trial_sim::scenario::node_sets::SetKind;
 
@@ -46,6 +47,7 @@ pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
         return it.problems;
     }
     servers::check(&mut it);
+    services::check_listeners(&mut it);
     security::check(&mut it);
     workload::check(&mut it);
     programs::check_whole(&mut it);

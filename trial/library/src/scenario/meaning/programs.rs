@@ -15,20 +15,7 @@ const MOST_INSTANCES: u32 = 100;
 pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     let name = &program.name;
     command(it, name, &program.run, &program.env, &program.pass_env, at);
-    let hosts = program.hosts.iter().enumerate().map(|(nth, host)| (host, at.key("hosts").nth(nth)));
-    for (host, at) in [(name, at.key("name"))].into_iter().chain(hosts) {
-        let is_name = host.len() < 60 && host.starts_with(|it: char| it.is_ascii_alphabetic());
-        if !is_name || !host.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it)) {
-            it.report_at(
-                at,
-                format!("`{host}` is no host name"),
-                "a letter, then at most 58 letters, digits, `.`, `_` and `-`",
-            );
-        } else if ["kafka", "localhost", Verify::NAME].contains(&host.as_str()) || host.starts_with("broker-")
-        {
-            it.report_at(at, format!("the host name `{host}` is taken"), "choose another");
-        }
-    }
+    host_names(it, name, &program.hosts, at);
     super::readiness::check(it, program, at);
     if program.count > MOST_INSTANCES {
         it.report_at(
@@ -81,6 +68,23 @@ pub fn check_whole(it: &mut Checker<'_>) {
             "programs have no time to become idle",
             "more than 0s",
         );
+    }
+}
+
+/// Checks the `name` and the `hosts` of a node.
+pub fn host_names(it: &mut Checker<'_>, name: &str, hosts: &[String], at: JsonLocation<'_>) {
+    let hosts = hosts.iter().enumerate().map(|(nth, host)| (host.as_str(), at.key("hosts").nth(nth)));
+    for (host, at) in [(name, at.key("name"))].into_iter().chain(hosts) {
+        let is_name = host.len() < 60 && host.starts_with(|it: char| it.is_ascii_alphabetic());
+        if !is_name || !host.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it)) {
+            it.report_at(
+                at,
+                format!("`{host}` is no host name"),
+                "a letter, then at most 58 letters, digits, `.`, `_` and `-`",
+            );
+        } else if ["kafka", "localhost", Verify::NAME].contains(&host) || host.starts_with("broker-") {
+            it.report_at(at, format!("the host name `{host}` is taken"), "choose another");
+        }
     }
 }
 

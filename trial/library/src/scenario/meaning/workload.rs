@@ -41,6 +41,9 @@ pub fn check(it: &mut Checker<'_>) {
             Actor::Admin(admin) => operations::check(it, admin, at),
             Actor::Processor(processor) => processors::check(it, processor, at),
             Actor::Program(program) => super::programs::check(it, program, at),
+            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {
+                super::services::check(it, i, at)
+            }
         }
     }
 }

@@ -70,6 +70,7 @@ fn user_of(actor: &mut Actor) -> Option<&mut Option<String>> {
         Actor::Processor(it) => Some(&mut it.user),
         Actor::ShareConsumer(it) => Some(&mut it.user),
         Actor::Program(_) => None,
+        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => None,
     }
 }
 

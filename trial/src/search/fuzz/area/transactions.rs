@@ -269,6 +269,7 @@ mod tests {
                     Actor::Producer(it) => writes |= it.transactions.is_some(),
                     Actor::Consumer(it) => reads |= it.config.contains_key("isolation.level"),
                     Actor::Admin(_) | Actor::Processor(_) | Actor::Program(_) | Actor::ShareConsumer(_) => {}
+                    Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
                 }
             }
             assert!(writes && reads, "{scenario:?}");

@@ -1,0 +1,154 @@
+//! A stand-in for an outside API: its routes, its idempotency keys, and the requests that took effect.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::http::{Headers, Request, Response};
+
+/// A request that took effect.
+#[derive(Clone, Debug)]
+pub struct ServedRequest {
+    /// Nanoseconds of the run.
+    pub at: u64,
+    pub peer: u32,
+    pub request: Request,
+    /// The faults that it met.
+    pub details: String,
+}
+
+pub struct Route {
+    /// `None` matches every method.
+    pub method: Option<String>,
+    /// `*` stands for one segment, and at the end for all further ones.
+    pub path: String,
+    pub status: u16,
+    pub headers: Headers,
+    /// JSON, or a string with any text.
+    pub body: Value,
+    /// Whether a request changes anything. Default: with 2xx, unless its method is safe.
+    pub effect: Option<bool>,
+}
+
+/// What a stub has done with a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Handling {
+    TookEffect,
+    NoEffect,
+    NoRoute,
+    /// Its idempotency key is known: it gets the first response again.
+    Replayed,
+    /// 409: the first request with its key has no response yet.
+    KeyInUse,
+    /// 422: the first request with its key was another one.
+    KeyMismatch,
+}
+
+pub struct Stub {
+    /// In the order in which they took effect.
+    pub served: Vec<ServedRequest>,
+    routes: Vec<Route>,
+    idempotency_header: String,
+    keys: BTreeMap<String, FirstUse>,
+    requests: u64,
+}
+
+/// The request that has taken an idempotency key.
+struct FirstUse {
+    /// Its index in `served`.
+    index: usize,
+    response: Response,
+    responds_at: u64,
+}
+
+impl Stub {
+    /// The first route that matches applies.
+    pub fn new(routes: Vec<Route>, idempotency_header: String) -> Stub {
+        Stub { served: Vec::new(), routes, idempotency_header, keys: BTreeMap::new(), requests: 0 }
+    }
+
+    pub fn handle(&mut self, new: ServedRequest, responds_at: u64) -> (Response, Handling) {
+        let request = &new.request;
+        let Some(route) = self.routes.iter().find(|it| it.matches(request)) else {
+            return (error(404, "the stub has no such route"), Handling::NoRoute);
+        };
+        self.requests += 1;
+        let response = route.response(request, self.requests);
+        let is_safe = matches!(&*request.method, "GET" | "HEAD" | "OPTIONS");
+        if !route.effect.unwrap_or(!is_safe && route.status < 300) {
+            return (response, Handling::NoEffect);
+        }
+        if let Some(key) = request.header(&self.idempotency_header).filter(|it| !it.is_empty()) {
+            if let Some(first) = self.keys.get(key) {
+                return self.repeat(first, &new);
+            }
+            let first = FirstUse { index: self.served.len(), response: response.clone(), responds_at };
+            self.keys.insert(key.into(), first);
+        }
+        self.served.push(new);
+        (response, Handling::TookEffect)
+    }
+
+    fn repeat(&self, first: &FirstUse, new: &ServedRequest) -> (Response, Handling) {
+        let (old, request) = (&self.served[first.index].request, &new.request);
+        // The order of the fields may differ from one process to the next.
+        let has_same_body =
+            old.body == request.body || json_of(old).is_some_and(|it| Some(it) == json_of(request));
+        if !has_same_body || (&old.method, &old.target) != (&request.method, &request.target) {
+            return (error(422, "this idempotency key was used for another request"), Handling::KeyMismatch);
+        }
+        if new.at < first.responds_at {
+            return (error(409, "a request with this idempotency key is in progress"), Handling::KeyInUse);
+        }
+        let mut response = first.response.clone();
+        response.headers.push(("Idempotent-Replayed".into(), "true".into()));
+        (response, Handling::Replayed)
+    }
+}
+
+impl Route {
+    fn matches(&self, request: &Request) -> bool {
+        let mut segments = request.path().split('/');
+        self.method.as_ref().is_none_or(|it| *it == request.method)
+            && self
+                .path
+                .split('/')
+                .all(|wanted| segments.next().is_some_and(|it| wanted == "*" || wanted == it))
+            && (self.path.ends_with('*') || segments.next().is_none())
+    }
+
+    fn response(&self, request: &Request, sequence: u64) -> Response {
+        let mut body = self.body.clone();
+        fill(&mut body, &json_of(request).unwrap_or_default(), sequence);
+        let text = body.as_str().map_or_else(|| body.to_string(), String::from);
+        let kind =
+            if serde_json::from_str::<Value>(&text).is_ok() { "application/json" } else { "text/plain" };
+        let mut response = Response { status: self.status, headers: self.headers.clone(), body: text.into() };
+        if response.header("content-type").is_none() {
+            response.headers.push(("Content-Type".into(), kind.into()));
+        }
+        response
+    }
+}
+
+/// A response with an error as JSON.
+pub fn error(status: u16, message: &str) -> Response {
+    Response::new(status, "application/json", json!({ "error": { "message": message } }).to_string())
+}
+
+fn json_of(request: &Request) -> Option<Value> {
+    serde_json::from_slice(&request.body).ok()
+}
+
+/// Replaces `{seq}` in strings, and each string `{/field}` by that field of the request.
+fn fill(value: &mut Value, request: &Value, sequence: u64) {
+    match value {
+        Value::String(text) if text.starts_with("{/") && text.ends_with('}') => {
+            *value = request.pointer(&text[1..text.len() - 1]).cloned().unwrap_or_default();
+        }
+        Value::String(text) => *text = text.replace("{seq}", &sequence.to_string()),
+        Value::Array(all) => all.iter_mut().for_each(|it| fill(it, request, sequence)),
+        Value::Object(all) => all.values_mut().for_each(|it| fill(it, request, sequence)),
+        _ => {}
+    }
+}

@@ -1,0 +1,245 @@
+//! The built-in nodes that speak HTTP. They are state machines without a process, and use the programs' network.
+//!
+//! - `client`: the load of an `http_client`.
+//! - `server`: the connections of a stub or a schema registry.
+//! - `stub`: the faults of a stub.
+//! - `https`: its TLS.
+
+mod client;
+mod server;
+mod stub;
+pub mod https;
+
+use std::ops::Range;
+
+use trial_model::{
+    command::NodeCommand,
+    event::HaltReason,
+    machine::{DisconnectReason, Effects, Input, Outgoing},
+    printable::printable,
+    time::{Instant, Now},
+    units::NodeId,
+};
+use trial_services::{client::SentRequest, registry::Registry, stub::ServedRequest};
+
+use self::{
+    client::LoadClient,
+    server::{Handler, HttpServer},
+    stub::FaultyStub,
+};
+use super::addresses::Addresses;
+use crate::{
+    scenario::{Scenario, file::Actor, values::Span},
+    trace::InputKind,
+    world::{
+        NodeIndex, ProgramOutcome, World,
+        inputs::Inputs,
+        network::{Arrival, Network, Segment, StreamEnd},
+    },
+};
+
+pub struct Services {
+    all: Vec<Service>,
+    chaos: Span,
+}
+
+struct Service {
+    node: NodeId,
+    name: String,
+    role: ServiceRole,
+    /// What its machine has received, and it has not read yet.
+    unread: Vec<Arrival>,
+}
+
+enum ServiceRole {
+    Client(Box<LoadClient>),
+    Server(Box<HttpServer>),
+}
+
+/// What a service needs of the world during a step. Its timers use the world's time.
+struct ServiceStep<'a> {
+    node: NodeId,
+    now: Instant,
+    clock: Now,
+    /// Empty while the stack starts.
+    chaos: Range<Instant>,
+    network: &'a mut Network,
+    effects: &'a mut Effects,
+}
+
+impl Services {
+    pub fn new(
+        scenario: &Scenario,
+        seed: u64,
+        addresses: &Addresses,
+        inputs: &Inputs,
+    ) -> Result<Services, String> {
+        let server = |port, certified, handler| {
+            ServiceRole::Server(Box::new(HttpServer::new(port, certified, handler)))
+        };
+        let mut all = Vec::new();
+        for client in scenario.clients() {
+            let role = match &scenario.workload[client.actor] {
+                Actor::HttpClient(it) => {
+                    let load = LoadClient::new(it, seed, addresses, inputs.of(client.actor));
+                    ServiceRole::Client(Box::new(
+                        load.map_err(|why| format!("{} cannot send: {why}", it.name))?,
+                    ))
+                }
+                Actor::HttpStub(it) => {
+                    let (port, certified) =
+                        if it.https { (443, Some(scenario.host_names(&client))) } else { (80, None) };
+                    server(
+                        it.port.unwrap_or(port),
+                        certified,
+                        Handler::Stub(Box::new(FaultyStub::new(it, seed))),
+                    )
+                }
+                Actor::SchemaRegistry(it) => {
+                    server(it.port.unwrap_or(8081), None, Handler::Registry(inputs.registry.clone()))
+                }
+                _ => continue,
+            };
+            all.push(Service { node: client.id, name: client.name, role, unread: Vec::new() });
+        }
+        Ok(Services { all, chaos: scenario.phases.chaos })
+    }
+
+    pub fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.all.iter().map(|it| it.node)
+    }
+
+    /// The requests of an `http_client`.
+    pub fn sent_by(&self, name: &str) -> Option<(NodeId, &[SentRequest])> {
+        let it = self.all.iter().find(|it| it.name == name)?;
+        if let ServiceRole::Client(load) = &it.role { Some((it.node, &load.client.sent)) } else { None }
+    }
+
+    /// The requests that took effect at an `http_stub`.
+    pub fn served_by(&self, name: &str) -> Option<(NodeId, &[ServedRequest])> {
+        let it = self.all.iter().find(|it| it.name == name)?;
+        if let Handler::Stub(faulty) = it.handler()? { Some((it.node, &faulty.stub.served)) } else { None }
+    }
+
+    pub fn registry(&self) -> Option<&Registry> {
+        self.all.iter().find_map(|it| if let Handler::Registry(it) = it.handler()? { Some(it) } else { None })
+    }
+
+    /// Until when requests are in flight. A request that only repeats an earlier one, as a health check does, is left out.
+    pub fn busy_until(&self) -> Instant {
+        let all = self.all.iter().map(|it| match &it.role {
+            ServiceRole::Client(it) => it.busy_until(),
+            ServiceRole::Server(it) => it.busy_until,
+        });
+        all.max().unwrap_or(Instant::ZERO)
+    }
+
+    /// Does the work of the kernel, which goes on while the service is paused.
+    pub fn arrive(&mut self, now: Instant, arrival: Arrival, network: &mut Network) {
+        let Arrival { to: node, from: peer, end, .. } = arrival;
+        let Some(service) = self.of(node) else { return };
+        match (&arrival.segment, end) {
+            (Segment::WantsAck(sent), _) => network.send_segment(now, node, peer, end, Segment::Ack(*sent)),
+            (Segment::Knock { to, .. }, StreamEnd::Server(connection)) => {
+                if let ServiceRole::Server(server) = &mut service.role
+                    && server.accept(connection, *to)
+                {
+                    network.send_segment(now, node, peer, end, Segment::Opened);
+                } else {
+                    network.send(now, node, Outgoing::Close { connection });
+                }
+            }
+            _ => service.unread.push(arrival),
+        }
+    }
+
+    /// A fault has ended a node. It keeps its records and schemas.
+    pub fn crash(&mut self, now: Instant, node: NodeId) {
+        let Some(service) = self.of(node) else { return };
+        service.unread.clear();
+        match &mut service.role {
+            ServiceRole::Client(it) => it.client.crash(now.0),
+            ServiceRole::Server(it) => it.crash(),
+        }
+    }
+
+    /// Adds a line for each service to the report, and what went wrong.
+    pub fn report(&self, outcome: &mut ProgramOutcome) {
+        for Service { name, role, .. } in &self.all {
+            let lines = match role {
+                ServiceRole::Client(it) => {
+                    outcome.without_load = outcome.without_load.take().or_else(|| it.why_untested());
+                    it.lines()
+                }
+                ServiceRole::Server(it) => it.lines(),
+            };
+            outcome.notes.extend(lines.iter().map(|line| format!("{name}: {}", printable(line))));
+        }
+    }
+
+    fn of(&mut self, node: NodeId) -> Option<&mut Service> {
+        self.all.iter_mut().find(|it| it.node == node)
+    }
+}
+
+impl Service {
+    fn handler(&self) -> Option<&Handler> {
+        if let ServiceRole::Server(it) = &self.role { Some(&it.handler) } else { None }
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        match &self.role {
+            _ if !self.unread.is_empty() => Some(Instant::ZERO),
+            ServiceRole::Client(it) => it.deadline(),
+            ServiceRole::Server(it) => it.deadline(),
+        }
+    }
+
+    fn step(&mut self, input: Input, step: &mut ServiceStep<'_>) -> Result<(), String> {
+        match input {
+            Input::Told(command) if *command == NodeCommand::Shutdown => {
+                step.effects.halt = Some(HaltReason::Shutdown)
+            }
+            // A deadline follows all other inputs. So no channel is used again before the end of its connection is read.
+            Input::Disconnected { peer, channel, why } => self.lose(peer, StreamEnd::Client(channel), why),
+            Input::Start | Input::Deadline => match (&mut self.role, std::mem::take(&mut self.unread)) {
+                (ServiceRole::Client(it), unread) => {
+                    it.step(unread, step).map_err(|why| format!("{} cannot send: {why}", self.name))?
+                }
+                (ServiceRole::Server(it), unread) => it.step(unread, step),
+            },
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn lose(&mut self, from: NodeId, end: StreamEnd, why: DisconnectReason) {
+        self.unread.push(Arrival { to: self.node, from, end, segment: Segment::Ends(why) });
+    }
+}
+
+impl World {
+    pub(super) fn step_service(&mut self, services: &mut Services, index: NodeIndex) {
+        let (node, now, mut effects) = (self.slots[index].id, self.now, Effects::new());
+        let chaos = self.director.stack_ready().map_or(now..now, |ready| ready..ready + services.chaos.0);
+        let Some(service) = services.of(node) else { return };
+        let local = self.slots[index].clock.now(now).monotonic;
+        let on_own_clock = |due: Instant| local + due.max(now).since(now);
+        while !self.ended
+            && let Some((clock, input)) = self.take_input(index, || service.deadline().map(on_own_clock))
+        {
+            let kind = InputKind::from(&input);
+            self.note_input(index, &input);
+            let (chaos, network) = (chaos.clone(), &mut self.network);
+            let result = service
+                .step(input, &mut ServiceStep { node, now, clock, chaos, network, effects: &mut effects });
+            let halts = effects.halt.is_some();
+            self.record_step(index, kind, &mut effects, None);
+            self.perform(index, &mut effects);
+            result.err().into_iter().for_each(|why| self.give_up_programs(None, why));
+            if halts {
+                return services.crash(now, node);
+            }
+        }
+    }
+}

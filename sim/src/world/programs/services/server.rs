@@ -1,0 +1,265 @@
+//! The connections of a stub or a schema registry. Each has one request in progress at a time.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use trial_model::{
+    event::Event,
+    machine::{ConnectionId, Outgoing},
+    printable::printable,
+    time::Instant,
+};
+use trial_services::{
+    http::{CONTINUE, Parser, Request, Response},
+    registry::Registry,
+};
+
+use super::{
+    ServiceStep,
+    https::TlsSession,
+    stub::{FaultyStub, RequestFate},
+};
+use crate::{
+    words::grouped,
+    world::network::{Arrival, Segment, StreamEnd, client_of},
+};
+
+/// The time from a request to its response, unless the scenario says otherwise.
+pub const LATENCY: Duration = Duration::from_millis(1);
+/// So many different troubles of a server are reported.
+const MOST_TROUBLES: usize = 4;
+
+pub enum Handler {
+    Stub(Box<FaultyStub>),
+    Registry(Registry),
+}
+
+pub struct HttpServer {
+    pub handler: Handler,
+    pub busy_until: Instant,
+    port: u16,
+    /// The names in its certificate, with HTTPS.
+    certified: Option<Vec<String>>,
+    connections: BTreeMap<ConnectionId, ServerConnection>,
+    /// By the time of their next step. They go on when their client has gone.
+    in_progress: BTreeMap<(Instant, ConnectionId), (Request, Progress)>,
+    /// The target and the body of each request so far, hashed.
+    seen: BTreeSet<[u8; 32]>,
+    requests: u64,
+    troubles: Vec<String>,
+}
+
+#[derive(Default)]
+struct ServerConnection {
+    tls: Option<TlsSession>,
+    parser: Parser,
+    is_busy: bool,
+    /// Whether the client sends no more.
+    is_finished: bool,
+}
+
+enum Progress {
+    Received(RequestFate),
+    /// `None` resets the connection.
+    Handled(Option<Response>),
+}
+
+/// `1 request`, `2 requests`.
+pub fn requests(count: u64) -> String {
+    format!("{} request{}", grouped(count), if count == 1 { "" } else { "s" })
+}
+
+impl HttpServer {
+    pub fn new(port: u16, certified: Option<Vec<String>>, handler: Handler) -> HttpServer {
+        let (connections, in_progress, seen, troubles) = Default::default();
+        HttpServer {
+            handler,
+            busy_until: Instant::ZERO,
+            port,
+            certified,
+            connections,
+            in_progress,
+            seen,
+            requests: 0,
+            troubles,
+        }
+    }
+
+    /// Returns whether it takes a connection to this port.
+    pub fn accept(&mut self, connection: ConnectionId, port: u16) -> bool {
+        let protocol = if self.certified.is_some() { "HTTPS" } else { "plain HTTP" };
+        let tls = match port == self.port {
+            true => self.certified.as_deref().map(TlsSession::new).transpose(),
+            false => Err(format!(
+                "refused a connection to port {port}: it speaks {protocol} on port {}",
+                self.port
+            )),
+        };
+        match tls {
+            Ok(tls) => {
+                drop(self.connections.insert(connection, ServerConnection { tls, ..Default::default() }))
+            }
+            Err(why) => self.note(why),
+        }
+        self.connections.contains_key(&connection)
+    }
+
+    pub fn crash(&mut self) {
+        self.connections.clear();
+        self.in_progress.clear();
+    }
+
+    pub fn deadline(&self) -> Option<Instant> {
+        self.in_progress.keys().next().map(|it| it.0)
+    }
+
+    pub fn step(&mut self, unread: Vec<Arrival>, step: &mut ServiceStep<'_>) {
+        for Arrival { end, segment, .. } in unread {
+            let StreamEnd::Server(id) = end else { continue };
+            match (segment, self.connections.get_mut(&id)) {
+                (Segment::Bytes(bytes), _) => self.receive(id, &bytes, step),
+                (Segment::Finished, Some(it)) => it.is_finished = true,
+                (Segment::Ends(_), _) => drop(self.connections.remove(&id)),
+                _ => {}
+            }
+            self.read(id, step);
+        }
+        while let Some(first) = self.in_progress.first_entry().filter(|it| it.key().0 <= step.now) {
+            match first.remove_entry() {
+                ((_, id), (request, Progress::Received(fate))) => self.handle(id, request, &fate, step),
+                ((_, id), (request, Progress::Handled(response))) => {
+                    self.respond(id, &request, response, step)
+                }
+            }
+        }
+    }
+
+    /// Its totals, and its troubles.
+    pub fn lines(&self) -> Vec<String> {
+        let totals = match &self.handler {
+            Handler::Stub(it) => it.totals(),
+            Handler::Registry(it) => match (1..).take_while(|id| it.schema(*id).is_some()).count() {
+                1 => ", 1 schema".into(),
+                count => format!(", {count} schemas"),
+            },
+        };
+        let is_plain_stub = matches!(self.handler, Handler::Stub(_)) && self.certified.is_none();
+        let advice = (is_plain_stub && !self.troubles.is_empty())
+            .then(|| r#"a stub has the keys "port" and "https""#.into());
+        [requests(self.requests) + &totals].into_iter().chain(self.troubles.clone()).chain(advice).collect()
+    }
+
+    fn receive(&mut self, id: ConnectionId, bytes: &[u8], step: &mut ServiceStep<'_>) {
+        let Some(ServerConnection { tls, parser, .. }) = self.connections.get_mut(&id) else { return };
+        match tls.as_mut().map(|it| it.decrypt(bytes)) {
+            None => parser.push(bytes),
+            Some(Ok(plain)) => {
+                parser.push(&plain);
+                self.send(id, Vec::new(), step);
+            }
+            Some(Err(why)) => {
+                self.close(id, step);
+                self.note(why);
+            }
+        }
+    }
+
+    fn read(&mut self, id: ConnectionId, step: &mut ServiceStep<'_>) {
+        let Some(connection) = self.connections.get_mut(&id).filter(|it| !it.is_busy) else { return };
+        match connection.parser.request() {
+            Ok(Some(request)) => {
+                connection.is_busy = true;
+                self.begin(id, request, step);
+            }
+            Ok(None) if connection.is_finished => self.close(id, step),
+            Ok(None) if connection.parser.take_continue() => self.send(id, CONTINUE.into(), step),
+            Ok(None) => {}
+            Err(error) => {
+                self.send(id, error.to_bytes(), step);
+                self.close(id, step);
+                self.note(format!("cannot read a request: {error}"));
+                step.effects.note(served(id, "a bad request", Some(error.status), &error.why));
+            }
+        }
+    }
+
+    fn begin(&mut self, id: ConnectionId, request: Request, step: &ServiceStep<'_>) {
+        let fate = match &mut self.handler {
+            Handler::Stub(it) => it.draw(step.chaos.contains(&step.now)),
+            Handler::Registry(_) => RequestFate { after: LATENCY, ..RequestFate::default() },
+        };
+        let hash = blake3::Hasher::new().update(request.target.as_bytes()).update(&request.body).finalize();
+        if self.seen.insert(hash.into()) || step.now < step.chaos.end {
+            self.busy_until = self.busy_until.max(step.now + fate.before + fate.after);
+        }
+        self.requests += 1;
+        self.in_progress.insert((step.now + fate.before, id), (request, Progress::Received(fate)));
+    }
+
+    fn handle(&mut self, id: ConnectionId, request: Request, fate: &RequestFate, step: &mut ServiceStep<'_>) {
+        let (response, details, troubles) = match &mut self.handler {
+            Handler::Stub(it) => {
+                let (response, details) = it.handle(step.now, client_of(id), &request, fate);
+                (response, details, Vec::new())
+            }
+            Handler::Registry(it) => {
+                let (response, notes) = (it.handle(&request), it.take_notes());
+                (Some(response), notes.join("; "), notes)
+            }
+        };
+        let is_trouble = |note: &String| note.starts_with("not ") || note.starts_with("rejected");
+        troubles.into_iter().filter(is_trouble).for_each(|it| self.note(it));
+        let line = format!("{} {:.200}", request.method, request.target);
+        step.effects.note(served(id, &line, response.as_ref().map(|it| it.status), &details));
+        self.in_progress.insert((step.now + fate.after, id), (request, Progress::Handled(response)));
+    }
+
+    fn respond(
+        &mut self,
+        id: ConnectionId,
+        request: &Request,
+        response: Option<Response>,
+        step: &mut ServiceStep<'_>,
+    ) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        connection.is_busy = false;
+        let Some(response) = response else {
+            self.connections.remove(&id);
+            return step.network.abort(step.now, step.node, client_of(id), StreamEnd::Server(id));
+        };
+        self.send(id, response.to_bytes(request), step);
+        if request.closes() || response.closes() { self.close(id, step) } else { self.read(id, step) }
+    }
+
+    fn send(&mut self, id: ConnectionId, plain: Vec<u8>, step: &mut ServiceStep<'_>) {
+        let bytes = self.tls(id).map(|it| it.encrypt(&plain)).unwrap_or(plain);
+        if !bytes.is_empty() {
+            let segment = Segment::Bytes(bytes.into());
+            step.network.send_segment(step.now, step.node, client_of(id), StreamEnd::Server(id), segment);
+        }
+    }
+
+    fn tls(&mut self, id: ConnectionId) -> Option<&mut TlsSession> {
+        self.connections.get_mut(&id)?.tls.as_mut()
+    }
+
+    fn close(&mut self, connection: ConnectionId, step: &mut ServiceStep<'_>) {
+        self.tls(connection).into_iter().for_each(TlsSession::close);
+        self.send(connection, Vec::new(), step);
+        self.connections.remove(&connection);
+        step.network.send(step.now, step.node, Outgoing::Close { connection });
+    }
+
+    fn note(&mut self, trouble: String) {
+        if self.troubles.len() < MOST_TROUBLES && !self.troubles.contains(&trouble) {
+            self.troubles.push(trouble);
+        }
+    }
+}
+
+fn served(id: ConnectionId, request: &str, status: Option<u16>, details: &str) -> Event {
+    let [request, details] = [request, details].map(|it| printable(it).into());
+    Event::HttpServed { peer: client_of(id), request, status, details }
+}

@@ -1,0 +1,162 @@
+//! The latency and the faults of an `http_stub`, drawn from the seed.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use trial_model::{rng::Rng, time::Instant, units::NodeId};
+use trial_services::{
+    client::excerpt,
+    http::{Request, Response},
+    stub::{Handling, Route, ServedRequest, Stub, error},
+};
+
+use super::server::LATENCY;
+use crate::{
+    scenario::{
+        services::{HttpStub, StubMoment, StubRoute},
+        values::{Chance, Span, Spread},
+    },
+    words::grouped,
+    world::latency::Latency,
+};
+
+pub struct FaultyStub {
+    pub stub: Stub,
+    config: HttpStub,
+    rng: Rng,
+    handled: BTreeMap<Handling, u64>,
+    delayed: u64,
+    failed: u64,
+    /// The first request that no route has matched.
+    unrouted: Option<String>,
+}
+
+/// What will happen to a request.
+#[derive(Default)]
+pub struct RequestFate {
+    /// The time until it is handled.
+    pub before: Duration,
+    /// The time from then to its response.
+    pub after: Duration,
+    pub fails: Option<StubMoment>,
+    /// Its faults in words.
+    pub faults: Vec<String>,
+}
+
+impl FaultyStub {
+    pub fn new(config: &HttpStub, seed: u64) -> FaultyStub {
+        let (status, body) = (config.status, config.body.clone());
+        let has_default = config.routes.is_empty() || status.is_some() || body.is_some();
+        let default =
+            has_default.then(|| StubRoute { path: "*".into(), status, body, ..StubRoute::default() });
+        let routes = config.routes.iter().cloned().chain(default).map(|it| Route {
+            method: it.method,
+            path: it.path,
+            status: it.status.unwrap_or(200),
+            headers: it.headers.into_iter().collect(),
+            body: it.body.unwrap_or_else(|| "{}".into()),
+            effect: it.effect,
+        });
+        let header = config.idempotency_header.as_deref().unwrap_or("Idempotency-Key");
+        FaultyStub {
+            stub: Stub::new(routes.collect(), header.into()),
+            config: config.clone(),
+            rng: Rng::named(seed, &format!("stub/{}", config.name)),
+            handled: BTreeMap::new(),
+            delayed: 0,
+            failed: 0,
+            unrouted: None,
+        }
+    }
+
+    pub fn draw(&mut self, is_chaos: bool) -> RequestFate {
+        let HttpStub { latency, slow, fails, .. } = self.config;
+        let mut fate =
+            RequestFate { after: latency.map_or(LATENCY, |it| self.duration(it)), ..RequestFate::default() };
+        if let Some(slow) = slow.filter(|_| is_chaos)
+            && let Some(moment) = self.moment(slow.chance, slow.when)
+        {
+            let by = Span::millis(self.duration(slow.by).as_millis() as u64);
+            let (time, what) = match moment {
+                StubMoment::Before => (&mut fate.before, "request"),
+                StubMoment::After => (&mut fate.after, "response"),
+            };
+            *time += by.0;
+            fate.faults.push(format!("`slow` delayed the {what} by {by}"));
+            self.delayed += 1;
+        }
+        if let Some(fails) = fails.filter(|_| is_chaos)
+            && let Some(moment) = self.moment(fails.chance, fails.when)
+        {
+            fate.fails = Some(moment);
+            fate.faults.push(match self.failure() {
+                Some(response) => format!("`fails` responded with {}", response.status),
+                None => "`fails` reset the connection".into(),
+            });
+            self.failed += 1;
+        }
+        fate
+    }
+
+    /// The response, or `None` for a reset; and the details for the event.
+    pub fn handle(
+        &mut self,
+        now: Instant,
+        peer: NodeId,
+        request: &Request,
+        fate: &RequestFate,
+    ) -> (Option<Response>, String) {
+        let (mut response, mut handling) = (self.failure(), Handling::NoEffect);
+        if fate.fails != Some(StubMoment::Before) {
+            let new = ServedRequest {
+                at: now.0,
+                peer: peer.0,
+                request: request.clone(),
+                details: fate.faults.join(", "),
+            };
+            let handled = self.stub.handle(new, (now + fate.after).0);
+            handling = handled.1;
+            response = if fate.fails.is_none() { Some(handled.0) } else { response };
+        }
+        if handling == Handling::NoRoute {
+            self.unrouted.get_or_insert_with(|| format!("{} {:.100}", request.method, request.path()));
+        }
+        *self.handled.entry(handling).or_default() += 1;
+        let body = (!request.body.is_empty()).then(|| format!("body {}", excerpt(&request.body)));
+        let details = [words(handling).into()].into_iter().chain(fate.faults.clone()).chain(body);
+        (response, Vec::from_iter(details).join(", "))
+    }
+
+    /// What follows the number of requests in the report.
+    pub fn totals(&self) -> String {
+        let handled =
+            self.handled.iter().filter(|it| *it.0 != Handling::NoEffect).map(|it| (*it.1, words(*it.0)));
+        let all = handled.chain([(self.delayed, "delayed by `slow`"), (self.failed, "hit by `fails`")]);
+        let all = all.filter(|it| it.0 > 0).map(|(count, what)| format!(", {} {what}", grouped(count)));
+        all.chain(self.unrouted.iter().map(|it| format!("; add a route for {it}"))).collect()
+    }
+
+    fn failure(&self) -> Option<Response> {
+        let fails = self.config.fails.filter(|it| !it.reset)?;
+        Some(error(fails.status.unwrap_or(500), "a simulated failure"))
+    }
+
+    fn duration(&mut self, it: Spread) -> Duration {
+        Latency::new(it.min.0, it.mean.0, it.max.0).draw(&mut self.rng)
+    }
+
+    fn moment(&mut self, chance: Chance, when: Option<StubMoment>) -> Option<StubMoment> {
+        let drawn = self.rng.pick(&[StubMoment::Before, StubMoment::After]).copied();
+        when.or(drawn).filter(|_| self.rng.chance(chance.0))
+    }
+}
+
+fn words(handling: Handling) -> &'static str {
+    match handling {
+        Handling::TookEffect => "took effect",
+        Handling::NoEffect => "had no effect",
+        Handling::NoRoute => "matched no route",
+        Handling::Replayed => "repeated an idempotency key",
+        Handling::KeyInUse => "repeated an idempotency key in progress",
+        Handling::KeyMismatch => "reused an idempotency key for another request",
+    }
+}
