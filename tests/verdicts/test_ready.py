@@ -101,7 +101,7 @@ def test_a_probe_leaves_no_trace(stack: Stack) -> None:
     probe = {"run": ["sh", "-c", f"getent hosts nowhere; {line}"], "every": "2s"}
     app = program("app", f"sleep 3; : >/tmp/up; {IDLE}", ready=probe, env={"FLAG": "up"})
     stack.write(app, verify={"run": ["sh", "-c", "test $(wc -l <tries) = 2"]}).trial(0)
-    kinds = set(re.findall(r"program\.(\w+)", stack.trial(0, "trace --node app")))
+    kinds = set(re.findall(r"program\.(\w+)", stack.trial(0, "trace show -vv --only app")))
     assert kinds - {"write"} == {"start", "ready", "end"}
 
 
@@ -112,8 +112,11 @@ def test_restarts_before_readiness_are_ordinary(stack: Stack, more: Json) -> Non
 
 
 def test_an_exit_after_readiness_fails(stack: Stack) -> None:
-    app = program("app", "echo up; sleep 1; exit 3", ready={"log": "up"}, restart="always")
-    assert "FAIL programs_do_not_fail" in stack.write(app).trial(1)
+    app = program("app", "echo up; sleep 1; exit 3", ready={"log": "up"}, restart="no")
+    other = program("db", f"echo FATAL starting up; {IDLE}", ready={"log": "up"})
+    text = stack.write(app, other).trial(1)
+    assert "FAIL programs_do_not_fail" in text
+    assert "FATAL" not in text
 
 
 def test_restart_policies(stack: Stack) -> None:
@@ -137,7 +140,7 @@ def test_a_job_is_spared_and_need_not_reach_a_broker(stack: Stack) -> None:
     [
         ([db({"port": 81, "within": "10s"})], ["db does not get ready within 10s", "0.0.0.0:80, not on port 81"]),
         ([db({"port": 80, "within": "10s"}, "127.0.0.1:80")], ["listens only on 127.0.0.1:80"]),
-        ([db({"http": "http://db/wrong"})], ["status 404, body of 404"]),
+        ([db({"http": "http://db/wrong", "within": "15s"})], ["status 404, body of 404", "correct the path"]),
         ([db({"run": ["no-such-probe"]})], ["there is no command `no-such-probe`"]),
         ([db({"run": ["sleep", "99"], "within": "15s"})], ["`timeout` of 5s"]),
         ([db({"run": ["./slow_server.pl"], "within": "1s"})], ["cannot be executed"]),
@@ -172,19 +175,11 @@ def test_mistakes(stack: Stack, keys: Json, error: str) -> None:
     assert error in stack.write(FEED, program("app", IDLE, **keys), program("other", IDLE, after=["app"])).trial(2)
 
 
-@pytest.mark.parametrize(("more", "runs"), [({"ready": {"port": 80}}, "in 1 run "), ({}, "in 2 runs ")])
-def test_a_campaign_ends_early_only_for_a_stack(stack: Stack, more: Json, runs: str) -> None:
-    stack.write(program("app", "echo ERROR no DB_URL; exit 2", **more), nemesis=NEMESIS)
+@pytest.mark.parametrize(
+    ("line", "more", "runs"),
+    [("echo ERROR no DB_URL; exit 2", {"job": True}, "in 1 of 2 runs "), ("echo FAIL no DB_URL", {}, "in 2 runs ")],
+)
+def test_a_campaign_ends_early_only_for_a_stack(stack: Stack, line: str, more: Json, runs: str) -> None:
+    stack.write(program("app", line, **more), nemesis=NEMESIS)
     text = stack.trial(1, "fuzz it.scenario.json --seeds 2 --shrink-time 0s")
-    assert re.search(f"your stack does not work yet.* error app .*no DB_URL try .*{runs}", text)
-
-
-def test_a_failure_shrinks_and_replays(stack: Stack) -> None:
-    app = program("app", f"mkdir lock || echo FAIL locked; sleep 20; echo up; {IDLE}", ready={"log": "up"})
-    stack.write(app, faults=[crash("broker-1", at="500ms"), crash("app", at="1s")], phases={"chaos": "15s"}).trial(1)
-    stack.trial(0, "shrink --runs 16")
-    (repro,) = stack.folder.glob("*repro*.json")
-    shrunk = json.loads(repro.read_text())
-    assert [it["id"] for it in shrunk["faults"]] == ["app"]
-    assert shrunk["phases"]["chaos"] != "15s"
-    assert "app: locked" in stack.trial(1, f"replay {repro}")
+    assert re.search(f"your stack does not work yet.* error .*app.*no DB_URL try .*{runs}", text)

@@ -99,7 +99,7 @@ fn usual_step(failure: &Failure) -> Option<&'static str> {
         // The headline has the advice.
         (Failure::Crashed(_) | Failure::Differs(_), _) | (_, "programs_can_run") => return None,
         (_, "programs_do_not_fail") => {
-            "check that it can read the input. If it only starts too early, give the programs `ready` and `after`"
+            "check its `env`, and that it can read the input. If it only starts too early, give the programs `ready` and `after`"
         }
         (_, check) if crate::explain::is_requirement(check) => {
             "check the programs' settings, and whether the scenario should require this"

@@ -274,6 +274,10 @@ fn human(shrunk: &Shrunk, path: Option<&Path>) -> String {
     ];
     let figures = figures.map(|(what, change)| format!("{what}  {change}"));
     out.push_str(&format!("  {}\n", figures.join("     ")));
+    let trigger = |it: &crate::scenario::file::Fault| match it.when.at {
+        Some(_) if after.waits_for_stack() => format!("{} after readiness", trigger(it)),
+        _ => trigger(it),
+    };
     for fault in &after.faults {
         let was = before.faults.iter().find(|other| other.id == fault.id);
         let was = was.map(trigger).unwrap_or_default();

@@ -53,6 +53,8 @@ pub struct ProcessRecord {
 pub(crate) struct ProgramOutput {
     /// The processes of each program with their last lines, without empty ones.
     processes: BTreeMap<NodeId, Vec<(ProcessRecord, Vec<PrintedLine>)>>,
+    /// When each program has passed its probe.
+    ready: BTreeMap<NodeId, Instant>,
     /// The statuses with which programs have ended after SIGTERM.
     shutdowns: BTreeSet<(NodeId, i32)>,
 }
@@ -78,6 +80,7 @@ impl ProgramOutput {
                 }
                 lines.push(PrintedLine { at, text: line.clone() });
             }
+            Event::ProgramReady { .. } if process.ended.is_none() => _ = self.ready.insert(node, at),
             Event::ProgramEnded { status, asked: true } => {
                 process.ended = Some((at, ProcessEnd::Shutdown(*status)));
                 self.shutdowns.extend((node != VERIFY).then_some((node, *status)));
@@ -107,8 +110,14 @@ impl ProgramOutput {
     pub fn processes(&self, context: &ProgramContext) -> Vec<ProcessRecord> {
         let reader = FailureReader::new(context);
         let all = self.processes.values().flatten();
-        all.map(|(process, lines)| ProcessRecord { errors: reader.errors(lines), ..process.clone() })
-            .collect()
+        all.map(|(process, lines)| {
+            // A server may log an error for each probe, as PostgreSQL does for `pg_isready`.
+            let has_exited = matches!(process.ended, Some((_, ProcessEnd::Exit(_))));
+            let ready = self.ready.get(&process.node).filter(|_| !has_exited);
+            let first = lines.partition_point(|it| Some(&it.at) <= ready);
+            ProcessRecord { errors: reader.errors(&lines[first..]), ..process.clone() }
+        })
+        .collect()
     }
 
     pub fn last_error(&self, node: NodeId) -> Option<&str> {

@@ -49,7 +49,10 @@ impl Probe {
         match &self.ready {
             Ready { port: Some(port), .. } => format!("it listens on port {port}"),
             Ready { http: Some(url), .. } => format!("GET {url} succeeds"),
-            Ready { run: Some(run), .. } => format!("`{}` succeeds", run.join(" ")),
+            Ready { run: Some(run), .. } => {
+                let quoted = |it: &String| if it.contains(' ') { format!("{it:?}") } else { it.clone() };
+                format!("`{}` succeeds", run.iter().map(quoted).collect::<Vec<_>>().join(" "))
+            }
             Ready { log, .. } => format!("it prints `{}`", log.as_deref().unwrap_or_default()),
         }
     }
@@ -152,7 +155,7 @@ fn result_of(output: &ExecOutput) -> Result<(), String> {
     let how = match output.exit {
         Exit::Code(0) => return Ok(()),
         Exit::Code(code) => format!("exit code {code}"),
-        Exit::Signal(signal) => format!("signal {signal}"),
+        Exit::Signal(signal) => format!("killed by signal {signal}"),
     };
     Err(with_last_line(how, if output.stderr.is_empty() { &output.stdout } else { &output.stderr }))
 }
