@@ -40,3 +40,12 @@ def test_on_kafka(stack: Stack) -> None:
     stack.write(FEED, db({"port": 80}), app, faults=[crash("db", at="2s")]).trial(0, "run it.scenario.json --on kafka")
     assert stack.result()["faults"][0]["at"] / 1e9 == pytest.approx(stack.ready() + 2)
     assert 50 <= sum(stack.result()["acked"]) <= 53
+
+
+def test_built_in_services_come_first_and_the_http_client_last(stack: Stack) -> None:
+    job = program("schemas", "curl -fsS http://registry:8081/subjects", job=True, after=["registry"])
+    load = {"name": "load", "method": "GET", "url": "http://db/health?{id}", "rate": "2/s"}
+    stack.write({"schema_registry": {"name": "registry"}}, job, db({"port": 80}), {"http_client": load}).trial(0)
+    served = stack.times("db", "served")
+    assert len(served) == 10
+    assert stack.ready() <= served[0] < served[-1] < stack.ready() + 5.1

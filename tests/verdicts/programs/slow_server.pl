@@ -11,7 +11,7 @@ print "now listening\n";
 while (my $client = $listener->accept) {
     my $request = <$client> or next;
     while (<$client>) { last if /^\r?$/ }
-    my $status = $request !~ m{^GET /health } ? 404 : time < $warm ? 503 : 200;
+    my $status = $request !~ m{^GET /health\b} ? 404 : time < $warm ? 503 : 200;
     print "served $status\n";
     print $client "HTTP/1.0 $status -\r\n\r\nbody of $status\n";
 }
