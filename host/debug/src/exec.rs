@@ -27,8 +27,17 @@ pub fn exec(
     command: &[String],
     console: Console,
 ) -> Result<u8, String> {
-    let run = ["/bin/sh", "-c", START, "sh"].map(String::from).into_iter().chain(command.iter().cloned());
-    let CommandPipes { input, outputs } = machine.start_command(stage, run.collect()).map_err(failure)?;
+    // An image may have no shell.
+    let shell: &[&str] =
+        if machine.container.image.is_some() { &[] } else { &["/bin/sh", "-c", START, "sh"] };
+    let run = shell.iter().map(|it| it.to_string()).chain(command.iter().cloned());
+    let CommandPipes { input, outputs } = match machine.start_command(stage, run.collect()) {
+        Err(Trouble::BadContainer(why)) => {
+            (console.tell)(&why);
+            return Ok(127);
+        }
+        started => started.map_err(failure)?,
+    };
     let (mut input, [mut output, mut errors]) = (Input::new(input), outputs.map(Some));
     let (name, mut told) = (machine.launch_mut().name.clone(), BTreeSet::new());
     // The machine has been let run up to this real time.

@@ -12,14 +12,17 @@ use std::{
     time::Duration,
 };
 
-use trial_loader::line::Setup;
+use trial_loader::line::{Credentials, Setup};
 
 use crate::{
-    Stage, Trouble, WORKING_DIRECTORY,
+    Container, Stage, Trouble, WORKING_DIRECTORY,
     files::Bell,
     mounts::{self, ASSERTIONS},
+    users::User,
 };
 
+/// For an image that sets none.
+const DOCKER_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const USUAL_PATH: [&str; 3] = ["/usr/local/bin", "/usr/bin", "/bin"];
 
 /// What a machine runs.
@@ -72,51 +75,63 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 impl Launch {
     /// Mounts the machine's files, and returns what the first process is told. `own` has its private directories.
     /// Without a `bell`, the process joins a machine that has its files.
-    pub(crate) fn setup(&self, stage: &mut Stage, own: &Path, bell: Option<Bell>) -> Result<Setup, Trouble> {
-        let command = self.run.first().ok_or(Trouble::NoCommand)?;
-        let path = self.search_path(&stage.folder);
-        let program = match command.contains('/') {
-            true => {
-                Some(stage.folder.join(command)).filter(|it| it.exists() || it.starts_with(WORKING_DIRECTORY))
+    pub(crate) fn setup(
+        &self,
+        stage: &mut Stage,
+        own: &Path,
+        bell: Option<Bell>,
+        container: &Container,
+    ) -> Result<Setup, Trouble> {
+        stage.files.credentials = Credentials::root();
+        let run = &self.run;
+        let command = run.first().ok_or_else(|| container.lacks(""))?;
+        let (table, real_program, path) = match &container.image {
+            Some(image) => (mounts::of_image(image, stage, own), None, Vec::new()),
+            None => {
+                let path = self.search_path(&stage.folder, container);
+                let program = match command.contains('/') {
+                    true => Some(container.real_path(&stage.folder, command.as_ref()))
+                        .filter(|it| it.exists() || it.starts_with(WORKING_DIRECTORY)),
+                    false => {
+                        path.iter().map(|directory| directory.join(command)).find(|it| is_executable(it))
+                    }
+                };
+                let real = program.iter().flat_map(|it| [it.clone(), it.canonicalize().unwrap_or_default()]);
+                let in_texts =
+                    run.iter().chain(self.environment.values()).flat_map(|it| words(it)).map(PathBuf::from);
+                let named: Vec<PathBuf> = [stage.folder.clone()]
+                    .into_iter()
+                    .chain(real)
+                    .chain(path.clone())
+                    .chain(in_texts)
+                    .collect();
+                (mounts::table(self, stage, own, &named, container.has_own_disk()), program, path)
             }
-            false => path.iter().map(|directory| directory.join(command)).find(|it| is_executable(it)),
         };
-        let program = program.ok_or(Trouble::NoCommand)?;
-        let real = [stage.folder.clone(), program.clone(), program.canonicalize().unwrap_or_default()];
-        let in_texts =
-            self.run.iter().chain(self.environment.values()).flat_map(|it| words(it)).map(PathBuf::from);
-        let named: Vec<PathBuf> = real.into_iter().chain(path.clone()).chain(in_texts).collect();
-        let table = mounts::table(self, stage, own, &named);
-        let directory = match bell {
-            Some(bell) => stage.files.mount_all(&table, bell)?,
+        match bell {
+            Some(bell) => {
+                stage.files.mount_all(&table, bell)?;
+                container.mount(&self.name, stage, own)?;
+            }
             None => stage.files.mount_missing(&table)?,
+        }
+        let (directory, user) = (container.enter(stage, own)?, User::of(container, &mut stage.files)?);
+        let environment = self.variables(stage, container, &path, &user.home);
+        let program = match container.has_own_disk() || container.workdir.is_some() {
+            true => stage.files.find_command(directory, command, &environment["PATH"]),
+            false => real_program.map(|it| stage.files.relocation.seen(&it)),
         };
-        let relocation = &stage.files.relocation;
-        let (seen, text) =
-            (|path: &Path| relocation.seen(path), |it: &String| relocation.of_text(it.as_bytes()));
-        let seen_path: Vec<String> = path.iter().map(|it| seen(it).to_string_lossy().into_owned()).collect();
-        let usual = [
-            ("ANTITHESIS_SDK_LOCAL_OUTPUT", ASSERTIONS),
-            // For a processor that cannot trap `cpuid`, libraries are told to do without `rdrand`, AVX-512 and TSX.
-            ("DOTNET_EnableAVX512", "0"),
-            ("GLIBC_TUNABLES", "glibc.cpu.hwcaps=-AVX512F,-AVX512CD,-AVX512BW,-AVX512DQ,-AVX512VL,-RTM"),
-            ("OPENSSL_ia32cap", "~0x4000000000000000:~0xc0270000"),
-            ("HOME", "/trial/home"),
-            ("HOSTNAME", &self.name),
-            ("LANG", "C.UTF-8"),
-            ("PATH", &seen_path.join(":")),
-            ("PYTHONDONTWRITEBYTECODE", "1"),
-            ("PYTHONUNBUFFERED", "1"),
-            ("TZ", "UTC"),
-            ("USER", "trial"),
-        ];
-        let mut environment: BTreeMap<&str, &str> = usual.into_iter().collect();
-        environment.extend(self.environment.iter().map(|(name, value)| (&name[..], &value[..])));
+        let program = program.ok_or_else(|| container.lacks(command))?;
+        let text = |it: &String| match container.image {
+            Some(_) => bytes(it),
+            None => stage.files.relocation.of_text(it.as_bytes()),
+        };
         Ok(Setup {
-            program: bytes(seen(&program)),
-            arguments: self.run.iter().map(text).collect(),
+            program: bytes(program),
+            arguments: run.iter().map(text).collect(),
             environment: environment.iter().map(|(name, value)| text(&format!("{name}={value}"))).collect(),
             directory,
+            credentials: user.credentials,
             host_name: bytes(&self.name),
             address: self.address.to_bits(),
             announces_writes: self.may_lose_power,
@@ -127,9 +142,45 @@ impl Launch {
         })
     }
 
+    /// `path` has real directories.
+    fn variables(
+        &self,
+        stage: &Stage,
+        container: &Container,
+        path: &[PathBuf],
+        home: &str,
+    ) -> BTreeMap<String, String> {
+        let seen_path: Vec<String> =
+            path.iter().map(|it| stage.files.relocation.seen(it).to_string_lossy().into_owned()).collect();
+        let usual = [
+            ("ANTITHESIS_SDK_LOCAL_OUTPUT", ASSERTIONS),
+            // For a processor that cannot trap `cpuid`, libraries are told to do without `rdrand`, AVX-512 and TSX.
+            ("DOTNET_EnableAVX512", "0"),
+            ("GLIBC_TUNABLES", "glibc.cpu.hwcaps=-AVX512F,-AVX512CD,-AVX512BW,-AVX512DQ,-AVX512VL,-RTM"),
+            ("OPENSSL_ia32cap", "~0x4000000000000000:~0xc0270000"),
+            ("HOME", home),
+            ("HOSTNAME", &self.name),
+            ("PATH", DOCKER_PATH),
+            ("PYTHONDONTWRITEBYTECODE", "1"),
+            ("PYTHONUNBUFFERED", "1"),
+        ];
+        let without_image =
+            [("LANG", "C.UTF-8"), ("PATH", &seen_path.join(":")), ("TZ", "UTC"), ("USER", "trial")];
+        let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+        let mut all = BTreeMap::from(usual.map(owned));
+        all.extend(
+            container
+                .image
+                .as_ref()
+                .map_or_else(|| without_image.map(owned).into(), |it| it.config.env.clone()),
+        );
+        all.extend(self.environment.clone());
+        all
+    }
+
     /// The program's `PATH`, then all of the user's. The system's directories come last.
-    pub(crate) fn path_with_that_of_user(&self, folder: &Path) -> String {
-        let mut all = self.search_path(folder);
+    pub(crate) fn path_with_that_of_user(&self, folder: &Path, container: &Container) -> String {
+        let mut all = self.search_path(folder, container);
         all.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
         all.sort_by_key(|directory| USUAL_PATH.iter().any(|usual| directory == Path::new(usual)));
         all.iter().map(|it| it.to_string_lossy()).collect::<Vec<_>>().join(":")
@@ -137,18 +188,24 @@ impl Launch {
 
     /// The program's `PATH`, with real directories. Of the user's own it has only those in which a word of the command is
     /// found, or a word of a script that the command names.
-    fn search_path(&self, folder: &Path) -> Vec<PathBuf> {
+    fn search_path(&self, folder: &Path, container: &Container) -> Vec<PathBuf> {
         if let Some(given) = self.environment.get("PATH") {
             return given.split(':').map(|directory| folder.join(directory)).collect();
         }
         let script = |word: &str| {
             let mut start = String::new();
-            File::open(folder.join(word)).ok()?.take(1 << 16).read_to_string(&mut start).ok()?;
+            File::open(container.real_path(folder, word.as_ref()))
+                .ok()?
+                .take(1 << 16)
+                .read_to_string(&mut start)
+                .ok()?;
             (start.starts_with("#!") || word.ends_with(".sh")).then_some(start)
         };
         let in_command = || self.run.iter().flat_map(|argument| words(argument));
-        let scripts: Vec<String> =
-            in_command().filter(|word| folder.join(word).is_file()).filter_map(script).collect();
+        let scripts: Vec<String> = in_command()
+            .filter(|word| container.real_path(folder, word.as_ref()).is_file())
+            .filter_map(script)
+            .collect();
         let all = in_command().chain(scripts.iter().flat_map(|it| words(it)));
         let commands: BTreeSet<&str> = all.filter(|word| !word.contains('/')).collect();
         let users: Vec<PathBuf> =

@@ -6,6 +6,7 @@
 //!
 //! - `stage`, `system_files`: the directory of a run, which all its machines share.
 //! - `launch`: what a machine runs, and what its first process is told.
+//! - `container`, `users`: its image, its volumes and its user.
 //! - `machine`, `process`: the turns of a machine's processes, and the line to each.
 //! - `sockets`: TCP, UDP, Unix and netlink sockets.
 //! - `mounts`, `files`: what a machine sees, the inodes of the run, and what a power loss takes back.
@@ -18,6 +19,8 @@
 mod stage;
 mod system_files;
 mod launch;
+mod container;
+mod users;
 mod machine;
 mod process;
 mod sockets;
@@ -30,6 +33,7 @@ mod snapshot;
 
 use std::net::SocketAddrV4;
 
+pub use container::{Container, Volume, VolumeSource};
 pub use disk::{Disk, DiskFault};
 pub use launch::{Launch, ServerLaunch};
 pub use machine::{
@@ -131,4 +135,6 @@ pub enum Trouble {
     OldKernel,
     /// The real machine or the loader has failed.
     Failed(String),
+    /// Its [`Container`] cannot be set up, with the reason.
+    BadContainer(String),
 }

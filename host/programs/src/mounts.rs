@@ -3,8 +3,10 @@
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
+use trial_image::Image;
 use trial_loader::line::{OF_THE_PROCESS, devices};
 
 use crate::{
@@ -26,13 +28,12 @@ const DEVICES: [(&str, u64); 8] = [
     ("/dev/ptmx", devices::PTMX),
     (ASSERTIONS, devices::ASSERTIONS),
 ];
-const SYMLINKS: [(&str, &str); 6] = [
+const SYMLINKS: [(&str, &str); 5] = [
     ("/dev/fd", "/proc/self/fd"),
     ("/dev/stdin", "/proc/self/fd/0"),
     ("/dev/stdout", "/proc/self/fd/1"),
     ("/dev/stderr", "/proc/self/fd/2"),
     ("/etc/mtab", "/proc/mounts"),
-    ("/var/run", "/run"),
 ];
 
 /// The real place of a path in a private directory.
@@ -41,28 +42,58 @@ pub fn inside(own: &Path, seen: &Path) -> PathBuf {
     own.join(seen.strip_prefix("/").unwrap_or(&seen))
 }
 
+fn mount(seen: &str, source: Source) -> Mount {
+    Mount(seen.into(), source)
+}
+
+/// What every machine has, with or without an image.
+fn of_kernel() -> Vec<Mount> {
+    let mut table = Vec::from(["/dev", "/trial"].map(|seen| mount(seen, Source::Empty)));
+    table.push(mount("/dev/shm", Source::Tmpfs));
+    table.extend(OF_THE_PROCESS.map(|seen| mount(seen, Source::OfTheProcess)));
+    table.extend(DEVICES.map(|(seen, number)| mount(seen, Source::Device(number))));
+    table.extend(SYMLINKS.map(|(seen, target)| mount(seen, Source::Symlink(target.into()))));
+    table
+}
+
+/// Nothing of the real machine shows. As in Docker, `/tmp` and `/run` are those of the image.
+pub fn of_image(image: &Arc<Image>, stage: &Stage, own: &Path) -> Vec<Mount> {
+    let root = Source::Image { mirror: own.join("image"), image: image.clone() };
+    let mut table: Vec<Mount> = [mount("/", root)].into_iter().chain(of_kernel()).collect();
+    table.extend(
+        ["/etc/hosts", "/etc/resolv.conf"]
+            .map(|seen| mount(seen, Source::Real(inside(&stage.root, seen.as_ref())))),
+    );
+    table.push(mount("/etc/hostname", Source::Real(own.join("hostname"))));
+    table
+}
+
+/// A copy of the scenario's folder.
+pub fn folder(stage: &Stage, mirror: PathBuf) -> Mount {
+    let lower = Some(stage.folder.clone()).filter(|it| it.exists());
+    mount(WORKING_DIRECTORY, Source::Volume { mirror, lower, mode: 0o755 })
+}
+
 /// `own` has the machine's private directories. `named` are real paths that the program needs: what they name in `/tmp`
 /// shows through the private one, and their virtual environments get fixed places.
-pub fn table(launch: &Launch, stage: &mut Stage, own: &Path, named: &[PathBuf]) -> Vec<Mount> {
-    let mount = |seen: &str, source| Mount(seen.into(), source);
+pub fn table(
+    launch: &Launch,
+    stage: &mut Stage,
+    own: &Path,
+    named: &[PathBuf],
+    has_own_disk: bool,
+) -> Vec<Mount> {
     let private = |seen: &Path, mode| {
         Mount(
             Path::new(WORKING_DIRECTORY).join(seen),
             Source::Volume { mirror: inside(own, seen), lower: None, mode },
         )
     };
-    let lower = Some(stage.folder.clone()).filter(|it| it.exists());
     let mut table = vec![mount("/", Source::Real("/".into()))];
-    table.extend(["/dev", "/trial"].map(|seen| mount(seen, Source::Empty)));
-    table.push(mount(
-        WORKING_DIRECTORY,
-        Source::Volume { mirror: stage.working_directory(), lower, mode: 0o755 },
-    ));
+    table.extend(of_kernel());
+    table.push(folder(stage, if has_own_disk { own.join("folder") } else { stage.working_directory() }));
     table.extend(PRIVATE.map(|(seen, mode)| private(seen.as_ref(), mode)));
-    table.extend(["/run", "/dev/shm"].map(|seen| mount(seen, Source::Tmpfs)));
-    table.extend(OF_THE_PROCESS.map(|seen| mount(seen, Source::OfTheProcess)));
-    table.extend(DEVICES.map(|(seen, number)| mount(seen, Source::Device(number))));
-    table.extend(SYMLINKS.map(|(seen, target)| mount(seen, Source::Symlink(target.into()))));
+    table.extend([mount("/run", Source::Tmpfs), mount("/var/run", Source::Symlink("/run".into()))]);
     let of_etc = system_files::OF_ETC.map(|name| Path::new("/etc").join(name));
     table.extend(of_etc.map(|seen| Mount(seen.clone(), Source::Real(inside(&stage.root, &seen)))));
     table.extend(system_files::OWN.map(|(seen, name)| mount(seen, Source::Real(own.join(name)))));

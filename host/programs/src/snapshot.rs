@@ -10,7 +10,7 @@ use std::{
 
 use trial_loader::line::{Field, Message, Notice, Order, ProcessState, Turn};
 
-use crate::process::Process;
+use crate::{Container, process::Process};
 
 /// The most bytes that a copy may print.
 const MOST_OUTPUT: usize = 64 << 20;
@@ -61,6 +61,7 @@ pub struct Snapshot {
     pub folder: PathBuf,
     /// Real directories, each with the path at which programs see it.
     pub(crate) places: Vec<(PathBuf, PathBuf)>,
+    pub(crate) container: Container,
 }
 
 /// Takes a snapshot while the world stands.
@@ -70,7 +71,16 @@ impl Snapshot {
     /// The real path of a file that programs see at `seen`.
     pub fn real_path(&self, seen: &Path) -> PathBuf {
         let moved = self.places.iter().find_map(|(real, top)| Some(real.join(seen.strip_prefix(top).ok()?)));
-        moved.unwrap_or_else(|| self.folder.join(seen))
+        moved.unwrap_or_else(|| self.container.real_path(&self.folder, seen))
+    }
+
+    /// A real path for the user. It counts from the folder, or is the path in the image.
+    pub fn shown_path(&self, real: &Path) -> PathBuf {
+        let in_image = self.container.image.as_ref().and_then(|it| real.strip_prefix(&it.contents).ok());
+        in_image.map_or_else(
+            || real.strip_prefix(&self.folder).unwrap_or(real).into(),
+            |it| Path::new("/").join(it),
+        )
     }
 }
 

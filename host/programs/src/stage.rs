@@ -119,9 +119,10 @@ impl Stage {
             .collect()
     }
 
-    /// Copies what programs have written to the working directory.
+    /// Copies what programs have written to the working directory, and into `disks/NAME` what is on their own disks.
     pub fn keep_written(&self, to: &Path) -> io::Result<()> {
-        self.files.keep_written(&self.working_directory(), to)
+        self.files.keep_written(&self.working_directory(), to)?;
+        self.files.keep_disks(&to.join("disks"))
     }
 
     /// The processor time of the processes that have ended.

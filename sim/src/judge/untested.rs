@@ -137,7 +137,7 @@ impl Application<'_> {
     }
 
     fn has_address(&self) -> bool {
-        let mut words = self.program.run.iter().chain(self.program.env.values());
+        let mut words = self.program.words().chain(self.program.env.values());
         words.any(|word| ADDRESSES.iter().any(|it| word.contains(it)))
     }
 

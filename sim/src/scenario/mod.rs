@@ -2,6 +2,7 @@
 //!
 //! - `file`: the structure of the file and its topology, with the help that editors show.
 //! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
+//! - `containers`: the images and volumes of programs.
 //! - `variables`: the values of the variables that programs get by name.
 //! - `input`: templates and samples that clients send.
 //! - `services`: HTTP clients, stubs, the schema registry, and the brokers' listeners.
@@ -33,6 +34,7 @@ pub mod processor;
 pub mod share_consumer;
 pub mod program;
 pub mod readiness;
+pub mod containers;
 pub mod results;
 pub mod variables;
 pub mod services;

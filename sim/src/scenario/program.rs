@@ -26,8 +26,30 @@ pub struct Program {
     /// Name of the node, and its host name. If `count` is more than one, `app` becomes app-1, app-2 …
     pub name: String,
     /// The command and its arguments, such as `["python", "app.py"]`. `{bootstrap}` stands for the brokers' addresses,
-    /// `{name}` for the node's name and `{nth}` for its number, counted from 1.
+    /// `{name}` for the node's name and `{nth}` for its number, counted from 1. With an `image` it replaces `CMD`, and is optional.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
+    /// A container image as its root file system: a name that your Docker, Podman or skopeo has, or the path of an OCI
+    /// layout, a `docker save` archive or a folder. A path begins with `./`, and may end with `:TAG`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
+    /// The words before `run`. They replace the image's `ENTRYPOINT` and `CMD`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub entrypoint: Option<Vec<String>>,
+    /// Its working directory. Default: the image's `WORKDIR`, or the scenario's folder. A relative path counts from there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workdir: Option<String>,
+    /// `USER` or `USER:GROUP` of its image, by name or number. Default: the image's `USER`, or root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run_as: Option<String>,
+    /// Whether each instance has its own copy of the scenario's folder. `verify` sees it as `/trial/disks/NAME`. A program
+    /// with `image` or `volumes` always has its own disk. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub own_disk: bool,
+    /// Mounts, as in Docker: `NAME:/path` is shared by name, `/path` is one instance's, and `./file:/path` shows a real
+    /// file or directory, whose changes go to a copy. `:ro` may follow. Volumes are new for each run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<String>,
     /// Number of instances, each on a machine of its own. Default: 1.
     #[serde(default = "one")]
     pub count: u32,
@@ -107,6 +129,12 @@ impl Verify {
             name: Verify::NAME.into(),
             run: self.run.clone(),
             count: 1,
+            image: None,
+            entrypoint: None,
+            workdir: None,
+            run_as: None,
+            own_disk: false,
+            volumes: Vec::new(),
             user: None,
             env: self.env.clone(),
             pass_env: self.pass_env.clone(),

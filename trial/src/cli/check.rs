@@ -152,7 +152,14 @@ fn valid(scenario: &Scenario) -> String {
         let variables = it.env.iter().map(|(name, value)| format!("{name}={value}"));
         let variables = it.pass_env.iter().map(|name| format!("{name}=${name}")).chain(variables);
         let words: Vec<String> =
-            variables.chain(it.run.iter().cloned()).map(|it| crate::report::commands::quoted(&it)).collect();
+            variables.chain(it.words().cloned()).map(|it| crate::report::commands::quoted(&it)).collect();
+        let image = it.image.iter().map(|image| match (&it.entrypoint, &it.run[..]) {
+            (None, []) => format!("(the command of the image {image})"),
+            (None, _) => format!("(by the entry point of the image {image})"),
+            _ => format!("(in the image {image})"),
+        });
+        let volumes = (!it.volumes.is_empty()).then(|| format!("(volumes: {})", it.volumes.join(", ")));
+        let words: Vec<String> = words.into_iter().chain(image).chain(volumes).collect();
         format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
     };
     let probe = |it: &Program| {
@@ -162,6 +169,8 @@ fn valid(scenario: &Scenario) -> String {
             run,
             env: [].into(),
             pass_env: Vec::new(),
+            entrypoint: Some(Vec::new()),
+            volumes: Vec::new(),
             ..it.clone()
         })
     };

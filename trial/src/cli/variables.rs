@@ -101,7 +101,10 @@ pub fn restore(repro: &Path, scenario: &Scenario) -> Result<(), String> {
     Ok(())
 }
 
-/// Refuses to run a scenario if one of its variables has no value.
+/// Refuses to run a scenario if one of its variables has no value, or an image is missing.
 pub fn require(scenario: &Scenario, output: &mut Output) -> Result<(), Exit> {
-    scenario.check_variables().map_err(|why| output.fail(Exit::Usage, &why))
+    scenario
+        .check_variables()
+        .and_then(|()| scenario.check_containers())
+        .map_err(|why| output.fail(Exit::Usage, &why))
 }

@@ -67,9 +67,7 @@ impl<'a> Sources<'a> {
     /// Gives a frame its source text, its origin, and a path that counts from the folder or from the library.
     pub fn locate(&mut self, frame: &mut Frame) {
         let real = self.snapshot.real_path(frame.file.as_ref());
-        let shown = |path: &Path| {
-            path.strip_prefix(&self.snapshot.folder).unwrap_or(path).to_string_lossy().into_owned()
-        };
+        let shown = |path: &Path| self.snapshot.shown_path(path).to_string_lossy().into_owned();
         let rooted = format!("/{}", shown(&real));
         let path = if let Some((_, rest)) = LIBRARIES.iter().find_map(|it| rooted.rsplit_once(it)) {
             (frame.file, frame.origin) = (rest.into(), frame.origin.max(Origin::Library));

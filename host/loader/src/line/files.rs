@@ -48,8 +48,8 @@ structs! {
         inode: u64,
         mode: u32,
         links: u32,
-        /// The user, and the group.
         owner: u32,
+        group: u32,
         /// The number of a character device.
         rdev: u64,
         size: u64,
@@ -101,6 +101,9 @@ structs! {
         /// Whether it belongs to the user's folder or to a virtual environment.
         is_users: bool,
         is_writable: bool,
+        /// In an image: the real directory with a symlink for each entry, whose text has the numbers for
+        /// [`FileStatus::of_image`].
+        attributes: Vec<u8>,
     }
 
     /// What a process tells or asks the simulator about files.
@@ -245,7 +248,7 @@ enums! {
     Layer {
         /// In a real file that never changes.
         0 ReadOnly,
-        /// In a file of the user's folder, until it is copied up.
+        /// In a file of the user's folder or of an image, until it is copied up.
         1 Lower,
         /// In the run's directory.
         2 Upper,
@@ -287,6 +290,7 @@ impl FileStatus {
             mode,
             links: 1,
             owner: 0,
+            group: 0,
             rdev: 0,
             size,
             allocated: size,
@@ -307,7 +311,7 @@ impl FileStatus {
         let shown = if mode & S_IFMT == S_IFLNK { 0o777 } else { 0o755 };
         let mut it = FileStatus::new(DISK, inode_below(directory, name), mode & (S_IFMT | shown), LONG_AGO);
         if is_users || mode & S_IROTH == 0 {
-            it.owner = super::USER;
+            (it.owner, it.group) = (super::USER, super::USER);
         }
         if it.kind() == S_IFREG {
             (it.size, it.allocated) = (size, size.next_multiple_of(BLOCK));
@@ -319,14 +323,19 @@ impl FileStatus {
         it
     }
 
+    /// How the program sees a file of an image.
+    pub fn of_image(inode: u64, [mode, owner, group, mtime, size]: [u64; 5]) -> FileStatus {
+        let mut it = FileStatus::new(DISK, inode, mode as u32, LONG_AGO);
+        (it.owner, it.group, it.mtime.seconds) = (owner as u32, group as u32, mtime as i64);
+        if it.kind() == S_IFREG {
+            (it.size, it.allocated) = (size, size.next_multiple_of(BLOCK));
+        }
+        it
+    }
+
     /// The type bits of the mode.
     pub fn kind(&self) -> u32 {
         self.mode & S_IFMT
-    }
-
-    /// Whether the program has these of `R_OK`, `W_OK` and `X_OK`.
-    pub fn permits(&self, access: u32) -> bool {
-        (if self.owner == super::USER { self.mode >> 6 } else { self.mode }) & access == access
     }
 }
 

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 /// A time that never comes.
 pub const NEVER: u64 = u64::MAX;
 
-/// The user and the group of every program.
+/// The user and the group of a program without an image.
 pub const USER: u32 = 1000;
 
 /// The lowest and the highest address of the first thread's stack.
@@ -155,8 +155,9 @@ mod files;
 mod sockets;
 mod processes;
 mod inspection;
+mod credentials;
 
-pub use self::{files::*, inspection::*, processes::*, sockets::*};
+pub use self::{credentials::*, files::*, inspection::*, processes::*, sockets::*};
 
 structs! {
     /// What the first process of a machine runs, and what it sees.
@@ -169,6 +170,8 @@ structs! {
         environment: Vec<Vec<u8>>,
         /// The inode of the working directory.
         directory: u64,
+        /// Who runs the program.
+        credentials: Credentials,
         /// The name of the machine.
         host_name: Vec<u8>,
         /// Its address, with the first number in the highest byte.

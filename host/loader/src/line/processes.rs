@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Field, Message, Order};
+use super::{Credentials, Field, Message, Order};
 use crate::abi::process::{CLD_CONTINUED, CLD_EXITED, CLD_KILLED, CLD_STOPPED, SIGCONT};
 
 /// The id of the process that adopts orphans. It runs no program.
@@ -21,6 +21,8 @@ structs! {
         code: i32,
         /// `si_pid` or `si_timerid`.
         sender: i32,
+        /// `si_uid`.
+        user: u32,
         /// `si_status` or `si_value`.
         value: i64,
         /// `si_overrun`.
@@ -51,6 +53,8 @@ structs! {
         name: Vec<u8>,
         /// What it and its children had used when it ended.
         usage: Usage,
+        /// Its user, groups and capabilities.
+        credentials: Credentials,
     }
 
     /// What `getrusage` counts.
@@ -165,6 +169,8 @@ enums! {
         17 Ipc { kind: IpcKind, id: i32, request: IpcRequest },
         /// The segments that the process has attached now. No reply.
         18 Attached { segments: Vec<i32> },
+        /// Its credentials have changed. No reply.
+        19 Becomes { credentials: Credentials },
     }
 
     /// What a process learns at the start of a turn.

@@ -49,13 +49,14 @@ use self::{
     io::descriptors,
     process::{identity, image, memory, signals, timers},
 };
-use crate::line::Setup;
+use crate::line::{Credentials, Setup};
 
 /// Everything that the loader knows of its process. `fork` copies it, and `execve` keeps it.
 #[derive(Default)]
 struct Process {
     setup: Setup,
     id: i32,
+    credentials: Credentials,
     line: simulator::Line,
     clock: clocks::Clock,
     threads: Vec<threads::Thread>,

@@ -1,8 +1,8 @@
-//! Permissions, owners, times and extended attributes. The program is an ordinary user with one group.
+//! Permissions, owners, times and extended attributes.
 
 use trial_loader::{
-    abi::{errno::*, files::*},
-    line::{BLOCK, FileStatus, FileTime, USER},
+    abi::{errno::*, files::*, process::CAP_FSETID},
+    line::{BLOCK, FileStatus, FileTime, SAME_ID, USER},
 };
 
 use super::{FileSystem, Result, journal::Record, require};
@@ -15,27 +15,53 @@ pub fn drop_privileges(status: &mut FileStatus) {
 }
 
 impl FileSystem {
-    /// Begins a change that watches hear of as `event`.
-    fn change_attributes(&mut self, inode: u64, event: u32) -> Result<&mut FileStatus> {
+    /// Begins a change that watches hear of as `event`. `permission` counts after the errors of the mount.
+    fn change_attributes(
+        &mut self,
+        inode: u64,
+        event: u32,
+        permission: Result<()>,
+    ) -> Result<&mut FileStatus> {
         require(self.inode(inode).status.kind() != S_IFCHR, EPERM)?;
         self.check_mount(inode, b"")?;
+        permission?;
         let it = self.inode(inode);
         self.record(inode, Record::Attributes { status: it.status, xattrs: it.xattrs.clone() });
         self.notify(inode, event);
         Ok(self.change(inode))
     }
 
-    pub(super) fn chmod(&mut self, inode: u64, mode: u32) -> Result<()> {
+    fn check_owner(&self, inode: u64) -> Result<()> {
+        require(self.credentials.owns(&self.inode(inode).status), EPERM)
+    }
+
+    pub(super) fn chmod(&mut self, inode: u64, mut mode: u32) -> Result<()> {
         require(self.inode(inode).status.kind() != S_IFLNK, EOPNOTSUPP)?;
-        let status = self.change_attributes(inode, IN_ATTRIB)?;
+        if !self.credentials.is_in_group(self.inode(inode).status.group) && !self.credentials.can(CAP_FSETID)
+        {
+            mode &= !S_ISGID;
+        }
+        let status = self.change_attributes(inode, IN_ATTRIB, self.check_owner(inode))?;
         status.mode = status.kind() | mode & 0o7777;
         self.generation += u64::from(self.inode(inode).is_directory());
         Ok(())
     }
 
     pub(super) fn chown(&mut self, inode: u64, ids: [u32; 2]) -> Result<()> {
-        require(ids.iter().all(|id| matches!(*id, USER | u32::MAX)), EPERM)?;
-        self.change_attributes(inode, if ids.contains(&USER) { IN_ATTRIB } else { 0 }).map(drop_privileges)
+        // The real machine would not allow that either, so it is no refusal.
+        require(self.inode(inode).is_writable || ids.iter().all(|id| matches!(*id, USER | SAME_ID)), EPERM)?;
+        let permission =
+            require(self.credentials.may_chown(&self.inode(inode).status, ids[0], ids[1]), EPERM);
+        let status =
+            self.change_attributes(inode, if ids == [SAME_ID; 2] { 0 } else { IN_ATTRIB }, permission)?;
+        drop_privileges(status);
+        for (id, new) in [&mut status.owner, &mut status.group].into_iter().zip(ids) {
+            if new != SAME_ID {
+                *id = new;
+            }
+        }
+        self.generation += u64::from(self.inode(inode).is_directory());
+        Ok(())
     }
 
     pub(super) fn set_times(&mut self, inode: u64, atime: FileTime, mtime: FileTime) -> Result<()> {
@@ -48,7 +74,11 @@ impl FileSystem {
             (UTIME_OMIT, _) => IN_MODIFY,
             _ => IN_ATTRIB,
         };
-        let status = self.change_attributes(inode, event)?;
+        let touches = [atime.nanos, mtime.nanos] == [UTIME_NOW; 2];
+        let permission = self
+            .check_owner(inode)
+            .or_else(|error| if touches { self.check(inode, W_OK) } else { Err(error) });
+        let status = self.change_attributes(inode, event, permission)?;
         for (time, wanted) in [(&mut status.atime, atime), (&mut status.mtime, mtime)] {
             *time = match wanted.nanos {
                 UTIME_OMIT => *time,
@@ -108,7 +138,7 @@ impl FileSystem {
             xattrs.iter().map(|it| OVERHEAD + it.0.len() + it.1.len()).sum::<usize>() <= BLOCK as usize,
             ENOSPC,
         )?;
-        self.change_attributes(inode, IN_ATTRIB)?;
+        self.change_attributes(inode, IN_ATTRIB, Ok(()))?;
         self.inode_mut(inode).xattrs = xattrs;
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::{fs::File, io, ops::Range, os::unix::fs::FileExt, path::Path};
 
 use rustix::fs::{FallocateFlags, fallocate};
 use trial_loader::{
-    abi::{errno::*, files::*},
+    abi::{errno::*, files::*, process::CAP_FSETID},
     line::{BLOCK, DiskOperation, LARGEST_FILE},
 };
 
@@ -59,7 +59,9 @@ impl FileSystem {
 
     fn content_changed(&mut self, inode: u64) {
         self.modify(inode);
-        drop_privileges(&mut self.inode_mut(inode).status);
+        if !self.credentials.can(CAP_FSETID) {
+            drop_privileges(&mut self.inode_mut(inode).status);
+        }
         self.notify(inode, IN_MODIFY);
     }
 

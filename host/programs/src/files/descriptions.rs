@@ -171,10 +171,9 @@ impl FileSystem {
             self.known(real.to_str()?.strip_prefix("/memfd:inode ")?.split(' ').next()?.parse().ok()?).ok()
         };
         let of_lower = || {
-            self.inodes
-                .iter()
-                .find(|it| it.1.lower.as_ref().is_some_and(|it| it.real == real))
-                .map(|it| *it.0)
+            // Each machine with its own disk has an inode for the file.
+            let all = self.inodes.iter().filter(|it| it.1.lower.as_ref().is_some_and(|it| it.real == real));
+            all.map(|it| *it.0).min_by_key(|it| !self.is_within(*it, self.namespace().root))
         };
         let inode = self.inode_stored_at(real).or_else(of_directory).or_else(of_lower).ok_or(ENOENT)?;
         self.add_description(description, inode, flags);

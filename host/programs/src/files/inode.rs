@@ -1,10 +1,11 @@
 //! One file, from its creation until nothing refers to it.
 
-use std::{collections::BTreeMap, fs, ops::Range, path::PathBuf};
+use std::{collections::BTreeMap, fs, ops::Range, path::PathBuf, sync::Arc};
 
+use trial_image::Image;
 use trial_loader::{
     abi::{errno::*, files::*},
-    line::{BLOCK, FileStatus, Layer, USER},
+    line::{BLOCK, FileStatus, Layer},
 };
 
 use super::{EntryKey, FileSystem, MachineId, Result, ranges::Ranges, require};
@@ -55,6 +56,8 @@ pub struct Lower {
     pub is_users: bool,
     /// Whether `Inode::entries` has taken over all entries of the directory.
     pub is_loaded: bool,
+    /// The image that has its attributes and entries, and its number there.
+    pub in_image: Option<(Arc<Image>, usize)>,
 }
 
 /// The blocks that these bytes touch.
@@ -121,7 +124,8 @@ impl FileSystem {
     pub(super) fn new_inode(&mut self, device: u64, mode: u32) -> u64 {
         self.last_inode += 1;
         let status = FileStatus {
-            owner: USER,
+            owner: self.credentials.user.fs,
+            group: self.credentials.group.fs,
             links: 0,
             ..FileStatus::new(device, self.last_inode, mode, self.caller.wall)
         };
@@ -175,7 +179,7 @@ impl FileSystem {
     }
 
     pub(super) fn check(&self, inode: u64, access: u32) -> Result<()> {
-        require(self.inode(inode).status.permits(access), EACCES)
+        require(self.credentials.may_access(&self.inode(inode).status, access), EACCES)
     }
 
     /// Refuses and reports a change on a read-only mount. `name` is empty, or an entry of `inode`.
@@ -184,6 +188,7 @@ impl FileSystem {
             self.reports.push(Report::Refused(Refusal::Write(self.shown(inode, name))));
             return Err(EROFS);
         }
-        Ok(())
+        // The scenario has asked for that, so it is no refusal.
+        require(!self.is_in_read_only_volume(inode), EROFS)
     }
 }

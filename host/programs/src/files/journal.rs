@@ -275,9 +275,13 @@ impl FileSystem {
                 // Another machine has built on this change. So it was committed, with all before it.
                 Record::Entries { before, after } if !self.can_take_back(&before, &after, &shared) => break,
                 Record::Entries { before, .. } => drop(self.set_entries(&before)),
-                Record::Attributes { status: FileStatus { inode, mode, atime, mtime, .. }, xattrs } => {
+                Record::Attributes {
+                    status: FileStatus { inode, mode, owner, group, atime, mtime, .. },
+                    xattrs,
+                } => {
                     let it = self.inode_mut(inode);
-                    (it.status, it.xattrs) = (FileStatus { mode, atime, mtime, ..it.status }, xattrs);
+                    (it.status, it.xattrs) =
+                        (FileStatus { mode, owner, group, atime, mtime, ..it.status }, xattrs);
                 }
                 Record::Content { inode, data, truncation } => {
                     for lost in dirty.remove(&inode).into_iter().chain(truncation) {

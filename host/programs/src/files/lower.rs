@@ -4,8 +4,10 @@ use std::{
     fs, io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
+use trial_image::Image;
 use trial_loader::{
     abi::files::*,
     line::{FileStatus, LEFT_OUT, Shortcut, inode_below},
@@ -17,6 +19,23 @@ use super::{
     relocation,
 };
 
+/// A file of an image. Only its content is at the real path.
+pub fn of_image(inode: u64, real: PathBuf, image: &Arc<Image>, number: usize) -> Inode {
+    let file = image.file(number);
+    let status = FileStatus::of_image(
+        inode,
+        [file.mode.into(), file.owner.into(), file.group.into(), file.mtime, file.size],
+    );
+    let lower =
+        Some(Lower { real, is_users: false, is_loaded: false, in_image: Some((image.clone(), number)) });
+    let mut it = Inode { status, lower, target: file.target.into(), ..Inode::default() };
+    it.status.size += file.target.len() as u64;
+    if it.is_regular() {
+        it.fill(blocks_of(0, file.size));
+    }
+    it
+}
+
 impl FileSystem {
     /// The real directory, while `Inode::entries` lacks some of its entries.
     fn unloaded(&self, directory: u64) -> Option<&Lower> {
@@ -24,10 +43,10 @@ impl FileSystem {
     }
 
     pub(super) fn shortcut(&self, inode: u64) -> Option<Shortcut> {
-        let (it, Lower { real, is_users, .. }) = (self.inode(inode), self.unloaded(inode)?);
+        let (it, Lower { real, is_users, in_image, .. }) = (self.inode(inode), self.unloaded(inode)?);
         let differs = it.has_diverged
-            || !it.status.permits(X_OK)
-            || self.leads_to_hidden(real)
+            || self.check(inode, X_OK).is_err()
+            || in_image.is_none() && self.leads_to_hidden(real)
             || *is_users && relocation::may_rewrite_in(real);
         (!differs).then(|| Shortcut {
             inode,
@@ -35,6 +54,9 @@ impl FileSystem {
             real: as_bytes(real).into(),
             is_users: *is_users,
             is_writable: it.is_writable,
+            attributes: in_image
+                .as_ref()
+                .map_or(Vec::new(), |(image, it)| as_bytes(&image.attributes(*it)).into()),
         })
     }
 
@@ -76,18 +98,22 @@ impl FileSystem {
             }
             inode.fill(blocks_of(0, inode.status.size));
         }
-        Ok(Inode { lower: Some(Lower { real, is_users, is_loaded: false }), ..inode })
+        Ok(Inode { lower: Some(Lower { real, is_users, is_loaded: false, in_image: None }), ..inode })
     }
 
     pub(super) fn look_up_lower(&mut self, directory: u64, name: &[u8]) -> Result<Option<u64>> {
         let Some(lower) = self.unloaded(directory) else { return Ok(None) };
         let real = lower.real.join(as_path(name));
-        if self.is_hidden(&real, name, lower.is_users) {
-            return Ok(None);
-        }
-        let it = match self.read_lower(directory, name, real, lower.is_users) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            read => read.map_err(errno)?,
+        let it = match &lower.in_image {
+            Some((image, number)) => match image.look_up(*number, name) {
+                Some(number) => of_image(inode_below(directory, name), real, image, number),
+                None => return Ok(None),
+            },
+            None if self.is_hidden(&real, name, lower.is_users) => return Ok(None),
+            None => match self.read_lower(directory, name, real, lower.is_users) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+                read => read.map_err(errno)?,
+            },
         };
         let (inode, is_writable) = (it.status.inode, self.inode(directory).is_writable);
         self.inodes.insert(inode, Inode { entry: (directory, name.into()), is_writable, ..it });
@@ -98,6 +124,12 @@ impl FileSystem {
     /// The names in the real directory, each with its inode number and its type.
     pub(super) fn list_lower(&self, directory: u64) -> Result<Vec<(Vec<u8>, (u64, u32))>> {
         let Some(lower) = self.unloaded(directory) else { return Ok(Vec::new()) };
+        if let Some((image, number)) = &lower.in_image {
+            let files = image.entries(*number).map(|it| image.file(it));
+            return Ok(files
+                .map(|it| (it.name.into(), (inode_below(directory, it.name), it.mode & S_IFMT)))
+                .collect());
+        }
         let described = |entry: fs::DirEntry| {
             let name = entry.file_name().into_encoded_bytes();
             let kind = match entry.file_type().ok()? {
@@ -122,9 +154,10 @@ impl FileSystem {
     }
 
     /// Notes that the run depends on a real file. A rewritten one differs between checkouts that give the same run.
+    /// The digest of an image stands for all its files.
     pub(super) fn note_read(&mut self, inode: u64) {
         let it = &self.inodes[&inode];
-        if let Some(lower) = it.lower.as_ref().filter(|_| it.is_regular()) {
+        if let Some(lower) = it.lower.as_ref().filter(|lower| it.is_regular() && lower.in_image.is_none()) {
             self.read.extend(if it.is_stored {
                 relocation::source_of_cache(&lower.real)
             } else {

@@ -5,6 +5,7 @@
 //!
 //! - `inode`, `ranges`: what is known of one file.
 //! - `mounts`, `walk`: what a machine sees, and how a path is resolved.
+//! - `volumes`: the volumes and bind mounts of a container.
 //! - `lower`, `relocation`: the real files from before the run, without the paths and times of one checkout.
 //! - `upper`: the real files of the run.
 //! - `requests`: which function carries out which request.
@@ -16,6 +17,7 @@ mod inode;
 mod ranges;
 mod mounts;
 mod walk;
+mod volumes;
 mod lower;
 mod relocation;
 mod upper;
@@ -42,7 +44,7 @@ use std::{
 
 use trial_loader::{
     abi::errno::{EIO, Stop},
-    line::FileTime,
+    line::{Credentials, FileTime},
 };
 
 use self::{descriptions::Descriptions, inode::Inode, inotify::Inotify, journal::Journal, mounts::Namespace};
@@ -104,6 +106,8 @@ pub struct FileSystem {
     pub read: BTreeSet<PathBuf>,
     pub generation: u64,
     pub caller: Caller,
+    /// Those of the caller.
+    pub credentials: Credentials,
     /// What the caller's machine has to report.
     pub reports: Vec<Report>,
     inodes: BTreeMap<u64, Inode>,
@@ -112,6 +116,8 @@ pub struct FileSystem {
     anonymous: BTreeMap<(MachineId, u64, u64), u64>,
     /// The root of each volume, with the real directory that mirrors it.
     volumes: BTreeMap<u64, PathBuf>,
+    /// The parts of each machine's own disk, by the machine's name and their path on it.
+    disks: BTreeMap<PathBuf, u64>,
     namespaces: BTreeMap<MachineId, Namespace>,
     descriptions: Descriptions,
     inotifies: BTreeMap<DescriptionId, Inotify>,

@@ -1,7 +1,13 @@
 //! What a machine sees: a root, and what is mounted on it. Two machines that mount one source share its inodes.
 
-use std::{collections::BTreeMap, fs, io, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
+use trial_image::Image;
 use trial_loader::{
     abi::files::*,
     line::{DISK, FileStatus, LONG_AGO, PathAt, TMPFS, USER, inode_below},
@@ -10,6 +16,7 @@ use trial_loader::{
 use super::{
     Bell, EntryKey, FileSystem, as_bytes, as_path,
     inode::{Inode, Lower},
+    lower,
 };
 
 /// A path that a machine sees, and what is there. Missing directories on the way are made up.
@@ -26,6 +33,13 @@ pub enum Source {
         lower: Option<PathBuf>,
         mode: u32,
     },
+    /// The same as a copy of an image.
+    Image {
+        mirror: PathBuf,
+        image: Arc<Image>,
+    },
+    /// A file or a directory that the run has already.
+    Bind(u64),
     /// A directory that is empty after each start.
     Tmpfs,
     /// An empty, read-only directory.
@@ -42,9 +56,13 @@ pub struct Namespace {
     pub root: u64,
     /// By directory and name. `None` hides a name.
     pub mounts: BTreeMap<u64, BTreeMap<Vec<u8>, Option<u64>>>,
-    /// Where each root is mounted.
+    /// Where each root is mounted. If several paths lead to one, the last lookup counts.
     pub mount_points: BTreeMap<u64, EntryKey>,
     pub bell: Bell,
+    /// Whether it has volumes or an image.
+    pub is_container: bool,
+    /// The mount points of those volumes, and whether each is read-only.
+    pub volumes: BTreeMap<EntryKey, bool>,
 }
 
 impl FileSystem {
@@ -52,25 +70,23 @@ impl FileSystem {
         &self.namespaces[&self.caller.machine]
     }
 
-    fn namespace_mut(&mut self) -> &mut Namespace {
+    pub(super) fn namespace_mut(&mut self) -> &mut Namespace {
         self.namespaces.entry(self.caller.machine).or_default()
     }
 
     /// Gives the caller's machine a new name space. The first mount is the root. A later one covers an earlier one.
-    /// Returns the inode of the working directory.
-    pub fn mount_all(&mut self, mounts: &[Mount], bell: Bell) -> io::Result<u64> {
+    pub fn mount_all(&mut self, mounts: &[Mount], bell: Bell) -> io::Result<()> {
         let former = std::mem::replace(self.namespace_mut(), Namespace { bell, ..Namespace::default() });
         for root in former.mount_points.into_keys() {
             if self.inode(root).status.device == TMPFS {
                 self.remove_all_below(root);
             }
         }
-        mounts.iter().try_for_each(|mount| self.mount(mount))?;
-        self.working_directory()
+        mounts.iter().try_for_each(|mount| self.mount(mount))
     }
 
     /// The same for a machine that has a name space. Only the paths that it lacks are mounted.
-    pub fn mount_missing(&mut self, mounts: &[Mount]) -> io::Result<u64> {
+    pub fn mount_missing(&mut self, mounts: &[Mount]) -> io::Result<()> {
         for mount in mounts {
             let at = PathAt { start: 0, path: as_bytes(&mount.0).into(), follows: false };
             if matches!(mount.1, Source::Real(_) | Source::Environment(_))
@@ -79,12 +95,7 @@ impl FileSystem {
                 self.mount(mount)?;
             }
         }
-        self.working_directory()
-    }
-
-    fn working_directory(&mut self) -> io::Result<u64> {
-        let at = PathAt { start: 0, path: crate::WORKING_DIRECTORY.into(), follows: true };
-        Ok(self.walk(&at, false).ok().and_then(|it| it.inode).ok_or(io::ErrorKind::NotFound)?)
+        Ok(())
     }
 
     pub fn mount(&mut self, mount @ Mount(seen, _): &Mount) -> io::Result<()> {
@@ -107,7 +118,24 @@ impl FileSystem {
         Ok(())
     }
 
-    fn root_of(&mut self, Mount(seen, source): &Mount) -> io::Result<Option<u64>> {
+    /// The root of the volume with this mirror. A new volume gets `root`.
+    pub(super) fn volume(&mut self, seen: &[u8], mirror: &Path, mut root: Inode) -> io::Result<u64> {
+        if let Some((known, _)) = self.volumes.iter().find(|it| it.1 == mirror) {
+            return Ok(*known);
+        }
+        fs::create_dir_all(mirror)?;
+        let (mut inode, own) = (root.status.inode, inode_below(u64::from(self.caller.machine) << 32, seen));
+        while self.inodes.contains_key(&inode) {
+            inode = inode_below(inode ^ own, seen);
+        }
+        (root.status.inode, root.status.links, root.is_writable) =
+            (inode, 1 + u32::from(root.lower.is_none()), true);
+        self.inodes.insert(inode, root);
+        self.volumes.insert(inode, mirror.into());
+        Ok(inode)
+    }
+
+    pub(super) fn root_of(&mut self, Mount(seen, source): &Mount) -> io::Result<Option<u64>> {
         let seen = as_bytes(seen);
         let made_up = |device, mode| Inode {
             status: FileStatus::new(device, inode_below(u64::from(mode), seen), mode, LONG_AGO),
@@ -126,23 +154,25 @@ impl FileSystem {
                 self.read_lower(salt, seen, real, matches!(source, Source::Environment(_)))?
             }
             Source::Volume { mirror, lower, mode } => {
-                if let Some((root, _)) = self.volumes.iter().find(|it| it.1 == mirror) {
-                    return Ok(Some(*root));
-                }
-                fs::create_dir_all(mirror)?;
                 let mut it = made_up(DISK, S_IFDIR | mode);
-                it.lower = lower.clone().map(|real| Lower { real, is_users: true, is_loaded: false });
-                it.status.links += u32::from(lower.is_none());
-                while self.inodes.contains_key(&it.status.inode) {
-                    it.status.inode = inode_below(it.status.inode ^ own, seen);
-                }
-                (it.is_writable, it.status.owner) = (true, USER);
-                self.volumes.insert(it.status.inode, mirror.clone());
-                it
+                it.lower = lower.clone().map(|real| Lower {
+                    real,
+                    is_users: true,
+                    is_loaded: false,
+                    in_image: None,
+                });
+                (it.status.owner, it.status.group) = (USER, USER);
+                return self.volume(seen, mirror, it).map(Some);
             }
+            Source::Image { mirror, image } => {
+                let it = lower::of_image(own, image.contents.clone(), image, Image::ROOT);
+                return self.volume(seen, mirror, it).map(Some);
+            }
+            Source::Bind(inode) => return Ok(Some(*inode)),
             Source::Tmpfs => {
                 let status = FileStatus {
                     owner: USER,
+                    group: USER,
                     links: 2,
                     ..FileStatus::new(TMPFS, own, S_IFDIR | 0o1777, LONG_AGO)
                 };

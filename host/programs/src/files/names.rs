@@ -1,12 +1,12 @@
 //! The calls that create, remove and move entries of directories. Errors come in Linux's order.
 
 use trial_loader::{
-    abi::{errno::*, files::*},
+    abi::{errno::*, files::*, process::CAP_MKNOD},
     line::PathAt,
 };
 
 use super::{EntryKey, FileSystem, Result, journal::Record, require, walk::Walked};
-use crate::Disk;
+use crate::{Disk, Refusal, Report};
 
 /// The most links to a file on ext4.
 const EXT4_LINK_MAX: u32 = 65_000;
@@ -88,6 +88,9 @@ impl FileSystem {
         self.check_mount(at.directory, &at.name)?;
         require(self.inode(at.directory).status.links > 0, ENOENT)?;
         self.check(at.directory, W_OK | X_OK)?;
+        let owns = |inode: u64| self.credentials.owns(&self.inode(inode).status);
+        let is_sticky = self.inode(at.directory).status.mode & S_ISVTX != 0;
+        require(!is_sticky || owns(at.directory) || at.inode.is_none_or(owns), EPERM)?;
         require(at.inode.is_none_or(|it| !self.namespace().mount_points.contains_key(&it)), EBUSY)?;
         self.load(at.directory)
     }
@@ -104,14 +107,20 @@ impl FileSystem {
         if self.inode(inode).is_directory() {
             self.load(inode)?;
         }
-        require(self.inode(inode).entries.is_empty(), ENOTEMPTY)
+        let has_volume = self.namespace().volumes.keys().any(|it| it.0 == inode);
+        require(self.inode(inode).entries.is_empty() && !has_volume, ENOTEMPTY)
     }
 
     pub(super) fn make(&mut self, at: &Walked, mut mode: u32, target: Vec<u8>, disk: &Disk) -> Result<u64> {
         require(at.inode.is_none(), EEXIST)?;
         require(!at.has_slash || mode & S_IFMT == S_IFDIR, ENOENT)?;
         self.may_change(at)?;
-        require(!matches!(mode & S_IFMT, S_IFCHR | S_IFBLK), EPERM)?;
+        if matches!(mode & S_IFMT, S_IFCHR | S_IFBLK) {
+            if self.credentials.can(CAP_MKNOD) {
+                self.reports.push(Report::Refused(Refusal::Feature("mknod of a device".into())));
+            }
+            return Err(EPERM);
+        }
         let parent = self.inode(at.directory).status;
         if mode & S_IFMT == S_IFDIR {
             // Only a directory needs a block at once.
@@ -119,6 +128,9 @@ impl FileSystem {
             mode |= parent.mode & S_ISGID;
         }
         let inode = self.new_inode(parent.device, mode);
+        if parent.mode & S_ISGID != 0 {
+            self.inode_mut(inode).status.group = parent.group;
+        }
         self.copy_up(inode)?;
         self.inode_mut(inode).status.size += target.len() as u64;
         self.inode_mut(inode).target = target;
@@ -157,9 +169,11 @@ impl FileSystem {
         Some(self.walk(to, true)?).filter(|it| it.redirected.is_none()).ok_or(EXDEV)
     }
 
-    /// All volumes are one disk.
+    /// A machine's directories are one disk, but each volume of a container is a mount.
     fn check_same_mount(&self, one: u64, other: u64) -> Result<()> {
-        let mount = |inode| (self.inode(inode).status.device, self.inode(inode).is_writable);
+        let mount = |inode| {
+            (self.inode(inode).status.device, self.inode(inode).is_writable, self.volume_above(inode))
+        };
         require(mount(one) == mount(other), EXDEV)
     }
 

@@ -83,7 +83,9 @@ impl FileSystem {
                 let it = self.inode(inode?);
                 self.check(inode?, mode)?;
                 require(
-                    mode & W_OK == 0 || it.is_writable || !(it.is_regular() || it.is_directory()),
+                    mode & W_OK == 0
+                        || it.is_writable && !self.is_in_read_only_volume(inode?)
+                        || !(it.is_regular() || it.is_directory()),
                     EROFS,
                 )?;
                 Ok(FileOutcome::Status { status: it.stat() })

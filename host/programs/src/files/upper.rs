@@ -191,8 +191,17 @@ impl FileSystem {
 
     /// Copies the regular files that have changed in the volume with this mirror.
     pub fn keep_written(&self, mirror: &Path, to: &Path) -> io::Result<()> {
-        let mut left: Vec<_> =
-            self.volumes.iter().filter(|it| it.1 == mirror).map(|it| (*it.0, to.to_owned())).collect();
+        self.keep_below(
+            self.volumes.iter().filter(|it| it.1 == mirror).map(|it| (*it.0, to.to_owned())).collect(),
+        )
+    }
+
+    /// The same for the machines' own disks.
+    pub fn keep_disks(&self, to: &Path) -> io::Result<()> {
+        self.keep_below(self.disks.iter().map(|(path, root)| (*root, to.join(path))).collect())
+    }
+
+    fn keep_below(&self, mut left: Vec<(u64, PathBuf)>) -> io::Result<()> {
         while let Some((inode, to)) = left.pop() {
             let it = self.inode(inode);
             left.extend(it.entries.iter().map(|(name, child)| (*child, to.join(as_path(name)))));

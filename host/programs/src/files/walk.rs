@@ -12,6 +12,8 @@ use crate::WORKING_DIRECTORY;
 
 /// Linux follows at most this many symlinks in one path.
 const MAXSYMLINKS: u32 = 40;
+/// Bind mounts and the renames of another machine can make a directory its own ancestor.
+const DEEPEST: usize = 1 << 16;
 
 /// The end of a path.
 #[derive(Default)]
@@ -83,12 +85,20 @@ impl FileSystem {
             b".." => return Ok(Some(self.parent(directory))),
             _ => require(name.len() <= NAME_MAX, ENAMETOOLONG)?,
         }
-        if let Some(root) = self.namespace().mounts.get(&directory).and_then(|it| it.get(name)) {
-            return Ok(*root);
+        if let Some(&root) = self.namespace().mounts.get(&directory).and_then(|it| it.get(name)) {
+            if let Some(root) =
+                root.filter(|it| self.namespace().is_container && !self.is_within(directory, *it))
+            {
+                self.namespace_mut().mount_points.insert(root, (directory, name.into()));
+            }
+            return Ok(root);
         }
         let Some(&inode) = self.inode(directory).entries.get(name) else {
             return self.look_up_lower(directory, name);
         };
+        if self.namespace().is_container {
+            self.namespace_mut().mount_points.remove(&inode);
+        }
         let entry = &mut self.inode_mut(inode).entry;
         if entry.0 != directory || entry.1 != name {
             *entry = (directory, name.into());
@@ -97,12 +107,12 @@ impl FileSystem {
     }
 
     /// The entries from an inode up to the caller's root.
-    fn entries_above(&self, inode: u64) -> impl Iterator<Item = &EntryKey> {
+    pub(super) fn entries_above(&self, inode: u64) -> impl Iterator<Item = &EntryKey> {
         let entry_of = |inode: u64| {
             let own = Some(&self.inodes.get(&inode)?.entry).filter(|it| it.0 != 0);
-            own.or_else(|| self.namespace().mount_points.get(&inode))
+            self.namespace().mount_points.get(&inode).or(own)
         };
-        std::iter::successors(entry_of(inode), move |it| entry_of(it.0))
+        std::iter::successors(entry_of(inode), move |it| entry_of(it.0)).take(DEEPEST)
     }
 
     fn parent(&self, directory: u64) -> u64 {
@@ -136,8 +146,15 @@ impl FileSystem {
         let mut all: BTreeMap<Vec<u8>, (u64, u32)> = self.list_lower(directory)?.into_iter().collect();
         all.extend(it.entries.iter().map(|(name, inode)| (name.clone(), described(*inode))));
         // What shows through a private directory has a name of the real machine.
+        let namespace = self.namespace();
+        let is_listed = |name: &Vec<u8>| {
+            !it.is_writable
+                || namespace.is_container
+                    && (self.path_of(directory) != b"/tmp"
+                        || namespace.volumes.contains_key(&(directory, name.clone())))
+        };
         for (name, root) in
-            self.namespace().mounts.get(&directory).filter(|_| !it.is_writable).into_iter().flatten()
+            namespace.mounts.get(&directory).into_iter().flatten().filter(|it| is_listed(it.0))
         {
             all.remove(name);
             all.extend(root.map(|root| (name.clone(), described(root))));

@@ -66,9 +66,13 @@ impl Machine {
         unblocked.and(ioctl_fionbio(&errors.0, true)).map_err(io::Error::from)?;
         let ends: [OwnedFd; 3] = [input.0.into(), output.1.into(), errors.1.into()];
         let mut launch = Launch { run, patience: Duration::MAX, ..self.launch.clone() };
-        launch.environment.insert("PATH".into(), self.launch.path_with_that_of_user(&stage.folder));
+        if self.container.image.is_none() {
+            launch
+                .environment
+                .insert("PATH".into(), self.launch.path_with_that_of_user(&stage.folder, &self.container));
+        }
         self.files_of(stage, 0);
-        let mut setup = launch.setup(stage, &self.own, None)?;
+        let mut setup = launch.setup(stage, &self.own, None, &self.container)?;
         let path =
             |end: &OwnedFd| format!("/proc/{}/fd/{}", std::process::id(), end.as_raw_fd()).into_bytes();
         (setup.cpus, setup.streams) = (self.cpus, ends.iter().map(path).collect());

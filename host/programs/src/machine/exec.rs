@@ -59,7 +59,8 @@ impl Machine {
             crate::system_files::write_own(&self.own, &self.launch)?;
         }
         let bell = (!self.has_started() && !self.is_running()).then(|| self.files.bell.clone());
-        let mut setup = Launch { run, ..self.launch.clone() }.setup(stage, &self.own, bell)?;
+        let mut setup =
+            Launch { run, ..self.launch.clone() }.setup(stage, &self.own, bell, &self.container)?;
         (setup.cpus, setup.splits_output) = (self.cpus, true);
         let mut process = Process::start()?;
         process.send(&setup)?;

@@ -8,7 +8,8 @@ use std::{
 use trial_loader::{
     abi::errno::Stop,
     line::{
-        Field, FileMessage, FileNews, FileOutcome, FileReply, FileRequest, FileTime, Reply, Turn, hash_name,
+        Credentials, Field, FileMessage, FileNews, FileOutcome, FileReply, FileRequest, FileTime, Reply,
+        Turn, hash_name,
     },
 };
 
@@ -37,6 +38,8 @@ impl Machine {
             (self.launch.address.to_bits(), FileTime::from_nanos(now.wrapping_add(wall_offset)));
         stage.files.caller =
             Caller { machine, process, now, wall, may_lose_power: self.launch.may_lose_power };
+        stage.files.credentials =
+            self.processes.get(&process).map(|it| it.row.credentials.clone()).unwrap_or_default();
         &mut stage.files
     }
 
@@ -112,6 +115,13 @@ impl Machine {
     /// removes or resizes there from its next start on, or after [`rescan_files`](Machine::rescan_files).
     pub fn real_path(&self, seen: &Path) -> PathBuf {
         crate::mounts::inside(&self.own, seen)
+    }
+
+    /// Reads a file as the machine sees it, whatever its permissions. A relative path counts from the working directory.
+    pub fn read_file(&self, stage: &mut Stage, seen: &Path) -> io::Result<Vec<u8>> {
+        let files = self.files_of(stage, 0);
+        files.credentials = Credentials::root();
+        std::fs::read(files.content_at(&self.container.working_directory().join(seen))?)
     }
 
     /// Lets the running program see what the caller has changed below [`real_path`](Machine::real_path).

@@ -60,6 +60,7 @@ impl Machine {
             running: views.iter().find(|it| it.id == id).map(|it| it.state.current),
             folder: stage.folder.clone(),
             places: stage.files.relocation.places().into(),
+            container: self.container.clone(),
         })
     }
 

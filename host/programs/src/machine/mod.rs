@@ -18,7 +18,9 @@ use trial_loader::{
 };
 
 use self::{ipc::Ipc, processes::Member};
-use crate::{Disk, Launch, Refusal, Report, Sockets, Stage, TracedCall, Trouble, process::Process};
+use crate::{
+    Container, Disk, Launch, Refusal, Report, Sockets, Stage, TracedCall, Trouble, process::Process,
+};
 
 /// A longer line of output is broken.
 const LONGEST_LINE: usize = 1 << 16;
@@ -30,6 +32,8 @@ type Tracer = Box<dyn FnMut(&TracedCall) + Send + Sync>;
 /// A simulated machine that runs one command. Times are nanoseconds on its monotonic clock.
 pub struct Machine {
     launch: Launch,
+    /// Its image and its volumes. Set it before the first start.
+    pub container: Container,
     /// The real place of its private directories.
     own: PathBuf,
     /// Its processes by their simulated ids, also those that have ended and were not waited for.
@@ -82,6 +86,7 @@ impl Machine {
             disk: Disk::default(),
             files: Default::default(),
             launch,
+            container: Container::default(),
             processes: BTreeMap::new(),
             first: 0,
             last_id: 100,
@@ -122,7 +127,8 @@ impl Machine {
         let mut start = || -> Result<Process, Trouble> {
             self.files_of(stage, 0);
             crate::system_files::write_own(&self.own, &self.launch)?;
-            let mut setup = self.launch.setup(stage, &self.own, Some(self.files.bell.clone()))?;
+            let launch = Launch { run: self.container.command(&self.launch.run), ..self.launch.clone() };
+            let mut setup = launch.setup(stage, &self.own, Some(self.files.bell.clone()), &self.container)?;
             self.debugging.prepare(stage, &mut setup)?;
             (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
             let mut process = Process::start()?;

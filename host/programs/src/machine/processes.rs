@@ -4,8 +4,8 @@ use rustix::io::Errno;
 use trial_loader::{
     abi::process::*,
     line::{
-        INIT, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal, Turn, W_CONTINUED,
-        W_STOPPED, to_data,
+        Credentials, INIT, NEVER, Notice, Patch, ProcessMessage, ProcessRow, Question, Reply, Signal, Turn,
+        W_CONTINUED, W_STOPPED, to_data,
     },
 };
 
@@ -65,7 +65,9 @@ impl Machine {
                 let child = Process::adopt(real_id, self.process(id).descriptor()?)?;
                 let ProcessRow { parent, group, session, .. } = self.member(id).row;
                 let parent = if is_sibling { parent } else { id };
-                let row = ProcessRow { parent, group, session, exit_signal, ..ProcessRow::default() };
+                let credentials = self.member(id).row.credentials.clone();
+                let row =
+                    ProcessRow { parent, group, session, exit_signal, credentials, ..ProcessRow::default() };
                 self.fork(id, child, ProcessRow { started: turn.now, ..row }, limit)
                     .inspect(|child| self.files_of(stage, id).forked(*child))
                     .map(number)
@@ -77,8 +79,15 @@ impl Machine {
             ProcessMessage::Kill { process, signal } => self.kill(id, process, &signal).map(number),
             ProcessMessage::Wait { process, options } => self.wait(id, process, options),
             ProcessMessage::Rows { process } => {
-                let name = b"init".into();
-                let init = ProcessRow { id: INIT, group: INIT, session: INIT, name, ..ProcessRow::default() };
+                let (name, credentials) = (b"init".into(), Credentials::root());
+                let init = ProcessRow {
+                    id: INIT,
+                    group: INIT,
+                    session: INIT,
+                    name,
+                    credentials,
+                    ..ProcessRow::default()
+                };
                 let init = matches!(process, INIT | -1).then_some(init);
                 let rows = init.into_iter().chain(self.meant(id, process).map(|it| it.row.clone()));
                 Ok(data(to_data(&rows.collect::<Vec<_>>())))
@@ -125,6 +134,7 @@ impl Machine {
         match message {
             ProcessMessage::Executed => (family.has_executed, row.exit_signal) = (true, SIGCHLD),
             ProcessMessage::Ending { name, usage } => (row.name, row.usage) = (name, usage),
+            ProcessMessage::Becomes { credentials } => row.credentials = credentials,
             ProcessMessage::Reaps { at_once } => family.reaps_at_once = at_once,
             ProcessMessage::Orphans { is_subreaper, death_signal } => {
                 (family.is_subreaper, family.death_signal) = (is_subreaper, death_signal);
@@ -247,14 +257,26 @@ impl Machine {
     /// Returns 1 if the caller is meant, too.
     fn kill(&mut self, caller: i32, process: i32, signal: &Signal) -> Result<i32, Errno> {
         let meant = self.meant(caller, process).map(|it| it.row.id);
-        let meant: Vec<i32> = meant.filter(|id| process != -1 || *id != caller).collect();
+        let mut meant: Vec<i32> = meant.filter(|id| process != -1 || *id != caller).collect();
         meant.first().ok_or(if process == INIT { Errno::PERM } else { Errno::SRCH })?;
+        let sender = &self.processes[&caller].row;
+        meant.retain(|id| {
+            let it = &self.processes[id].row;
+            sender.credentials.may_signal(&it.credentials)
+                || signal.number == SIGCONT && it.session == sender.session
+        });
+        if meant.is_empty() && process != -1 {
+            return Err(Errno::PERM);
+        }
         meant.iter().filter(|id| **id != caller).for_each(|id| self.send_signal(*id, signal.clone()));
         Ok(meant.contains(&caller).into())
     }
 
     /// A process acts on a signal at the start of its next turn, even on SIGKILL.
-    pub(super) fn send_signal(&mut self, id: i32, signal: Signal) {
+    pub(super) fn send_signal(&mut self, id: i32, mut signal: Signal) {
+        if let Some(sender) = self.processes.get(&signal.sender) {
+            signal.user = sender.row.credentials.user.real;
+        }
         let number = signal.number;
         let is_signal = (1..=_NSIG).contains(&number);
         let Some(member) = self.processes.get_mut(&id).filter(|it| is_signal && !it.row.is_zombie) else {

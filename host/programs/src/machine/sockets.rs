@@ -15,6 +15,8 @@ impl Machine {
             }
             _ => None,
         };
+        let caller = &self.processes[&turn.process].row.credentials;
+        self.sockets.caller_ids = [caller.user.effective, caller.group.effective];
         let Some(outcome) = self.sockets.handle(turn, message, descriptor) else { return Ok(()) };
         let mut reply = Reply::default();
         outcome.write(&mut reply.data);

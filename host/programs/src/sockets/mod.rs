@@ -61,6 +61,8 @@ pub struct Sockets {
     chance: u64,
     /// The process whose call is carried out.
     caller: i32,
+    /// Its effective user and group.
+    pub(crate) caller_ids: [u32; 2],
     /// The descriptors that the caller has just received.
     parcel: Option<Arc<OwnedFd>>,
     /// Whether descriptors were closed in flight during this turn. One may be the last end of a pipe.
@@ -93,6 +95,7 @@ impl Sockets {
             wall_offset: 0,
             chance: 0,
             caller: 0,
+            caller_ids: [0; 2],
             parcel: None,
             has_dropped_rights: false,
             unheard,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rustix::io::{Errno, Result};
 use trial_loader::abi::io::*;
 
-use super::{Edge, Protocol, SECOND, Socket, SocketId, Sockets, State, field, integers, unix::credentials};
+use super::{Edge, Protocol, SECOND, Socket, SocketId, Sockets, State, field, integers};
 
 /// `net.core.wmem_default`, `wmem_max`, `rmem_default` and `rmem_max`.
 const BUFFER: i32 = 212_992;
@@ -228,7 +228,7 @@ impl Sockets {
             }
             (SOL_SOCKET, SO_SNDTIMEO_OLD | SO_SNDTIMEO_NEW) => return Ok(timeval(it.options.send_timeout)),
             (SOL_SOCKET, SO_PEERCRED) => {
-                return Ok(it.unix.peer_process.map_or(integers(&[0, -1, -1]), credentials));
+                return Ok(integers(&it.unix.peer_process.unwrap_or([0, -1, -1])));
             }
             (SOL_SOCKET, SO_COOKIE) => return Ok(id.0.to_ne_bytes().into()),
             (SOL_SOCKET, SO_PEERSEC) => return Err(Errno::NOPROTOOPT),

@@ -14,7 +14,7 @@ use rustix::{
 };
 use trial_loader::{
     abi::io::*,
-    line::{Control, Right, SocketName, USER},
+    line::{Control, Right, SocketName},
 };
 
 use super::{
@@ -34,7 +34,7 @@ pub struct Unix {
     pub peer_name: Vec<u8>,
     key: Option<Key>,
     /// The process in `SO_PEERCRED`.
-    pub peer_process: Option<i32>,
+    pub peer_process: Option<[i32; 3]>,
     /// How much of the send buffer is in use.
     pub charged: usize,
     /// The sockets that wait for room in its queue.
@@ -51,11 +51,6 @@ enum Key {
 
 pub fn sockaddr(name: &[u8]) -> Vec<u8> {
     [&(AF_UNIX as u16).to_ne_bytes(), name].concat()
-}
-
-/// `struct ucred`.
-pub fn credentials(process: i32) -> Vec<u8> {
-    integers(&[process, USER as i32, USER as i32])
 }
 
 fn parse(name: &SocketName, kind: i32) -> Result<(Key, Vec<u8>)> {
@@ -81,6 +76,11 @@ pub fn hand_over(parcel: Option<Arc<OwnedFd>>, to: Option<OwnedFd>) -> Result<()
 }
 
 impl Sockets {
+    /// The caller's `struct ucred`.
+    fn ucred(&self) -> [i32; 3] {
+        [self.caller, self.caller_ids[0] as i32, self.caller_ids[1] as i32]
+    }
+
     fn bound_to(&self, key: &Key) -> Option<SocketId> {
         self.find_all(|it| it.unix.key.as_ref() == Some(key)).pop()
     }
@@ -119,7 +119,7 @@ impl Sockets {
         if self.get(id).unix.name.is_empty() || self.get(id).state == State::Established {
             return Err(Errno::INVAL);
         }
-        self.at(id).unix.peer_process = Some(self.caller);
+        self.at(id).unix.peer_process = Some(self.ucred());
         self.wake_blocked(id);
         Ok(())
     }
@@ -128,7 +128,7 @@ impl Sockets {
     pub(super) fn pair(&mut self, id: SocketId) -> SocketId {
         let twin = self.add(self.get(id).sibling());
         for (one, other) in [(id, twin), (twin, id)] {
-            let (caller, it) = (self.caller, self.at(one));
+            let (caller, it) = (self.ucred(), self.at(one));
             (it.state, it.twin, it.unix.peer_process) = (State::Established, Some(other), Some(caller));
         }
         twin
@@ -202,7 +202,7 @@ impl Sockets {
     }
 
     pub(super) fn send_unix(&mut self, id: SocketId, mut packet: Packet, to: &SocketName) -> Result<usize> {
-        let own = Control { level: SOL_SOCKET, kind: SCM_CREDENTIALS, data: credentials(self.caller) };
+        let own = Control { level: SOL_SOCKET, kind: SCM_CREDENTIALS, data: integers(&self.ucred()) };
         if let Some(claimed) = packet.controls.iter().find(|it| it.level == SOL_SOCKET && **it != own) {
             return Err(if claimed.data.len() == own.data.len() { Errno::PERM } else { Errno::INVAL });
         }

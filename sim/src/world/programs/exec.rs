@@ -22,6 +22,7 @@ impl Guest {
         let filled = run.iter().map(|it| self.filled(it)).collect();
         self.machine.exec(stage, filled).map_err(|trouble| match trouble {
             Trouble::Failed(why) | Trouble::CannotExecute(why) => format!("`{command}` cannot start: {why}"),
+            Trouble::BadContainer(why) => printable(&why).into(),
             _ => format!("there is no command `{command}`"),
         })
     }

@@ -34,7 +34,6 @@ use crate::{
     world::{hang::HangSymptom, network::Arrival, visit::ClockShift},
 };
 
-const SIGTERM: i32 = 15;
 /// How long a program may take to end after SIGTERM. Kubernetes gives it the same.
 const GRACE: Duration = Duration::from_secs(30);
 /// A program that has failed starts again after a second. The wait doubles up to this while it fails at once.
@@ -107,7 +106,7 @@ impl Guest {
         let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
         let launch = Launch {
             address: address_of(node),
-            run: program.run.iter().map(filled).collect(),
+            run: program.words().map(filled).collect(),
             environment: program
                 .environment()
                 .iter()
@@ -122,6 +121,7 @@ impl Guest {
         };
         let mut machine = Machine::new(stage, launch.clone());
         machine.cpus = program.cpus.unwrap_or(1);
+        machine.container = super::root::container(node, program, scenario);
         Guest {
             node,
             machine,
@@ -341,7 +341,7 @@ impl Guest {
 
     fn terminate(&mut self, now: Instant) {
         if self.machine.is_running() && self.killed_at.is_none() {
-            self.machine.signal(SIGTERM);
+            self.machine.signal(self.machine.container.stop_signal());
             self.killed_at = Some(now + GRACE);
         }
     }
@@ -370,6 +370,7 @@ impl Guest {
     /// What has happened, and what the user can do.
     fn advice(&self, trouble: Trouble) -> String {
         let Launch { name, run, .. } = &self.launch;
+        let run = self.machine.container.command(run);
         let command = run.first().map_or("", String::as_str);
         match trouble {
             Trouble::NoCommand if command.contains('/') => {
@@ -395,6 +396,7 @@ impl Guest {
                 )
             }
             Trouble::TooMuchOutput => format!("{name} has printed more than {OUTPUT}; lower its log level"),
+            Trouble::BadContainer(why) => format!("{name} cannot start: {}", printable(&why)),
             Trouble::OldKernel => {
                 format!("{name} cannot start: programs need Linux 5.11 or newer, with syscall user dispatch")
             }

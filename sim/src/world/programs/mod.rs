@@ -4,6 +4,7 @@
 //! - `guest`: one program under its supervisor.
 //! - `exec`, `probe`, `readiness`: a command beside it, its readiness probe, and how far its start is.
 //! - `stack`, `diagnosis`: the order in which programs start, and why one never gets ready.
+//! - `root`: its image and its volumes.
 //! - `disk`: the faults of its disk.
 //! - `connections`, `connection`: its sockets on the simulated network.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
@@ -24,6 +25,7 @@ mod probe;
 mod readiness;
 mod stack;
 mod diagnosis;
+mod root;
 mod disk;
 mod connections;
 mod connection;
@@ -121,7 +123,7 @@ impl World {
     /// Makes the programs of a scenario the processes of their nodes. Must be called before the first instant. Their
     /// files are copied to `keep` at the end.
     pub fn add_programs(&mut self, scenario: &Scenario, seed: u64, keep: Option<&Path>) {
-        if let Err(why) = scenario.check_variables() {
+        if let Err(why) = scenario.check_variables().and_then(|()| scenario.check_containers()) {
             return self.give_up_programs(None, why);
         }
         let addresses = Addresses::of(scenario);

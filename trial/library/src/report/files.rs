@@ -16,7 +16,13 @@ fn hash(file: &Path) -> Option<String> {
     Some(hasher.finalize().to_hex()[..16].to_string())
 }
 
-/// The hash of each file, by its path from the scenario's folder.
+/// The digest of each image, under `image NAME`.
+fn images(scenario: &Scenario) -> BTreeMap<String, String> {
+    let names = scenario.programs().filter_map(|it| it.image.as_ref());
+    names.filter_map(|name| Some((format!("image {name}"), scenario.image_digest(name).ok()?))).collect()
+}
+
+/// The hash of each file, by its path from the scenario's folder, and the digests of the images.
 pub fn hashes<'a>(
     scenario: &Scenario,
     files: impl IntoIterator<Item = &'a PathBuf>,
@@ -25,15 +31,19 @@ pub fn hashes<'a>(
     files
         .into_iter()
         .filter_map(|file| Some((file.to_str()?.to_owned(), hash(&folder.join(file))?)))
+        .chain(images(scenario))
         .collect()
 }
 
 /// The files of a repro that have changed or are gone. Those of the scenario's folder come first.
 pub fn changed(scenario: &Scenario) -> Vec<String> {
     let folder = scenario.real_folder();
+    let images = images(scenario);
     let known = scenario.origin.iter().flat_map(|origin| &origin.files);
     let mut changed: Vec<String> = known
-        .filter(|(file, known)| hash(&folder.join(file)).as_ref() != Some(known))
+        .filter(|(file, known)| {
+            images.get(*file).cloned().or_else(|| hash(&folder.join(file))).as_ref() != Some(known)
+        })
         .map(|it| it.0.clone())
         .collect();
     changed.sort_by_key(|file| file.starts_with('/'));

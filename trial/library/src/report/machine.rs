@@ -28,7 +28,11 @@ fn this_cpu() -> String {
 fn commands(scenario: &Scenario) -> String {
     let (path, folder) = (env::var_os("PATH").unwrap_or_default(), scenario.real_folder());
     let folder = folder.canonicalize().unwrap_or(folder);
-    let runs = scenario.programs().map(|it| &it.run).chain(scenario.verify.iter().map(|it| &it.run));
+    let runs = scenario
+        .programs()
+        .filter(|it| it.image.is_none())
+        .map(|it| &it.run)
+        .chain(scenario.verify.iter().map(|it| &it.run));
     let found = runs.filter_map(|run| {
         let command = run.first().filter(|it| !it.contains('/'))?;
         let file = env::split_paths(&path).map(|it| it.join(command)).find(|it| it.is_file())?;

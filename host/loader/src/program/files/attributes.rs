@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     abi::{errno::*, files::*},
-    line::{FileAction, FileTime, USER},
+    line::{FileAction, FileStatus, FileTime},
     program::{
         Process,
         clocks::{Timespec, Timeval},
@@ -80,7 +80,12 @@ impl Process {
                 syscall!(fallocate, descriptor, mode, offset, length)
             }
             FileAction::Chmod { mode } if is_own => syscall!(fchmod, descriptor, mode),
-            FileAction::Chown { user: USER | u32::MAX, group: USER | u32::MAX } => Ok(0),
+            // Every such file belongs to the caller.
+            FileAction::Chown { user, group } => {
+                let it = &self.credentials;
+                let own = FileStatus { owner: it.user.fs, group: it.group.fs, ..FileStatus::default() };
+                require(it.may_chown(&own, user, group), EPERM).and(Ok(0))
+            }
             // Harmless: servers do this to their log, which may be standard output. No other user could open it.
             FileAction::Chmod { .. } | FileAction::SetTimes { .. } if !is_own => Ok(0),
             FileAction::SetTimes { .. } => Err(self.refuse("futimens of a pipe, a socket or a memfd", EPERM)),

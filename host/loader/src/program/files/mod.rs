@@ -58,6 +58,12 @@ pub struct Files {
 }
 
 impl Files {
+    /// The process has other permissions now.
+    pub fn forget_lookups(&mut self) {
+        self.next_version();
+        self.shortcuts.clear();
+    }
+
     fn next_version(&mut self) {
         self.version += 1;
         self.statuses.clear();
@@ -165,9 +171,9 @@ impl Process {
                 d as u32,
                 e.into()
             )),
-            access => on!([HERE, a, 0].access(b as u32)),
-            faccessat => on!([a, b, 0].access(c as u32)),
-            faccessat2 => on!([a, b, only(USUAL | AT_EACCESS, d)?].access(c as u32)),
+            access => on!([HERE, a, 0].access(b as u32, 0)),
+            faccessat => on!([a, b, 0].access(c as u32, 0)),
+            faccessat2 => on!([a, b, only(USUAL | AT_EACCESS, d)?].access(c as u32, d)),
             statfs => on!([HERE, a, 0].statfs(b.into())),
             fstatfs => self.statfs(Target::Descriptor(descriptor), b.into()),
             readlink => on!([HERE, a, OF_LINK].readlink(b.into(), c as i32)),
@@ -180,8 +186,7 @@ impl Process {
             getcwd => self.getcwd(a.into(), b),
             chdir => on!([HERE, a, 0].chdir()),
             fchdir => self.chdir(Target::Descriptor(descriptor)),
-            // The program is not root.
-            chroot => on!([HERE, a, 0].access(X_OK)).and(Err(EPERM)),
+            chroot => on!([HERE, a, 0].chroot()),
             umask => Ok(core::mem::replace(&mut self.files.umask, a as u32 & 0o777).into()),
 
             mkdir => on!([HERE, a, OF_LINK].make(S_IFDIR | b as u32 & 0o1777)).and(Ok(0)),

@@ -93,7 +93,7 @@ impl Process {
     pub fn find_socket_file(&mut self, path: &[u8]) -> Answer {
         let target = self.target_at(AT_FDCWD, path.into(), 0)?;
         let status = self.status_of(target)?;
-        require(status.permits(W_OK), EACCES)?;
+        require(self.credentials.may_access(&status, W_OK), EACCES)?;
         require(status.kind() == S_IFSOCK, ECONNREFUSED).and(Ok(status.inode))
     }
 }

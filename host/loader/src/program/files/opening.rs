@@ -5,7 +5,7 @@ use alloc::{format, string::String, vec::Vec};
 use super::{
     paths::{Reached, Target, Unchanged, real_link},
     require,
-    status::{Stat, made_up_status},
+    status::Stat,
     table::{Origin, REAL_FLAGS, Validity, replace_real},
 };
 use crate::{
@@ -108,7 +108,7 @@ impl Process {
         flags: u64,
     ) -> Answer {
         require(flags & O_DIRECTORY == 0 || status.kind() == S_IFDIR, ENOTDIR)?;
-        require(status.permits(R_OK), EACCES)?;
+        require(self.credentials.may_access(&status, R_OK), EACCES)?;
         let descriptor = self.open_content(&status, &real, flags)?;
         let layer = match (directory.is_writable, status.kind()) {
             (false, _) => Layer::ReadOnly,
@@ -167,7 +167,7 @@ impl Process {
     }
 
     fn open_made_up(&mut self, path: Vec<u8>, entry: &ProcEntry, flags: u64) -> Answer {
-        let (status, writes) = (made_up_status(&path, entry), flags & O_ACCMODE != O_RDONLY);
+        let (status, writes) = (self.owned_status(&path, entry), flags & O_ACCMODE != O_RDONLY);
         match status.kind() {
             S_IFDIR if writes => return Err(EISDIR),
             S_IFDIR => {}
@@ -218,24 +218,25 @@ impl Process {
         Ok(descriptor as u64)
     }
 
-    /// A real descriptor, which the caller closes, and the file's path without symlinks. `flags` are those of `execveat`.
+    /// A real descriptor, which the caller closes, the file's path without symlinks, and its status.
+    /// `flags` are those of `execveat`.
     pub fn open_executable_at(
         &mut self,
         directory: i32,
         path: &[u8],
         flags: u64,
-    ) -> Result<(i32, Vec<u8>), Stop> {
+    ) -> Result<(i32, Vec<u8>, FileStatus), Stop> {
         let target = self.target_at(directory, path.into(), flags)?;
-        let (real, found) = match self.reach(target, &FileAction::Execute)? {
+        let (real, found, status) = match self.reach(target, &FileAction::Execute)? {
             Reached::Done(FileOutcome::File { status, real, .. }) => {
-                (with_zero(&real), Target::Path(PathAt::inode(status.inode)))
+                (with_zero(&real), Target::Path(PathAt::inode(status.inode)), status)
             }
             Reached::Anonymous(it) if Stat::of_real(it)?.st_mode & S_IFMT == S_IFREG => {
-                (real_link(it), Target::Descriptor(it))
+                (real_link(it), Target::Descriptor(it), FileStatus::default())
             }
             _ => return Err(EACCES),
         };
         let path = self.path_of(found)?;
-        Ok((open_real(&real, O_RDONLY)? as i32, path))
+        Ok((open_real(&real, O_RDONLY)? as i32, path, status))
     }
 }

@@ -4,9 +4,10 @@ use alloc::{format, rc::Rc, vec::Vec};
 
 use super::{require, status::Stat, table::Origin};
 use crate::{
-    abi::{errno::*, files::*},
+    abi::{errno::*, files::*, process::CAP_SYS_CHROOT},
     line::{
         FileAction, FileOutcome, FileRequest, FileStatus, LEFT_OUT, Layer, OF_THE_PROCESS, PathAt, Shortcut,
+        inode_below,
     },
     program::{
         Process,
@@ -67,6 +68,21 @@ fn is_made_up(path: &[u8]) -> bool {
 /// The real path by which a descriptor's file is opened again.
 pub fn real_link(descriptor: i32) -> Vec<u8> {
     format!("/proc/self/fd/{descriptor}\0").into()
+}
+
+/// The status of an entry, whose real path ends with a zero.
+fn status_in(directory: &Shortcut, name: &[u8], real: &[u8]) -> Result<FileStatus, Stop> {
+    if directory.attributes.is_empty() {
+        let mut it = Stat::default();
+        syscall!(newfstatat, AT_FDCWD, real, &mut it, AT_SYMLINK_NOFOLLOW)?;
+        let facts = (it.st_mode, it.st_size, it.st_mtim.tv_sec);
+        return Ok(FileStatus::of_real(directory.inode, name, directory.is_users, facts));
+    }
+    let (link, mut text) = ([&directory.attributes[..], b"/", name, b"\0"].concat(), [0_u8; NAME_MAX]);
+    let length = syscall!(readlinkat, AT_FDCWD, &link[..], &mut text, NAME_MAX)?;
+    let words = str::from_utf8(&text[..length as usize]).unwrap_or_default().split(' ');
+    let numbers: Vec<u64> = words.flat_map(str::parse).collect();
+    Ok(FileStatus::of_image(inode_below(directory.inode, name), numbers.try_into().map_err(|_| EIO)?))
 }
 
 impl Process {
@@ -187,14 +203,8 @@ impl Process {
         let key = (at.start, path.to_vec());
         let known = self.files.shortcuts.get(&key).cloned();
         let Some(directory) = known.map_or_else(|| self.ask_for_shortcut(key), Ok)? else { return Ok(None) };
-        let (real, mut it) = ([&directory.real[..], b"/", name, b"\0"].concat(), Stat::default());
-        syscall!(newfstatat, AT_FDCWD, &real[..], &mut it, AT_SYMLINK_NOFOLLOW)?;
-        let status = FileStatus::of_real(
-            directory.inode,
-            name,
-            directory.is_users,
-            (it.st_mode, it.st_size, it.st_mtim.tv_sec),
-        );
+        let real = [&directory.real[..], b"/", name, b"\0"].concat();
+        let status = status_in(&directory, name, &real)?;
         Ok(matches!(status.kind(), S_IFREG | S_IFDIR).then(|| Unchanged {
             directory,
             name: name.into(),
@@ -223,13 +233,20 @@ impl Process {
     pub(super) fn chdir(&mut self, target: Target) -> Answer {
         self.files.working_directory = match self.reach(target, &FileAction::Stat)? {
             Reached::Done(FileOutcome::Status { status }) if status.kind() == S_IFDIR => {
-                require(status.permits(X_OK), EACCES)?;
+                require(self.credentials.may_access(&status, X_OK), EACCES)?;
                 Target::Path(PathAt::inode(status.inode))
             }
             Reached::MadeUp(path, ProcEntry::Directory(_)) => Target::absolute(&path, true),
             _ => return Err(ENOTDIR),
         };
         Ok(0)
+    }
+
+    /// Entry points switch the user with `chroot --userspec=USER /`.
+    pub(super) fn chroot(&mut self, target: Target) -> Answer {
+        self.access(target.clone(), X_OK, AT_EACCESS)?;
+        require(self.credentials.can(CAP_SYS_CHROOT), EPERM)?;
+        if self.path_of(target)? == b"/" { Ok(0) } else { Err(self.refuse("chroot", EPERM)) }
     }
 
     pub(super) fn getcwd(&mut self, to: UserPtr, room: u64) -> Answer {

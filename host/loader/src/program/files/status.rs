@@ -7,7 +7,9 @@ use super::{
 };
 use crate::{
     abi::{errno::*, files::*},
-    line::{BLOCK, DISK, FileAction, FileRequest, FileStatus, FileTime, LONG_AGO, TMPFS, USER, inode_below},
+    line::{
+        BLOCK, Credentials, DISK, FileAction, FileRequest, FileStatus, FileTime, LONG_AGO, TMPFS, inode_below,
+    },
     program::{
         Process,
         clocks::Timespec,
@@ -111,14 +113,12 @@ pub fn made_up_status(path: &[u8], entry: &ProcEntry) -> FileStatus {
         ProcEntry::Directory(_) => (S_IFDIR | 0o555, 1),
         ProcEntry::Link(_) | ProcEntry::Descriptor(_) => (S_IFLNK | 0o777, 1),
     };
-    let owner = if let Some([b'0'..=b'9', ..]) = path.strip_prefix(b"/proc/") { USER } else { 0 };
     let device = match path {
         _ if path.starts_with(b"/sys/fs/cgroup") => CGROUP,
         _ if path.starts_with(b"/sys") => SYS,
         _ => PROC,
     };
     FileStatus {
-        owner,
         links,
         size: 0,
         allocated: 0,
@@ -127,6 +127,19 @@ pub fn made_up_status(path: &[u8], entry: &ProcEntry) -> FileStatus {
 }
 
 impl Process {
+    /// The status of an entry that the process makes up. Those below `/proc/PID` belong to that process's user.
+    pub(super) fn owned_status(&mut self, path: &[u8], entry: &ProcEntry) -> FileStatus {
+        let status = made_up_status(path, entry);
+        let id = str::from_utf8(path)
+            .ok()
+            .and_then(|it| it.strip_prefix("/proc/")?.split('/').next()?.parse().ok());
+        let Some(id) = id else { return status };
+        // A machine without an image has one user.
+        let row = (self.setup.credentials != Credentials::default()).then(|| self.row(id).ok()).flatten();
+        let it = row.unwrap_or_default().credentials;
+        FileStatus { owner: it.user.effective, group: it.group.effective, ..status }
+    }
+
     pub(super) fn status_of(&mut self, target: Target) -> Result<FileStatus, Stop> {
         if let Target::Descriptor(descriptor) = target
             && let Some(file) =
@@ -147,7 +160,7 @@ impl Process {
     fn reach_status(&mut self, target: Target, action: &FileAction) -> Result<FileStatus, Stop> {
         match self.reach(target, action)? {
             Reached::Done(outcome) => outcome.status(),
-            Reached::MadeUp(path, entry) => Ok(made_up_status(&path, &entry)),
+            Reached::MadeUp(path, entry) => Ok(self.owned_status(&path, &entry)),
             Reached::Anonymous(descriptor) => self.anonymous_status(descriptor),
         }
     }
@@ -168,7 +181,8 @@ impl Process {
         let it = FileStatus::new(ANONYMOUS, inode, mode, FileTime::from_nanos(self.clock.wall_at_start));
         let (size, links) = (real.st_size, u32::from(it.kind() != S_IFREG));
         Ok(FileStatus {
-            owner: USER,
+            owner: self.credentials.user.fs,
+            group: self.credentials.group.fs,
             links,
             rdev: real.st_rdev,
             size,
@@ -185,7 +199,7 @@ impl Process {
             st_nlink: it.links.into(),
             st_mode: it.mode,
             st_uid: it.owner,
-            st_gid: it.owner,
+            st_gid: it.group,
             st_rdev: it.rdev,
             st_size: it.size,
             st_blksize: BLOCK,
@@ -207,7 +221,7 @@ impl Process {
             stx_blksize: BLOCK as u32,
             stx_nlink: it.links,
             stx_uid: it.owner,
-            stx_gid: it.owner,
+            stx_gid: it.group,
             stx_mode: it.mode,
             stx_ino: it.inode,
             stx_size: it.size,
@@ -223,14 +237,17 @@ impl Process {
         Ok(0)
     }
 
-    pub(super) fn access(&mut self, target: Target, mode: u32) -> Answer {
+    pub(super) fn access(&mut self, target: Target, mode: u32, flags: u64) -> Answer {
+        if flags & AT_EACCESS == 0 {
+            return self.as_real_user(|it| it.access(target, mode, AT_EACCESS));
+        }
         require(mode & !(R_OK | W_OK | X_OK) == 0, EINVAL)?;
         let status = if mode & W_OK == 0 {
             self.status_of(target)
         } else {
             self.reach_status(target, &FileAction::Access { mode })
         };
-        require(status?.permits(mode), EACCES).and(Ok(0))
+        require(self.credentials.may_access(&status?, mode), EACCES).and(Ok(0))
     }
 
     /// Every disk has 64 GiB.

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::{ensure, mappings::Origin, memory::Memory};
 use crate::{
     abi::{errno::*, process::*},
+    line::FileStatus,
     program::{
         kernel::{Answer, syscall},
         user::{PAGE, Pod, USER_END, UserPtr},
@@ -33,6 +34,7 @@ pub struct Executable {
     pub descriptor: i32,
     /// As the program sees it, without symlinks.
     pub path: Vec<u8>,
+    pub status: FileStatus,
 }
 
 impl Drop for Executable {

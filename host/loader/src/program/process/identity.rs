@@ -1,11 +1,11 @@
-//! Who the program is, and where: one user without capabilities, on a machine with 4 GiB. Also `prctl`.
+//! Where the program is: on a machine with 4 GiB. Also `prctl`.
 
 use alloc::format;
 
 use super::ensure;
 use crate::{
     abi::{errno::*, process::*},
-    line::{ProcessMessage, USER},
+    line::ProcessMessage,
     program::{Process, clocks::SECOND, kernel::Answer, user::UserPtr, x86_64},
 };
 
@@ -24,7 +24,7 @@ pod! {
     }
 }
 
-/// Settings of a process. Harmless: they only read back. No process dumps core or gains a privilege, there are no huge
+/// Settings of a process. Harmless: all but those about privileges only read back. No process dumps core, there are no huge
 /// pages and no OOM killer, addresses are never random, and a sleep may always last longer.
 #[derive(Default)]
 pub struct Attributes {
@@ -37,40 +37,11 @@ pub struct Attributes {
     personality: u32,
 }
 
-/// `setresuid` and its kin. -1 leaves an id as it is.
-pub fn set_ids(ids: &[u64]) -> Answer {
-    ensure(ids.iter().all(|id| [USER, u32::MAX].contains(&(*id as u32))), EPERM)
-}
-
 fn padded<const N: usize>(text: &[u8]) -> [u8; N] {
     core::array::from_fn(|nth| text.get(nth).copied().filter(|_| nth < N - 1).unwrap_or(0))
 }
 
-/// How many words the capability sets have in the version that a header names.
-fn capability_words(header: UserPtr<u32>) -> Result<usize, Stop> {
-    match header.read()? {
-        _LINUX_CAPABILITY_VERSION_1 => Ok(3),
-        _LINUX_CAPABILITY_VERSION_2 | _LINUX_CAPABILITY_VERSION_3 => Ok(6),
-        _ => header.write(_LINUX_CAPABILITY_VERSION_3).and(Err(EINVAL)),
-    }
-}
-
 impl Process {
-    pub(super) fn capget(&mut self, header: UserPtr<u32>, to: UserPtr<u32>) -> Answer {
-        let words = match capability_words(header) {
-            Ok(_) | Err(EINVAL) if to.is_null() => return Ok(0),
-            words => words?,
-        };
-        self.row(header.at(1).read()?.try_into().map_err(|_| EINVAL)?)?;
-        to.write_all(&[0; 6][..words]).and(Ok(0))
-    }
-
-    pub(super) fn capset(&mut self, header: UserPtr<u32>, sets: UserPtr<u32>) -> Answer {
-        let words = capability_words(header)?;
-        ensure([0, self.thread().id as u32].contains(&header.at(1).read()?), EPERM)?;
-        ensure(sets.read_all(words as u64)?.iter().all(|set| *set == 0), EPERM)
-    }
-
     pub(super) fn prctl(&mut self, [request, value, third, fourth, fifth, _]: [u64; 6]) -> Answer {
         let (it, is_alone) = (&mut self.attributes, third | fourth | fifth == 0);
         match request as i32 {
@@ -101,14 +72,14 @@ impl Process {
             PR_GET_TIMERSLACK => Ok(if it.timer_slack == 0 { USUAL_TIMER_SLACK } else { it.timer_slack }),
             PR_GET_SECCOMP => Ok(0),
             PR_SET_SECCOMP => Err(self.refuse("prctl PR_SET_SECCOMP", EINVAL)),
-            PR_CAPBSET_READ => ensure(value <= CAP_LAST_CAP, EINVAL).and(Ok(1)),
-            PR_CAPBSET_DROP | PR_SET_SECUREBITS | PR_SET_MM => Err(EPERM),
-            PR_CAP_AMBIENT => match (value, third) {
-                (PR_CAP_AMBIENT_IS_SET | PR_CAP_AMBIENT_LOWER, ..=CAP_LAST_CAP)
-                | (PR_CAP_AMBIENT_CLEAR_ALL, 0) => Ok(0),
-                (PR_CAP_AMBIENT_RAISE, ..=CAP_LAST_CAP) => Err(EPERM),
-                _ => Err(EINVAL),
+            PR_CAPBSET_READ | PR_CAPBSET_DROP | PR_CAP_AMBIENT => {
+                self.control_capabilities(request as i32, value, third)
+            }
+            PR_SET_SECUREBITS if self.credentials.can(CAP_SETPCAP) => match value {
+                0 | SECBIT_KEEP_CAPS => Ok(0).inspect(|_| it.keeps_capabilities = value != 0),
+                _ => Err(self.refuse("prctl PR_SET_SECUREBITS", EPERM)),
             },
+            PR_SET_SECUREBITS | PR_SET_MM => Err(EPERM),
             request @ 1..=PR_SCHED_CORE => Err(self.refuse(&format!("prctl option {request}"), EINVAL)),
             // Linux 5.15 has no other.
             _ => Err(EINVAL),

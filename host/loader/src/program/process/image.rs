@@ -15,7 +15,7 @@ use crate::{
         files::{AT_EMPTY_PATH, AT_FDCWD, AT_SYMLINK_NOFOLLOW, F_GETFD},
         process::*,
     },
-    line::{ProcessMessage, STACK, Trouble, USER},
+    line::{Credentials, ProcessMessage, STACK, Trouble},
     program::{
         Process,
         clocks::SECOND,
@@ -81,6 +81,7 @@ fn interpreter_of(start: &[u8]) -> Result<Texts, Stop> {
 impl Process {
     /// Starts the first program of the machine.
     pub fn start(&mut self) -> Answer {
+        self.set_credentials(self.setup.credentials.clone());
         let it = &self.setup;
         let command = Command {
             name: it.program.clone(),
@@ -117,8 +118,9 @@ impl Process {
     }
 
     fn open_program(&mut self, directory: i32, path: &[u8], flags: u64) -> Result<Executable, Stop> {
-        let (descriptor, path) = with_spare_descriptors(|| self.open_executable_at(directory, path, flags))?;
-        Ok(Executable { descriptor, path })
+        let (descriptor, path, status) =
+            with_spare_descriptors(|| self.open_executable_at(directory, path, flags))?;
+        Ok(Executable { descriptor, path, status })
     }
 
     fn execute(&mut self, mut file: Executable, mut command: Command) -> Answer {
@@ -154,6 +156,7 @@ impl Process {
         self.forget_handlers();
         self.signals.pending.retain(|it| it.code != SI_TIMER);
         self.timers.after_exec();
+        self.take_credentials_of(&program.file.status);
         (self.attributes.is_undumpable, self.attributes.keeps_capabilities) = (false, false);
         self.memory.clear();
         self.tell_attached();
@@ -192,10 +195,18 @@ impl Process {
             [AT_PLATFORM, push(x86_64::NAME)?],
             [AT_RANDOM, push(&random)?],
         ]);
-        auxiliary.extend([AT_UID, AT_EUID, AT_GID, AT_EGID].map(|key| [key, USER.into()]));
+        let Credentials { user, group, .. } = self.credentials;
+        let ids = [
+            (AT_UID, user.real),
+            (AT_EUID, user.effective),
+            (AT_GID, group.real),
+            (AT_EGID, group.effective),
+        ];
+        auxiliary.extend(ids.map(|(key, id)| [key, id.into()]));
+        let is_secure = user.real != user.effective || group.real != group.effective;
         auxiliary.extend(&self.auxiliary);
         auxiliary.extend([[AT_SYSINFO_EHDR, VDSO], [AT_PAGESZ, PAGE], [AT_CLKTCK, SECOND / TICK]]);
-        auxiliary.extend([[AT_FLAGS, 0], [AT_SECURE, 0], [AT_NULL, 0]]);
+        auxiliary.extend([[AT_FLAGS, 0], [AT_SECURE, is_secure.into()], [AT_NULL, 0]]);
         let words =
             [&[arguments.len() as u64][..], arguments, &[0], variables, &[0], auxiliary.as_flattened()]
                 .concat();

@@ -9,7 +9,7 @@ use crate::{
         files::{AT_FDCWD, O_RDONLY, O_RDWR},
         process::*,
     },
-    line::{IpcKind, IpcRequest, IpcStatus, NEVER, ProcessMessage, Reply, SemaphoreOperation, USER},
+    line::{IpcKind, IpcRequest, IpcStatus, NEVER, ProcessMessage, Reply, SemaphoreOperation},
     program::{
         Process,
         clocks::{self, Timespec},
@@ -36,9 +36,8 @@ pod! {
     pub struct Sembuf { sem_num: u16, sem_op: i16, sem_flg: u16 }
 }
 
-fn write_status(kind: &IpcKind, it: &IpcStatus, to: UserPtr) -> Result<(), Stop> {
-    let perm =
-        IpcPerm { key: it.key, uid: USER, gid: USER, cuid: USER, cgid: USER, mode: it.mode, unused: [0; 3] };
+fn write_status(kind: &IpcKind, it: &IpcStatus, [uid, gid]: [u32; 2], to: UserPtr) -> Result<(), Stop> {
+    let perm = IpcPerm { key: it.key, uid, gid, cuid: uid, cgid: gid, mode: it.mode, unused: [0; 3] };
     match kind {
         IpcKind::Segment => to.offset(0).write(ShmidDs {
             shm_perm: perm,
@@ -92,12 +91,14 @@ impl Process {
     }
 
     pub(super) fn ipc_control(&mut self, kind: IpcKind, id: i32, command: i32, at: UserPtr) -> Answer {
+        // Every object belongs to the caller.
+        let owner = [self.credentials.user.effective, self.credentials.group.effective];
         match command {
             IPC_RMID => self.ipc(kind, id, IpcRequest::Remove).and(Ok(0)),
-            IPC_STAT => write_status(&kind, &self.ipc_status(kind.clone(), id)?, at).and(Ok(0)),
+            IPC_STAT => write_status(&kind, &self.ipc_status(kind.clone(), id)?, owner, at).and(Ok(0)),
             IPC_SET => {
                 let IpcPerm { uid, gid, mode, .. } = at.offset(0).read()?;
-                if [uid, gid] != [USER; 2] {
+                if [uid, gid] != owner {
                     return Err(self.refuse("IPC_SET of another owner", EPERM));
                 }
                 let capacity =

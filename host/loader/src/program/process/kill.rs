@@ -43,6 +43,7 @@ impl SignalfdSiginfo {
 impl Process {
     fn send_signal(&mut self, process: i32, signal: Signal) -> Answer {
         ensure((0..=_NSIG).contains(&signal.number), EINVAL)?;
+        let signal = Signal { user: self.credentials.user.real, ..signal };
         // The simulator sends it to the others, and says whether this process is meant, too.
         let is_meant = self.is_own(process)
             || self.line.ask(ProcessMessage::Kill { process, signal: signal.clone() })? == 1;
@@ -88,7 +89,7 @@ impl Process {
         thread.map_or(ensure(process > 0, ESRCH), |thread| self.check_thread(process, thread))?;
         self.send_signal(
             process,
-            Signal { number, code, sender, value, overrun: 0, thread: thread.unwrap_or(0) },
+            Signal { number, code, sender, value, thread: thread.unwrap_or(0), ..Signal::default() },
         )
     }
 

@@ -4,6 +4,7 @@
 //! - `image`, `elf`: `execve`.
 //! - `signals`, `kill`, `timers`, `counters`: signals and timers, and their descriptors.
 //! - `memory`, `mappings`, `ipc`: memory, and System V IPC.
+//! - `credentials`: users, groups and capabilities.
 //! - `identity`, `limits`, `scheduling`, `procfs/`: what a program learns of itself and its machine.
 
 pub mod processes;
@@ -18,6 +19,7 @@ mod counters;
 pub mod memory;
 pub mod mappings;
 mod ipc;
+mod credentials;
 pub mod identity;
 pub mod limits;
 mod scheduling;
@@ -27,7 +29,7 @@ use self::timers::TimerId;
 use super::{Process, clocks::Timespec, clones::CloneArgs, kernel::Answer, threads::SLICE, user::UserPtr};
 use crate::{
     abi::{errno::*, files::AT_FDCWD, nr, process::*, threads::CLONE_VM},
-    line::{Field, IpcKind, ProcessMessage, USER},
+    line::{Field, IpcKind, ProcessMessage},
 };
 
 const SIGSET_SIZE: u64 = size_of::<u64>() as u64;
@@ -136,15 +138,17 @@ impl Process {
             msgctl => self.ipc_control(IpcKind::Queue, first, second, c.into()),
 
             // The user and the machine.
-            getuid | geteuid | getgid | getegid | setfsuid | setfsgid => Ok(USER.into()),
-            getresuid | getresgid => {
-                [a, b, c].iter().try_for_each(|to| UserPtr::new(*to).write(USER)).and(Ok(0))
-            }
-            setuid | setgid => ensure(first != -1, EINVAL).and(identity::set_ids(&[a])),
-            setreuid | setregid => identity::set_ids(&[a, b]),
-            setresuid | setresgid => identity::set_ids(&[a, b, c]),
-            getgroups => ensure(first >= 0, EINVAL),
-            setgroups | sethostname | setdomainname | chroot => Err(EPERM),
+            getuid => Ok(self.credentials.user.real.into()),
+            geteuid => Ok(self.credentials.user.effective.into()),
+            getgid => Ok(self.credentials.group.real.into()),
+            getegid => Ok(self.credentials.group.effective.into()),
+            getresuid => credentials::write_ids(self.credentials.user, [a, b, c]),
+            getresgid => credentials::write_ids(self.credentials.group, [a, b, c]),
+            setuid | setreuid | setresuid | setfsuid => self.set_user(number, [a, b, c].map(|it| it as u32)),
+            setgid | setregid | setresgid | setfsgid => self.set_group(number, [a, b, c].map(|it| it as u32)),
+            getgroups => self.getgroups(first, b.into()),
+            setgroups => self.setgroups(a as u32, b.into()),
+            sethostname | setdomainname => Err(EPERM),
             capget => self.capget(a.into(), b.into()),
             capset => self.capset(a.into(), b.into()),
             prctl => self.prctl(arguments),

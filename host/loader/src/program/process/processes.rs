@@ -213,7 +213,11 @@ impl Process {
             Err(Stop::Waits) if by == P_PIDFD && !counters::is_blocking(id)? => return Err(EAGAIN),
             changed => changed?.map(|(child, status)| Signal::of_child(SIGCHLD, child, status)),
         };
-        to.write_optional(Siginfo::of(&signal.unwrap_or_default())).and(Ok(0))
+        to.write_optional(Siginfo::of(&Signal {
+            user: self.credentials.user.real,
+            ..signal.unwrap_or_default()
+        }))
+        .and(Ok(0))
     }
 
     pub(super) fn pidfd_open(&mut self, process: i32, flags: u64) -> Answer {

@@ -7,7 +7,7 @@ use alloc::{vec, vec::Vec};
 use super::{ensure, memory::pages_of};
 use crate::{
     abi::{errno::*, process::*},
-    line::{INIT, Question, Scheduling, USER},
+    line::{INIT, Question, Scheduling},
     program::{
         Process,
         kernel::Answer,
@@ -85,7 +85,7 @@ impl Process {
         let rows = match which {
             PRIO_PROCESS => return self.with_scheduling(who, work),
             PRIO_PGRP if who == 0 || who > INIT => self.rows(-who)?,
-            PRIO_USER if [0, USER as i32].contains(&who) => self.rows(-1)?,
+            PRIO_USER if [0, self.credentials.user.real as i32].contains(&who) => self.rows(-1)?,
             PRIO_PGRP | PRIO_USER => Vec::new(),
             _ => return Err(EINVAL),
         };

@@ -10,7 +10,7 @@ use crate::{
         process::*,
         threads::{FUTEX_CLOCK_REALTIME, FUTEX_LOCK_PI, FUTEX_LOCK_PI2, FUTEX_PRIVATE_FLAG, TIMER_ABSTIME},
     },
-    line::{NEVER, ProcessMessage, Signal, USER},
+    line::{NEVER, ProcessMessage, Signal},
     program::{
         Process,
         clocks::Timespec,
@@ -39,7 +39,7 @@ pod! {
 
 impl Siginfo {
     pub fn of(it: &Signal) -> Siginfo {
-        let si_uid = if it.code == SI_TIMER || it.sender == 0 { it.overrun as u32 } else { USER };
+        let si_uid = if it.code == SI_TIMER || it.sender == 0 { it.overrun as u32 } else { it.user };
         Siginfo {
             si_signo: it.number,
             si_code: it.code,
@@ -142,7 +142,10 @@ impl Process {
     /// Sends the current thread a signal of the kernel.
     pub fn raise(&mut self, number: i32) {
         let thread = self.thread().id;
-        self.post(Some(thread), Signal { number, sender: self.id, ..Signal::default() });
+        self.post(
+            Some(thread),
+            Signal { number, sender: self.id, user: self.credentials.user.real, ..Signal::default() },
+        );
     }
 
     /// The place among the pending signals of the next one that a thread takes. As on Linux, a signal for the process goes

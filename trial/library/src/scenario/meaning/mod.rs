@@ -15,6 +15,7 @@ mod transactions;
 mod processors;
 mod programs;
 mod readiness;
+mod containers;
 mod kafka;
 mod faults;
 mod triggers;

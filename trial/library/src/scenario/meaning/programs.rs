@@ -14,7 +14,12 @@ const MOST_INSTANCES: u32 = 100;
 
 pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     let name = &program.name;
-    command(it, name, &program.run, &program.env, &program.pass_env, at);
+    if program.image.is_none() && program.entrypoint.as_ref().is_none_or(Vec::is_empty) {
+        command(it, name, &program.run, &program.env, &program.pass_env, at);
+    } else {
+        arguments(it, name, &program.run, &program.env, &program.pass_env, at);
+    }
+    super::containers::check(it, program, at);
     host_names(it, name, &program.hosts, at);
     super::readiness::check(it, program, at);
     if program.count > MOST_INSTANCES {
@@ -111,6 +116,19 @@ pub(super) fn command(
         }
         _ => {}
     }
+    arguments(it, name, run, env, pass_env, at);
+}
+
+fn arguments(
+    it: &mut Checker<'_>,
+    name: &str,
+    run: &[String],
+    env: &BTreeMap<String, String>,
+    pass_env: &[String],
+    at: JsonLocation<'_>,
+) {
+    let starts_elsewhere =
+        it.scenario.programs().any(|it| it.name == name && (it.image.is_some() || it.workdir.is_some()));
     let passed = pass_env.iter().enumerate().map(|(nth, key)| (key, at.key("pass_env").nth(nth)));
     let keys = env.keys().map(|key| (key, at.key("env").key(key))).chain(passed);
     for (key, at) in keys.filter(|(key, _)| key.is_empty() || key.contains(['=', '\0'])) {
@@ -118,7 +136,7 @@ pub(super) fn command(
     }
     let words = run.iter().enumerate().map(|(nth, word)| (word, at.key("run").nth(nth)));
     for (text, at) in words.chain(env.iter().map(|(key, value)| (value, at.key("env").key(key)))) {
-        if text.starts_with("../") {
+        if text.starts_with("../") && !starts_elsewhere {
             let title = format!(
                 "`{name}` cannot reach `{text}`: its working directory shows only the scenario's folder"
             );

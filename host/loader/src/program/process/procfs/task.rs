@@ -14,7 +14,7 @@ use crate::{
         files::{F_GETFD, O_CLOEXEC, O_PATH, SEEK_CUR},
         process::*,
     },
-    line::{INIT, ProcessRow, USER},
+    line::{INIT, ProcessRow},
     program::{
         Process,
         clocks::UPTIME,
@@ -328,12 +328,15 @@ impl Task<'_> {
     }
 
     fn status(&self) -> String {
-        let Task { process, thread, row: ProcessRow { id, parent, group, session, .. }, .. } = self;
+        let Task { process, thread, row: ProcessRow { id, parent, group, session, credentials, .. }, .. } =
+            self;
         let (all, signals, own) = (&process.memory.mappings, &process.signals, thread.id);
-        let user = format!("\t{}", if *id == INIT { 0 } else { USER }).repeat(4);
+        let [uid, gid] = [credentials.user, credentials.group]
+            .map(|it| format!("\t{}\t{}\t{}\t{}", it.real, it.effective, it.saved, it.fs));
+        let groups = credentials.groups.iter().map(u32::to_string).collect::<Vec<_>>().join(" ");
         let mut text = format!(
-            "Tgid:\t{id}\nNgid:\t0\nPid:\t{own}\nPPid:\t{parent}\nTracerPid:\t0\nUid:{user}\nGid:{user}\nFDSize:\t{}\n\
-             Groups:\t \nNStgid:\t{id}\nNSpid:\t{own}\nNSpgid:\t{group}\nNSsid:\t{session}\n",
+            "Tgid:\t{id}\nNgid:\t0\nPid:\t{own}\nPPid:\t{parent}\nTracerPid:\t0\nUid:{uid}\nGid:{gid}\nFDSize:\t{}\n\
+             Groups:\t{groups} \nNStgid:\t{id}\nNSpid:\t{own}\nNSpgid:\t{group}\nNSsid:\t{session}\n",
             process.descriptors.all().count().next_power_of_two().max(64),
         );
         if let (size @ 1.., resident) = (all.size(|_| true), all.resident()) {
@@ -349,18 +352,18 @@ impl Task<'_> {
         }
         let (queued, room) = (signals.pending.len(), process.limit(RLIMIT_SIGPENDING));
         text += &format!("Threads:\t{}\nSigQ:\t{queued}/{room}\n", process.threads.len());
-        let ([ignored, caught], bounding) = (signals.ignored_and_caught(), (2 << CAP_LAST_CAP) - 1);
+        let [ignored, caught] = signals.ignored_and_caught();
         let sets = [
             signals.pending_for(own),
             signals.pending_for(0),
             thread.mask,
             ignored,
             caught,
-            0,
-            0,
-            0,
-            bounding,
-            0,
+            credentials.inheritable,
+            credentials.permitted,
+            credentials.effective,
+            credentials.bounding(),
+            credentials.ambient,
         ];
         for (name, set) in
             "SigPnd ShdPnd SigBlk SigIgn SigCgt CapInh CapPrm CapEff CapBnd CapAmb".split(' ').zip(sets)

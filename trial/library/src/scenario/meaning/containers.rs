@@ -1,0 +1,66 @@
+//! Checks the image, the user and the volumes of a program.
+
+use std::path::Path;
+
+use trial_sim::scenario::containers::VolumeEntry;
+
+use super::Checker;
+use crate::scenario::{file::Program, text::JsonLocation};
+
+pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
+    for (key, text) in [("image", &program.image), ("workdir", &program.workdir), ("run_as", &program.run_as)]
+    {
+        if text.as_ref().is_some_and(|it| it.is_empty() || it.contains('\0')) {
+            it.report_at(at.key(key), format!("`{key}` is empty, or has the character 0"), "remove it");
+        }
+    }
+    if program.entrypoint.iter().flatten().any(|it| it.contains('\0')) {
+        it.report_at(at.key("entrypoint"), "a command cannot have the character 0", "remove it");
+    }
+    if program.run_as.is_some() && program.image.is_none() {
+        it.report_at(
+            at.key("run_as"),
+            "a program without an image runs as the user `trial`",
+            "needs `image`",
+        );
+    }
+    if program.image.is_none() && program.workdir.as_ref().is_some_and(|it| Path::new(it).starts_with("..")) {
+        let help = r#"set "folder": ".." in the scenario, and let paths count from there"#;
+        it.report_at(at.key("workdir"), "the working directory is outside the scenario's folder", help);
+    }
+    for (nth, text) in program.volumes.iter().enumerate() {
+        if let Some((title, label)) = mistake(&VolumeEntry::of(text), &program.volumes[..nth]) {
+            it.report_at(at.key("volumes").nth(nth), title, label);
+        }
+    }
+}
+
+fn mistake(entry: &VolumeEntry<'_>, earlier: &[String]) -> Option<(String, &'static str)> {
+    let VolumeEntry { source, target, mode } = *entry;
+    let is_in = |path: &str, tops: &[&str]| tops.iter().any(|top| Path::new(path).starts_with(top));
+    let is_name =
+        |it: &str| !it.is_empty() && it.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+    Some(if !target.starts_with('/') || target.contains('\0') || target.split('/').any(|it| it == "..") {
+        (
+            format!("`{target}` is no absolute path"),
+            "expected NAME:/path, ./file:/path or /path, without `..`",
+        )
+    } else if ["/", "/dev", "/trial"].iter().any(|it| Path::new(it) == target)
+        || is_in(target, &["/proc", "/sys"])
+    {
+        (format!("no volume can be at `{target}`"), "the machine needs that directory")
+    } else if !matches!(mode, "ro" | "rw") {
+        (format!("a volume has no mode `{mode}`"), "expected `ro` or `rw`")
+    } else if earlier.iter().any(|it| Path::new(VolumeEntry::of(it).target) == target) {
+        (format!("two volumes are at `{target}`"), "remove one")
+    } else if let Some(path) = entry.bound() {
+        let title = format!("`{path}` would show the state of the real machine");
+        (Path::new(path) == "/" || is_in(path, &["/proc", "/sys", "/dev"])).then_some((title, "remove it"))?
+    } else {
+        let name = source.filter(|it| !is_name(it))?;
+        (
+            format!("`{name}` cannot name a volume"),
+            "letters, digits, `.`, `_` and `-`; a path begins with `./`",
+        )
+    })
+}
