@@ -53,7 +53,7 @@ pub struct HttpClient {
 pub struct HttpStub {
     /// Name of the node, and its host name.
     pub name: String,
-    /// Whether it speaks HTTPS. Programs get its authority as /tmp/stubs-ca.pem, and in variables such as `SSL_CERT_FILE`.
+    /// Whether it speaks HTTPS. Programs get its authority as /tmp/stubs/ca.pem, and in variables such as `SSL_CERT_FILE`.
     /// Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub https: bool,

@@ -4,7 +4,7 @@ use trial_image::Image;
 use trial_model::units::NodeId;
 use trial_programs::{Container, Volume, VolumeSource};
 
-use super::keys;
+use super::{keys, services::https};
 use crate::{
     scenario::{Scenario, containers::VolumeEntry, file::Program},
     trace::names::VERIFY,
@@ -13,6 +13,8 @@ use crate::{
 pub fn container(node: NodeId, program: &Program, scenario: &Scenario) -> Container {
     let open =
         |name| Image::open(name, &scenario.real_folder()).expect("`check_containers` has opened the image");
+    let private =
+        [(keys::FOLDER, scenario.topology.security.is_some()), (https::CA_FOLDER, scenario.has_https())];
     Container {
         image: program.image.as_deref().map(open),
         replaces_entrypoint: program.entrypoint.is_some(),
@@ -20,7 +22,7 @@ pub fn container(node: NodeId, program: &Program, scenario: &Scenario) -> Contai
         workdir: program.workdir.as_ref().map(Into::into),
         own_disk: program.own_disk,
         volumes: program.volumes.iter().map(|it| volume(&VolumeEntry::of(it))).collect(),
-        private: scenario.topology.security.iter().map(|_| keys::FOLDER.into()).collect(),
+        private: private.into_iter().filter(|it| it.1).map(|it| it.0.into()).collect(),
         sees_disks: node == VERIFY && scenario.programs().any(Program::has_own_disk),
     }
 }

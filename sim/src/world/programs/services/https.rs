@@ -14,7 +14,9 @@ use crate::scenario::file::Program;
 
 const AUTHORITY: &str = "Trial stubs";
 /// Where a program finds the certificate of the authority.
-const CA_FILE: &str = "/tmp/stubs-ca.pem";
+const CA_FILE: &str = "/tmp/stubs/ca.pem";
+/// Its directory.
+pub const CA_FOLDER: &str = "/tmp/stubs";
 /// Those of OpenSSL and Go, curl, Python's requests, and Node.
 const VARIABLES: [&str; 4] = ["SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"];
 
@@ -28,6 +30,7 @@ pub fn trust_stubs(program: &mut Program) {
 /// Writes the authority's file on a machine that has just started. Fails with the end of a sentence.
 pub fn write_authority(machine: &Machine) -> Result<(), String> {
     let (path, pem) = (machine.real_path(Path::new(CA_FILE)), simulated::truststore(&[AUTHORITY.into()])?);
+    fs::create_dir_all(machine.real_path(Path::new(CA_FOLDER))).ok();
     // An earlier process may have left a link there.
     fs::remove_file(&path).ok();
     let written = fs::File::create_new(path).and_then(|mut it| it.write_all(pem.as_bytes()));
