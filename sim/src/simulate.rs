@@ -233,6 +233,11 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
     seen.get().clone_from(&names.get());
     let mut judge = judged.map(|setup| Judge::new(setup, Box::new(seen.clone())));
     judge.iter_mut().filter(|_| options.timeline).for_each(Judge::keep_timeline);
+    if let Some(judge) = &mut judge
+        && scenario.starts_commands()
+    {
+        judge.journal = scenario.senders().next().map(|_| Default::default());
+    }
     let mut recorder = Recorder::new();
     options.readers.drain(..).for_each(|reader| recorder.add(reader));
     options.scribe.iter().for_each(|scribe| recorder.add(scribe.reader()));
@@ -699,6 +704,10 @@ fn report(
     let goals: Vec<Goal> = goals.collect();
     let mut violations: Vec<Violation> =
         judge.as_ref().map_or(Vec::new(), |judge| judge.violations().to_vec());
+    for it in programs.arrivals.violations.drain(..).filter(|it| !options.without.contains(it.check)) {
+        let earlier = violations.iter().take_while(|other| other.at <= it.at && !other.is_early()).count();
+        violations.insert(earlier, it);
+    }
     if let Some(panic) = panic {
         violations.insert(0, panic.into_violation(ended));
     }
@@ -760,6 +769,7 @@ fn report(
             without_load
                 .into_iter()
                 .chain(unshown(scenario, &checks, judge, attempts, &names.get()))
+                .chain(programs.arrivals.doubts.drain(..).map(Unshown::Program))
                 .collect()
         }),
         digest,
@@ -806,7 +816,7 @@ pub fn looked_at(scenario: &Scenario, without: &BTreeSet<&'static str>) -> Vec<&
         names.push("no_panics");
     }
     for check in CATALOGUE.iter().filter(|check| check.of_programs && scenario.starts_commands()) {
-        if !names.contains(&check.name) {
+        if !names.contains(&check.name) && (check.name != "inputs_arrive" || !scenario.arrives().is_empty()) {
             names.push(check.name);
         }
     }

@@ -6,3 +6,4 @@ pub mod ids;
 pub mod input;
 pub mod client;
 pub mod stub;
+pub mod arrivals;

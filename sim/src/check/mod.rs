@@ -79,6 +79,7 @@ mod producers_fail_for_a_reason;
 mod programs_can_run;
 mod programs_do_not_fail;
 mod verify_passes;
+mod inputs_arrive;
 mod quorum_elects_leader;
 mod quorum_high_watermark_is_monotone;
 mod quorum_leader_has_all_committed;
@@ -401,6 +402,7 @@ checks! {
     programs_can_run
     programs_do_not_fail
     verify_passes
+    inputs_arrive
     nodes_stay_up
     quorum_elects_leader
     zookeeper_elects_leader

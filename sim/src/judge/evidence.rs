@@ -37,6 +37,8 @@ pub struct Evidence {
     pub wait: Option<Wait>,
     /// Which failure of a program it is.
     pub failure: Option<FailureIdentity>,
+    /// The trail of the first input that breaks a rule of `arrives`.
+    pub input: Option<super::journal::InputTrail>,
 }
 
 /// The last event that fits a description.

@@ -16,6 +16,7 @@ use super::{
     found::{EarlyViolation, Found, Label, Violation},
     group_lag::{GroupLag, group_lags},
     history::History,
+    journal::Journal,
     ledger::Ledger,
     losses::{LostRecords, UnconfirmedLoss, lost_records, unconfirmed_losses},
     require::{Outcome, USUAL, no_excuse},
@@ -58,6 +59,8 @@ pub struct Judge {
     history: History,
     accounts: Accounts,
     pub(crate) client_watch: ClientWatch,
+    /// Only runs with programs and inputs have one.
+    pub(crate) journal: Option<Journal>,
     /// What the clients got, and the result of [`Ledger::lost`]. `None` before the end of the run.
     clients: Option<(ClientTotals, [Vec<u32>; 2])>,
     /// What the user's system may need and did not get, although the scenario does not require it.
@@ -119,6 +122,7 @@ impl Judge {
                 .with_input(setup.with_input.clone()),
             accounts: Accounts::new(&setup),
             client_watch: ClientWatch::default(),
+            journal: None,
             clients: None,
             against: Vec::new(),
             held: RefCell::default(),
@@ -149,7 +153,12 @@ impl Judge {
 
     /// Takes what the wire shows of programs. Call this before the steps in which they did it.
     pub(crate) fn take_wire(&mut self, facts: Vec<(Instant, NodeId, WireFact)>) {
-        facts.into_iter().for_each(|(at, node, fact)| self.history.wire.fact(at, node, fact));
+        for (at, node, fact) in facts {
+            match (fact, &mut self.journal) {
+                (WireFact::Batch(batch), Some(journal)) => journal.batches.push((at, node, batch)),
+                (fact, _) => self.history.wire.fact(at, node, fact),
+            }
+        }
     }
 
     /// Takes the events of a node's step. Call this at the end of an instant, in the order of `(node, nth)`.
@@ -186,6 +195,7 @@ impl Judge {
         if !self.setup.programs.is_empty() {
             let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
             self.client_watch.event(scene, self.events - 1, event);
+            self.journal.iter_mut().for_each(|it| it.event(self.events - 1, at, node, event));
         }
         if self.history.programs.has(node) {
             self.history.programs.event(at, node, event);
@@ -221,6 +231,7 @@ impl Judge {
         if let WorldEvent::PhaseBegan(Phase::Settle) = event {
             self.calm_since = at;
         }
+        self.journal.iter_mut().for_each(|it| it.world.push((self.events - 1, at, event.clone())));
         self.cluster.world(at, event);
         self.history.world(at, event);
         self.accounts.world(at, event);

@@ -11,6 +11,7 @@
 //! - `consequences`: which checks fail because of another one.
 //! - `replayed`: compares a transaction coordinator with its log.
 //! - `wire`: what the requests of programs show. `untested`: whether a program has done its work.
+//! - `journal`: the events with which an input is followed.
 //! - `client`: what the Kafka client of a program does wrong.
 //! - `undecided`: what the wire leaves open. `notes`: what a report adds about programs.
 //! - `ledger`: the state of every record, for its producer and for each reader.
@@ -25,6 +26,7 @@ pub mod excuse;
 pub mod failure;
 pub mod history;
 pub mod programs;
+pub mod journal;
 pub mod transactions;
 pub mod state;
 pub(crate) mod evidence;

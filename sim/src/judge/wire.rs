@@ -33,6 +33,8 @@ pub(crate) enum WireFact {
     Administers,
     /// It sends a new batch.
     Sends { topic: TopicId, first: RecordTag, acks: Acks, records: Vec<(RecordHash, Timestamp)> },
+    /// The content of a batch, at each attempt. Only the journal keeps it.
+    Batch(super::journal::ProgramBatch),
     /// It sends a batch with the sequence number of an earlier batch that had other records.
     ReusesSequence { partition: TopicPartition, tags: Range<u64>, sequence: Sequence },
     /// The response to a batch: its base offset, or the error.
@@ -168,6 +170,7 @@ impl Wire {
     pub(super) fn fact(&mut self, at: Instant, node: NodeId, fact: WireFact) {
         let traffic = self.nodes.entry(node).or_default();
         match fact {
+            WireFact::Batch(_) => {}
             WireFact::DialsKafka => traffic.dials_kafka = true,
             WireFact::CannotConnect(broker) => traffic.failed_connections.push((at, broker)),
             WireFact::Closes(connection) => drop(traffic.closed.insert(connection, at)),

@@ -24,6 +24,7 @@
 //! - `min_insync`: which `min.insync.replicas` applies.
 
 pub mod file;
+pub mod arrival;
 pub mod workload;
 pub mod input;
 pub mod transactions;

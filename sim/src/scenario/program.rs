@@ -99,14 +99,17 @@ pub struct Program {
     pub cpus: Option<u32>,
 }
 
-/// A command that judges the result of the programs. It runs when they are idle, and meets no faults. The run
-/// fails unless its exit code is 0.
+/// Judges the result of the programs when they are idle, by `arrives`, a command, or both. It meets no faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Verify {
-    /// The command and its arguments, with the placeholders of a program.
+    /// A command and its arguments, with the placeholders of a program. The run fails unless its exit code is 0.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
-    /// Its environment variables.
+    /// Where the inputs of built-in clients must arrive. It is checked before `run` starts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub arrives: Vec<super::arrival::Arrives>,
+    /// The environment variables of the commands on its machine.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
     /// Names of variables that it gets from your environment. Their values stay out of repros.

@@ -605,6 +605,11 @@ impl World {
         }
     }
 
+    /// Asks for the trail of the input with this id. It changes nothing of the run.
+    pub fn follow_input(&mut self, id: String) {
+        self.of_programs.arrivals.followed = Some(id);
+    }
+
     /// Ends the run, because a program cannot go on. `why` is a sentence with advice.
     fn give_up_programs(&mut self, node: Option<NodeId>, why: String) {
         // An interruption kills a process that computes. That is no trouble of the program.
@@ -727,6 +732,8 @@ pub struct ProgramOutcome {
     pub unclean_shutdowns: Vec<String>,
     /// For each program that hangs or is silent, the moment.
     pub hangs: Vec<hang::Hang>,
+    /// The result of `verify.arrives`.
+    pub arrivals: crate::judge::journal::ArrivalOutcome,
     /// Their processor time.
     pub cpu: std::time::Duration,
 }

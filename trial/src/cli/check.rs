@@ -175,7 +175,18 @@ fn valid(scenario: &Scenario) -> String {
         })
     };
     let probes: Vec<Program> = scenario.programs().filter_map(probe).collect();
-    let commands: String = scenario.programs().chain(&probes).chain(&verify).map(command).collect();
+    let reader = |it: &trial_sim::scenario::arrival::Arrives| {
+        let own = Program { name: "arrives".into(), run: it.command()?, ..verify.clone()? };
+        let Some(on) = &it.on else { return Some(own) };
+        Some(Program { name: format!("arrives on {on}"), env: [].into(), pass_env: Vec::new(), ..own })
+    };
+    let judges: Vec<Program> = scenario
+        .arrives()
+        .iter()
+        .filter_map(reader)
+        .chain(verify.clone().filter(|it| !it.run.is_empty()))
+        .collect();
+    let commands: String = scenario.programs().chain(&probes).chain(&judges).map(command).collect();
     format!("ok    {:<40} {}, {checks}\n{commands}", scenario.name, counted(scenario.faults.len(), "fault"))
 }
 

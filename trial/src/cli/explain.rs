@@ -51,11 +51,14 @@ use crate::{
 #[derive(Args)]
 pub struct Explain {
     /// A run directory, the directory of a bucket or campaign, a repro or a scenario. The run must fail a check,
-    /// unless --record is given. Default: the latest run.
+    /// unless --record or --id is given. Default: the latest run.
     pub what: Option<PathBuf>,
     /// Follow one record instead, such as orders-0@181: who produced, stored, fetched and committed it. It makes no search.
     #[arg(long, value_name = "PARTITION@OFFSET")]
     record: Option<RecordName>,
+    /// Follow one input instead, by its id or by the id that the server gave it: from its request to its destinations.
+    #[arg(long, value_name = "ID", conflicts_with = "record")]
+    id: Option<String>,
     #[command(flatten)]
     require: RequireArgs,
     /// Print at most this many events.
@@ -100,8 +103,8 @@ pub fn main(it: &Explain, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn explain(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    if let Some(name) = &it.record {
-        return record::follow(it, name, common, output);
+    if it.record.is_some() || it.id.is_some() {
+        return record::follow(it, common, output);
     }
     let began = Instant::now();
     let subject = subject::find_failure(it.what.as_deref(), it.changes_run(), common, output)?;

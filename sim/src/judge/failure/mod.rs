@@ -94,7 +94,7 @@ impl Violation {
     }
 
     /// `words` name the failure. `rest` is what else identifies it.
-    fn identified(mut self, words: &str, rest: &str, former_detail: String) -> Violation {
+    pub(crate) fn identified(mut self, words: &str, rest: &str, former_detail: String) -> Violation {
         let is_whole = rest.is_empty() && name_words(words).eq(words.split_whitespace());
         let hash = (!is_whole).then(|| {
             let [a, b, c, d, ..] = *blake3::hash(format!("{words}\n{rest}").as_bytes()).as_bytes();

@@ -458,6 +458,11 @@ impl Director {
         Control::End
     }
 
+    /// The faults that have begun.
+    pub fn faults(&self) -> &[FaultRecord] {
+        &self.plan.records
+    }
+
     /// The clients that start with the audit.
     pub fn audit_clients(&self) -> [NodeId; 2] {
         [self.built_in.auditor, self.built_in.prober]

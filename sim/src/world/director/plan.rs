@@ -49,7 +49,7 @@ pub struct Plan {
     /// Nodes that are shutting down, and how long after their end they start again.
     returning: BTreeMap<NodeId, Duration>,
     /// Descriptions of all faults that have happened.
-    records: Vec<FaultRecord>,
+    pub(super) records: Vec<FaultRecord>,
     chaos_ends: Instant,
     /// Whether the chaos phase is over.
     healed: bool,

@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use trial_model::time::Instant;
 
-use super::{Programs, activity::Activity, guest::Guest};
+use super::{Programs, activity::Activity, arrivals::Arrivals, guest::Guest};
 use crate::{
     judge::{Judge, untested::untested, wire::WireFact},
     scenario::Scenario,
@@ -27,6 +27,8 @@ const ASK_EVERY: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, PartialEq)]
 enum Step {
     Waiting,
+    /// The destinations of `arrives` are read.
+    Reading,
     Verifying,
     Retiring,
     Over,
@@ -35,6 +37,8 @@ enum Step {
 pub struct Ending {
     pub activity: Activity,
     scenario: Arc<Scenario>,
+    /// `None` once they are judged.
+    arrivals: Option<Arrivals>,
     step: Step,
     quiet: Duration,
     chaos_ends: Instant,
@@ -51,12 +55,14 @@ impl Ending {
         (self.chaos_ends, self.deadline) = (self.chaos_ends + delay, self.deadline + delay);
     }
 
-    pub fn of(scenario: &Scenario) -> Ending {
+    pub fn of(scenario: &Scenario, seed: u64) -> Ending {
         let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         let quiet = scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0);
+        let shared = Arc::new(scenario.clone());
         Ending {
             activity: Activity::default(),
-            scenario: Arc::new(scenario.clone()),
+            arrivals: Arrivals::of(&shared, seed, quiet),
+            scenario: shared,
             step: Step::Waiting,
             quiet,
             chaos_ends,
@@ -76,16 +82,15 @@ impl World {
         let step = programs.ending.step;
         match step {
             Step::Waiting if self.begins_to_verify(&mut programs) => {
-                programs.ending.step = Step::Verifying;
-                match verify {
-                    Some(place) if programs.ending.has_failed_early => {
-                        let index = self.index_of(VERIFY);
-                        programs.guests[place].start_again(self.slots[index].clock.now(self.now).monotonic);
-                        self.instant.ready.push(index);
-                    }
-                    _ => starts_verify = verify.is_some(),
+                let ending = &mut programs.ending;
+                starts_verify = verify.is_some() && !ending.has_failed_early;
+                ending.step = Step::Reading;
+                // Without `arrives`, the step lasts no time.
+                if ending.scenario.arrives().is_empty() {
+                    self.read_arrivals(&mut programs);
                 }
             }
+            Step::Reading => self.read_arrivals(&mut programs),
             Step::Verifying if verify.is_none_or(|place| programs.guests[place].is_done()) => {
                 if !programs.ending.has_failed_early
                     && self.ask_judge(|it| it.history().wire.provisional_failure.is_some())
@@ -108,6 +113,25 @@ impl World {
         self.programs = Some(programs);
         if starts_verify {
             self.apply(Control::Start(VERIFY));
+        }
+    }
+
+    /// Goes on with `arrives`. After that, starts the command of `verify`, unless that starts with its machine.
+    fn read_arrivals(&mut self, programs: &mut Programs) {
+        if let Some(mut arrivals) = programs.ending.arrivals.take()
+            && !arrivals.advance(self, programs)
+        {
+            programs.ending.arrivals = Some(arrivals);
+            return;
+        }
+        programs.ending.step = Step::Verifying;
+        let has_command = programs.ending.scenario.verify.as_ref().is_some_and(|it| !it.run.is_empty());
+        if let Some(place) =
+            programs.place_of(VERIFY).filter(|it| has_command && programs.guests[*it].is_done())
+        {
+            let index = self.index_of(VERIFY);
+            programs.guests[place].start_again(self.slots[index].clock.now(self.now).monotonic);
+            self.instant.ready.push(index);
         }
     }
 

@@ -46,7 +46,9 @@ impl Guest {
         let is_noise = |it: &mut Event| !matches!(it, Event::RecordSent { .. } | Event::RecordAcked { .. });
         effects.events.extract_if(events.., is_noise).for_each(drop);
         it.heard.events.extract_if(heard.., is_noise).for_each(drop);
-        let is_noise = |it: &mut WireFact| !matches!(it, WireFact::Sends { .. } | WireFact::Produced { .. });
+        let is_noise = |it: &mut WireFact| {
+            !matches!(it, WireFact::Sends { .. } | WireFact::Batch(_) | WireFact::Produced { .. })
+        };
         it.observer.facts.extract_if(facts.., is_noise).for_each(drop);
     }
 }

@@ -76,6 +76,8 @@ pub struct Guest {
     active: Instant,
     refusals: BTreeSet<String>,
     pub hangs: Hangs,
+    /// The requests of `verify.arrives`, while it reads a URL.
+    pub fetcher: Option<Box<super::arrivals::Fetcher>>,
     /// Whether a stub speaks HTTPS.
     has_https: bool,
 }
@@ -139,10 +141,12 @@ impl Guest {
             until: program.until.filter(|_| !is_in_stack).map(|until| Instant::ZERO + until.0),
             killed_at: None,
             halts: false,
-            is_over: false,
+            // The machine of `verify` first serves `arrives`.
+            is_over: node == VERIFY && !scenario.arrives().is_empty(),
             active: Instant::ZERO,
             refusals: BTreeSet::new(),
             hangs: Hangs::default(),
+            fetcher: None,
             has_https: scenario.has_https(),
         }
     }
@@ -184,7 +188,7 @@ impl Guest {
         std::mem::take(&mut self.connections.observer.facts)
     }
 
-    /// Starts `verify` once more. `local` is the time on its clock.
+    /// Starts `verify` on its running machine. `local` is the time on its clock.
     pub fn start_again(&mut self, local: Instant) {
         (self.is_over, self.starts_at, self.until) = (false, Some(local), Some(local + Verify::PATIENCE));
     }
@@ -231,7 +235,7 @@ impl Guest {
             }
         }
         match input {
-            Input::Start if self.node == VERIFY => {
+            Input::Start if self.node == VERIFY && !self.is_over => {
                 (self.starts_at, self.until) = (Some(local), Some(local + Verify::PATIENCE))
             }
             Input::Start if self.is_held => {}
@@ -265,6 +269,7 @@ impl Guest {
                     result = Err(self.advice(trouble));
                 }
                 of_socket => {
+                    self.fetcher.iter_mut().for_each(|it| it.hear(&of_socket));
                     self.readiness.iter_mut().flat_map(|it| &mut it.probe).for_each(|it| it.hear(&of_socket));
                     self.with_socket(of_socket.socket(), effects, |it, sockets, effects| {
                         it.carry_out(of_socket, sockets, effects, around)
@@ -273,6 +278,7 @@ impl Guest {
             }
             self.machine.note_events(call, first..effects.events.len());
         }
+        self.fetcher.iter_mut().for_each(|it| it.advance(around.now, &mut self.machine));
         self.connections.end_step();
         self.report_refusals(effects);
         self.watch_readiness(effects, around);
@@ -316,7 +322,7 @@ impl Guest {
         self.machine.run(around.stage, clock, wall_offset);
     }
 
-    fn write_keys(&mut self) {
+    pub fn write_keys(&mut self) {
         self.machine.rescan_files();
         if self.has_https {
             self.connections.refused.extend(super::services::https::write_authority(&self.machine).err());

@@ -15,6 +15,7 @@
 //! - `services`: the built-in nodes that speak HTTP with the programs.
 //! - `assertions`: the lines that Antithesis' SDKs write.
 //! - `activity`, `ending`: whether the programs are idle, and what follows then.
+//! - `arrivals`: whether each input has arrived.
 //! - `hangs`: whether a program hangs.
 //! - `interruption`: ctrl-c while a program computes.
 
@@ -39,6 +40,7 @@ mod services;
 mod assertions;
 mod activity;
 mod ending;
+mod arrivals;
 mod hangs;
 mod interruption;
 
@@ -167,7 +169,7 @@ impl World {
             on_kafka: false,
             addresses,
             ready_since: None,
-            ending: Ending::of(scenario),
+            ending: Ending::of(scenario, seed),
             keep: keep.map(Path::to_owned),
         }));
     }

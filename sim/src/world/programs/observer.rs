@@ -28,6 +28,7 @@ use super::exchanges::ProgramExchanges;
 use crate::{
     judge::{
         history::NAMED,
+        journal::ProgramBatch,
         wire::{RecordHash, WireFact},
     },
     trace::names::RunNames,
@@ -126,8 +127,14 @@ impl Observer {
             };
         match request {
             Request::Produce(it) => {
-                let batches =
-                    it.partitions.iter().filter_map(|part| self.sends(it, part, names, effects)).collect();
+                let mut batches = Vec::new();
+                for part in &it.partitions {
+                    let Some(partition) = known(&part.partition, names) else { continue };
+                    let sent = self.sends(it, part, names, effects);
+                    let (batch, first_tag) = (part.batch.clone(), sent.as_ref().map(|it| it.first_tag));
+                    self.facts.push(WireFact::Batch(ProgramBatch { partition, batch, first_tag }));
+                    batches.extend(sent);
+                }
                 return Asked::Produce(
                     it.transaction.as_ref().map(|it| it.transactional_id.clone()),
                     batches,

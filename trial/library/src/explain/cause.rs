@@ -53,7 +53,8 @@ pub fn program_words(cause: &str) -> Option<&str> {
         Finding::ProgramBreaksAssertion,
         Finding::VerifyFails,
     ];
-    all.into_iter().find_map(|it| cause.strip_prefix(&of_finding(it)))
+    let of_inputs = Finding::ALL.iter().copied().filter(|it| it.check() == "inputs_arrive");
+    all.into_iter().chain(of_inputs).find_map(|it| cause.strip_prefix(&of_finding(it)))
 }
 
 /// Whether a cause is a failure that a user's program has reported.

@@ -74,6 +74,10 @@ impl Case {
         weighed.extend(found.filter_map(|it| {
             Some((99, it.node, EventMark { number: it.event?, at: trial_model::time::Instant(it.at) }))
         }));
+        let step = self.violation.evidence.input.as_ref().and_then(|it| it.steps.get(it.focus?));
+        weighed.extend(step.and_then(|it| {
+            Some((100, self.names.node_named(&it.node)?, EventMark { number: it.event, at: it.at }))
+        }));
         // A program fails or ends by itself. The failure that is explained comes first.
         for it in rows.iter().filter(|it| it.weight > 90) {
             let consumes = rows.iter().any(|row| row.node == it.node && row.text.starts_with("Fetch "));

@@ -185,6 +185,16 @@ impl NextSteps {
         next
     }
 
+    /// The same steps, and the one that follows an input.
+    #[must_use]
+    pub fn following(&self, id: Option<&str>) -> NextSteps {
+        let mut next = self.clone();
+        if let Some(((_, explain), id)) = self.steps.iter().find(|it| it.0 == "why").zip(id) {
+            next.add("follow", format!("{explain} --id {}", quoted(id)));
+        }
+        next
+    }
+
     /// Adds a step before `again`, unless it is there already.
     fn add(&mut self, label: &'static str, command: String) {
         if self.steps.iter().all(|it| it.0 != label) {
@@ -213,7 +223,7 @@ impl NextSteps {
 /// A report without the commands at its end.
 pub fn without_commands(report: &str) -> &str {
     let is_command = |line: &str| {
-        ["replay", "why", "stacks", "log", "remedy", "again"]
+        ["replay", "why", "follow", "stacks", "log", "remedy", "again"]
             .iter()
             .any(|label| line.starts_with(&format!("  {label:<LABEL$}")))
     };

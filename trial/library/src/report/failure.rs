@@ -123,7 +123,7 @@ fn faults_shown(faults: usize, room: usize) -> usize {
 
 /// The wrong decision and the fact that contradicts it, or the event at which the failure was noticed.
 pub(super) fn decision(summary: &Summary) -> Vec<String> {
-    let history = summary.record.as_ref().and_then(|it| it.headline());
+    let history = summary.record.as_ref().filter(|it| it.input_id().is_none()).and_then(|it| it.headline());
     let record = history.map_or(Vec::new(), |it| paragraph("record", &it, 4));
     let Some(Decision { what, but }) = &summary.decision else { return record };
     match but {

@@ -39,18 +39,25 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
 pub(super) fn commands(summary: &Summary, main: &Broken, next: &NextSteps) -> String {
     // If a program has failed by itself, the stack of its error tells more.
     let is_of_records = main.check == "verify_passes" || is_requirement(&main.check);
+    let id = input_id(summary);
     // A finding is nearer to the cause than the fate of a record.
     let call = summary
         .record
         .as_ref()
         .and_then(|it| it.last_call.as_ref())
-        .filter(|_| is_of_records && summary.client_findings.is_empty());
+        .filter(|_| id.is_some() || is_of_records && summary.client_findings.is_empty());
     let of_record =
         call.map(|it| ProgramFocus { program: it.node.clone(), at: Some(format!("#{}", it.event)) });
     let next = next
+        .following(id)
         .with_focus(of_record.as_ref().or(summary.programs.focus.as_ref()))
         .after_violation_of(&main.check);
     next.lines().iter().map(|line| format!("{line}\n")).collect()
+}
+
+/// The id whose trail the report has.
+fn input_id(summary: &Summary) -> Option<&str> {
+    summary.record.as_ref()?.input_id()
 }
 
 /// What the check says, unless the headline or the history does.
@@ -69,7 +76,7 @@ fn details(summary: &Summary, main: &Broken) -> Vec<String> {
     main.lines
         .iter()
         .filter(|it| !repeats(it) && it.0 != Label::Allowed.text())
-        .take(8)
+        .take(if input_id(summary).is_some() { usize::MAX } else { 8 })
         .flat_map(|(label, text)| paragraph(label, text, 3))
         .collect()
 }
@@ -83,6 +90,8 @@ fn allowed(main: &Broken) -> Vec<String> {
 /// The last errors, exits and restarts. Those of processes that have exited by themselves are the last to be left out.
 fn history(summary: &Summary) -> Vec<String> {
     let mut notes: Vec<(usize, &ProcessNote)> = summary.programs.history.iter().enumerate().collect();
+    // A trail has the errors and faults of its own time.
+    notes.retain(|(_, it)| it.has_exited || input_id(summary).is_none());
     notes.sort_by_key(|(_, it)| it.has_exited);
     let more = notes.len().saturating_sub(LISTED);
     notes.drain(..more);

@@ -441,7 +441,8 @@ fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
         .iter()
         .filter(|it| verdict == Verdict::Fail && matches!(it, Unshown::Program(why) if !is_decided(why)));
     let misses_records =
-        run.violations.iter().any(|it| it.check == "verify_passes") && !run.clients.groups.is_empty();
+        run.violations.iter().any(|it| ["verify_passes", "inputs_arrive"].contains(&it.check))
+            && !run.clients.groups.is_empty();
     let said = [
         (misses_records, "a program's record counts as processed once it is fetched and committed"),
         (programs.never_rested && run.unshown.is_empty(), restless),
@@ -450,6 +451,7 @@ fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
     let said = said.into_iter().filter(|it| it.0).map(|it| it.1.into());
     said.chain(untested.map(Unshown::to_string))
         .chain(verified)
+        .chain(programs.arrivals.checked.clone())
         .chain(programs.notes.clone())
         .chain(unkept)
         .chain(programs.unclean_shutdowns.clone())

@@ -36,7 +36,9 @@ pub fn of(
         .flat_map(|it| &it.client_findings)
         .filter_map(|it| Some(told(DecisiveMoment::of_finding(run, it)?.entry.number, it.at, &it.headline)));
     let named = summary.and_then(|it| it.record.as_ref()?.name.parse().ok());
-    let record = named.and_then(|it| RecordHistory::of_trace(it, run.record, run.names, run.faults)).map(|it| {
+    let record = named.and_then(|it| RecordHistory::of_trace(it, run.record, run.names, run.faults));
+    let input = run.violations.first().and_then(|it| it.evidence.input.as_ref()).map(RecordHistory::of_trail);
+    let record = record.or(input).map(|it| {
         let events: Value = it.events.iter().map(|it| told(it.event, it.at, &format!("{} {}", it.who(), it.what))).collect();
         json!({ "name": it.summary.name, "turning_point": it.summary.turning_point.map(|it| it.event), "events": events })
     });

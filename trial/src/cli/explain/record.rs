@@ -1,4 +1,4 @@
-//! `trial explain --record`: follows one record through a run.
+//! `trial explain --record` and `--id`: follows one record or input through a run.
 
 use serde_json::json;
 use trial_sim::Options;
@@ -11,7 +11,7 @@ use crate::{
         subject::{self, Subject},
     },
     escape::{markdown, mermaid::SequenceDiagram},
-    explain::{RecordEvent, RecordHistory, RecordName},
+    explain::{RecordEvent, RecordHistory},
     report::{
         Summary, commands,
         test_report::{self, TestCase, TestReport},
@@ -19,7 +19,7 @@ use crate::{
     },
 };
 
-pub fn follow(it: &Explain, name: &RecordName, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
+pub fn follow(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let subject = subject::find(it.what.as_deref(), common, output)?;
     let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
@@ -29,7 +29,15 @@ pub fn follow(it: &Explain, name: &RecordName, common: &Common, output: &mut Out
         progress: Some(Box::new(|_| !interrupt::interrupted())),
         ..recorded.map(Summary::same_run).unwrap_or_default()
     };
-    let (run, history) = RecordHistory::of_run(name.clone(), &seeded.scenario, seeded.seed.0, options);
+    let (run, history) = match &it.record {
+        Some(name) => RecordHistory::of_run(name.clone(), &seeded.scenario, seeded.seed.0, options),
+        None => RecordHistory::of_id(
+            it.id.as_deref().unwrap_or_default(),
+            &seeded.scenario,
+            seeded.seed.0,
+            options,
+        ),
+    };
     if interrupt::interrupted() {
         return Err(Exit::Interrupted);
     }

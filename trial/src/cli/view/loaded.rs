@@ -146,9 +146,9 @@ impl LoadedRun {
             }
         };
         summary.decision = decision.clone().map(|(what, but)| Decision { what, but });
-        let named = summary.record.take().and_then(|it| it.name.parse().ok());
-        summary.record =
-            named.and_then(|it| RecordHistory::of_trace(it, &record, &names, &faults)).map(|it| it.summary);
+        if let Some(name) = summary.record.as_ref().and_then(|it| it.name.parse().ok()) {
+            summary.record = RecordHistory::of_trace(name, &record, &names, &faults).map(|it| it.summary);
+        }
         let next = NextSteps::after_run("trial", place.as_deref(), &again);
         let report = format!(
             "{}\n{}{}",

@@ -4,6 +4,7 @@
 //! - `follower`: collects the events. `writing` has those of producers and logs, `reading` those of consumers.
 //! - `outcome`: says what became of the record.
 //! - `selection`: chooses the crashes, rebalances and faults that came between.
+//! - `input`: the same form for an input with an id.
 
 mod name;
 mod follower;
@@ -11,6 +12,7 @@ mod writing;
 mod reading;
 mod outcome;
 mod selection;
+mod input;
 
 use serde::{Deserialize, Serialize};
 use trial_model::printable::printable;
@@ -80,10 +82,14 @@ impl RecordEvent {
 }
 
 impl RecordSummary {
-    /// The record that the failure of a run with programs names. It is not followed yet.
+    /// The record that the failure of a run with programs names. Only an input is followed already.
     pub(crate) fn named_by(scenario: &Scenario, run: &Run) -> Option<RecordSummary> {
         scenario.programs().next()?;
-        let name = RecordName::in_violation(&super::reported(scenario, run)?, &run.names)?;
+        let violation = super::reported(scenario, run)?;
+        if let Some(trail) = &violation.evidence.input {
+            return Some(RecordHistory::of_trail(trail).summary);
+        }
+        let name = RecordName::in_violation(&violation, &run.names)?;
         Some(RecordSummary {
             name: name.to_string(),
             outcome: Vec::new(),
@@ -132,7 +138,8 @@ impl RecordHistory {
         };
         let (time, number) = (widest(|it| seconds(it.at, 3)), widest(|it| it.event.to_string()));
         let who = widest(RecordEvent::who);
-        let mut out = format!("RECORD {}\n", self.summary.name);
+        let title = if self.summary.input_id().is_some() { "INPUT" } else { "RECORD" };
+        let mut out = format!("{title} {}\n", self.summary.name);
         for it in &self.events {
             let mark = if self.summary.turning_point.as_ref() == Some(it) { '▶' } else { ' ' };
             let (at, node) = (seconds(it.at, 3), shortened(&it.who(), who));
@@ -150,6 +157,9 @@ impl Case {
     /// Follows the record that the failure of a run with programs names. Without programs, the chain has its events.
     pub fn record_history(&self, scenario: &Scenario, seed: u64) -> Option<RecordHistory> {
         scenario.programs().next()?;
+        if let Some(trail) = &self.violation.evidence.input {
+            return Some(RecordHistory::of_trail(trail));
+        }
         let name = RecordName::in_violation(&self.violation, &self.names)?;
         match self.is_long() {
             true => RecordHistory::of_run(name, scenario, seed, Options::default()).1.ok(),

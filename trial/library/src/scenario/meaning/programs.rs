@@ -52,6 +52,9 @@ pub fn check_whole(it: &mut Checker<'_>) {
     let (scenario, root) = (it.scenario, it.root);
     if let Some(verify) = &scenario.verify {
         command(it, Verify::NAME, &verify.run, &verify.env, &verify.pass_env, root.key("verify"));
+        for (nth, entry) in verify.arrives.iter().enumerate() {
+            super::arrivals::check(it, entry, root.key("verify").key("arrives").nth(nth));
+        }
         if let Some(nth) = scenario.workload.iter().position(|actor| actor.name() == Verify::NAME) {
             it.report_at(
                 root.key("workload").nth(nth),
@@ -102,6 +105,7 @@ pub(super) fn command(
     at: JsonLocation<'_>,
 ) {
     match run {
+        [] if name == Verify::NAME && !it.scenario.arrives().is_empty() => {}
         [] => it.report_at(
             at.key("run"),
             format!("`{name}` runs nothing"),

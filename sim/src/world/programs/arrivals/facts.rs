@@ -1,0 +1,134 @@
+//! What the built-in nodes know: the inputs that clients have sent, and the calls that stubs have got.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use trial_model::{time::Instant, units::NodeId};
+use trial_services::{
+    arrivals::{Row, SentInput},
+    client::{Outcome, SentRequest},
+    registry::Registry,
+};
+
+use crate::{
+    judge::{
+        history::{History, SendOutcome, SentRecord},
+        transactions::TransactionOutcome,
+    },
+    run::FaultRecord,
+    scenario::{Scenario, arrival::Arrives},
+    trace::names::RunNames,
+    words::moment,
+    world::{World, programs::Programs},
+};
+
+/// The inputs of each entry of the workload, by its name.
+#[derive(Default)]
+pub struct SentInputs(pub BTreeMap<String, Vec<SentInput>>);
+
+/// A request that has taken effect at a stub.
+pub struct StubCall {
+    pub at: Instant,
+    pub stub: NodeId,
+    pub peer: NodeId,
+    pub details: String,
+    pub row: Row,
+}
+
+/// A copy for the judge's thread.
+pub struct Facts {
+    pub scenario: Arc<Scenario>,
+    pub now: Instant,
+    pub inputs: SentInputs,
+    pub calls: Vec<StubCall>,
+    pub registry: Registry,
+    pub faults: Vec<FaultRecord>,
+    pub names: RunNames,
+}
+
+impl SentInputs {
+    /// The name and the inputs of the client that an entry is about.
+    pub fn of(&self, entry: &Arrives) -> (&str, &[SentInput]) {
+        let found = self.0.iter().find(|it| entry.from.as_ref().is_none_or(|name| name == it.0));
+        found.map_or(("", &[]), |(name, inputs)| (name, inputs))
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = &SentInput> {
+        self.0.values().flatten()
+    }
+}
+
+impl World {
+    pub(super) fn facts(&mut self, programs: &Programs, scenario: &Arc<Scenario>, seed: u64) -> Facts {
+        let registry = programs.services.registry().unwrap_or(&self.inputs.registry).clone();
+        let stubs = scenario.workload.iter().filter_map(|it| programs.services.served_by(it.name()));
+        let calls =
+            stubs.flat_map(|(stub, all)| all.iter().map(move |it| (stub, it))).map(|(stub, it)| StubCall {
+                at: Instant(it.at),
+                stub,
+                peer: NodeId(it.peer),
+                details: it.details.clone(),
+                row: Row {
+                    place: format!("a request at {}", moment(it.at)),
+                    ..Row::of_request(&it.request, &registry)
+                },
+            });
+        Facts {
+            scenario: scenario.clone(),
+            now: self.now,
+            inputs: self.sent_inputs(programs, scenario, seed),
+            calls: calls.collect(),
+            faults: self.director.faults().to_vec(),
+            names: RunNames::clone(&self.names),
+            registry,
+        }
+    }
+
+    pub(super) fn sent_inputs(&mut self, programs: &Programs, scenario: &Scenario, seed: u64) -> SentInputs {
+        let mut all = SentInputs::default();
+        for client in scenario.clients() {
+            let Some(generator) = self.inputs.of(client.actor).cloned() else { continue };
+            let node = client.id;
+            let own: Vec<SentInput> = match programs.services.sent_by(&client.name) {
+                Some((_, requests)) => requests.iter().map(|it| of_request(node, it)).collect(),
+                None => self.observing.ask(move |it| {
+                    let Some(history) = it.judge.as_ref().map(|it| it.history()) else { return Vec::new() };
+                    let input = |(id, sent)| {
+                        let ((outcome, response), key) = (outcome_of(history, sent), generator.key(seed, id));
+                        SentInput {
+                            id,
+                            sender: node.0,
+                            key,
+                            assigned_id: None,
+                            outcome,
+                            response: response.into(),
+                        }
+                    };
+                    let mut own: Vec<_> = history.inputs_of(node).map(input).collect();
+                    own.sort_by_key(|it| it.id);
+                    own
+                }),
+            };
+            all.0.entry(scenario.workload[client.actor].name().into()).or_default().extend(own);
+        }
+        all
+    }
+}
+
+fn of_request(node: NodeId, it: &SentRequest) -> SentInput {
+    let SentRequest { id, key, assigned_id, outcome, status, details, .. } = it.clone();
+    let response =
+        status.map_or_else(|| details.clone(), |status| format!("{status} {details}").trim_end().into());
+    SentInput { id, sender: node.0, key, assigned_id, outcome, response }
+}
+
+fn outcome_of(history: &History, sent: &SentRecord) -> (Outcome, &'static str) {
+    match (sent.outcome, history.transaction_of(sent).map(|it| it.outcome)) {
+        (SendOutcome::Failed, _) => (Outcome::Refused, "rejected"),
+        (_, Some(TransactionOutcome::Aborted)) => (Outcome::Refused, "its transaction was aborted"),
+        (SendOutcome::Acked, None | Some(TransactionOutcome::Committed)) if sent.acked_at.is_some() => {
+            (Outcome::Accepted, "acknowledged")
+        }
+        (_, Some(_)) => (Outcome::Open, "its transaction has no known outcome"),
+        _ => (Outcome::Open, "no acknowledgement"),
+    }
+}

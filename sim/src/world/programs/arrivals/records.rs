@@ -1,0 +1,142 @@
+//! The records that programs have produced: their content from the requests, their places from the leaders' logs.
+//!
+//! A record that retention or compaction has removed has still arrived. One that an election has lost has not.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use trial_model::{
+    event::Event,
+    protocol::transactions::TransactionResult,
+    time::Instant,
+    units::{NodeId, Offset, TopicPartition},
+};
+use trial_services::{arrivals::Row, registry::Registry};
+
+use crate::judge::{
+    journal::{Journal, JournalEntry, ProgramBatch},
+    scene::Scene,
+    state::TransactionalBatch,
+};
+
+/// Whether a consumer with `read_committed` gets a record.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Visibility {
+    Readable,
+    Aborted,
+    /// Its transaction is open, or an earlier one is.
+    Unstable,
+    /// A leader has appended it, and the committed log lacks it.
+    Gone,
+    NeverAppended,
+    Unknown,
+}
+
+pub struct ProgramRecord {
+    pub sent: Instant,
+    pub node: NodeId,
+    pub partition: TopicPartition,
+    /// The number of the leader's event, and the offset.
+    pub appended: Option<(usize, Offset)>,
+    pub visibility: Visibility,
+    pub row: Row,
+}
+
+pub struct ProgramRecords {
+    /// In the order in which leaders appended them, without tombstones.
+    pub all: Vec<ProgramRecord>,
+    /// Whether the logs have a batch whose content or fate is not known.
+    pub has_gaps: bool,
+}
+
+impl ProgramRecords {
+    /// Those of one topic, or of all.
+    pub fn of(
+        scene: Scene<'_>,
+        journal: &Journal,
+        registry: &Registry,
+        topic: Option<&str>,
+    ) -> ProgramRecords {
+        let is_wanted = |id: TopicPartition| topic.is_none() || scene.cluster.topic_name(id.topic) == topic;
+        let mut sent: BTreeMap<TopicPartition, Vec<_>> = BTreeMap::new();
+        for it in journal.batches.iter().filter(|it| is_wanted(it.2.partition)) {
+            sent.entry(it.2.partition).or_default().push(it);
+        }
+        let mut records = ProgramRecords { all: Vec::new(), has_gaps: false };
+        let (mut placed, mut taken) = (BTreeSet::new(), BTreeSet::new());
+        for entry in journal.entries.iter().filter(|it| it.event.partition().is_some_and(is_wanted)) {
+            let Event::Appended { partition, base, epoch, crc, .. } = entry.event else { continue };
+            let log = scene.cluster.partition(partition).map(|it| &it.committed_log);
+            let is_committed =
+                log.and_then(|it| it.may_be(base, (epoch, crc)).or((base >= it.end).then_some(false)));
+            let Some(source) = sent.get(&partition).and_then(|all| source(scene, entry, all)) else {
+                records.has_gaps |= is_committed != Some(false);
+                continue;
+            };
+            let visibility = match is_committed {
+                Some(true) if taken.insert((partition, base)) => in_transaction(scene, &source.2, base),
+                Some(_) => Visibility::Gone,
+                None => Visibility::Unknown,
+            };
+            records.has_gaps |= visibility == Visibility::Unknown;
+            placed.insert((source.1, source.2.first_tag));
+            records.add(scene, source, Some((entry.number, base)), visibility, registry);
+        }
+        for source in sent.values().flatten().filter(|it| it.2.first_tag.is_some()) {
+            if placed.insert((source.1, source.2.first_tag)) {
+                records.add(scene, source, None, Visibility::NeverAppended, registry);
+            }
+        }
+        records
+    }
+
+    fn add(
+        &mut self,
+        scene: Scene<'_>,
+        source: &Source,
+        appended: Option<(usize, Offset)>,
+        visibility: Visibility,
+        registry: &Registry,
+    ) {
+        let &(sent, node, ProgramBatch { partition, ref batch, .. }) = source;
+        for (record, nth) in batch.decode_records().map_while(Result::ok).zip(0..) {
+            let Some(value) = &record.value else { continue };
+            let headers = record.headers.iter().filter_map(|it| it.value.as_deref());
+            let metadata: Vec<&[u8]> = record.key.as_deref().into_iter().chain(headers).collect();
+            let appended = appended.map(|(number, base)| (number, Offset(base.0 + nth)));
+            let offset = appended.map_or(String::new(), |it| format!("@{}", it.1));
+            let place = format!("{}{offset}", scene.cluster.called(partition));
+            let row = Row { place, ..Row::of_record(value, &metadata, registry) };
+            self.all.push(ProgramRecord { sent, node, partition, appended, visibility, row });
+        }
+    }
+}
+
+type Source = (Instant, NodeId, ProgramBatch);
+
+/// The request behind an append. The CRC differs if the leader has set a timestamp or compressed the batch anew.
+fn source<'a>(scene: Scene<'_>, append: &JournalEntry, all: &[&'a Source]) -> Option<&'a Source> {
+    let Event::Appended { base, end, crc, producer, max_timestamp, .. } = append.event else { return None };
+    let earlier = all[..all.partition_point(|it| it.0 <= append.at)].iter().rev().copied();
+    let mut earlier = earlier.filter(|it| it.2.batch.end_offset() - it.2.batch.base_offset() == end - base);
+    let is_acknowledged = |(_, node, it): &&Source| {
+        let response = it.first_tag.and_then(|tag| scene.history.wire.record(*node, tag as u32)?.response);
+        response.is_some_and(|(at, result)| at >= append.at && result == Ok(base))
+    };
+    (earlier.clone().find(|it| it.2.batch.header().crc == crc))
+        .or_else(|| earlier.clone().find(|it| producer.is_some() && it.2.batch.header().producer == producer))
+        .or_else(|| earlier.clone().find(is_acknowledged))
+        .or_else(|| earlier.find(|it| it.2.batch.with_append_time(max_timestamp).header().crc == crc))
+}
+
+fn in_transaction(scene: Scene<'_>, it: &ProgramBatch, base: Offset) -> Visibility {
+    let Some(log) = scene.cluster.partition(it.partition).map(|it| &it.transactions) else {
+        return Visibility::Unknown;
+    };
+    match log.at(base) {
+        Some(TransactionalBatch::Ended { result: TransactionResult::Abort, .. }) => Visibility::Aborted,
+        _ if log.first_open().is_some_and(|(_, first, _)| first <= base) => Visibility::Unstable,
+        Some(TransactionalBatch::Ended { .. }) => Visibility::Readable,
+        _ if it.batch.is_transactional() => Visibility::Unknown,
+        _ => Visibility::Readable,
+    }
+}

@@ -1,0 +1,243 @@
+//! Follows one input: its request, the records and calls that carry its id, and their fetches and commits.
+
+use std::collections::BTreeSet;
+
+use trial_model::{
+    event::Event,
+    protocol::ApiKey,
+    time::Instant,
+    units::{GroupId, NodeId, Offset, TopicPartition},
+};
+use trial_services::arrivals::{Row, SentInput, excerpt};
+
+use super::{
+    records::{ProgramRecord, Visibility},
+    verdict::Examination,
+};
+use crate::{
+    judge::{
+        found::Label,
+        journal::{InputTrail, JournalEntry, TrailStep},
+    },
+    trace::names::VERIFY,
+    words::moment,
+};
+
+/// Further steps of one kind and node are only counted.
+const MOST_ALIKE: usize = 6;
+
+pub struct Step {
+    pub number: usize,
+    pub at: Instant,
+    /// `None` for a fault.
+    pub node: Option<NodeId>,
+    pub label: Label,
+    pub what: String,
+    /// Its words in a headline.
+    pub brief: Option<String>,
+}
+
+pub struct Trail<'a> {
+    pub run: &'a Examination<'a>,
+    pub input: &'a SentInput,
+    pub steps: Vec<Step>,
+    /// Since when each program has had the input.
+    pub holders: Vec<(NodeId, Instant)>,
+    is_in_record: bool,
+}
+
+impl<'a> Trail<'a> {
+    pub fn of(run: &'a Examination<'a>, input: &'a SentInput) -> Trail<'a> {
+        let mut trail = Trail { run, input, steps: Vec::new(), holders: Vec::new(), is_in_record: false };
+        trail.sending();
+        let has_it = |row: &Row| row.ids.contains(&input.id) || run.has_assigned_id(row, input);
+        run.records().iter().filter(|it| has_it(&it.row)).for_each(|it| trail.record(it));
+        for call in run.facts.calls.iter().filter(|it| has_it(&it.row)) {
+            let is_call = |it: &&JournalEntry| (it.at, it.node) == (call.at, call.stub);
+            let Some(entry) = run.journal.entries.iter().find(is_call) else { continue };
+            let (stub, row) = (run.name(call.stub), excerpt(&call.row.text));
+            let details =
+                if call.details.is_empty() { String::new() } else { format!(" ({})", call.details) };
+            let step = trail.add(entry, Label::Called, format!("calls {stub}: {row}{details}"));
+            (step.node, step.brief) = (Some(call.peer), Some(format!("at {stub} at {}", moment(call.at.0))));
+        }
+        trail.steps.sort_by_key(|it| it.number);
+        trail.add_circumstances();
+        trail.steps.sort_by_key(|it| it.number);
+        trail.fold();
+        trail
+    }
+
+    pub fn add(&mut self, entry: &JournalEntry, label: Label, what: String) -> &mut Step {
+        let nth = self.steps.len();
+        self.steps.push(Step {
+            number: entry.number,
+            at: entry.at,
+            node: Some(entry.node),
+            label,
+            what,
+            brief: None,
+        });
+        &mut self.steps[nth]
+    }
+
+    /// The events of the built-in client.
+    fn sending(&mut self) {
+        let (run, input, mut sent) = (self.run, self.input, Instant::ZERO);
+        for entry in run.journal.entries.iter().filter(|it| it.node.0 == input.sender) {
+            let (label, what, place) = match &entry.event {
+                Event::HttpRequest { id, request } if *id == input.id => {
+                    (Label::Sent, format!("sends {request}"), None)
+                }
+                Event::RecordSent { tag, partition, .. } if tag.0 == input.id => {
+                    self.is_in_record = true;
+                    (Label::Sent, format!("sends it to {}", run.scene.cluster.called(*partition)), None)
+                }
+                Event::HttpResponse { id, peer, status, accepted, .. } if *id == input.id => {
+                    self.holders.extend(peer.map(|it| (it, sent)));
+                    let label =
+                        accepted.map_or(Label::Open, |it| if it { Label::Accepted } else { Label::Refused });
+                    let from = peer
+                        .zip(*status)
+                        .map_or("gives up".into(), |it| format!("gets from {}", run.name(it.0)));
+                    (label, format!("{from}: {}", input.response), None)
+                }
+                Event::RecordAcked { tag, partition, offset: Some(offset) } if tag.0 == input.id => {
+                    let place = format!("{}@{offset}", run.scene.cluster.called(*partition));
+                    let append = self.appends(*partition, *offset).take_while(|it| it.at <= entry.at).last();
+                    append.into_iter().for_each(|it| self.consuming(*partition, *offset, it.number));
+                    (Label::Accepted, format!("gets its acknowledgement: {place}"), Some(place))
+                }
+                Event::RecordFailed { tag, error, maybe_written, .. } if tag.0 == input.id => {
+                    (if *maybe_written { Label::Open } else { Label::Refused }, format!("gets {error}"), None)
+                }
+                _ => continue,
+            };
+            sent = entry.at;
+            let place = place.map_or(String::new(), |it| format!(", {it}"));
+            self.add(entry, label, what).brief =
+                (label != Label::Sent).then(|| format!("{} at {}{place}", label.text(), moment(entry.at.0)));
+        }
+    }
+
+    fn record(&mut self, it: &ProgramRecord) {
+        self.is_in_record = true;
+        let is_request = |entry: &&JournalEntry| {
+            (entry.at, entry.node) == (it.sent, it.node)
+                && matches!(&entry.event, Event::ProgramRequest { request } if request.api == ApiKey::Produce)
+        };
+        let Some(request) = self.run.journal.entries.iter().find(is_request) else { return };
+        let fate = match it.visibility {
+            Visibility::Readable | Visibility::Unknown => "",
+            Visibility::Aborted => " (aborted)",
+            Visibility::Unstable => " (not readable: a transaction is still open)",
+            Visibility::Gone => " (not in the committed log)",
+            Visibility::NeverAppended => " (no append is seen)",
+        };
+        let place = format!("{}{fate}", it.row.place);
+        self.add(request, Label::Produced, format!("produces it to {place}")).brief = Some(place.clone());
+        it.appended.into_iter().for_each(|(number, offset)| self.consuming(it.partition, offset, number));
+    }
+
+    fn appends(
+        &self,
+        id: TopicPartition,
+        offset: Offset,
+    ) -> impl Iterator<Item = &'a JournalEntry> + use<'a> {
+        self.run.journal.entries.iter().filter(move |it| {
+            matches!(it.event, Event::Appended { partition, base, end, .. } if partition == id && (base..end).contains(&offset))
+        })
+    }
+
+    /// The fetches of a record, and each group's first commit past it. `appended` is the number of the leader's event.
+    fn consuming(&mut self, id: TopicPartition, own: Offset, appended: usize) {
+        let (run, mut groups) = (self.run, BTreeSet::new());
+        let name = run.scene.cluster.called(id).to_string();
+        let replaced = self.appends(id, own).find(|it| it.number > appended);
+        let span = appended..replaced.map_or(usize::MAX, |it| it.number);
+        let entries = run.journal.entries.iter().filter(|it| span.contains(&it.number) && it.node != VERIFY);
+        for entry in entries.filter(|it| it.event.partition() == Some(id)) {
+            match &entry.event {
+                Event::ProgramFetched { from, to, .. } if (*from..*to).contains(&own) => {
+                    self.holders.push((entry.node, entry.at));
+                    self.add(entry, Label::Fetched, format!("fetches {name}@{own}"));
+                }
+                Event::OffsetAccepted { group, offset, .. }
+                | Event::ProgramCommitted { group, offset, .. }
+                    if *offset > own && groups.insert(group) =>
+                {
+                    let Some(request) = self.commit_request(entry, group, (&name, *offset)) else { continue };
+                    let what = format!("commits offset {offset} of {name} for group {group}");
+                    self.add(request, Label::Committed, what).brief =
+                        Some(format!("committed at {}", moment(request.at.0)));
+                }
+                _ => {}
+            }
+        }
+        if let Some(entry) = replaced {
+            let what = format!("leads without it, and appends at {name}@{own} again");
+            self.add(entry, Label::Lost, what).brief = Some(format!("overwritten at {}", moment(entry.at.0)));
+        }
+    }
+
+    /// The request of a program behind an accepted commit. It has a stack.
+    fn commit_request(
+        &self,
+        commit: &JournalEntry,
+        group: &GroupId,
+        (partition, offset): (&str, Offset),
+    ) -> Option<&'a JournalEntry> {
+        self.run.journal.entries.iter().rfind(|it| {
+            let Event::ProgramRequest { request } = &it.event else { return false };
+            it.number < commit.number
+                && it.node != VERIFY
+                && request.fields.group.as_ref() == Some(group)
+                && request
+                    .partitions
+                    .iter()
+                    .any(|it| it.1.offset == Some(offset) && it.0.to_string() == partition)
+        })
+    }
+
+    /// What the trail lacks, if it ends before a consumer. The fetches of share groups have no events.
+    pub fn dead_end(&self) -> Option<&'static str> {
+        let has = |label| self.steps.iter().any(|it| it.label == label);
+        let mut programs = self.run.scene.history.wire.nodes.values();
+        if !self.is_in_record {
+            return Some("no Produce request shows its id");
+        }
+        (!has(Label::Fetched) && programs.all(|it| it.share_subscriptions.is_empty()))
+            .then_some("no program fetches it")
+    }
+
+    fn fold(&mut self) {
+        let kinds: BTreeSet<_> = self.steps.iter().map(|it| (it.node, it.label)).collect();
+        for kind in kinds {
+            let mut count = 0;
+            self.steps.retain(|it| {
+                count += usize::from((it.node, it.label) == kind);
+                (it.node, it.label) != kind || count <= MOST_ALIKE
+            });
+            let last = self.steps.iter_mut().rfind(|it| (it.node, it.label) == kind);
+            if let Some(last) = last.filter(|_| count > MOST_ALIKE) {
+                last.what += &format!("; {} similar events follow", count - MOST_ALIKE);
+            }
+        }
+    }
+
+    /// `focus` lists the kinds of step whose stacks tell most, the best first.
+    pub fn finish(&self, focus: &[Label], outcome: Vec<String>) -> InputTrail {
+        let step = |it: &Step| TrailStep {
+            event: it.number,
+            at: it.at,
+            node: it.node.map_or("fault".into(), |node| self.run.name(node)),
+            what: self.run.shown(&it.what),
+        };
+        InputTrail {
+            id: self.input.id,
+            steps: self.steps.iter().map(step).collect(),
+            focus: focus.iter().find_map(|label| self.steps.iter().rposition(|it| it.label == *label)),
+            outcome,
+        }
+    }
+}
