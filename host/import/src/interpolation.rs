@@ -27,6 +27,8 @@ pub(super) struct OutsideVariables {
     pub(super) unset: BTreeSet<String>,
     /// They are taken from the shell.
     pub(super) of_shell: BTreeSet<String>,
+    /// All that were used, of the shell or of a file, with their values.
+    pub(super) values: Environment,
 }
 
 impl Scope<'_> {
@@ -34,7 +36,9 @@ impl Scope<'_> {
         if self.shell.contains_key(name) {
             outside.of_shell.insert(name.to_owned());
         }
-        self.shell.get(name).or_else(|| self.of_files.get(name)).map(String::as_str)
+        let value = self.shell.get(name).or_else(|| self.of_files.get(name))?;
+        outside.values.entry(name.to_owned()).or_insert_with(|| value.clone());
+        Some(value)
     }
 
     /// The text with the values of its variables. `$$` stands for `$`.

@@ -38,6 +38,7 @@ use std::{collections::BTreeMap, fmt};
 
 use trial_model::printable::printable;
 
+pub use compose::stack;
 pub use files::text_of;
 pub use running::{Addresses, ask, ask_as};
 pub use security::{ExistingSecurity, client_security, security_settings};

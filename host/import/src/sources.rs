@@ -10,7 +10,7 @@ use trial_model::config::KeyOwner;
 use super::{
     ClusterSettings, ExistingCluster, ExistingNode, ExistingZooKeeper, Place, PropertiesError,
     WrittenSetting, clients, commands,
-    compose::{self, ComposeFiles},
+    compose::{self, ComposeFiles, ServiceQuery, stack::ComposeService},
     described, dotenv,
     files::{Budget, text_of, with_line_feeds},
     helm,
@@ -66,6 +66,19 @@ impl ExistingCluster {
     /// Reads files that describe one cluster together. A folder stands for its compose file. Variables of this process
     /// count as they do for Compose. The error names a file only if there are several.
     pub fn read_all(files: &[PathBuf]) -> Result<ExistingCluster, String> {
+        ExistingCluster::read_files(files, None)
+    }
+
+    /// The same, with all services of a compose project. If they are to run as programs, the project needs no broker.
+    pub fn read_with_services(
+        files: &[PathBuf],
+        is_for_programs: bool,
+    ) -> Result<(ExistingCluster, Vec<ComposeService>), String> {
+        let mut query = ServiceQuery { is_for_programs, found: Vec::new() };
+        Ok((ExistingCluster::read_files(files, Some(&mut query))?, query.found))
+    }
+
+    fn read_files(files: &[PathBuf], query: Option<&mut ServiceQuery>) -> Result<ExistingCluster, String> {
         let texts = std::env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         let budget = Budget::default();
@@ -80,7 +93,7 @@ impl ExistingCluster {
         };
         let sources = files.iter().map(source).collect::<Result<Vec<_>, PropertiesError>>();
         sources
-            .and_then(|sources| describe(&sources, &texts.collect(), &budget))
+            .and_then(|sources| describe(&sources, &texts.collect(), &budget, query))
             .map_err(|error| error.to_string())
     }
 
@@ -108,6 +121,7 @@ impl ExistingCluster {
             &[SourceFile { text, path: PathBuf::new(), folder, label: None }],
             &Environment::new(),
             &Budget::default(),
+            None,
         )
     }
 }
@@ -127,6 +141,7 @@ fn describe(
     sources: &[SourceFile],
     shell: &Environment,
     budget: &Budget,
+    query: Option<&mut ServiceQuery>,
 ) -> Result<ExistingCluster, PropertiesError> {
     let mut cluster = ExistingCluster::default();
     let mut groups = Groups::default();
@@ -178,8 +193,8 @@ fn describe(
         }
         let variables = (!groups.variables.is_empty()).then_some(given);
         let files = ComposeFiles { documents, folder: first.folder.as_deref(), variables, shell, budget };
-        commands.splice(..0, compose::describe(&files, &mut cluster)?);
-        described_by.push("a compose file");
+        commands.splice(..0, compose::describe(&files, &mut cluster, query)?);
+        described_by.extend((!cluster.nodes.is_empty()).then_some("a compose file"));
     }
     if !groups.helm.is_empty() {
         commands.extend(helm::describe(&groups.helm, budget, &mut cluster)?);

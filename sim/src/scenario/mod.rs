@@ -38,6 +38,7 @@ pub mod readiness;
 pub mod containers;
 pub mod results;
 pub mod variables;
+mod env_file;
 pub mod services;
 pub mod kafka;
 pub mod kafka_limits;

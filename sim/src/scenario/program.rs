@@ -63,6 +63,14 @@ pub struct Program {
     /// Names of variables that it gets from your environment. Their values stay out of repros.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pass_env: Vec<String>,
+    /// A file with more variables, as lines `NAME=VALUE`. Their values stay out of repros. In a command, `{env:NAME}` stands
+    /// for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub env_file: Option<String>,
+    /// Makes it an application on the host of containers, with their published ports: `{ "5432": "db:5432" }`. Other nodes
+    /// then also reach what it serves only on localhost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub localhost: Option<BTreeMap<String, String>>,
     /// More host names by which all programs reach it, such as `["db"]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<String>,
@@ -115,6 +123,12 @@ pub struct Verify {
     /// Names of variables that it gets from your environment. Their values stay out of repros.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pass_env: Vec<String>,
+    /// A file with more variables, as for a program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub env_file: Option<String>,
+    /// Ports of other nodes that it finds on localhost, as for a program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub localhost: Option<BTreeMap<String, String>>,
     /// The programs are idle when they have done nothing new for this long. Default: `"10s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet: Option<Span>,
@@ -141,6 +155,8 @@ impl Verify {
             user: None,
             env: self.env.clone(),
             pass_env: self.pass_env.clone(),
+            env_file: self.env_file.clone(),
+            localhost: self.localhost.clone(),
             hosts: Vec::new(),
             from: Span::default(),
             until: None,

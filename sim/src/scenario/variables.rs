@@ -53,8 +53,9 @@ impl Scenario {
         lists.flatten().map(String::as_str).collect()
     }
 
-    /// Fails with a sentence if a variable of `pass_env` has no value.
+    /// Fails with a sentence if a variable of `pass_env` has no value, or an `env_file` cannot be read.
     pub fn check_variables(&self) -> Result<(), String> {
+        self.env_files().try_for_each(|it| self.read_env_file(it).map(drop))?;
         let missing: Vec<&str> =
             self.passed_variables().into_iter().filter(|it| value(it).is_none()).collect();
         if missing.is_empty() {

@@ -461,6 +461,11 @@ fn program_context(scenario: &Scenario) -> ProgramContext {
         repository: folder.as_deref().and_then(repository_of),
         folder,
         commands: commands.flatten().cloned().collect(),
-        variables: scenario.passed_variables().into_iter().filter_map(with_value).collect(),
+        variables: scenario
+            .passed_variables()
+            .into_iter()
+            .filter_map(with_value)
+            .chain(scenario.secrets_of_files())
+            .collect(),
     }
 }

@@ -159,7 +159,8 @@ fn valid(scenario: &Scenario) -> String {
             _ => format!("(in the image {image})"),
         });
         let volumes = (!it.volumes.is_empty()).then(|| format!("(volumes: {})", it.volumes.join(", ")));
-        let words: Vec<String> = words.into_iter().chain(image).chain(volumes).collect();
+        let file = it.env_file.as_ref().map(|file| format!("(variables of {file})"));
+        let words: Vec<String> = words.into_iter().chain(image).chain(volumes).chain(file).collect();
         format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
     };
     let probe = |it: &Program| {

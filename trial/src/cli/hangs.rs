@@ -24,8 +24,10 @@ impl HangStacks {
             self.replay(hang, scenario, summary);
         }
         let passed = scenario.passed_variables().into_iter();
-        let secrets: Vec<_> =
-            passed.filter_map(|name| Some((name.into(), variables::value(name)?))).collect();
+        let secrets: Vec<_> = passed
+            .filter_map(|name| Some((name.into(), variables::value(name)?)))
+            .chain(scenario.secrets_of_files())
+            .collect();
         let (taken, mut text) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), String::new());
         for hang in &mut summary.hangs {
             let Some((lines, whole)) = taken.get(&hang.node) else { continue };

@@ -128,7 +128,7 @@ enum Command {
     Failures(failures::Failures),
     /// Show the historical bugs of Kafka that can be switched back on.
     Museum(museum::Museum),
-    New(new::New),
+    New(Box<new::New>),
     Check(check::Check),
     /// Print the JSON Schema of scenario files.
     Schema {

@@ -1,6 +1,7 @@
-//! `trial new`: creates a scenario file from a template, from another scenario, or from a cluster that exists.
+//! `trial new`: creates a scenario file from a template, from another scenario, or from a cluster or stack that exists.
 
 use std::{
+    collections::BTreeMap,
     fs::{OpenOptions, create_dir_all},
     io::{ErrorKind, Write},
     path::{Path, PathBuf},
@@ -10,11 +11,14 @@ use clap::{Args, ValueEnum};
 use jsonc_parser::{ParseOptions, cst::CstRootNode, json};
 
 use trial_model::printable::printable;
-use trial_serve::existing::{self as clusters, Addresses, ExistingCluster};
+use trial_serve::existing::{self as clusters, Addresses, ExistingCluster, stack::ComposeService};
 
 use super::{Common, Exit, Format, Output, input, named};
 use crate::shown::ShowPath;
-use crate::starter::{existing, programs};
+use crate::starter::{
+    existing, programs,
+    stack::{self, ServiceLine, StackOptions, StackRequest},
+};
 
 /// The file name extension of scenarios.
 const ENDING: &str = ".scenario.json";
@@ -29,13 +33,20 @@ const SCHEMA: &str = "scenarios/schema/scenario-v1.json";
 /// running cluster for its brokers, racks, topics, replicas, quotas, ACLs and settings; it reads no records and changes
 /// nothing. No password, key or token goes into the scenario. `--from` also copies a scenario: a file, or a name from
 /// `trial list scenarios`.
+///
+/// With a load, the services of a compose file run, too: `trial new shop --from compose.yaml --post
+/// http://api:8000/orders order.json --arrives "psql -h db -Atc 'select id from orders'"`.
 #[derive(Args)]
+#[command(group(clap::ArgGroup::new("commands").args(["program", "run", "from"]).multiple(true)))]
 pub struct New {
     /// Name or file of the new scenario: `my-test`, `scenarios/my-test.scenario.json`. An existing file is not
-    /// overwritten.
+    /// overwritten without `--force`.
     file: PathBuf,
+    /// Overwrite the scenario and the files beside it.
+    #[arg(long)]
+    force: bool,
     /// The template to use.
-    #[arg(long, value_enum, default_value_t = Template::LeaderCrash)]
+    #[arg(long, value_enum, default_value_t = Template::LeaderCrash, conflicts_with = "StackOptions")]
     template: Template,
     /// The cluster to describe, or the scenario to copy. Can be repeated for several files.
     #[arg(long, value_name = "FILE|HOST:PORT", conflicts_with = "template")]
@@ -47,14 +58,23 @@ pub struct New {
     #[arg(long, value_name = "FILE", requires = "from")]
     command_config: Option<PathBuf>,
     /// Your own program, such as "python app.py", to run in the simulation under random faults. Can be repeated.
-    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["template", "from"])]
+    #[arg(long, value_name = "COMMAND", conflicts_with = "template")]
     program: Vec<String>,
     /// The command that judges the result of the programs by its exit code.
-    #[arg(long, value_name = "COMMAND", requires = "program")]
+    #[arg(long, value_name = "COMMAND", requires = "commands")]
     verify: Option<String>,
     /// A topic that the programs read. A producer of Trial's writes to it. Can be repeated.
-    #[arg(long, value_name = "TOPIC", requires = "program")]
+    #[arg(long, value_name = "TOPIC", requires = "commands")]
     input: Vec<String>,
+    #[command(flatten)]
+    stack: StackOptions,
+}
+
+impl New {
+    fn is_stack(&self) -> bool {
+        let has_commands = !self.program.is_empty() || self.verify.is_some() || !self.input.is_empty();
+        self.stack != StackOptions::default() || has_commands && !self.from.is_empty()
+    }
 }
 
 /// A scenario to start from.
@@ -89,16 +109,24 @@ impl Template {
 }
 
 /// The text of a new scenario.
+#[derive(Default)]
 struct Draft {
     text: String,
     /// What it has, for a cluster that exists.
     summary: Option<String>,
     notes: Vec<String>,
+    /// What the services of a compose file have become.
+    services: Vec<ServiceLine>,
+    /// Further files, with their texts.
+    files: BTreeMap<PathBuf, String>,
+    /// The real folder of a stack, and a line for each client with what it sends first.
+    folder: Option<PathBuf>,
+    examples: String,
 }
 
 impl Draft {
     fn plain(text: String) -> Draft {
-        Draft { text, summary: None, notes: Vec::new() }
+        Draft { text, ..Draft::default() }
     }
 }
 
@@ -108,7 +136,11 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
         Err(why) => return output.fail(Exit::Usage, &why),
     };
     let schema = schema_from(&file);
-    let draft = match &[&it.from[..], &it.more].concat()[..] {
+    let mut draft = match &[&it.from[..], &it.more].concat()[..] {
+        from if it.is_stack() => match draft_of_stack(it, from, &file, &name, schema.as_deref()) {
+            Ok(draft) => draft,
+            Err(why) => return output.fail(Exit::Usage, &printable(&why)),
+        },
         [] if !it.program.is_empty() => {
             let text =
                 programs::text(&it.program, it.verify.as_deref(), &it.input, way_back(&file).as_deref());
@@ -120,7 +152,8 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
             Err(why) => return output.fail(Exit::Usage, &why),
         },
     };
-    if let Err(problems) = crate::scenario::load(&draft.text, &[]) {
+    let loaded = crate::scenario::load(&draft.text, &[]);
+    if let Err(problems) = &loaded {
         // What was copied is valid, so only the name can be wrong. What is described can contradict itself.
         let why = problems.first().map(|problem| match &problem.label {
             label if label.is_empty() => problem.title.clone(),
@@ -128,28 +161,40 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
         });
         return output.fail(Exit::Usage, &printable(&why.unwrap_or_default()));
     }
-    if let Err(why) = write_new(&file, &draft.text) {
+    if let (Ok(mut scenario), Some(folder)) = (loaded, &draft.folder) {
+        scenario.folder = Some(folder.to_string_lossy().into());
+        match super::samples::check(&scenario) {
+            Ok(lines) => draft.examples = lines,
+            Err((_, error)) => return output.fail(Exit::Usage, &printable(&error.message)),
+        }
+    }
+    if let Err(why) = write_all(&file, &draft, it.force) {
         return output.fail(Exit::Usage, &why);
     }
     if common.format != Format::Human {
-        let document =
+        let mut document =
             serde_json::json!({ "file": file, "name": name, "has": draft.summary, "notes": draft.notes });
+        if !draft.services.is_empty() {
+            document["services"] = serde_json::json!(draft.services);
+            document["files"] = draft.files.keys().map(|it| it.to_string_lossy()).collect();
+        }
         output.document(common.format, &document);
         return Exit::Ok;
     }
     if !common.quiet {
         let shown = crate::report::commands::path(&file);
         let next = match it.template {
-            _ if !it.program.is_empty() => format!("trial fuzz {shown} --stop-after 1"),
+            _ if !it.program.is_empty() || it.is_stack() => format!("trial fuzz {shown} --stop-after 1"),
             Template::Random if it.from.is_empty() => format!("trial fuzz {shown} --seeds 100"),
             Template::RackOutage if it.from.is_empty() => {
                 format!("trial fuzz {shown} --nemesis default --stop-after 1")
             }
             _ => format!("trial run {shown}"),
         };
-        let has = draft.summary.map_or(String::new(), |summary| format!("  has     {summary}\n"));
+        let has = draft.summary.as_ref().map_or(String::new(), |summary| format!("  has     {summary}\n"));
+        let has = has + &further_lines(&draft);
         output.say(&format!("wrote {shown}\n{has}  check   trial check {shown}\n  run     {next}\n"));
-        if schema.is_none() {
+        if schema.is_none() && !it.is_stack() {
             output.say(
                 "  schema  trial schema -o scenarios/schema/scenario-v1.json   (for completion in your editor)\n",
             );
@@ -159,31 +204,46 @@ pub fn main(it: &New, common: &Common, output: &mut Output) -> Exit {
     Exit::Ok
 }
 
-/// The scenario for what `--from` names: files that describe a cluster, a running cluster, or another scenario.
-fn draft_from(
+/// The secrets and the services of a stack.
+fn further_lines(draft: &Draft) -> String {
+    let secrets = draft.files.keys().find(|it| is_secret(it)).and_then(|it| it.parent());
+    let secrets =
+        secrets.map_or(String::new(), |it| format!("  secrets {}/, which git ignores\n", it.shown()));
+    let examples: String = draft.examples.lines().map(|it| format!("  {}\n", it.trim())).collect();
+    let secrets = secrets + &examples;
+    if draft.services.is_empty() {
+        secrets
+    } else {
+        format!("{secrets}\n{}\n", ServiceLine::table(&draft.services))
+    }
+}
+
+fn addresses(path: &Path) -> Option<Addresses> {
+    path.to_str().filter(|_| !path.exists())?.parse().ok()
+}
+
+/// An error that names its file. One of several files is named already.
+fn in_source(from: &[PathBuf], why: String) -> String {
+    match Vec::from_iter(from.iter().filter(|it| addresses(it).is_none()))[..] {
+        [only] => format!("{}: {why}", only.shown()),
+        _ => why,
+    }
+}
+
+/// The cluster of the files and addresses, and the services of a compose file among them.
+fn read_cluster(
     from: &[PathBuf],
     client: Option<&Path>,
-    name: &str,
-    schema: Option<&str>,
-) -> Result<Draft, String> {
-    let addresses = |path: &PathBuf| path.to_str().filter(|_| !path.exists())?.parse::<Addresses>().ok();
-    let (running, files): (Vec<&PathBuf>, Vec<_>) = from.iter().partition(|path| addresses(path).is_some());
-    let files: Vec<PathBuf> = files.into_iter().cloned().collect();
+    is_stack: bool,
+) -> Result<(ExistingCluster, Vec<ComposeService>), String> {
+    let (running, files): (Vec<PathBuf>, Vec<_>) =
+        from.iter().cloned().partition(|path| addresses(path).is_some());
     if client.is_some() && running.is_empty() {
         return Err("--command-config is for a running cluster: expected --from HOST:PORT".into());
     }
-    let in_source = |why: String| match &files[..] {
-        [only] => format!("{}: {why}", only.shown()),
-        _ => why,
-    };
-    if let ([only], []) = (&files[..], &running[..])
-        && !clusters::is_compose_project(only)
-        && (!only.is_file() || is_scenario(only))
-    {
-        return Ok(Draft::plain(copy_of(only, name, schema)?));
-    }
-    let mut cluster = ExistingCluster::read_all(&files).map_err(in_source)?;
-    if let Some(first) = running.first().copied().and_then(addresses) {
+    let (mut cluster, services) =
+        ExistingCluster::read_with_services(&files, is_stack).map_err(|why| in_source(from, why))?;
+    if let Some(first) = running.first().and_then(|it| addresses(it)) {
         // The brokers know all but the settings of their clients.
         if running.len() > 1 || !cluster.nodes.is_empty() || !cluster.topics.is_empty() {
             return Err(format!(
@@ -197,6 +257,53 @@ fn draft_from(
         asked.notes.extend(cluster.notes);
         cluster = ExistingCluster { producer: cluster.producer, consumer: cluster.consumer, ..asked };
     }
+    Ok((cluster, services))
+}
+
+fn draft_of_stack(
+    it: &New,
+    from: &[PathBuf],
+    file: &Path,
+    name: &str,
+    schema: Option<&str>,
+) -> Result<Draft, String> {
+    if let Some(other) = from.iter().find(|it| it.is_file() && is_scenario(it)) {
+        return Err(format!("{} is no compose file or cluster, so it takes no programs", other.shown()));
+    }
+    let (cluster, services) = read_cluster(from, it.command_config.as_deref(), true)?;
+    let (options, programs, verify, inputs) =
+        (&it.stack, &it.program[..], it.verify.as_deref(), &it.input[..]);
+    let request = StackRequest { options, from, programs, verify, inputs, file, name, schema };
+    let stack::DescribedStack { scenario, services, files, folder } =
+        stack::describe(&request, cluster, &services)?;
+    let notes = scenario.notes.iter().map(|it| printable(it).into_owned()).collect();
+    Ok(Draft {
+        text: scenario.text,
+        summary: Some(scenario.summary),
+        notes,
+        services,
+        files,
+        folder: Some(folder),
+        examples: String::new(),
+    })
+}
+
+/// The scenario for what `--from` names: files that describe a cluster, a running cluster, or another scenario.
+fn draft_from(
+    from: &[PathBuf],
+    client: Option<&Path>,
+    name: &str,
+    schema: Option<&str>,
+) -> Result<Draft, String> {
+    if let ([only], None) = (from, client)
+        && addresses(only).is_none()
+        && !clusters::is_compose_project(only)
+        && (!only.is_file() || is_scenario(only))
+    {
+        return Ok(Draft::plain(copy_of(only, name, schema)?));
+    }
+    let (cluster, services) = read_cluster(from, client, false)?;
+    let in_source = |why| in_source(from, why);
     if cluster.is_empty() {
         let notes = cluster.notes.iter().map(|note| format!("\nnote: {note}"));
         return Err(in_source(format!("this file has no settings{}", notes.collect::<String>())));
@@ -213,7 +320,8 @@ fn draft_from(
     source.extend((from.len() > 3).then(|| "and others".to_owned()));
     let described = existing::scenario(&cluster, &settings, &source.join(", "), name, schema);
     let notes = described.notes.into_iter().chain(settings.left_out.notes()).collect();
-    Ok(Draft { text: described.text, summary: Some(described.summary), notes })
+    let services = stack::without_programs(&services);
+    Ok(Draft { summary: Some(described.summary), notes, services, ..Draft::plain(described.text) })
 }
 
 /// Whether a file is a scenario, and not the description of a cluster. Both can be JSON: `kubectl get -o json`.
@@ -300,6 +408,25 @@ fn schema_from(file: &Path) -> Option<String> {
     }
 }
 
+/// Writes nothing if one of the files exists with another text.
+fn write_all(file: &Path, draft: &Draft, overwrites: bool) -> Result<(), String> {
+    let further =
+        draft.files.iter().filter(|(file, text)| !clusters::text_of(file).is_ok_and(|it| it == **text));
+    let all: Vec<_> =
+        [(file, &draft.text)].into_iter().chain(further.map(|it| (it.0.as_path(), it.1))).collect();
+    for (file, _) in all.iter().filter(|it| it.0.exists()) {
+        if !overwrites {
+            return Err(format!("{} exists already and is not overwritten without `--force`", file.shown()));
+        }
+        std::fs::remove_file(file).map_err(|error| format!("{} cannot be written: {error}", file.shown()))?;
+    }
+    all.into_iter().try_for_each(|(file, text)| write_new(file, text))
+}
+
+fn is_secret(file: &Path) -> bool {
+    file.parent().is_some_and(|it| it.ends_with(stack::SECRETS))
+}
+
 fn write_new(file: &Path, text: &str) -> Result<(), String> {
     let failed = |error: std::io::Error| match error.kind() {
         ErrorKind::AlreadyExists => {
@@ -310,7 +437,12 @@ fn write_new(file: &Path, text: &str) -> Result<(), String> {
     if let Some(folder) = file.parent().filter(|folder| !folder.as_os_str().is_empty()) {
         create_dir_all(folder).map_err(|error| format!("{} cannot be written: {error}", file.shown()))?;
     }
-    let mut new = OpenOptions::new().write(true).create_new(true).open(file).map_err(failed)?;
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    if is_secret(file) && file.extension().is_some_and(|it| it == "env") {
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    }
+    let mut new = options.write(true).create_new(true).open(file).map_err(failed)?;
     new.write_all(text.as_bytes()).map_err(|error| {
         // Do not leave an incomplete scenario.
         let _ = std::fs::remove_file(file);

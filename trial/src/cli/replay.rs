@@ -262,7 +262,7 @@ fn compared(recording: &Recording, same: bool) -> TestCase {
             (Outcome::Skipped, "files of the programs have changed")
         }
         false if recording.may_have_other_variables() => {
-            (Outcome::Skipped, "the variables of `pass_env` may have other values")
+            (Outcome::Skipped, "the variables of `pass_env` or `env_file` may have other values")
         }
         false if recording.other_conditions().is_some() => {
             (Outcome::Skipped, "the programs run under other conditions")
@@ -349,9 +349,10 @@ impl Recording {
             .or(was_cut_short.then(|| "the recording was interrupted while a program computed".into()))
     }
 
-    /// A repro has only the names of the variables in `pass_env`.
+    /// A repro has only the names of the variables in `pass_env`, and of each `env_file`.
     fn may_have_other_variables(&self) -> bool {
         self.scenario.passed_variables().iter().any(|it| !trial_sim::scenario::variables::is_given(it))
+            || self.scenario.env_files().next().is_some()
     }
 
     /// So many seeds show the failure again, unless it is fixed.
@@ -480,7 +481,8 @@ fn comparison_text(
             format!("a new run with the same faults: {}{others} changed", std::path::Path::new(first).shown())
         }
         Some(false) if recording.may_have_other_variables() => {
-            "a new run with the same faults: the variables of `pass_env` may have other values".to_string()
+            "a new run with the same faults: the variables of `pass_env` or `env_file` may have other values"
+                .to_string()
         }
         Some(false) if let Some(why) = recording.other_conditions() => {
             format!("a new run with the same faults: {why}")

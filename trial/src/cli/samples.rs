@@ -21,7 +21,8 @@ pub fn load(source: &Source, changes: &[Change]) -> Result<(Scenario, String), V
     Ok((scenario, lines))
 }
 
-fn check(scenario: &Scenario) -> Result<String, (usize, InputError)> {
+/// A line about each input, or the actor whose input is wrong.
+pub fn check(scenario: &Scenario) -> Result<String, (usize, InputError)> {
     let (inputs, mut lines) = (Inputs::load(scenario)?, String::new());
     // An actor's last client has its highest ids.
     for client in scenario.clients().iter().filter(|it| it.nth + 1 == scenario.workload[it.actor].count()) {

@@ -36,6 +36,30 @@ pub fn scenario(
     name: &str,
     schema: Option<&str>,
 ) -> DescribedScenario {
+    described(cluster, settings, |plan, notes| plan.text(source, name, schema, notes))
+}
+
+/// Writes only the `topology`, for programs. `listeners` has the fields of each listener.
+pub(super) fn topology_of_stack(
+    cluster: &ExistingCluster,
+    settings: &ClusterSettings,
+    listeners: &[String],
+) -> DescribedScenario {
+    described(cluster, settings, |mut plan, _| {
+        if !plan.has_topics {
+            plan.topics.clear();
+        }
+        let mut out = String::new();
+        plan.topology(&mut out, listeners);
+        out
+    })
+}
+
+fn described(
+    cluster: &ExistingCluster,
+    settings: &ClusterSettings,
+    write: impl FnOnce(Plan<'_>, &[String]) -> String,
+) -> DescribedScenario {
     let mut settings = settings.clone();
     // The scenario has `racks` for them.
     settings.each_broker.iter_mut().for_each(|own| drop(own.remove(RACK)));
@@ -86,7 +110,7 @@ pub fn scenario(
     parts.extend(cluster.voters_can_change.then(|| "voters that can change".to_owned()));
     parts.extend((!cluster.quotas.is_empty()).then(|| counted(cluster.quotas.len(), "quota")));
     parts.extend(settings.security.0.iter().flat_map(security::summary));
-    DescribedScenario { text: plan.text(source, name, schema, &notes), summary: parts.join(", "), notes }
+    DescribedScenario { text: write(plan, &notes), summary: parts.join(", "), notes }
 }
 
 impl<'a> Plan<'a> {
@@ -109,16 +133,21 @@ impl<'a> Plan<'a> {
             line(&mut out, 1, "// Where this may differ from your cluster:");
             notes.iter().for_each(|note| comment(&mut out, note));
         }
-        self.topology(&mut out);
+        self.topology(&mut out, &[]);
         self.workload(&mut out);
         let crash = json!(format!("leader:{first}-0")).to_string();
         out.push_str(&FAULTS.replace("@RACK@", &self.rack_fails()).replace("@LEADER@", &crash));
         without_last_commas(&out)
     }
 
-    fn topology(&self, out: &mut String) {
+    fn topology(&self, out: &mut String, listeners: &[String]) {
         line(out, 1, "\"topology\": {");
         self.nodes(out);
+        if !listeners.is_empty() {
+            line(out, 2, "\"listeners\": [");
+            listeners.iter().for_each(|it| line(out, 3, &format!("{{ {it} }},")));
+            line(out, 2, "],");
+        }
         for (key, common) in [
             ("broker_config", &self.settings.brokers),
             ("controller_config", &self.settings.controllers),
@@ -354,7 +383,7 @@ pub(super) fn fields<'k>(all: impl IntoIterator<Item = (&'k str, Value)>) -> Str
 }
 
 /// A note as an entry of a list in a comment.
-fn comment(out: &mut String, note: &str) {
+pub(super) fn comment(out: &mut String, note: &str) {
     let mut current = "// -".to_owned();
     for word in printable(note).split(' ') {
         if current.len() + word.len() + 3 > WIDTH && current.len() > 4 {
@@ -367,11 +396,11 @@ fn comment(out: &mut String, note: &str) {
 }
 
 /// JSON on one line, with the spaces that people write: `{ "a": [1, 2] }`.
-fn spaced(value: &Value) -> String {
+pub(super) fn spaced(value: &Value) -> String {
     let joined = |parts: Vec<String>| parts.join(", ");
     match value {
         Value::Array(items) => format!("[{}]", joined(items.iter().map(spaced).collect())),
-        Value::Object(map) => {
+        Value::Object(map) if !map.is_empty() => {
             let entry = |(key, value): (&String, &Value)| format!("{}: {}", json!(key), spaced(value));
             format!("{{ {} }}", joined(map.iter().map(entry).collect()))
         }
@@ -393,7 +422,7 @@ pub(super) fn object(out: &mut String, depth: usize, name: &str, settings: &Sett
 }
 
 /// Removes the commas behind the last entries of objects and lists.
-fn without_last_commas(text: &str) -> String {
+pub(super) fn without_last_commas(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut lines = text.lines().peekable();
     while let Some(line) = lines.next() {

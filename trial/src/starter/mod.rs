@@ -5,3 +5,4 @@ mod security;
 pub mod clients;
 pub mod existing;
 pub mod programs;
+pub mod stack;

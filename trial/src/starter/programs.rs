@@ -5,18 +5,24 @@ use serde_json::Value;
 /// Characters that need a shell.
 const OF_SHELL: &str = "|&;<>()$`\\\"'*?~=\n";
 
-/// The words of a command, as a JSON list.
-fn run_of(command: &str) -> String {
+/// The words of a command.
+pub(super) fn words_of(command: &str) -> Vec<String> {
     let words: Vec<&str> = match command.contains(|it| OF_SHELL.contains(it)) {
         true => vec!["sh", "-c", command],
         false => command.split_whitespace().collect(),
     };
-    let words: Vec<String> = words.into_iter().map(|word| Value::from(word).to_string()).collect();
+    words.into_iter().map(str::to_owned).collect()
+}
+
+/// The same as a JSON list.
+fn run_of(command: &str) -> String {
+    let words: Vec<String> =
+        words_of(command).into_iter().map(|word| Value::from(word).to_string()).collect();
     format!("[{}]", words.join(", "))
 }
 
 /// A host name from the file that a command runs: `ledger` for `python src/ledger.py`.
-fn name_of(command: &str, taken: &[String]) -> String {
+pub(super) fn name_of(command: &str, taken: &[String]) -> String {
     let stem = |word: &str| Some(word.rsplit('/').next()?.split_once('.')?.0.to_ascii_lowercase());
     let is_name = |it: &String| {
         it.len() < 40

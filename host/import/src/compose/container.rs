@@ -121,6 +121,40 @@ impl<'a> Container<'a> {
         }
     }
 
+    /// Whether its image or its command shows that it is a node, and not only its variables.
+    pub(super) fn is_surely_node(&self) -> bool {
+        self.is_node() && (self.image.is_of_kafka() || self.options_of("kafka-server-start").is_some())
+    }
+
+    /// Whether it is a client of these nodes, with variables such as `KAFKA_LISTENERS` or with a broker's `env_file`. A
+    /// further node would know the controllers or ZooKeeper, and have an identity of its own.
+    pub(super) fn is_client_of(&self, nodes: &[&Container<'_>]) -> bool {
+        let values = |of: &Container<'_>, keys: &[&str]| -> Vec<String> {
+            let all = of.variables().settings;
+            keys.iter().filter_map(|key| Some(all.iter().find(|it| it.key == *key)?.value.clone())).collect()
+        };
+        let identity = |of: &Container<'_>| values(of, &["node.id", "broker.id", "advertised.listeners"]);
+        if nodes.is_empty() || self.is_surely_node() {
+            return false;
+        }
+        let own = identity(self);
+        values(self, &["process.roles", "controller.quorum.voters", "zookeeper.connect"]).is_empty()
+            || !own.is_empty() && nodes.iter().any(|it| identity(it) == own)
+    }
+
+    /// Whether it runs a broker that is not Apache Kafka.
+    pub(super) fn is_lookalike(&self) -> bool {
+        let words = self.service.words().join(" ");
+        self.image.family == ImageFamily::Lookalike
+            && (words.is_empty() || words.split_whitespace().any(|it| ["start", "serve"].contains(&it)))
+    }
+
+    /// A broker of Kafka in place of a lookalike.
+    pub(super) fn stand_in(&self) -> ExistingNode {
+        let (name, settings) = (self.service.name.clone(), self.shipped(&[]));
+        ExistingNode { name, count: 1, is_broker: true, is_controller: true, version: None, settings }
+    }
+
     /// The node that it runs. `cluster` gets the notes.
     pub(super) fn node(&self, cluster: &mut ExistingCluster) -> Result<ExistingNode, PropertiesError> {
         let service = self.service;

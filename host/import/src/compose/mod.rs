@@ -2,8 +2,11 @@
 
 mod project;
 mod service;
+mod runtime;
+mod dockerfile;
 mod images;
 mod container;
+pub mod stack;
 
 use std::collections::BTreeSet;
 
@@ -11,6 +14,7 @@ use container::Container;
 pub(super) use images::Image;
 use images::ImageFamily;
 pub(super) use project::ComposeFiles;
+use stack::{ComposeService, ServiceRole};
 
 use super::{
     ExistingCluster, ExistingNode, ExistingZooKeeper, PropertiesError, WrittenSetting,
@@ -31,10 +35,18 @@ const OF_ZOOKEEPER: [(&str, &str); 6] = [
     ("snapCount", "SNAP_COUNT"),
 ];
 
+/// Asks for all services of a project.
+pub(super) struct ServiceQuery {
+    /// Whether they are to run. The project then needs no broker of Apache Kafka.
+    pub(super) is_for_programs: bool,
+    pub(super) found: Vec<ComposeService>,
+}
+
 /// Adds the nodes of the project to `cluster`, and returns the commands that its containers run.
 pub(super) fn describe(
     files: &ComposeFiles<'_>,
     cluster: &mut ExistingCluster,
+    query: Option<&mut ServiceQuery>,
 ) -> Result<Vec<ShellCommand>, PropertiesError> {
     let project = project::project(files)?;
     let started = project.started.iter().filter(|service| service.replicas != Some(0));
@@ -42,8 +54,15 @@ pub(super) fn describe(
     let zookeepers: Vec<&Container<'_>> = containers.iter().filter(|it| it.is_zookeeper()).collect();
     let mut nodes: Vec<(&Container<'_>, ExistingNode)> = Vec::new();
     let mut count = 0;
+    let sure: Vec<&Container<'_>> = containers.iter().filter(|it| it.is_surely_node()).collect();
+    let is_for_programs = query.as_ref().is_some_and(|it| it.is_for_programs);
     for container in &containers {
-        let is_node = container.is_node();
+        let is_node = container.is_node() && !container.is_client_of(&sure);
+        if is_for_programs && sure.is_empty() && container.is_lookalike() {
+            let image = shown(&container.service.image);
+            cluster.note(format!("Apache Kafka stands in for {image}, without its settings and HTTP APIs"));
+            nodes.push((container, container.stand_in()));
+        }
         if is_node {
             count += container.service.replicas.unwrap_or(1);
             if count > 2 * MOST_NODES {
@@ -70,6 +89,28 @@ pub(super) fn describe(
             listed(dormant)
         )
     });
+    if let Some(query) = query {
+        let mut next = 1;
+        for container in &containers {
+            let node = nodes.iter().map(|it| &it.1).find(|it| it.name == container.service.name);
+            query.found.push(stack::service_of(
+                container,
+                node.zip(Some(next)),
+                &project.name,
+                files.budget,
+            )?);
+            next += node.filter(|it| it.is_broker).map_or(0, |it| it.count);
+        }
+        let stopped = project.started.iter().filter(|it| it.replicas == Some(0)).map(|it| (it, Vec::new()));
+        for (it, profiles) in stopped.chain(project.dormant.iter().map(|it| (it, it.profiles.clone()))) {
+            let (name, role) = (it.name.clone(), ServiceRole::Dormant(profiles));
+            query.found.push(ComposeService { name, role, ..ComposeService::default() });
+        }
+    }
+    if nodes.is_empty() && is_for_programs {
+        cluster.note("no service starts a broker. The programs find the cluster at kafka:9092");
+        return Ok(containers.into_iter().flat_map(|container| container.commands).collect());
+    }
     if nodes.is_empty() {
         return Err(without_broker(&containers, dormant));
     }

@@ -7,7 +7,10 @@ use std::{
     rc::Rc,
 };
 
-use super::service::{Mount, MountSource, Service, arguments};
+use super::{
+    runtime,
+    service::{Mount, MountSource, Service, arguments},
+};
 use crate::{
     Place, PropertiesError,
     dotenv::{self, Variable},
@@ -34,6 +37,8 @@ pub struct ComposeFiles<'a> {
 
 /// The services of a project.
 pub(super) struct Project {
+    /// The names of built images begin with it.
+    pub(super) name: String,
     pub(super) started: Vec<Service>,
     /// Those whose profiles are not active.
     pub(super) dormant: Vec<Service>,
@@ -58,17 +63,24 @@ pub(super) fn project(files: &ComposeFiles<'_>) -> Result<Project, PropertiesErr
             || it.profiles.iter().any(|own| active.contains(&own.as_str()))
     };
     let (started, dormant) = loader.services(&files.documents)?.into_iter().partition(starts);
-    Ok(Project { started, dormant })
+    let outside = &mut OutsideVariables::default();
+    let written = files.documents.iter().rev().find_map(|it| loader.text(it.get("name")?, outside).ok());
+    let of_folder =
+        || Some(root.join(".").canonicalize().ok()?.file_name()?.to_string_lossy().to_lowercase());
+    let given = loader.scope.get("COMPOSE_PROJECT_NAME", outside).map(str::to_owned);
+    let mut name = given.or(written).or_else(of_folder).unwrap_or_default();
+    name.retain(|it| it.is_ascii_alphanumeric() || "-_".contains(it));
+    Ok(Project { name, started, dormant })
 }
 
 /// Reads the files of one folder.
 #[derive(Clone)]
-struct Loader<'a> {
-    scope: Scope<'a>,
+pub(super) struct Loader<'a> {
+    pub(super) scope: Scope<'a>,
     /// The folder of the user's first file.
     root: &'a Path,
     /// Where paths begin.
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     depth: usize,
 }
 
@@ -123,7 +135,11 @@ impl<'a> Loader<'a> {
         Ok(Loader { folder: folder.to_owned(), depth: self.depth + 1, ..self.clone() })
     }
 
-    fn text(&self, value: &Value, outside: &mut OutsideVariables) -> Result<String, PropertiesError> {
+    pub(super) fn text(
+        &self,
+        value: &Value,
+        outside: &mut OutsideVariables,
+    ) -> Result<String, PropertiesError> {
         self.scope.budget.spend(COST, &value.place())?;
         self.scope.filled_in(value.text().unwrap_or_default(), &value.place(), outside)
     }
@@ -162,6 +178,11 @@ impl<'a> Loader<'a> {
                     Merging::Reset => all[nth].replicas = Some(0),
                     _ => self.apply(&entry.value, document, documents, &mut all[nth])?,
                 }
+            }
+        }
+        for (name, alias) in all.iter().flat_map(|it| it.links.clone()).collect::<Vec<_>>() {
+            if let Some(nth) = positions.get(&name) {
+                all[*nth].runtime.hosts.insert(alias);
             }
         }
         all.iter_mut().try_for_each(|service| self.resolve_environment(service))?;
@@ -217,6 +238,7 @@ impl<'a> Loader<'a> {
             }
             if value.merging != Merging::Reset {
                 self.apply_field(key, value, project, service)?;
+                runtime::apply(self, key, value, project, service)?;
             }
         }
         Ok(())
@@ -236,7 +258,7 @@ impl<'a> Loader<'a> {
             "entrypoint" | "command" => {
                 let words = match value.text() {
                     _ if value.is_null() => None,
-                    Some(_) => Some(arguments(&self.text(value, outside)?)),
+                    Some(_) => Some(arguments(&self.text(value, outside)?, true)),
                     None => Some(
                         value.items().iter().map(|it| self.text(it, outside)).collect::<Result<_, _>>()?,
                     ),
@@ -362,6 +384,7 @@ impl<'a> Loader<'a> {
             }
             all.extend(dotenv::variables(&text, Some(&self.name_of(file)), &scope, &mut service.outside)?);
         }
+        service.runtime.outside.extend(all.iter().map(|it| (it.name.clone(), it.value.clone())));
         for (place, name, value) in &service.written {
             match value.as_deref().or_else(|| self.scope.get(name, &mut service.outside)) {
                 Some(value) => {

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use super::{dockerfile::BuildOptions, runtime, stack::ComposeService};
 use crate::{
     Place, PropertiesError, dotenv::Variable, files::Budget, interpolation::OutsideVariables, shell::FileText,
 };
@@ -29,6 +30,11 @@ pub(super) struct Service {
     /// Why an `env_file` is missing from `environment`.
     pub(super) unread: Option<PropertiesError>,
     pub(super) outside: OutsideVariables,
+    /// The fields that matter only if it runs as a program.
+    pub(super) runtime: ComposeService,
+    pub(super) build: BuildOptions,
+    /// Other services, each with the name by which this one reaches it.
+    pub(super) links: Vec<(String, String)>,
 }
 
 /// A file or folder of the user's in a container.
@@ -57,6 +63,7 @@ pub(super) enum MountedFile {
 impl Service {
     /// Forgets what earlier files said about a field.
     pub(super) fn clear(&mut self, field: &str) {
+        runtime::clear(self, field);
         match field {
             "image" => self.image.clear(),
             "build" => self.is_built = false,
@@ -130,8 +137,8 @@ impl Service {
     }
 }
 
-/// Splits a `command` that is one text, as Compose does. No shell reads it, and it ends at `;`, `&`, `|`, `<` or `>`.
-pub(super) fn arguments(text: &str) -> Vec<String> {
+/// Splits a `command` that is one text, as Compose does. No shell reads it. Its operators are `;`, `&`, `|`, `<` and `>`.
+pub(super) fn arguments(text: &str, ends_at_operator: bool) -> Vec<String> {
     let mut all = Vec::new();
     let (mut open, mut quote): (Option<String>, Option<char>) = (None, None);
     let mut rest = text.chars();
@@ -143,7 +150,7 @@ pub(super) fn arguments(text: &str) -> Vec<String> {
                 open.get_or_insert_default();
             }
             _ if quote == Some(c) => quote = None,
-            (';' | '&' | '|' | '<' | '>', None) => break,
+            (';' | '&' | '|' | '<' | '>', None) if ends_at_operator => break,
             (' ' | '\t' | '\n', None) => all.extend(open.take()),
             _ => open.get_or_insert_default().push(c),
         }

@@ -47,6 +47,8 @@ pub struct SocketId(u64);
 /// The sockets of a machine.
 pub struct Sockets {
     address: Ipv4Addr,
+    /// Whether other machines also reach its TCP listeners on localhost, as if they were on the same host.
+    pub shares_loopback: bool,
     all: BTreeMap<SocketId, Box<Socket>>,
     created: u64,
     last_port: u16,
@@ -86,6 +88,7 @@ impl Sockets {
         Sockets {
             address,
             all,
+            shares_loopback: false,
             created: 0,
             last_port: 0,
             listened,

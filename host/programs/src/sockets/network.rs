@@ -40,7 +40,9 @@ impl Sockets {
     /// Another machine connects to a port. Returns the new socket, unless nothing listens there.
     pub fn incoming(&mut self, port: u16, from: SocketAddrV4) -> Option<SocketId> {
         let to = (self.address, port).into();
-        let listener = self.receiver(Protocol::Tcp, from.into(), to)?;
+        let Some(listener) = self.receiver(Protocol::Tcp, from.into(), to) else {
+            return self.incoming_from_self(self.shared_listener(port)?, from.port());
+        };
         Some(self.enqueue_connection(listener, to, from.into(), None))
     }
 
@@ -54,6 +56,13 @@ impl Sockets {
     /// Whether another machine could connect to a port.
     pub fn is_reachable(&self, port: u16) -> bool {
         self.receiver(Protocol::Tcp, (self.address, 0).into(), (self.address, port).into()).is_some()
+            || self.shared_listener(port).is_some()
+    }
+
+    fn shared_listener(&self, port: u16) -> Option<SocketAddr> {
+        self.listeners()
+            .into_iter()
+            .find(|it| self.shares_loopback && it.port() == port && it.ip().is_loopback())
     }
 
     /// The addresses at which its TCP sockets listen.

@@ -96,6 +96,16 @@ impl Addresses {
         named.filter_map(|host| self.node_at(host.address)).collect()
     }
 
+    /// The entries of a program's `localhost`: for each port, the address that it leads to.
+    pub fn published(&self, ports: &BTreeMap<String, String>) -> BTreeMap<u16, SocketAddrV4> {
+        let entry = |(port, target): (&String, &String)| {
+            let (host, own) = target.split_once(':')?;
+            let address = address_of(*self.resolve(host).first()?);
+            Some((port.parse().ok()?, SocketAddrV4::new(address, own.parse().ok()?)))
+        };
+        ports.iter().filter_map(entry).collect()
+    }
+
     /// The broker that a connection reaches. Brokers that share an address take turns, as all do at `localhost:9092`.
     pub fn broker_at(&self, to: SocketAddrV4, is_own_machine: bool, turn: u32) -> Option<NodeId> {
         let node = self.node_at(*to.ip()).filter(|it| it.role() == NodeRole::Broker);

@@ -40,6 +40,8 @@ pub struct Connections {
     /// Connections to brokers that were closed in this step. Their channels are free only when the network knows.
     closing: Vec<(NodeId, StreamEnd)>,
     opened: u32,
+    /// Ports of localhost that lead to other nodes.
+    pub published: BTreeMap<u16, SocketAddrV4>,
     pub has_reached_a_broker: bool,
     pub observer: Observer,
     /// The events of what has arrived since the last step.
@@ -74,6 +76,7 @@ impl Connections {
             all,
             closing,
             opened: 0,
+            published: BTreeMap::new(),
             has_reached_a_broker: false,
             observer,
             heard: Effects::new(),
@@ -262,6 +265,7 @@ impl Connections {
         around: &mut Surroundings<'_>,
     ) {
         self.opened += 1;
+        let to = *self.published.get(&to.port()).filter(|_| to.ip().is_loopback()).unwrap_or(&to);
         let is_own = to.ip().is_loopback() || *to.ip() == address_of(self.node);
         let broker = around.addresses.broker_at(to, is_own, self.opened);
         let peer = broker

@@ -9,7 +9,7 @@ use crate::judge::wire::WireFact;
 impl Guest {
     /// A text with the values of its placeholders.
     pub fn filled(&self, text: &str) -> String {
-        let password = self.connections.keys.as_ref().map(|it| ("{password}", it.password()));
+        let password = self.connections.keys.as_ref().map(|it| ("{password}".to_owned(), it.password()));
         self.placeholders
             .iter()
             .chain(&password)

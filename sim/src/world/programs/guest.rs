@@ -52,7 +52,7 @@ pub struct Guest {
     seed: u64,
     lives: u64,
     pub connections: Connections,
-    pub placeholders: [(&'static str, String); 5],
+    pub placeholders: Vec<(String, String)>,
     restart: RestartPolicy,
     /// How far it is, while the stack starts.
     pub readiness: Option<Box<Readiness>>,
@@ -92,7 +92,13 @@ impl Guest {
         stage: &Stage,
         addresses: &Addresses,
     ) -> Guest {
+        // `check_variables` has reported a file that cannot be read.
+        let of_file =
+            program.env_file.iter().flat_map(|it| scenario.read_env_file(it)).next().unwrap_or_default();
+        let secrets =
+            Vec::from_iter(of_file.iter().map(|(name, value)| (format!("{{env:{name}}}"), value.clone())));
         let filled = |text: &String| {
+            let text = secrets.iter().fold(text.clone(), |text, (name, value)| text.replace(name, value));
             let text = text.replace("{bootstrap}", &addresses.bootstrap()).replace("{name}", &name);
             let text = text.replace("{nth}", &(nth + 1).to_string());
             let user = program.user.as_ref().unwrap_or(&program.name);
@@ -102,17 +108,16 @@ impl Guest {
                 text
             }
         };
-        let placeholders =
-            ["{bootstrap}", "{name}", "{nth}", "{security}", "{user}"].map(|it| (it, filled(&it.into())));
+        let placeholders = ["{bootstrap}", "{name}", "{nth}", "{security}", "{user}"]
+            .map(|it| (it.to_owned(), filled(&it.into())));
         let is_in_stack = node != VERIFY && scenario.waits_for_stack();
         let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
         let launch = Launch {
             address: address_of(node),
             run: program.words().map(filled).collect(),
-            environment: program
-                .environment()
-                .iter()
-                .map(|(key, value)| (key.clone(), filled(value)))
+            environment: of_file
+                .into_iter()
+                .chain(program.environment().iter().map(|(key, value)| (key.clone(), filled(value))))
                 .collect(),
             may_lose_power: node != VERIFY && scenario.faults.iter().any(|fault| takes_power(&fault.act)),
             memory_limit: program.memory.unwrap_or(MEMORY).0,
@@ -124,14 +129,17 @@ impl Guest {
         let mut machine = Machine::new(stage, launch.clone());
         machine.cpus = program.cpus.unwrap_or(1);
         machine.container = super::root::container(node, program, scenario);
+        machine.sockets.shares_loopback = program.localhost.is_some();
+        let mut connections = Connections::new(node);
+        connections.published.extend(program.localhost.iter().flat_map(|it| addresses.published(it)));
         Guest {
             node,
             machine,
             launch,
             seed,
             lives: 0,
-            connections: Connections::new(node),
-            placeholders,
+            connections,
+            placeholders: [secrets, placeholders.into()].concat(),
             restart: program.restart_policy(),
             readiness: is_in_stack.then(|| Box::new(Readiness::of(program))),
             is_held: is_in_stack && !(program.after.is_empty() && program.from.0.is_zero()),

@@ -42,6 +42,12 @@ impl LogWriter {
         LogWriter { dir: dir.into(), secrets: secrets.collect(), files: BTreeMap::new() }
     }
 
+    /// Also hides the values of the scenario's `env_file`s.
+    pub fn with_files_of(mut self, scenario: &trial_sim::Scenario) -> LogWriter {
+        self.secrets.extend(scenario.secrets_of_files());
+        self
+    }
+
     fn open(&mut self, node: NodeId, names: &RunNames) {
         if !self.files.contains_key(&node) && fs::create_dir_all(self.dir.join(LOGS)).is_ok() {
             let file = File::create(self.dir.join(log_file(&names.node_name(node))));

@@ -14,6 +14,7 @@ mod share_consumers;
 mod transactions;
 mod processors;
 mod programs;
+mod localhost;
 mod arrivals;
 mod readiness;
 mod containers;

@@ -22,6 +22,7 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     super::containers::check(it, program, at);
     host_names(it, name, &program.hosts, at);
     super::readiness::check(it, program, at);
+    super::localhost::check(it, program.localhost.as_ref(), at);
     if program.count > MOST_INSTANCES {
         it.report_at(
             at.key("count"),
@@ -55,6 +56,7 @@ pub fn check_whole(it: &mut Checker<'_>) {
         for (nth, entry) in verify.arrives.iter().enumerate() {
             super::arrivals::check(it, entry, root.key("verify").key("arrives").nth(nth));
         }
+        super::localhost::check(it, verify.localhost.as_ref(), root.key("verify"));
         if let Some(nth) = scenario.workload.iter().position(|actor| actor.name() == Verify::NAME) {
             it.report_at(
                 root.key("workload").nth(nth),

@@ -1,0 +1,136 @@
+//! When a program is ready, whether it is a job, and which programs it waits for.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use trial_serve::existing::stack::ComposeService;
+use trial_services::http::Url;
+
+use super::{
+    Stack,
+    catalog::{ImageName, names_job},
+    local::Layout,
+    member::{Member, MemberKind, Probe},
+    services::{base_of, words_in},
+};
+
+/// The defaults of `ready.timeout` and `ready.within`.
+const USUAL: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(120));
+/// The usual ports of debuggers. They are published, but seldom open.
+const OF_DEBUGGERS: [u16; 5] = [2345, 5005, 5678, 9229, 40000];
+
+/// Whether a service runs once. A client on the image of a database usually does.
+pub fn is_job(service: &ComposeService, is_client: bool, all: &[ComposeService]) -> bool {
+    let line = words_in(service).join(" ");
+    let stays = ["sleep infinity", "tail -f", "while true", "while :"].iter().any(|it| line.contains(it))
+        || matches!(service.restart.as_deref(), Some("always" | "unless-stopped"))
+        || !service.ports.is_empty()
+        || service.health.test.is_some();
+    let is_named = names_job(&service.name) || names_job(ImageName::of(base_of(service)).name);
+    all.iter().any(|it| it.depends_on.get(&service.name) == Some(&true)) || !stays && (is_client || is_named)
+}
+
+/// The probe for a health check that only calls curl or wget. It costs no process, and needs neither tool.
+fn of_request(test: &[String], name: &str) -> Option<Probe> {
+    let line = test.join(" ");
+    let line =
+        line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim().trim_end_matches("|| exit 1");
+    let words: Vec<&str> = line.split_whitespace().map(|it| it.trim_matches(['"', '\''])).collect();
+    let has_more =
+        line.contains(['|', '&', ';', '$']) || words.iter().any(|it| ["-u", "-H", "-X"].contains(it));
+    let tool = words.first().filter(|it| ["curl", "wget"].contains(it) && !has_more)?;
+    let mut urls =
+        words.iter().flat_map(|it| Url::parse(&format!("http://{}", it.trim_start_matches("http://"))));
+    let url = urls.find(|it| ["localhost", "127.0.0.1", "0.0.0.0", name].contains(&it.host.as_str()))?;
+    // Without `--fail`, curl accepts each status.
+    let reads_status = *tool == "wget" || words.iter().any(|it| it.starts_with('-') && it.contains('f'));
+    Some(match reads_status {
+        true => Probe::Http(format!("http://localhost:{}{}", url.port, url.target)),
+        false => Probe::Port(url.port),
+    })
+}
+
+impl Stack<'_> {
+    /// `test` is the health check, `exposed` are the ports of the image, and `layout` is that of a local command.
+    pub(super) fn choose_probe(
+        &mut self,
+        service: &ComposeService,
+        test: &[String],
+        exposed: &[u16],
+        layout: Option<&Layout<'_>>,
+        member: &mut Member,
+    ) {
+        let seconds = |it: Duration| format!("{}s", it.as_secs().min(600)).into();
+        let (timeout, start) = (service.health.timeout, service.health.start_period);
+        member.patience.extend(timeout.filter(|it| *it > USUAL.0).map(|it| ("timeout".into(), seconds(it))));
+        let within = start.map(|it| it.saturating_mul(2)).filter(|it| *it > USUAL.1);
+        member.patience.extend(within.map(|it| ("within".into(), seconds(it))));
+        let command = layout.map_or(test.to_vec(), |it| it.command(test));
+        let missing = layout.and_then(|it| it.missing(&command)).map(str::to_owned);
+        // A database answers its health check already while its init scripts run. Its port opens afterwards.
+        if member.database.is_some() && !test.concat().contains("rs.initiate") {
+            return;
+        }
+        member.probe = match of_request(test, &service.name) {
+            Some(probe) => probe,
+            None if !command.is_empty() && missing.is_none() => Probe::Run(command),
+            None => {
+                let name = &service.name;
+                self.notes.extend(
+                    missing.map(|it| format!("{name}: its health check needs `{it}`, and is left out")),
+                );
+                // A worker often has the image of a server, and opens none of its ports.
+                let is_called = |port: &u16| {
+                    let mut values = self.services.iter().flat_map(|it| it.environment.values());
+                    values.any(|it| it.contains(&format!("{name}:{port}")))
+                };
+                let own = service.ports.iter().map(|it| it.1).chain(service.exposed.iter().copied());
+                let mut ports = own.chain(exposed.iter().copied().filter(is_called));
+                ports.find(|it| !OF_DEBUGGERS.contains(it)).map_or(Probe::Started, Probe::Port)
+            }
+        };
+    }
+
+    /// Takes `--ready`.
+    pub(super) fn take_readiness(&mut self) -> Result<(), String> {
+        for (name, when) in &self.options.ready {
+            let member = self.program("--ready", name)?;
+            let port = when.parse().ok().or(Url::parse(when).ok().map(|it| it.port));
+            member.probe = match (when.as_str(), port) {
+                ("exit", _) => Probe::Exit,
+                ("start", _) => Probe::Started,
+                _ if when.starts_with("http://") => Probe::Http(when.clone()),
+                (_, Some(port)) => Probe::Port(port),
+                _ => Probe::Log(when.clone()),
+            };
+            port.into_iter().for_each(|it| member.listens_at(it));
+        }
+        Ok(())
+    }
+
+    /// Fills `after`. An application on the host starts after `docker compose up`, and after the jobs that precede it.
+    pub(super) fn order(&mut self) {
+        let is_program = |it: &&Member| it.kind == MemberKind::Program;
+        let programs: BTreeSet<String> =
+            self.members.iter().filter(is_program).map(|it| it.name.clone()).collect();
+        let mut earlier = BTreeSet::new();
+        for member in self.members.iter_mut().filter(|it| it.kind == MemberKind::Program) {
+            let service = |name: &String| self.services.iter().find(|it| it.name == *name);
+            let own = service(&member.name);
+            let mut open: Vec<&String> = own.iter().flat_map(|it| it.depends_on.keys()).collect();
+            let mut seen = BTreeSet::new();
+            while let Some(name) = open.pop() {
+                if programs.contains(name) {
+                    member.after.insert(name.clone());
+                } else if seen.insert(name) {
+                    open.extend(service(name).into_iter().flat_map(|it| it.depends_on.keys()));
+                }
+            }
+            if own.is_none() {
+                member.after.clone_from(&earlier);
+            }
+            if own.is_some() || member.probe == Probe::Exit {
+                earlier.insert(member.name.clone());
+            }
+        }
+    }
+}

@@ -1,0 +1,291 @@
+//! What each service becomes: a part of the cluster, its image, a recipe, a local command, a built-in node, or nothing.
+
+use std::path::Path;
+
+use serde_json::json;
+use trial_image::Config;
+use trial_serve::existing::{
+    spelling::nearest,
+    stack::{ComposeService, ServiceRole},
+};
+
+use super::{
+    Stack,
+    catalog::ImageName,
+    local::{Layout, is_installed},
+    member::{Member, MemberKind, Probe, given},
+    readiness,
+    recipes::{self, Recipe},
+    volumes::with_secret_files,
+};
+use crate::starter::programs::words_of;
+
+/// Variables that name folders of an image.
+const OF_IMAGES: [&str; 7] =
+    ["PATH", "HOME", "JAVA_HOME", "VIRTUAL_ENV", "GOPATH", "GEM_HOME", "BUNDLE_PATH"];
+pub const REGISTRY: MemberKind = MemberKind::BuiltIn("schema_registry");
+
+/// The image that tells what a service is: that of its Dockerfile, or its own. The name of a built image tells nothing.
+pub fn base_of(service: &ComposeService) -> &str {
+    let own = service.images.first().filter(|_| service.context.is_none());
+    service.dockerfile.as_ref().map(|it| &it.base).or(own).map_or("", String::as_str)
+}
+
+/// What a service is, if it needs no program.
+pub fn without_program(service: &ComposeService) -> Option<String> {
+    Some(match &service.role {
+        ServiceRole::Broker(first, _) if service.replicas == 1 => format!("broker-{first}"),
+        ServiceRole::Broker(first, _) => format!("broker-{first} to broker-{}", first + service.replicas - 1),
+        ServiceRole::Controller => "a controller".into(),
+        ServiceRole::ZooKeeper => "ZooKeeper, simulated if the brokers use it".into(),
+        ServiceRole::KafkaTools(topics) if topics.is_empty() => {
+            "left out: CLI tools, of which only topics, configs and ACLs are read. `--topic` adds a topic"
+                .into()
+        }
+        ServiceRole::KafkaTools(topics) => format!("topics: {}", topics.join(", ")),
+        ServiceRole::Dormant(profiles) => match profiles.first() {
+            Some(profile) => format!("left out: COMPOSE_PROFILES={profile} starts it"),
+            None => "left out: it has no replicas".into(),
+        },
+        ServiceRole::Other => format!("left out: {}", ImageName::of(base_of(service)).needless()?),
+    })
+}
+
+/// The command of a container, as far as the compose file and the Dockerfile tell it.
+pub fn words_in(service: &ComposeService) -> Vec<String> {
+    let built = service.dockerfile.as_ref().filter(|_| service.entrypoint.is_none());
+    let entrypoint = service.entrypoint.as_ref().or(built.map(|it| &it.entrypoint));
+    let command = service.command.as_ref().or(built.map(|it| &it.command));
+    entrypoint.into_iter().chain(command).flatten().cloned().collect()
+}
+
+pub fn is_host_name(name: &str) -> bool {
+    let is_word = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+    is_word && name.len() < 60 && name.starts_with(|it: char| it.is_ascii_alphabetic())
+}
+
+impl Stack<'_> {
+    pub(super) fn member_of(&mut self, service: &ComposeService) -> Result<Member, String> {
+        let name = &service.name;
+        let typed = self.options.run.iter().rfind(|it| it.0 == *name).map(|it| it.1.as_str());
+        let is_unwanted = self.options.without.contains(name);
+        let can_run = matches!(service.role, ServiceRole::Other | ServiceRole::KafkaTools(_));
+        let mut member = match without_program(service) {
+            Some(became) if !can_run && (typed.is_some() || is_unwanted) => {
+                return Err(format!("`--run` and `--without` cannot change `{name}`, which is {became}"));
+            }
+            _ if is_unwanted => Member::absent(name, "left out: `--without`".into()),
+            Some(became) if typed.is_none() => Member::absent(name, became),
+            _ if typed.is_none() && ImageName::of(base_of(service)).is_registry() => self.registry(service),
+            _ => self.program_of(service, typed).unwrap_or_else(|why| {
+                Member::absent(name, format!("left out: {why}. Give a command by `--run {name}=COMMAND`"))
+            }),
+        };
+        let is_further = |it: &&String| *it != name && *it != "localhost" && is_host_name(it);
+        member.hosts = service.hosts.iter().filter(is_further).cloned().collect();
+        member.ports.clone_from(&service.ports);
+        Ok(member)
+    }
+
+    fn registry(&mut self, service: &ComposeService) -> Member {
+        let is_proxy = words_in(service).iter().chain([&service.name]).any(|it| it.contains("rest"));
+        if is_proxy {
+            return Member::absent(&service.name, "left out: a REST proxy".into());
+        }
+        if let Some(first) = self.members.iter_mut().find(|it| it.kind == REGISTRY) {
+            first.hosts.insert(service.name.clone());
+            return Member::absent(&service.name, format!("another name of {}", first.name));
+        }
+        let named = ["SCHEMA_REGISTRY_LISTENERS", "KARAPACE_PORT"].map(|it| service.environment.get(it));
+        let port = |list: &String| list.split(',').next()?.rsplit(':').next()?.trim_matches('/').parse().ok();
+        let port: u16 = named.into_iter().flatten().find_map(port).unwrap_or(8081);
+        for name in service.environment.keys().filter(|it| it.contains("COMPATIBILITY")) {
+            self.notes.push(format!(
+                "{}: {name} is not read. The level is BACKWARD until a client sets it",
+                service.name
+            ));
+        }
+        let mut member =
+            Member::new(&service.name, REGISTRY, format!("the built-in schema registry, at port {port}"));
+        member.set("port", port);
+        member
+    }
+
+    /// Fails with the reason why it cannot run.
+    fn program_of(&mut self, service: &ComposeService, typed: Option<&str>) -> Result<Member, String> {
+        let mut member = Member::new(&service.name, MemberKind::Program, "");
+        let words = words_in(service);
+        let recipe = Recipe::of(base_of(service));
+        let server = recipe.filter(|it| it.command("", &words).is_some());
+        let mut images = service.images.iter().filter(|_| typed.is_none() && !self.options.no_images);
+        let image = images.find_map(|it| Some((it, trial_image::inspect(it, &self.folder.root).ok()?)));
+        member.env = service
+            .dockerfile
+            .iter()
+            .filter(|_| image.is_none())
+            .flat_map(|it| it.environment.clone())
+            .collect();
+        member.env.extend(service.environment.clone());
+        member.env.retain(|name, _| image.is_some() || !OF_IMAGES.contains(&name.as_str()));
+        member.is_on_host = service.has_host_network;
+        if let Some(recipe) = server {
+            let renamed = recipe.of_bitnami.iter().filter(|_| base_of(service).contains("bitnami"));
+            let value = |name| recipes::value_of(name, &[], &service.environment);
+            member.env.extend(renamed.filter_map(|(from, to)| Some(((*to).into(), value(from)?))));
+            member.probe = Probe::Port(recipe.port(&words, &member.env));
+            member.database = Some((recipe, recipe.login(&words, &with_secret_files(service, &member.env))));
+        }
+        match (image, server) {
+            (Some((name, config)), _) => self.take_image(service, name, config, &mut member),
+            (None, Some(recipe)) if typed.is_none() => self.take_recipe(service, recipe, &mut member),
+            (None, _) => self.take_local(service, typed, &mut member)?,
+        }
+        if server.is_none() && readiness::is_job(service, recipe.is_some(), self.services) {
+            member.probe = Probe::Exit;
+        }
+        let restart = service.restart.as_deref().filter(|it| !["no", "false"].contains(it));
+        let is_always = restart.is_some_and(|it| it != "on-failure") && member.probe != Probe::Exit;
+        member.fields.extend(given(json!({
+            "count": Some(service.replicas).filter(|it| *it > 1),
+            "own_disk": !member.fields.contains_key("image"),
+            "restart": restart.map(|_| if is_always { "always" } else { "on-failure" }),
+            // A service that counts on its restart may exit when its database is down.
+            "may_fail": restart.is_some() && server.is_none(),
+        })));
+        self.notes.extend(service.notes.iter().map(|it| format!("{}: {it}", service.name)));
+        Ok(member)
+    }
+
+    fn take_image(&mut self, service: &ComposeService, name: &str, config: Config, member: &mut Member) {
+        let age =
+            if service.context.is_some() { ", as last built (`--no-images` runs the sources)" } else { "" };
+        member.became = format!("the image {name}{age}");
+        member.entrypoint.clone_from(&service.entrypoint);
+        member.run = service.command.clone().unwrap_or_default();
+        member.set("image", name);
+        let volumes = self.volumes(service, member, None);
+        let fields = json!({ "workdir": service.workdir, "run_as": service.user, "volumes": volumes });
+        member.fields.extend(given(fields));
+        let test = service.health.test.clone().or(config.health_check.map(|it| it.run));
+        self.choose_probe(service, &test.unwrap_or_default(), &config.exposed_ports, None, member);
+        member.of_image = (config.entrypoint, config.cmd);
+    }
+
+    fn take_recipe(&mut self, service: &ComposeService, recipe: &Recipe, member: &mut Member) {
+        let (base, (file, text)) = (base_of(service), recipe.script);
+        let script = self.add_file(file, text);
+        member.became = format!("your local {} in place of {base}", recipe.title);
+        member.run = recipe.command(&script, &words_in(service)).unwrap_or_default();
+        let image = ImageName::of(base);
+        let facts = [("IMAGE_NAME", image.name), ("IMAGE_VERSION", image.major)].into_iter();
+        member.env.extend(
+            facts.filter(|it| text.contains(it.0) && !it.1.is_empty()).map(|it| (it.0.into(), it.1.into())),
+        );
+        if let (Probe::Port(port), true) = (&member.probe, text.contains("--is-ready")) {
+            member.probe = Probe::Run(vec!["bash".into(), script, "--is-ready".into(), port.to_string()]);
+        }
+        // The health check of a replica set often initiates it.
+        if let Some(test) = service.health.test.as_ref().filter(|it| it.concat().contains("rs.initiate")) {
+            member.probe = Probe::Run(test.clone());
+        }
+        let volumes = self.volumes(service, member, None);
+        if !recipe.is_installed() {
+            member
+                .needs
+                .push(format!("`{}`. Install {}, or pull the image", recipe.servers[0], recipe.title));
+        }
+        let has_scripts =
+            volumes.iter().any(|it| it.contains("initdb.d")) || member.run.concat().contains("replSet");
+        if has_scripts && !recipe.clients.iter().any(|it| is_installed(it)) {
+            member.needs.push(format!("`{}`, which sets the database up", recipe.clients[0]));
+        }
+        member.fields.extend(given(json!({ "volumes": volumes })));
+    }
+
+    fn take_local(
+        &mut self,
+        service: &ComposeService,
+        typed: Option<&str>,
+        member: &mut Member,
+    ) -> Result<(), String> {
+        let layout = Layout::of(service, self.folder);
+        member.env.values_mut().for_each(|value| *value = layout.text(value));
+        if let Some(command) = typed {
+            self.take_command(command, &layout.home, member);
+        } else {
+            member.run = layout.command(&words_in(service));
+            let first = member.run.first().filter(|it| !it.starts_with('-'));
+            let is_runtime =
+                ImageName::of(base_of(service)).is_runtime() || Recipe::of(base_of(service)).is_some();
+            match (&service.context, service.images.first()) {
+                (Some(_), _) if first.is_none() => {
+                    return Err("its Dockerfile is missing, or has no CMD".into());
+                }
+                (None, Some(image)) if first.is_none() || !is_runtime => {
+                    return Err(format!("the image {image} is not available here"));
+                }
+                (None, None) if first.is_none() => return Err("it has no image".into()),
+                _ => {}
+            }
+            let name = &service.name;
+            member.needs.extend(layout.missing(&member.run).map(|it| {
+                format!("`{it}`. Install or build it, or use `--run {name}=COMMAND` or `--without {name}`")
+            }));
+            self.work_in(&layout.home, member);
+        }
+        let volumes = self.volumes(service, member, Some(&layout));
+        member.fields.extend(given(json!({ "volumes": volumes })));
+        let built = service.dockerfile.clone().unwrap_or_default();
+        let test = service.health.test.as_ref().unwrap_or(&built.health);
+        self.choose_probe(service, test, &built.exposed, Some(&layout), member);
+        Ok(())
+    }
+
+    fn work_in(&self, directory: &Path, member: &mut Member) {
+        member.became = "a local command".into();
+        if let Some(inside) = self.folder.inside(directory).filter(|it| !it.is_empty()) {
+            member.became += &format!(" in {inside}/");
+            member.set("workdir", inside);
+        }
+    }
+
+    /// Takes a command that the user has typed. It runs in `home`, unless its files count from the present directory.
+    fn take_command(&self, command: &str, home: &Path, member: &mut Member) {
+        let mut rest = command.trim();
+        while let Some((word, after)) = rest.split_once(' ')
+            && let Some((name, value)) = word.split_once('=')
+            && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
+            && !value.contains(['"', '\'', '$', '`', '\\', ';', '&'])
+        {
+            member.env.insert(name.into(), value.into());
+            rest = after.trim_start();
+        }
+        let here = &self.folder.here;
+        let mut paths =
+            rest.split_whitespace().filter(|it| it.contains(['/', '.']) || rest.starts_with("cd "));
+        let directory =
+            if paths.any(|it| here.join(it).exists() && !home.join(it).exists()) { here } else { home };
+        self.work_in(directory, member);
+        (member.run, member.is_on_host) = (words_of(rest), true);
+        let missing = member.run.first().filter(|it| !is_installed(it) && !directory.join(it).is_file());
+        member.needs.extend(missing.map(|it| format!("`{it}`. Install or build it")));
+    }
+
+    /// Adds an application that the compose file lacks.
+    pub(super) fn add_application(&mut self, name: &str, command: &str) {
+        let mut member = Member::new(name, MemberKind::Program, "");
+        let address = self.bootstrap();
+        member.env = ["BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"].map(|it| (it.into(), address.clone())).into();
+        self.take_command(command, &self.folder.here, &mut member);
+        member.set("own_disk", true);
+        if !self.services.is_empty() {
+            member.became += ", with the published ports on localhost";
+        }
+        let built = self.services.iter().filter(|it| it.context.is_some()).map(|it| it.name.as_str());
+        self.notes.extend(
+            nearest(name, built)
+                .map(|it| format!("`{name}` is a further program. Did you mean the service `{it}`?")),
+        );
+        self.members.push(member);
+    }
+}
