@@ -227,3 +227,17 @@ def test_bad_requests_get_a_reason(it: Served) -> None:
     it.rejects("PUT /subjects/bad/versions", ONE, 405)
     assert call(it.url, register, ONE, {"Content-Type": "application/x-www-form-urlencoded"})[0] == 415
     it.rejects("GET /subjects/bad/versions", None, 40401)
+
+
+def test_a_simulation_repeats_and_reports_what_is_not_checked(trial: Any, folder: Path) -> None:
+    (folder / "body").write_text(json.dumps(proto(RICH_PROTO, 2)))
+    script = (
+        "curl -fsS -u a:b --json @body http://registry:8081/subjects/a/versions"
+        " && curl -fsS http://registry:8081/schemas/ids/1?format=serialized"
+    )
+    digests = set()
+    for _ in range(2):
+        result = trial(script, feed=False, clients=[{"schema_registry": {"name": "registry"}}], words="run --seed 1")
+        result.expect("INCONCLUSIVE", "never reached a broker", "2 requests, 1 schema", "not checked: credentials")
+        digests.add(result.text.split(" events trace ")[1].split()[0])
+    assert len(digests) == 1

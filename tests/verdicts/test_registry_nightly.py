@@ -22,7 +22,8 @@ def test_serializers_with_a_served_registry(folder: Path, tmp_path: Path) -> Non
 def test_serializers_in_a_simulation(trial: Any) -> None:
     program, registry = "serializers.py http://registry:8081", {"schema_registry": {"name": "registry"}}
     result = trial(program, feed=False, clients=[registry])
-    result.expect("PASS", "shop.Order cannot be read as int", without=["not checked", "not supported"])
+    parts = ["never reached a broker", "8 schemas", "shop.Order cannot be read as int"]
+    result.expect("INCONCLUSIVE", *parts, without=["not checked", "not supported"])
 
 
 def test_googles_types_are_known_and_keep_their_id_as_text(tmp_path: Path) -> None:

@@ -32,7 +32,7 @@ impl AvroSchema {
 
     /// The specification's schema resolution. The library's own check follows neither names nor their aliases.
     pub fn can_read(&self, other: &AvroSchema) -> Result<(), String> {
-        let mut pending = VecDeque::from([(&other.root, &self.root, described(&self.root))]);
+        let mut pending = VecDeque::from([(&other.root, &self.root, "top level".to_owned())]);
         let mut compared = BTreeSet::new();
         while let Some((writer, reader, path)) = pending.pop_front() {
             let offered: Vec<&Schema> = self.branches(reader).collect();

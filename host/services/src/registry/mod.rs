@@ -25,8 +25,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::error::RegistryError;
-pub(crate) use self::{formats::guarded, proto_imports::text as known_import};
 use self::{config::Settings, formats::ParsedSchema};
+pub(crate) use self::{formats::guarded, proto_imports::text as known_import};
 
 type Result<T, E = RegistryError> = std::result::Result<T, E>;
 
