@@ -1,5 +1,6 @@
 //! `trial serve` and `trial node`: run a scenario's cluster, or one node of it, on real sockets and files.
 
+mod config;
 mod data;
 mod defaults;
 mod printer;
@@ -46,6 +47,8 @@ use crate::{
 /// processes and connections allow; the others are listed at the start. Commands on standard input inject faults by
 /// hand: type help. SIGTERM, ctrl-c and the command quit start a controlled shutdown.
 #[derive(Args)]
+// The markers of a test add up, so an option can come twice.
+#[command(args_override_self = true)]
 pub struct Serve {
     /// The scenario that defines the brokers, controllers, settings and topics. Default: three brokers, three
     /// controllers and no topics.
@@ -108,6 +111,10 @@ struct ServerArgs {
     /// Override a value of the scenario: topology.brokers=1, topology.broker_config[min.insync.replicas]=2.
     #[arg(long, value_name = "PATH=VALUE", value_parser = |text: &str| input::change(text).map(|it| (it, text.to_owned())))]
     set: Vec<(Change, String)>,
+    /// A line of server.properties, for brokers and controllers: delete.topic.enable=false. Tuning of threads, buffers
+    /// and metrics that Trial lacks is accepted with a note. Can be repeated; --set wins.
+    #[arg(long, value_name = "KEY=VALUE")]
+    config: Vec<String>,
     /// Want TLS, SASL and ACLs of clients: SASL_SSL (the default), SSL or SASL_PLAINTEXT, with certificates and users that
     /// are made in DIR/security, or a file with Kafka's settings. --set then also takes their keys: ssl.client.auth=required.
     #[arg(long, value_name = "HOW", num_args = 0..=1, require_equals = true, default_missing_value = "SASL_SSL")]
@@ -378,12 +385,9 @@ fn given(
     place: &ServerArgs,
     output: &mut Output,
 ) -> Result<Scenario, Exit> {
-    let changes: Vec<Change> = place
-        .set
-        .iter()
-        .filter(|it| security::setting(place, &it.1).is_none())
-        .map(|it| it.0.clone())
-        .collect();
+    let mut changes = config::changes(place, output)?;
+    let set = place.set.iter().filter(|it| security::setting(place, &it.1).is_none());
+    changes.extend(set.map(|it| it.0.clone()));
     let changes = nemesis::changes(new_nemesis, &changes);
     let loaded = file.map(|file| input::load_quietly(file, &changes, output)).transpose()?;
     let mut scenario = match &loaded {

@@ -12,7 +12,7 @@ use trial_serve::{Layout, Secure, Security, SecuritySettings, secure_option};
 use super::{Exit, Output, ServerArgs};
 use crate::scenario::Scenario;
 
-/// The key and the value of a `--set` that is meant for `--secure`.
+/// The key and the value of a `--set` or `--config` that is meant for `--secure`.
 pub fn setting<'a>(place: &ServerArgs, text: &'a str) -> Option<(&'a str, &'a str)> {
     text.split_once('=').filter(|(key, _)| place.secure.is_some() && SecuritySettings::is_about_security(key))
 }
@@ -25,7 +25,8 @@ pub fn put(
     data: &Path,
     output: &mut Output,
 ) -> Result<Option<Arc<Security>>, Exit> {
-    let changes = place.set.iter().filter_map(|it| setting(place, &it.1)).collect();
+    let texts = place.config.iter().chain(place.set.iter().map(|it| &it.1));
+    let changes = texts.filter_map(|it| setting(place, it)).collect();
     let (wanted, source) = match &place.secure {
         Some(how) => (Some(secure_option(how, changes)), "--secure"),
         None => (of_scenario(scenario).map(Ok), "topology.security"),
