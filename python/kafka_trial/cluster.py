@@ -10,10 +10,12 @@ import subprocess
 import threading
 import warnings
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from types import TracebackType
 from typing import Any, Literal
 
 from . import program
+from .security import Credentials, Users
 
 # The program ends every command within a minute.
 PATIENCE_S = 120
@@ -39,6 +41,8 @@ class Cluster:
 
     bootstrap: str
     """The `bootstrap.servers` for your clients."""
+    security_folder: Path | None
+    """The certificates, keys and client settings that a secure cluster has made."""
     notes: list[str]
     """What the cluster has said by itself, such as the reason for which it has disconnected a client."""
 
@@ -48,18 +52,23 @@ class Cluster:
         *,
         topics: Sequence[str] | Mapping[str, int] = (),
         brokers: int | None = None,
-        config: Mapping[str, str | int | bool] | None = None,
+        config: Mapping[str, str | float | bool] | None = None,
+        secure: bool | str = False,
+        schema_registry: bool = False,
         set: Mapping[str, object] | None = None,
         options: Sequence[str] = (),
     ) -> None:
         """Starts the cluster, and waits until it serves.
 
         `scenario` is a file with brokers, settings and topics. `topics` are names, or the partitions of each name.
-        `config` has settings of the brokers, `set` any value of the scenario, `options` more for `trial serve`.
+        `config` has lines of `server.properties`. `secure` is `SASL_SSL` (or `True`), `SSL`, `SASL_PLAINTEXT` or a
+        file. `set` has any value of the scenario, `options` more for `trial serve`.
         """
         values: dict[str, object] = {} if brokers is None else {"topology.brokers": brokers}
-        values |= {f"topology.broker_config[{key}]": value for key, value in (config or {}).items()}
-        words = ["serve", "--for-tests", *program.changes({**values, **(set or {})}), *options]
+        words = ["serve", *(["--schema-registry"] if schema_registry else []), "--for-tests"]
+        words += [f"--config={it}" for it in _pairs(config or {})]
+        words += ["--secure" if secure is True else f"--secure={secure}"] if secure else []
+        words += [*program.changes({**values, **(set or {})}), *options]
         self._process = subprocess.Popen(
             [*program.command(), *words, *(["--", os.fspath(scenario)] if scenario else [])],
             stdin=subprocess.PIPE,
@@ -79,11 +88,32 @@ class Cluster:
             while (first := self._result("serve"))["event"] != "ready":
                 pass
             self.bootstrap = first["bootstrap"]
+            self._schema_registry: str | None = first.get("schema_registry")
+            security = first.get("security", {})
+            self._is_secure = bool(security)
+            self.security_folder = Path(security["folder"]) if security.get("users") else None
+            self._users = Users(security.get("users", []), self.security_folder)
             for name in [topics] if isinstance(topics, str) else topics:
                 self.create_topic(name, topics[name] if isinstance(topics, Mapping) else 1)
         except BaseException:
             self.close()
             raise
+
+    @property
+    def schema_registry(self) -> str:
+        """The URL of the schema registry."""
+        if self._schema_registry is None:
+            raise AttributeError("the cluster has no schema registry: start it with schema_registry=True")
+        return self._schema_registry
+
+    def client_config(self, user: str | None = None) -> dict[str, str]:
+        """All that confluent-kafka needs to connect. On a secure cluster, `user` is `admin` unless given."""
+        secured = self._users.config(user or "admin") if user or self._is_secure else {}
+        return {"bootstrap.servers": self.bootstrap, **secured}
+
+    def credentials(self, user: str = "admin") -> Credentials:
+        """A user of a secure cluster. `admin` is a super user, `alice` may use all topics and groups, `bob` none."""
+        return self._users.credentials(user)
 
     def create_topic(
         self,

@@ -2,14 +2,19 @@ package trial.junit;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -33,7 +38,7 @@ public final class Cluster implements AutoCloseable {
     private final CompletableFuture<Void> outputRead = new CompletableFuture<>();
     private final BlockingQueue<JsonObject> results = new LinkedBlockingQueue<>();
     private final List<String> notes = new CopyOnWriteArrayList<>();
-    private final String bootstrap;
+    private final JsonObject ready;
 
     /** Starts three brokers and three controllers, and waits until they serve. The options are those of {@code serve}. */
     public Cluster(String... options) {
@@ -53,7 +58,7 @@ public final class Cluster implements AutoCloseable {
             while (!first.has("bootstrap")) {
                 first = result("serve");
             }
-            bootstrap = first.get("bootstrap").getAsString();
+            ready = first;
         } catch (RuntimeException error) {
             close();
             throw error;
@@ -62,7 +67,46 @@ public final class Cluster implements AutoCloseable {
 
     /** The {@code bootstrap.servers} for your clients. */
     public String bootstrap() {
-        return bootstrap;
+        return ready.get("bootstrap").getAsString();
+    }
+
+    /** The URL of the schema registry. */
+    public String schemaRegistry() {
+        if (!ready.has("schema_registry")) {
+            throw new IllegalStateException("the cluster has no schema registry: start it with schemaRegistry = true");
+        }
+        return ready.get("schema_registry").getAsString();
+    }
+
+    /** A new map with all that Kafka's clients need to connect: on a secure cluster as {@code admin}, a super user. */
+    public Map<String, Object> clientConfig() {
+        return ready.has("security") ? clientConfig("admin") : new HashMap<>(Map.of("bootstrap.servers", bootstrap()));
+    }
+
+    /** The same for a user of a secure cluster: {@code alice} may use all topics and groups, {@code bob} none. */
+    public Map<String, Object> clientConfig(String user) {
+        Path folder = securityFolder();
+        if (!users().contains(user)) {
+            throw new IllegalArgumentException("no user '" + user + "': there are " + String.join(", ", users()));
+        }
+        Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", bootstrap()));
+        try {
+            for (String line : Files.readAllLines(folder.resolve(user + ".properties"))) {
+                String[] pair = line.split("=", 2);
+                config.put(pair[0], pair[1]);
+            }
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+        return config;
+    }
+
+    /** The certificates, keys and passwords that a secure cluster has made. */
+    public Path securityFolder() {
+        if (users().isEmpty()) {
+            throw new IllegalStateException("the cluster has made no users: start it with secure = \"SASL_SSL\"");
+        }
+        return Path.of(ready.getAsJsonObject("security").get("folder").getAsString());
     }
 
     /** What the cluster has said by itself, such as the reason for which it has disconnected a client. */
@@ -207,6 +251,13 @@ public final class Cluster implements AutoCloseable {
         List<String> words = new ArrayList<>(first);
         words.addAll(List.of(more));
         return words;
+    }
+
+    private List<String> users() {
+        JsonObject security = ready.getAsJsonObject("security");
+        return security == null
+                ? List.of()
+                : security.getAsJsonArray("users").asList().stream().map(JsonElement::getAsString).toList();
     }
 
     private String say(List<String> first, String... more) {

@@ -1,7 +1,8 @@
 package trial.junit;
 
-import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -71,65 +72,71 @@ final class TrialExtension
             if (wish == null) {
                 continue;
             }
-            boolean isShared = at.getTestMethod().isEmpty() && (wish.shared() || !wish.bootstrapProperty().isEmpty());
+            boolean hasProperty = !wish.bootstrapProperty().isEmpty() || !wish.schemaRegistryProperty().isEmpty();
+            boolean isShared = wish.session() || at.getTestMethod().isEmpty() && (wish.shared() || hasProperty);
             if (!isShared && context.getTestMethod().isEmpty()) {
                 break;
             }
             ExtensionContext owner = isShared ? at : context;
             return Optional.of(owner.getStore(OWN)
-                    .getOrComputeIfAbsent(owner.getUniqueId(), id -> new Running(wish, isShared), Running.class));
+                    .getOrComputeIfAbsent(owner.getUniqueId(), id -> new Running(owner, wish, isShared), Running.class));
         }
         return Optional.empty();
     }
 
     /** JUnit closes it with its context: by the first interface before 5.13, by the second from then on. */
-    private static final class Running implements ExtensionContext.Store.CloseableResource, AutoCloseable {
-        private final Cluster cluster;
-        private final boolean isShared;
-        private final String property;
-        private final String before;
-
-        Running(TrialKafka wish, boolean isShared) {
-            this.isShared = isShared;
-            cluster = new Cluster(options(wish));
-            try {
-                for (String topic : wish.topics()) {
-                    cluster.createTopic(topic, wish.partitions());
-                }
-            } catch (RuntimeException error) {
-                cluster.close();
-                throw error;
-            }
-            property = wish.bootstrapProperty();
-            before = property.isEmpty() ? null : System.setProperty(property, cluster.bootstrap());
-        }
-
+    private record Owned(Cluster cluster) implements ExtensionContext.Store.CloseableResource, AutoCloseable {
         @Override
         public void close() {
-            if (before != null) {
-                System.setProperty(property, before);
-            } else if (!property.isEmpty()) {
-                System.clearProperty(property);
-            }
             cluster.close();
         }
     }
 
-    private static String[] options(TrialKafka wish) {
-        List<String> options = new ArrayList<>();
-        if (wish.brokers() != 0) {
-            options.add("--set=topology.brokers=" + wish.brokers());
-        }
-        for (String setting : wish.config()) {
-            if (!setting.contains("=")) {
-                throw new IllegalArgumentException("config = \"" + setting + "\": expected KEY=VALUE");
+    /** A cluster while a test or class uses it, with its topics and system properties. */
+    private static final class Running implements ExtensionContext.Store.CloseableResource, AutoCloseable {
+        private final Cluster cluster;
+        private final boolean isShared;
+        private final Map<String, String> before = new HashMap<>();
+
+        Running(ExtensionContext user, TrialKafka wish, boolean isShared) {
+            this.isShared = isShared;
+            Setup setup = Setup.of(user);
+            String[] options = setup.options().toArray(String[]::new);
+            ExtensionContext owner = wish.session() ? user.getRoot() : user;
+            // A store also finds what its parents have, so the key names the owner.
+            Object key = List.of(owner.getUniqueId(), setup.options());
+            cluster = owner.getStore(OWN)
+                    .getOrComputeIfAbsent(key, it -> new Owned(new Cluster(options)), Owned.class)
+                    .cluster();
+            synchronized (cluster) {
+                List<String> existing = wish.session() ? cluster.topics() : List.of();
+                setup.topics().forEach((topic, partitions) -> {
+                    if (!existing.contains(topic)) {
+                        cluster.createTopic(topic, partitions);
+                    }
+                });
             }
-            options.add("--set=topology.broker_config[" + setting.replaceFirst("=", "]="));
+            if (!wish.bootstrapProperty().isEmpty()) {
+                set(wish.bootstrapProperty(), cluster.bootstrap());
+            }
+            if (!wish.schemaRegistryProperty().isEmpty()) {
+                set(wish.schemaRegistryProperty(), cluster.schemaRegistry());
+            }
         }
-        options.addAll(List.of(wish.options()));
-        if (!wish.scenario().isEmpty()) {
-            options.addAll(List.of("--", wish.scenario()));
+
+        private void set(String property, String value) {
+            before.put(property, System.setProperty(property, value));
         }
-        return options.toArray(String[]::new);
+
+        @Override
+        public void close() {
+            before.forEach((property, value) -> {
+                if (value == null) {
+                    System.clearProperty(property);
+                } else {
+                    System.setProperty(property, value);
+                }
+            });
+        }
     }
 }
