@@ -1,0 +1,3 @@
+module kafkatrial
+
+go 1.23
