@@ -48,6 +48,11 @@ def test_controllers_get_their_settings_and_tuning_is_noted(kafka: Cluster) -> N
     assert "note: --config log.cleaner.threads: accepted, and has no effect in Trial" in kafka.notes
 
 
+@pytest.mark.kafka(config={"max.connections": 3})
+def test_a_limit_of_connections_spares_the_controllers(kafka: Cluster) -> None:
+    assert produce(kafka.client_config()) == [None]
+
+
 @pytest.mark.parametrize(
     ("key", "value", "why"),
     [

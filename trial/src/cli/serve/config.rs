@@ -35,6 +35,9 @@ const TUNING: [&str; 18] = [
 const FIXED: [(&str, &str); 2] =
     [("log.cleaner.enable", "true"), ("remote.log.storage.system.enable", "false")];
 
+/// Limits that a test means for its clients. On controllers they would lock the brokers out.
+const OF_BROKERS: [&str; 3] = ["max.connections", "connections.max.idle.ms", "socket.request.max.bytes"];
+
 /// The changes of the scenario that all `--config` stand for. Notes the settings without effect.
 pub fn changes(place: &ServerArgs, output: &mut Output) -> Result<Vec<Change>, Exit> {
     let mut changes = Vec::new();
@@ -60,6 +63,7 @@ fn of(text: &str) -> Result<Vec<Change>, String> {
         ("controller_config", ControllerConfig::default().set(key, value)),
     ] {
         match tried {
+            Ok(()) if section == "controller_config" && OF_BROKERS.contains(&key) => {}
             Ok(()) => {
                 let path = ["topology", section, key].map(String::from).into();
                 changes.push(Change { path, value: value.into() });
