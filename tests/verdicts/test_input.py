@@ -7,7 +7,8 @@ from datetime import datetime
 from pathlib import Path
 
 import pytest
-from feeding import ORDER_AVRO, ORDER_PROTO, Shop, producer
+
+from feeding import ORDER_AVRO, ORDER_PROTO, REGISTRY, Shop, producer
 
 READ = "kcat -b kafka:9092 -C -t orders -e -q"
 AVRO = {"avro": "order.avsc", "plain": True}
@@ -82,6 +83,9 @@ MISTAKES: dict[str, tuple[str, dict[str, object]]] = {
     "s:2: the value does not fit order.avsc: /x is unknown": ('{"id":1}\n{"id":1,"x":1}', {**AVRO, "samples": "s"}),
     "cannot hold nine digits": (ORDER_AVRO.replace("long", "float"), {**AVRO, "avro": "s"}),
     "s:2:15: ": ('syntax = "proto3";\nmessage A { x }', {**PROTO, "protobuf": "s"}),
+    "error: s: it is nested more": ("option (a) = " + "{a:" * 999, {**PROTO, "protobuf": "s"}),
+    "import 'b.proto' not found": ('import "b.proto";', {**PROTO, "protobuf": "s"}),
+    "error: s: expected": ("message A {", {**PROTO, "protobuf": "s"}),
     "does not fit order.proto: /tags": ("", {**PROTO, "value": {"id": 1, "tags": 1}}),
     "has no message Oder; it has Order": ("", {**PROTO, "message": "Oder"}),
 }
@@ -111,10 +115,10 @@ def test_the_ledger_tells_values_with_equal_beginnings_apart(shop: Shop) -> None
     cut = {"cut": {"sides": [["leader:orders-0"], ["all:controllers", "followers:orders-0"]]}}
     faults = [{"id": "cut", "when": {"at": "4s"}, "do": cut, "for": "15s"}]
     phases = {"chaos": "20s", "settle": "20s"}
-    for acks, code, told in [("all", 0, "PASS"), ("1", 1, r"id 7100000\d\d")]:
+    for acks, code, told in [("all", 0, "41 acknowledged;"), ("1", 1, "31 lost"), ("0", 1, "id 710000009 to orders-0")]:
         feed = producer(given, acks=acks, rate="2/s")
         shop.scenario(feed, brokers=3, faults=faults, phases=phases, require=["no_loss"])
-        assert re.search(told, shop.trial("run", code))
+        assert told in shop.trial("run", code)
 
 
 def test_a_program_may_copy_the_values(shop: Shop) -> None:
@@ -122,4 +126,22 @@ def test_a_program_may_copy_the_values(shop: Shop) -> None:
     count = f"test $({READ.replace('orders', 'copies')} | sort -u | wc -l) = 10"
     feeds = producer({"value": "x" * 200 + " {id}"}, records=5, count=2)
     shop.scenario(feeds, {"program": copy}, verify={"run": ["sh", "-c", count]}, require=["no_loss", "no_gaps"])
+    assert "PASS" in shop.trial("run")
+
+
+def test_ids_are_found_in_each_encoding(shop: Shop) -> None:
+    shop.write({"uuid.avsc": '{"type": "fixed", "name": "Id", "size": 16, "logicalType": "uuid"}'})
+    inputs = [
+        {"value": "{uuid} at 00:00:01.710000555 in c0ffee710000556abcdef"},
+        {"value": '"{uuid}"', "avro": "uuid.avsc", "plain": True},
+        {"avro": "order.avsc"},
+        {"protobuf": "order.proto", "subject": "proto"},
+        AVRO,
+        PROTO,
+    ]
+    feeds = [producer(it, f"feed{nth}", records=3) for nth, it in enumerate(inputs)]
+    rules = [{"from": f"feed{nth}", "topic": "orders", "exactly_once": True} for nth in range(len(feeds))]
+    shop.scenario(*feeds, REGISTRY, verify={"arrives": rules})
+    assert "PASS" in shop.trial("run")
+    shop.scenario(*feeds[2:4], REGISTRY, verify={"arrives": [{**it, "id": "/id"} for it in rules[2:4]]})
     assert "PASS" in shop.trial("run")

@@ -1,4 +1,4 @@
-"""Reads `orders` with Confluent's deserializers, and writes each value to `read.jsonl`. A record's key names its format."""
+"""Reads `orders` with Confluent's deserializers into `read.jsonl`. A record's key names its format."""
 
 import importlib
 import json

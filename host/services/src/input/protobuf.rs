@@ -22,7 +22,7 @@ use super::{
     avro::{read_count, write_long},
     samples,
 };
-use crate::registry::{Format, Reference, Registry, Schema, known_import};
+use crate::registry::{Format, Reference, Registry, Schema, check_nesting, known_import};
 
 /// The path and the text of each file, by the name that imports it.
 type Sources = BTreeMap<String, (PathBuf, String)>;
@@ -42,6 +42,7 @@ impl FileResolver for Imports {
                 return File::from_source(name, &known_import(name).ok_or(missing)?);
             };
             let text = samples::read(&self.folder, &path.to_string_lossy()).map_err(protox::Error::new)?;
+            check_nesting(&text).map_err(|why| protox::Error::new(format!("{name}: {why}")))?;
             let file = File::from_source(name, &text);
             self.read.borrow_mut().insert(name.into(), (path, text));
             file
@@ -59,8 +60,12 @@ impl Compiled {
         let (name, read) = (path.rsplit('/').next().unwrap_or(path), Rc::default());
         let imports = Imports { folder: folder.into(), schema: path.into(), read: Rc::clone(&read) };
         let mut compiler = protox::Compiler::with_file_resolver(imports);
-        // Only this form of the error has the file and the line.
-        compiler.open_file(name).map_err(|error| format!("{error:?}"))?;
+        // Only the debug form has the line. It lacks the file if that ends too early.
+        compiler.open_file(name).map_err(|error| match (error.file(), format!("{error:?}")) {
+            (Some(file), text) if text.starts_with(&format!("{file}:")) => text,
+            (Some(file), _) => format!("{file}: {error}"),
+            (None, _) => error.to_string(),
+        })?;
         let file = compiler.descriptor_pool().get_file_by_name(name);
         Ok(Compiled { file: file.ok_or_else(|| format!("{path} cannot be compiled"))?, sources: read.take() })
     }

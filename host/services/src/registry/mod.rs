@@ -26,7 +26,7 @@ use serde_json::Value;
 
 pub use self::error::RegistryError;
 use self::{config::Settings, formats::ParsedSchema};
-pub(crate) use self::{formats::guarded, proto_imports::text as known_import};
+pub(crate) use self::{formats::guarded, proto_imports::text as known_import, protobuf::check_nesting};
 
 type Result<T, E = RegistryError> = std::result::Result<T, E>;
 

@@ -49,8 +49,13 @@ fn file(source: &SchemaSource) -> Result<File, String> {
         return File::decode_file_descriptor_proto(&bytes[..])
             .map_err(|_| "expected a .proto file, or a FileDescriptorProto in base64".into());
     }
+    check_nesting(source.text)?;
+    File::from_source(source.name, source.text).map_err(with_line)
+}
+
+pub fn check_nesting(text: &str) -> Result<(), String> {
     let mut depth = 0_usize;
-    for token in tokens(source.text) {
+    for token in tokens(text) {
         match token {
             "{" | "<" | "[" if depth == MAX_NESTING => {
                 return Err(format!("it is nested more than {MAX_NESTING} deep"));
@@ -60,7 +65,7 @@ fn file(source: &SchemaSource) -> Result<File, String> {
             _ => {}
         }
     }
-    File::from_source(source.name, source.text).map_err(with_line)
+    Ok(())
 }
 
 /// The words, strings and brackets outside of comments.
