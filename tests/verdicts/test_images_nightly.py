@@ -75,9 +75,9 @@ def test_postgres_survives_a_power_loss_with_one_digest_under_any_root_and_user(
     libraries = re.findall(r"/\S+", subprocess.check_output(["ldd", os.environ["TRIAL"]], text=True))
     for user, mask in (("60001", "022"), ("60002", "077")):
         script = f"""mkdir -p {user}; cd {user}; mkdir -p dev proc tmp; chmod 1777 tmp
-            cp -L --parents {" ".join(libraries)} .; cp "$TRIAL" trial; cp -r ../project .; chown -R {user} project
+            mkdir own; cp -L {" ".join(libraries)} own; cp "$TRIAL" trial; cp -r ../project .; chown -R {user} project
             for it in null zero; do touch dev/$it; mount --bind /dev/$it dev/$it; done; mount -t proc proc proc
             umask {mask}; env -i HOME=/tmp "$(command -v chroot)" --userspec={user}:{user} . \
-                /trial run /project/it.json --no-ci --out=/tmp/out"""
+                /own/ld-linux-x86-64.so.2 --library-path /own /trial run /project/it.json --no-ci --out=/tmp/out"""
         subprocess.run(["unshare", "--mount", "sh", "-ec", script], cwd=tmp_path, check=True)
         assert json.loads((tmp_path / user / "tmp/out/latest/result.json").read_text())["digest"] == it.digest()
