@@ -143,6 +143,12 @@ def test_a_program_in_an_image_gets_its_credentials(it: Project) -> None:
     assert it.printed() == ["-----BEGIN CERTIFICATE-----"]
 
 
+def test_a_program_in_an_image_gets_the_authority_of_stubs(it: Project) -> None:
+    program = sh("head -1 $SSL_CERT_FILE", name="app", image=saved(it))
+    it.run(workload=[{"program": program}, {"http_stub": {"name": "pay", "https": True}}])
+    assert it.printed() == ["-----BEGIN CERTIFICATE-----"]
+
+
 @pytest.mark.parametrize("tool", ["docker", "podman", "skopeo"])
 def test_a_name_is_saved_from_a_tool_once_and_never_pulled(it: Project, tool: str) -> None:
     image = Image(busybox(), Cmd=["echo", "hello"])

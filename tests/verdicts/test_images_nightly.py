@@ -51,7 +51,7 @@ def test_stacks_have_the_paths_and_sources_of_the_image(it: Project) -> None:
 
 def write_database(it: Project, image: str) -> None:
     (it.folder / "init.sql").write_text("create table orders (id int primary key);")
-    insert = "psql -qc \"insert into orders values ($n) on conflict do nothing\""
+    insert = 'psql -qc "insert into orders values ($n) on conflict do nothing"'
     line = f"for n in 1 2 3 4; do until sleep 4; {insert}; do :; done; done; psql -Atc 'select sum(id) from orders'"
     volumes = ["data:/var/lib/postgresql/data", "./init.sql:/docker-entrypoint-initdb.d/init.sql:ro"]
     power: Json = {"crash": {"node": "db", "lose_unsynced": True}}
