@@ -57,6 +57,7 @@ def test_ids_of_the_server_are_found(folder: Path) -> None:
     lookup = {**LOOKUP, "containing": '"quantity": 3'}
     result = run(folder, shop("assigns always_200"), {**LIST, **STRICT, "id": "/id"}, lookup, column).expect("PASS")
     assert result.text.count("all 7 accepted requests") == 3
+    assert "open ones arrived" not in result.text
 
 
 @pytest.mark.parametrize(
@@ -92,15 +93,15 @@ def test_a_retry_without_an_idempotency_key_charges_twice(folder: Path, header: 
 def test_the_first_lost_id_is_followed_to_the_line_of_code(folder: Path) -> None:
     booking(folder, "gives_up", "never_retries").expect(
         "FAIL",
-        "never arrived. First: id 710000006, accepted at",
+        "never arrived. First: id 710000005, accepted at",
         "while db was down",
-        "worker fetches orders-0@5",
+        "worker fetches orders-0@4",
         "ConnectionRefusedError",
         "booking.py:17",
-        "worker commits offset 6 of orders-0 for group booking",
+        "worker commits offset 5 of orders-0 for group booking",
         "also inputs_arrive: 1 of",
         "(aborted)",
-        "--id 710000006",
+        "--id 710000005",
     )
 
 

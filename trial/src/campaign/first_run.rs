@@ -83,7 +83,7 @@ fn diagnosis(plan: &Plan, executor: &RunExecutor<'_>, run: &FinishedRun) -> Opti
         for (label, text) in summary.violations.iter().take(1).flat_map(|it| &it.lines) {
             if label == Label::Try.text() {
                 step = Some(text.clone());
-            } else if label == Label::Probe.text() || label == Label::Refused.text() {
+            } else if [Label::Probe, Label::Refused, Label::Holds].iter().any(|it| label == it.text()) {
                 lines.extend(paragraph(label, text, 3));
             }
         }

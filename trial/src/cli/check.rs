@@ -179,6 +179,7 @@ fn valid(scenario: &Scenario) -> String {
     let reader = |it: &trial_sim::scenario::arrival::Arrives| {
         let own = Program { name: "arrives".into(), run: it.command()?, ..verify.clone()? };
         let Some(on) = &it.on else { return Some(own) };
+        it.run.as_ref()?;
         Some(Program { name: format!("arrives on {on}"), env: [].into(), pass_env: Vec::new(), ..own })
     };
     let judges: Vec<Program> = scenario

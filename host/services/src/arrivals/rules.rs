@@ -107,7 +107,11 @@ impl Rules<'_> {
         for (outcome, name) in [(Outcome::Open, "open"), (Outcome::Refused, "refused")] {
             let (all, arrived) =
                 (it.with(outcome).count(), it.with(outcome).filter(|it| !it.1.is_empty()).count());
-            text.extend((all > 0).then(|| format!("; {arrived} of {all} {name} ones arrived")));
+            // Without the server's id, an input may have arrived unrecognised.
+            text.extend(
+                (all > 0 && !it.search.has_assigned_ids)
+                    .then(|| format!("; {arrived} of {all} {name} ones arrived")),
+            );
         }
         let unknown = it.anonymous + it.unsent.len();
         text.extend((unknown > 0).then(|| format!("; not checked: {} without a known id", rows(unknown))));
@@ -150,8 +154,10 @@ impl Rules<'_> {
     fn missing(&self, it: &Comparison<'_>) -> Option<Breach> {
         let all: Vec<_> =
             it.missing().filter(|input| !lacks_id(it, input) && namesake(it, input).is_none()).collect();
-        let mut ids: Vec<String> = all.iter().take(LISTED).map(|it| it.id.to_string()).collect();
-        ids.extend(all.iter().skip(LISTED).next_back().map(|it| format!("… {}", it.id)));
+        let id = |it: &&SentInput| it.assigned_id.as_deref().map_or(it.id.to_string(), excerpt);
+        let gap = if all.len() > LISTED + 1 { "… " } else { "" };
+        let mut ids: Vec<String> = all.iter().take(LISTED).map(id).collect();
+        ids.extend(all.iter().skip(LISTED).next_back().map(|it| format!("{gap}{}", id(it))));
         let headline = format!("{} of {} never arrived", all.len(), self.accepted(it));
         let with = it.search.containing.map_or(String::new(), |text| format!("`{text}` and "));
         let evidence = format!("{}, none with {with}id {}", rows(it.rows.len()), ids.join(", "));

@@ -165,8 +165,12 @@ fn ending(
     Some((at, label, format!("{what} at {}{then}", moment(at.0))))
 }
 
-/// The program that has failed. Otherwise that of the first finding, or the last one that was killed, has exited or has started.
+/// The program in the trail of an input, or the one that has failed. Otherwise that of the first finding,
+/// or the last one that was killed, has exited or has started.
 fn focus(run: &Run, main: &Violation) -> Option<ProgramFocus> {
+    if let Some(it) = main.evidence.input.as_ref().and_then(|it| it.steps.get(it.focus?)) {
+        return Some(ProgramFocus { program: it.node.clone(), at: Some(format!("#{}", it.event)) });
+    }
     let all = || run.programs.processes.iter().filter(|it| it.started <= main.at);
     let programs = || all().filter(|it| it.node != VERIFY);
     let just_before = |process: &ProcessRecord, limit: Instant| {

@@ -39,17 +39,16 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
 pub(super) fn commands(summary: &Summary, main: &Broken, next: &NextSteps) -> String {
     // If a program has failed by itself, the stack of its error tells more.
     let is_of_records = main.check == "verify_passes" || is_requirement(&main.check);
-    let id = input_id(summary);
     // A finding is nearer to the cause than the fate of a record.
     let call = summary
         .record
         .as_ref()
         .and_then(|it| it.last_call.as_ref())
-        .filter(|_| id.is_some() || is_of_records && summary.client_findings.is_empty());
+        .filter(|_| is_of_records && summary.client_findings.is_empty());
     let of_record =
         call.map(|it| ProgramFocus { program: it.node.clone(), at: Some(format!("#{}", it.event)) });
     let next = next
-        .following(id)
+        .following(input_id(summary))
         .with_focus(of_record.as_ref().or(summary.programs.focus.as_ref()))
         .after_violation_of(&main.check);
     next.lines().iter().map(|line| format!("{line}\n")).collect()

@@ -72,7 +72,21 @@ impl<'a> Trail<'a> {
     /// The first error or line of a program after it has got the input, and its exit. Lines about other ids are left out.
     fn output(&mut self, node: NodeId, since: Instant, reader: &FailureReader) {
         let is_done = |it: &&Step| it.node == Some(node) && it.label == Label::Committed && it.at >= since;
-        let until = self.steps.iter().find(is_done).map_or(since, |it| it.at).max(since + NEAR);
+        let committed = self.steps.iter().find(is_done).map(|it| it.at);
+        // A consumer may commit first and process then. After its next fetch, its lines are about other records.
+        let is_next = |it: &&JournalEntry| {
+            it.node == node
+                && committed.is_some_and(|at| it.at > at)
+                && matches!(it.event, Event::ProgramFetched { .. })
+        };
+        let next = self
+            .run
+            .journal
+            .entries
+            .iter()
+            .find(is_next)
+            .map_or(Instant(u64::MAX), |it| Instant(it.at.0 - 1));
+        let until = committed.unwrap_or(since).max(since + NEAR).min(next);
         let until = self.response_of(node, since).unwrap_or(until);
         let own =
             self.run.journal.entries.iter().filter(|it| it.node == node && (since..=until).contains(&it.at));
@@ -91,7 +105,7 @@ impl<'a> Trail<'a> {
         let first =
             near.first().filter(|_| named.is_none()).map(|it| (it.0, Label::Printed, reader.shown(it.1)));
         if let Some((entry, label, text)) = error.or(first) {
-            let doubt = if self.input.is_named_in(&text) { "" } else { ", without an id" };
+            let doubt = if self.input.is_named_in(&text) { "" } else { " meanwhile" };
             self.add_once(entry, label, format!("prints{doubt}: {text}"));
         }
         for entry in own {
@@ -152,9 +166,11 @@ impl<'a> Trail<'a> {
         };
         let spans = self.fault_spans();
         let is_active = |it: &FaultSpan<'_>| it.number < last.number && last.at < it.until;
-        let is_near = |it: &FaultSpan<'_>| {
-            self.stops_program(it) && it.fault.at <= last.at + NEAR && it.until >= first.at
-        };
+        let stops_holder =
+            |it: &FaultSpan<'_>| self.holders.iter().any(|(node, _)| it.stopped.contains(node));
+        let latest = |it: &FaultSpan<'_>| if stops_holder(it) { last.at + NEAR } else { last.at };
+        let is_near =
+            |it: &FaultSpan<'_>| self.stops_program(it) && it.fault.at <= latest(it) && it.until >= first.at;
         let near = spans.iter().filter(|it| is_active(it) || is_near(it));
         if let Some(it) = near.min_by_key(|it| (!self.stops_program(it), !is_active(it))) {
             let (from, to) = (moment(it.fault.at.0), moment(it.until.0));

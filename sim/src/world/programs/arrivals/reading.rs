@@ -101,6 +101,13 @@ impl Reading {
         if let Some(run) = self.entry.command() {
             let node = self.entry.on.as_ref().map_or(Some(VERIFY), |name| world.names.node_named(name));
             let place = node.and_then(|it| programs.place_of(it)).ok_or("`on` names no program")?;
+            // An image may have no `cat`.
+            if let Some(file) = self.entry.file.as_ref().filter(|_| self.entry.on.is_some()) {
+                let guest = &programs.guests[place];
+                let read = guest.machine.read_file(&mut programs.stage, guest.filled(file).as_ref());
+                self.content.rows = Row::split(&read.map_err(|it| it.to_string())?);
+                return Ok(ReadingState::Done);
+            }
             let id = programs.guests[place].exec(&mut programs.stage, &run)?;
             programs.guests[place].write_keys();
             return Ok(ReadingState::Executing(place, id, world.now + Verify::PATIENCE));

@@ -58,8 +58,11 @@ impl<'a> Trail<'a> {
             let (stub, row) = (run.name(call.stub), excerpt(&call.row.text));
             let details =
                 if call.details.is_empty() { String::new() } else { format!(" ({})", call.details) };
+            let is_repeated =
+                trail.steps.last().is_some_and(|it| it.what.starts_with(&format!("calls {stub}:")));
+            let call_to = if is_repeated { "again".into() } else { format!("sent to {stub}") };
             let step = trail.add(entry, Label::Called, format!("calls {stub}: {row}{details}"));
-            (step.node, step.brief) = (Some(call.peer), Some(format!("at {stub} at {}", moment(call.at.0))));
+            (step.node, step.brief) = (Some(call.peer), Some(format!("{call_to} at {}", moment(call.at.0))));
         }
         trail.steps.sort_by_key(|it| it.number);
         trail.add_circumstances();
@@ -204,7 +207,8 @@ impl<'a> Trail<'a> {
         let has = |label| self.steps.iter().any(|it| it.label == label);
         let mut programs = self.run.scene.history.wire.nodes.values();
         if !self.is_in_record {
-            return Some("no Produce request shows its id");
+            // A short id of the server is not recognised in records.
+            return self.input.assigned_id.is_none().then_some("no Produce request shows its id");
         }
         (!has(Label::Fetched) && programs.all(|it| it.share_subscriptions.is_empty()))
             .then_some("no program fetches it")

@@ -206,7 +206,7 @@ impl<'a> Examination<'a> {
         let told = trail.finish(if is_loss { &OF_LOSS } else { &OF_ARRIVAL }, self.whereabouts(&input));
         for (step, it) in trail.steps.iter().zip(&told.steps).take(REPORTED) {
             let who = step.node.map_or(String::new(), |_| format!("{} ", it.node));
-            let millis = it.at.0 / 1_000_000;
+            let millis = (it.at.0 + 500_000) / 1_000_000;
             violation = violation
                 .line(step.label, format!("at {}.{:03} s {who}{}", millis / 1_000, millis % 1_000, it.what));
         }
@@ -217,7 +217,7 @@ impl<'a> Examination<'a> {
             .lines
             .extend(trail.dead_end().filter(|_| is_loss).map(|it| (Label::Unseen.text(), it.into())));
         violation.lines.extend(advice.map(|it| (Label::Try.text(), it.into())));
-        violation.evidence.input = Some(told);
+        violation.evidence.input = (!told.steps.is_empty()).then_some(told);
         violation
     }
 
