@@ -77,9 +77,12 @@ impl Rules<'_> {
             && accepted > 1
         {
             let row = &it.rows[only];
-            if self.in_order || self.exactly_once && ids::in_text(row.text.as_bytes()).len() > row.ids.len() {
+            if self.in_order
+                || it.search.containing.is_some()
+                || self.exactly_once && ids::in_text(row.text.as_bytes()).len() > row.ids.len()
+            {
                 return Some(format!(
-                    "{destination} has all ids in one row, which shows neither duplicates nor an order. {}",
+                    "{destination} has all ids in one row, and this entry needs a row for each. {}",
                     row.show()
                 ));
             }

@@ -1,6 +1,9 @@
 //! GET requests to a program, from its own machine and one after the other.
 
-use std::{net::Ipv4Addr, time::Duration};
+use std::{
+    net::{Ipv4Addr, SocketAddrV4},
+    time::Duration,
+};
 
 use trial_model::time::Instant;
 use trial_programs::{Ending, Machine, Report, SocketId};
@@ -65,7 +68,7 @@ impl Fetcher {
         let Some(url) = self.urls.get(self.results.len()).filter(|_| !self.is_done()) else { return };
         // These ports are above those that `connect` chooses.
         let from = 61_000 + (self.results.len() % 4_000) as u16;
-        let Some(socket) = machine.sockets.incoming_from_self((self.address, url.port).into(), from) else {
+        let Some(socket) = machine.sockets.incoming(url.port, SocketAddrV4::new(self.address, from)) else {
             return self.results.push(Err("connection refused".into()));
         };
         let mut request = Request::new("GET", url);

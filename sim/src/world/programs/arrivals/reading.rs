@@ -143,7 +143,12 @@ impl Reading {
                         format!("{url} responds with {}, although that id was never sent. {advice}", told())
                     });
             }
-            (Some(it), 200..300) => self.content.rows.extend(Row::of_lookup(it.id, &it.url, &response.body)),
+            (Some(it), 200..300) => {
+                let rows = Row::of_lookup(it.id, &it.url, &response.body);
+                self.content.hides_duplicates |=
+                    !rows.is_empty() && !response.body.trim_ascii().starts_with(b"[");
+                self.content.rows.extend(rows);
+            }
             (Some(it), _) if it.is_accepted => return Err(format!("{} responds with {}", it.url, told())),
             // Some servers answer 500 for an id that they lack.
             (Some(_), _) => {}

@@ -44,6 +44,8 @@ pub struct Content {
     pub error: Option<String>,
     /// Why its rows prove nothing.
     pub doubt: Option<String>,
+    /// Whether a response about one id was no list.
+    pub hides_duplicates: bool,
 }
 
 pub struct Examination<'a> {
@@ -124,6 +126,7 @@ impl<'a> Examination<'a> {
                 .map(|it| it.row)
                 .collect(),
             error,
+            hides_duplicates: false,
             doubt: records.has_gaps.then(|| format!("topic {topic} {doubt}")),
         }
     }
@@ -155,6 +158,11 @@ impl<'a> Examination<'a> {
                 destination: &destination,
             };
             let mut doubt = check.content.doubt.clone().or_else(|| rules.doubt(&comparison));
+            if exactly_once && check.content.hides_duplicates {
+                doubt.get_or_insert(format!(
+                    "{destination} responds with no JSON array, so `exactly_once` sees no duplicate"
+                ));
+            }
             let mut violations = Vec::new();
             match &check.content {
                 _ if comparison.with(Outcome::Accepted).next().is_none() => doubt = rules.doubt(&comparison),
@@ -200,7 +208,11 @@ impl<'a> Examination<'a> {
         let violation = Violation::new(finding, breach.headline).line(Label::Read, read);
         let mut violation =
             breach.evidence.into_iter().fold(violation, |it, text| it.line(Label::Holds, text));
-        let Some(input) = breach.first.map(|id| self.input(id)) else { return violation };
+        let Some(input) = breach.first.map(|id| self.input(id)) else {
+            let advice =
+                "if these rows are older than the load, leave them out by the query or by `containing`";
+            return violation.line(Label::Try, advice.into());
+        };
         let trail = Trail::of(self, &input);
         violation.headline += &trail.brief();
         let told = trail.finish(if is_loss { &OF_LOSS } else { &OF_ARRIVAL }, self.whereabouts(&input));
