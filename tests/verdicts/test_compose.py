@@ -96,9 +96,9 @@ CMD false
 
 def test_an_application_on_the_host_finds_the_published_ports(project: Project) -> None:
     server = """\
-import socket
+import os, socket
 listener = socket.create_server(("127.0.0.1", 8000))
-socket.create_connection(("localhost", 19092))
+os.system("kcat -L -b localhost:19092")
 while True:
     with listener.accept()[0] as client, socket.create_connection(("localhost", 8080)) as pay:
         pay.sendall(client.recv(9999))
@@ -166,7 +166,7 @@ def test_kafka_stands_in_for_redpanda(project: Project) -> None:
 @pytest.mark.parametrize(
     ("words", "error"),
     [
-        ("--post http://wroker/{id}", "Did you mean `worker`?"),
+        ("--post http://workr/{id}", "Did you mean `worker`?"),
         ("--post https://worker/{id}", "plain HTTP"),
         ("--post localhost:1/{id}", "no service publishes port 1"),
         ("--post worker/ none.json", "there is no file none.json"),
