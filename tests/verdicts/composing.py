@@ -41,7 +41,9 @@ class Project:
     def trial(self, *words: str, code: int = 0) -> str:
         """The output, with single spaces."""
         typed = [os.environ["TRIAL"], "--no-ci", *words]
-        ended = subprocess.run(typed, cwd=self.folder, env=os.environ | self.env, capture_output=True, text=True, check=False)
+        ended = subprocess.run(
+            typed, cwd=self.folder, env=os.environ | self.env, capture_output=True, text=True, check=False
+        )
         assert ended.returncode == code, ended.stdout + ended.stderr
         return " ".join((ended.stdout + ended.stderr).split())
 

@@ -3,9 +3,11 @@
 import json
 import subprocess
 from pathlib import Path
+from typing import Any
 
 import pytest
-from composing import Project
+from composing import KAFKA, Project
+from containers import Image, busybox
 
 WORKER = """\
   worker:
@@ -31,7 +33,7 @@ def test_each_service_is_accounted_for(project: Project) -> None:
   tables: { image: "postgres:15", command: psql -h db }
   api:
     build: .
-    command: no-such-server
+    command: sh -c "exec no-such-server"
     environment: *kafka
     deploy: { replicas: 2 }
     restart: unless-stopped
@@ -134,7 +136,7 @@ def test_secrets_reach_the_program_and_nothing_else(project: Project) -> None:
     assert 'HusH-1 HusH-2Xy9 HusH-3 "x" postgres://sHop:HusH-4@db/sHop HusH-5Xy9' in log
     assert "hush" not in log
     secrets = project.folder / "shop.stack/secrets/worker.env"
-    assert secrets.stat().st_mode & 0o077 == 0
+    assert secrets.parent.stat().st_mode & 0o077 == 0
     subprocess.run(["git", "init", "-q"], cwd=project.folder, check=True)
     subprocess.run(["git", "check-ignore", "-q", secrets], cwd=project.folder, check=True)
     secrets.unlink()
@@ -154,7 +156,58 @@ def test_a_feed_is_encoded_for_the_registry(project: Project, option: str, schem
     project.new("--feed", "in", f"--{option}", "schema", "--run", relay, "--topic", "out:2", "--arrives-topic", "out")
     assert project.nodes()["feed"]["input"] == {option: "schema"}
     assert [it["partitions"] for it in project.scenario()["topology"]["topics"]] == [2, 1]
-    assert "id" in project.new("--force", "--feed", "in", '{"id": "x{id}"}', f"--{option}", "schema", "--run", relay, code=2)
+    assert "/id" in project.new(
+        "--force", "--feed", "in", '{"id": "x{id}"}', f"--{option}", "schema", "--run", relay, code=2
+    )
+
+
+def test_an_available_image_runs(project: Project) -> None:
+    services = """\
+  worker:
+    build: .
+    user: "5"
+    working_dir: /tmp
+    secrets: [word]
+secrets: { word: { environment: WORD } }
+name: team
+"""
+    config: dict[str, Any] = {
+        "Cmd": ["sh", "-c", "echo $(id -u) $PWD $(cat /run/secrets/word) | tee up; exec sleep 1000"],
+        "Healthcheck": {"Test": ["CMD", "cat", "up"]},
+    }
+    docker = f"""#!/bin/sh
+case "$*" in
+  'image inspect team-worker') echo '{json.dumps([{"Id": "sha256:12", "Config": config}])}';;
+  'image save -o '*) /bin/cp stored "$4";;
+  *) exit 1
+esac"""
+    project.write(services, {"docker": docker, ".env": "WORD=hush"})
+    (project.folder / "docker").chmod(0o755)
+    (project.folder / "stored").write_bytes(Image(busybox(), **config).archive())
+    project.env = {"PATH": str(project.folder), "TRIAL_IMAGE_TOOL": "docker", "TRIAL_IMAGE_CACHE": "cache"}
+    assert "has no CMD" in project.new("--no-images", code=2)
+    assert "$ echo $(id -u)" in project.new("--stack")
+    assert project.nodes()["worker"]["ready"] == {"run": ["cat", "up"]}
+    project.trial("run", "shop", "--set", "require=[]", "--set", "nemesis=null", "--out", "out")
+    assert "5 /tmp hush" in (project.folder / "out/latest/logs/worker.log").read_text()
+
+
+def test_a_service_logs_in_with_the_password_of_the_scenario(project: Project) -> None:
+    services = """\
+      KAFKA_SASL_ENABLED_MECHANISMS: PLAIN
+  worker: { image: alpine, command: sh read.sh, environment: { SASL_USERNAME: shop, SASL_PASSWORD: hush } }
+"""
+    script = """exec kcat -Cuq -b broker:29092 -t in -X security.protocol=sasl_plaintext -X sasl.mechanism=PLAIN \\
+        -X sasl.username=$SASL_USERNAME -X sasl.password=$SASL_PASSWORD >out"""
+    project.write(services, {"read.sh": script}, start=KAFKA.replace("T:PLAIN", "T:SASL_PLAIN"))
+    assert "SASL_PLAINTEXT" in project.new("--feed", "in", "--arrives-on", "worker=cat out")
+    assert "arrived" in project.run()
+
+
+def test_a_stub_stands_in_for_an_outside_api(project: Project) -> None:
+    project.write(WORKER).new("--stub", 'https://api.pay.example={"ok": true}')
+    stub = project.nodes()["stub"]
+    assert (stub["hosts"], stub["port"], stub["https"], stub["body"]) == (["api.pay.example"], 443, True, {"ok": True})
 
 
 def test_kafka_stands_in_for_redpanda(project: Project) -> None:

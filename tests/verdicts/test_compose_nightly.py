@@ -55,5 +55,10 @@ kcat -Cuq -b "$BOOTSTRAP" -t in -o beginning | while read -r id; do until store 
     told = project.new("--run", "worker=sh worker.sh", "--feed", "in", "{id}", "--rate", "1/s", "--arrives", query)
     assert "MISSING" not in told
     assert "hush" not in told
-    power = {"id": "power", "when": {"at": "10500ms"}, "do": {"crash": {"node": "db", "lose_unsynced": True}}, "for": "1s"}
+    power = {
+        "id": "power",
+        "when": {"at": "10500ms"},
+        "do": {"crash": {"node": "db", "lose_unsynced": True}},
+        "for": "1s",
+    }
     assert "arrived" in project.run(power)

@@ -110,11 +110,11 @@ pub struct Fuzz {
     #[arg(long)]
     #[arg(hide = true)]
     wire: bool,
-    /// Real time limit of a run. A run that exceeds it counts as a failure. On Kafka the default is 30m.
-    #[arg(long, value_name = "T", default_value = "60s")]
+    /// Real time limit of a run. A run that exceeds it counts as a failure. Default: 60s, 10m for a stack, 30m on Kafka.
+    #[arg(long, value_name = "T")]
     #[arg(default_value_ifs([("on", "kafka".into(), "30m"), ("kafka", clap::builder::ArgPredicate::IsPresent, "30m")]))]
     #[arg(help_heading = "What counts as a failure")]
-    run_timeout: Span,
+    run_timeout: Option<Span>,
     /// Memory limit of a run. A run that exceeds it counts as a failure.
     #[arg(long, value_name = "SIZE", default_value = "2GiB")]
     #[arg(help_heading = "What counts as a failure")]

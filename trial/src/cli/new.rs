@@ -424,7 +424,7 @@ fn write_all(file: &Path, draft: &Draft, overwrites: bool) -> Result<(), String>
 }
 
 fn is_secret(file: &Path) -> bool {
-    file.parent().is_some_and(|it| it.ends_with(stack::SECRETS))
+    file.parent().is_some_and(|it| it.ends_with(stack::SECRETS)) && !file.to_string_lossy().ends_with(ENDING)
 }
 
 fn write_new(file: &Path, text: &str) -> Result<(), String> {
@@ -437,12 +437,13 @@ fn write_new(file: &Path, text: &str) -> Result<(), String> {
     if let Some(folder) = file.parent().filter(|folder| !folder.as_os_str().is_empty()) {
         create_dir_all(folder).map_err(|error| format!("{} cannot be written: {error}", file.shown()))?;
     }
-    let mut options = OpenOptions::new();
+    // The folder is private, and not the file: any user of a container may read a mounted secret.
     #[cfg(unix)]
-    if is_secret(file) && file.extension().is_some_and(|it| it == "env") {
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    if let Some(folder) = file.parent().filter(|_| is_secret(file)) {
+        std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))
+            .map_err(failed)?;
     }
-    let mut new = options.write(true).create_new(true).open(file).map_err(failed)?;
+    let mut new = OpenOptions::new().write(true).create_new(true).open(file).map_err(failed)?;
     new.write_all(text.as_bytes()).map_err(|error| {
         // Do not leave an incomplete scenario.
         let _ = std::fs::remove_file(file);

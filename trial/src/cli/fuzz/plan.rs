@@ -66,7 +66,10 @@ impl Plan {
             (false, true) => FailureList::readable_here(output)?,
             (false, false) => FailureList::here(output)?,
         };
-        let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run: it.run_timeout.0 };
+        // Each run of a stack initialises its databases and starts its JVMs.
+        let usual = if scenarios.iter().any(Scenario::waits_for_stack) { 600 } else { 60 };
+        let run = it.run_timeout.map_or(Duration::from_secs(usual), |it| it.0);
+        let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let corpus = if scenarios.is_empty() { past_failures(it, output)? } else { Corpus::default() };
         let corpus_dir = it
@@ -185,7 +188,7 @@ fn contradiction(it: &Fuzz) -> Result<(), String> {
             return Err(format!("{} and {} cannot be used together: {why}", area.name, other.name));
         }
     }
-    if it.run_timeout.0.is_zero() {
+    if it.run_timeout.is_some_and(|it| it.0.is_zero()) {
         return Err("--run-timeout must be longer than 0s".into());
     }
     if it.files.is_empty() && it.require.needs_scenario() {
@@ -295,7 +298,8 @@ fn worker_command(it: &Fuzz, campaign: &Campaign) -> Result<WorkerCommand, Strin
         None => std::env::current_exe()
             .map_err(|error| format!("the path of this program is unknown: {error}"))?,
     };
-    let mut args = vec!["fuzz-worker".to_string(), "--run-timeout".into(), it.run_timeout.to_string()];
+    let mut args =
+        vec!["fuzz-worker".to_string(), "--run-timeout".into(), super::Span(campaign.limits.run).to_string()];
     args.extend(["--run-memory".into(), it.run_memory.to_string()]);
     for bug in campaign.museum.bugs().map(BugName) {
         args.extend(["--plant".into(), bug.to_string()]);

@@ -8,6 +8,9 @@ use crate::shown::ShowPath;
 
 /// Where programs see the scenario's folder.
 const WORK: &str = "/trial/work";
+/// Words with which a shell line may begin, and that are no files.
+const OF_SHELL: &str =
+    ". case cd command eval exit export for if read set source trap type ulimit umask unset until while";
 
 /// Whether the user's `PATH` has a command.
 pub fn is_installed(command: &str) -> bool {
@@ -157,9 +160,15 @@ impl<'a> Layout<'a> {
             let name = name(first);
             let copied =
                 ["/usr/local/bin", "/usr/bin"].iter().find_map(|it| self.moved(&format!("{it}/{name}")));
+            // A binary that the Dockerfile builds is expected in the service's folder.
+            let expected = if first.starts_with('/') && !first.starts_with(WORK) {
+                format!("./{name}")
+            } else {
+                first.clone()
+            };
             let mut others =
                 copied.into_iter().chain([format!("./{name}"), name.replace("python", "python3"), name]);
-            *first = others.find(|it| self.has_command(it)).unwrap_or(first.clone());
+            *first = others.find(|it| self.has_command(it)).unwrap_or(expected);
         }
         // A Dockerfile often makes its script executable.
         if first.ends_with(".sh") && self.real(first).is_file() {
@@ -181,6 +190,16 @@ impl<'a> Layout<'a> {
 
     /// The program or the file that a command needs, and that the machine lacks.
     pub fn missing<'w>(&self, words: &'w [String]) -> Option<&'w str> {
+        if let [shell, flag, line] = words
+            && shell.ends_with("sh")
+            && flag == "-c"
+        {
+            let first = line.split_whitespace().find(|it| *it != "exec")?;
+            let is_plain = first.chars().all(|it| it.is_alphanumeric() || "./_-".contains(it));
+            return Some(first).filter(|it| {
+                is_plain && !OF_SHELL.split(' ').any(|own| own == *it) && !self.has_command(it)
+            });
+        }
         let is_code = |word: &&String| {
             [".jar", ".js", ".py", ".dll", ".rb"].iter().any(|it| word.ends_with(it))
                 && !word.contains([' ', '=', ':'])

@@ -30,7 +30,7 @@ pub struct StackOptions {
     #[arg(long, requires = "from", help_heading = SERVICES)]
     pub no_images: bool,
     /// An HTTP server in place of an outside API or of a service. It responds with 200 and BODY, and is sometimes slow
-    /// or fails. Can be repeated.
+    /// or fails. `https://HOST` has TLS. Can be repeated.
     #[arg(long, value_name = "HOST[:PORT][=BODY]", help_heading = SERVICES)]
     pub stub: Vec<String>,
     /// Topics that exist before the services start.

@@ -132,6 +132,13 @@ impl Stack<'_> {
             let renamed = recipe.of_bitnami.iter().filter(|_| base_of(service).contains("bitnami"));
             let value = |name| recipes::value_of(name, &[], &service.environment);
             member.env.extend(renamed.filter_map(|(from, to)| Some(((*to).into(), value(from)?))));
+            let all = Vec::from_iter(words.iter().chain(member.env.values()).cloned()).join(" ");
+            if let Some(setting) =
+                recipe.durable_with.filter(|it| !all.contains(it) && !all.contains(".conf"))
+            {
+                self.notes
+                    .push(format!("{}: without `{setting}`, a crash loses its recent changes", service.name));
+            }
             member.probe = Probe::Port(recipe.port(&words, &member.env));
             member.database = Some((recipe, recipe.login(&words, &with_secret_files(service, &member.env))));
         }

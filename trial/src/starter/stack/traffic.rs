@@ -49,7 +49,11 @@ impl Stack<'_> {
     /// Adds the stub for `HOST[:PORT][=BODY]`, unless it exists. Returns its name.
     fn stub(&mut self, text: &str) -> Result<String, String> {
         let (address, body) = text.split_once('=').map_or((text, None), |it| (it.0, Some(it.1)));
-        let url = url_of("--stub", address)?;
+        let (scheme, address) = address.split_once("://").unwrap_or(("http", address));
+        let mut url = url_of("--stub", &format!("{}://{address}", scheme.trim_end_matches('s')))?;
+        if scheme == "https" && !address.contains(':') {
+            url.port = 443;
+        }
         let nth = self.server_at(&url).unwrap_or(self.members.len());
         if nth == self.members.len() {
             let is_name = !is_local(&url) && !url.host.contains('.');
@@ -65,10 +69,10 @@ impl Stack<'_> {
                 |it: &&(u16, u16)| if is_local(&url) { it.0 == url.port } else { !address.contains(':') };
             let port = member.ports.iter().find(is_meant).map_or(url.port, |it| it.1);
             let shown = if is_local(&url) { url.port } else { port };
-            let became = format!("a stub for http://{}:{shown}, which is sometimes slow or fails", url.host);
+            let became =
+                format!("a stub for {scheme}://{}:{shown}, which is sometimes slow or fails", url.host);
             let Member { name, hosts, ports, .. } = std::mem::take(member);
-            let faults =
-                json!({ "port": port, "slow": { "chance": 0.01, "by": "5s" }, "fails": { "chance": 0.02 } });
+            let faults = json!({ "port": port, "https": scheme == "https", "slow": { "chance": 0.01, "by": "5s" }, "fails": { "chance": 0.02 } });
             *member = Member { hosts, ports, fields: given(faults), ..Member::new(&name, STUB, became) };
             body.into_iter().for_each(|it| member.set("body", json_or_text(it)));
         }
@@ -256,7 +260,7 @@ impl Stack<'_> {
             let moved =
                 service.filter(|_| is_local).and_then(|it| Layout::of(it, self.folder).below_workdir(path));
             all.push((
-                format!("{path} on {name}"),
+                format!("the file {path} on {name}"),
                 self.on("--arrives-file", name, at("file", moved.as_ref().unwrap_or(path)))?,
             ));
         }

@@ -40,7 +40,11 @@ impl Stack<'_> {
                 let real = layout.real(&moved);
                 let is_there = match &volume {
                     ComposeVolume::Bind(path, _) => self.folder.absolute(path) == real && real.exists(),
-                    _ => real.read_dir().is_ok_and(|mut it| it.next().is_some()),
+                    ComposeVolume::Anonymous => true,
+                    _ => {
+                        real.ends_with("node_modules")
+                            || real.read_dir().is_ok_and(|mut it| it.next().is_some())
+                    }
                 };
                 if is_there {
                     continue;

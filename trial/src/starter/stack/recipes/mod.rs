@@ -19,6 +19,8 @@ pub struct Recipe {
     pub data: &'static [&'static str],
     /// Variables of Bitnami's image, each with the one that the script takes.
     pub of_bitnami: &'static [(&'static str, &'static str)],
+    /// The setting without which a crash loses confirmed changes.
+    pub durable_with: Option<&'static str>,
     /// Variables of its clients, each with the server's variables and options that give its value. `=` begins a default.
     login: &'static [(&'static str, &'static [&'static str])],
 }
@@ -37,6 +39,7 @@ const RECIPES: [Recipe; 4] = [
             ("POSTGRESQL_PASSWORD", "POSTGRES_PASSWORD"),
             ("POSTGRESQL_DATABASE", "POSTGRES_DB"),
         ],
+        durable_with: None,
         login: &[
             ("PGUSER", &["POSTGRES_USER", "=postgres"]),
             ("PGPASSWORD", &["POSTGRES_PASSWORD"]),
@@ -52,6 +55,7 @@ const RECIPES: [Recipe; 4] = [
         port: (3306, &["-P", "--port", "MYSQL_TCP_PORT"]),
         data: &["/var/lib/mysql", "/bitnami/mysql", "/bitnami/mariadb"],
         of_bitnami: &[],
+        durable_with: None,
         login: &[("MYSQL_PWD", &["MARIADB_ROOT_PASSWORD", "MYSQL_ROOT_PASSWORD"])],
     },
     Recipe {
@@ -63,6 +67,7 @@ const RECIPES: [Recipe; 4] = [
         port: (6379, &["--port"]),
         data: &["/data", "/bitnami/redis"],
         of_bitnami: &[("REDIS_PASSWORD", "REQUIREPASS"), ("=--appendonly yes", "REDIS_ARGS")],
+        durable_with: Some("--appendonly yes"),
         login: &[("REDISCLI_AUTH", &["--requirepass", "REQUIREPASS"])],
     },
     Recipe {
@@ -77,6 +82,7 @@ const RECIPES: [Recipe; 4] = [
             ("MONGODB_ROOT_USER", "MONGO_INITDB_ROOT_USERNAME"),
             ("MONGODB_ROOT_PASSWORD", "MONGO_INITDB_ROOT_PASSWORD"),
         ],
+        durable_with: None,
         login: &[],
     },
 ];

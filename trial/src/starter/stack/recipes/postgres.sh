@@ -27,7 +27,7 @@ options=(-c "unix_socket_directories=/run/postgresql,/tmp")
     postgres --single -F -c exit_on_error=on postgres >/dev/null <<<"CREATE DATABASE \"${POSTGRES_DB//\"/\"\"}\""
   fi
   if compgen -G '/docker-entrypoint-initdb.d/*' >/dev/null; then
-    pg_ctl --silent --wait --options "$(printf '%q ' "${options[@]}" "$@" -F -h '')" start
+    pg_ctl --silent --wait --options "$(printf '%q ' "${options[@]}" "$@" -F -h '' -p "${PGPORT:-5432}")" start
     sql() { psql --quiet --no-psqlrc --set ON_ERROR_STOP=1 --dbname "$POSTGRES_DB" "$@"; }
     for file in /docker-entrypoint-initdb.d/*; do
       case $file in
