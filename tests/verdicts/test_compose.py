@@ -1,4 +1,4 @@
-"""`trial new --from compose.yaml` takes the whole file, says what each service became, and writes a scenario that runs."""
+"""`trial new --from compose.yaml` says what each service became, and writes a scenario that runs."""
 
 import json
 import subprocess
@@ -28,7 +28,7 @@ def test_each_service_is_accounted_for(project: Project) -> None:
   metrics: { image: prom/prometheus }
   search: { image: "elasticsearch:8", command: test }
   extra: { image: alpine, profiles: [big] }
-  registry: { image: confluentinc/cp-schema-registry, environment: { SCHEMA_REGISTRY_LISTENERS: "http://0.0.0.0:8085" } }
+  registry: { image: confluentinc/cp-schema-registry, environment: { SCHEMA_REGISTRY_LISTENERS: "http://:8085" } }
   db: { image: "postgres:15", command: -c port=5433, container_name: pg, volumes: ["./old:/var/lib/postgresql/data"] }
   tables: { image: "postgres:15", command: psql -h db }
   api:
@@ -103,11 +103,14 @@ listener = socket.create_server(("127.0.0.1", 8000))
 os.system("kcat -L -b localhost:19092")
 while True:
     with listener.accept()[0] as client, socket.create_connection(("localhost", 8080)) as pay:
-        pay.sendall(client.recv(9999))
+        request = client.recv(9999)
+        assert request.count(b"Content-Type") == 1 and b"urlencoded" in request and request.endswith(b"&b=c")
+        pay.sendall(request)
         client.sendall(pay.recv(9999))
 """
     project.write('  pay: { image: some/payments, ports: ["8080:80"] }', {"app.py": server})
-    project.new("--program", "python -S app.py", "--post", "localhost:8000/orders/{id}", "--arrives-stub", "pay")
+    form = ["localhost:8000/orders", "a={id}&b=c", "--header", "Content-Type: application/x-www-form-urlencoded"]
+    project.new("--program", "python -S app.py", "--post", *form, "--arrives-stub", "pay")
     assert project.nodes()["app"]["localhost"] == {"8080": "pay:80"}
     assert "arrived" in project.run()
     told = project.trial("check", "shop", "--set", 'workload[1].program.localhost={"1":"pey:80"}', code=2)
@@ -210,8 +213,18 @@ def test_a_stub_stands_in_for_an_outside_api(project: Project) -> None:
     assert (stub["hosts"], stub["port"], stub["https"], stub["body"]) == (["api.pay.example"], 443, True, {"ok": True})
 
 
+@pytest.mark.parametrize("volume", [".:/app", "./data:/app/data", "data:/app/data"])
+def test_local_services_share_a_volume_among_their_sources(project: Project, volume: str) -> None:
+    services = f"""\
+  migrate: {{ build: ., command: touch data/db, volumes: ["{volume}"] }}
+  seed: {{ build: ., command: cat data/db Dockerfile, volumes: ["{volume}"], depends_on: [migrate] }}
+"""
+    project.write(services, {"Dockerfile": "FROM alpine\nWORKDIR /app\nCOPY . .", "data/.keep": ""}).new("--stack")
+    project.trial("run", "shop", "--set", "require=[]", "--set", "nemesis=null")
+
+
 def test_kafka_stands_in_for_redpanda(project: Project) -> None:
-    start = "services:\n  panda: { image: redpandadata/redpanda, command: redpanda start --advertise-kafka-addr panda:9093 }\n"
+    start = "services:\n  panda: { image: redpanda, command: redpanda start --advertise-kafka-addr panda:9093 }\n"
     assert "Apache Kafka stands in" in project.write(WORKER, start=start).new("--stack")
     assert project.scenario()["topology"]["listeners"] == [{"broker": 1, "host": "panda", "port": 9093}]
 

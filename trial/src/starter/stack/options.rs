@@ -37,7 +37,7 @@ pub struct StackOptions {
     #[arg(long, value_name = "NAME[:PARTITIONS]", value_delimiter = ',', help_heading = SERVICES)]
     pub topic: Vec<String>,
 
-    /// Send HTTP requests, each with an id. SAMPLES is a file, or the JSON itself. `{id}` or `{uuid}` places the id.
+    /// Send HTTP requests, each with an id. SAMPLES is a file, or the JSON or text itself. `{id}` or `{uuid}` places the id.
     #[arg(long, num_args = 1..=2, value_names = ["URL", "SAMPLES"], action = clap::ArgAction::Set)]
     #[arg(group = "sender", help_heading = LOAD)]
     pub post: Vec<String>,

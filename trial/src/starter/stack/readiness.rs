@@ -18,6 +18,10 @@ const USUAL: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs
 /// The usual ports of debuggers. They are published, but seldom open.
 const OF_DEBUGGERS: [u16; 5] = [2345, 5005, 5678, 9229, 40000];
 
+/// Options of curl and wget that change the request.
+const OF_REQUESTS: [&str; 10] =
+    ["-u", "-H", "-X", "-d", "--user", "--header", "--request", "--data", "--post", "--http-"];
+
 /// Whether a service runs once. A client on the image of a database usually does.
 pub fn is_job(service: &ComposeService, is_client: bool, all: &[ComposeService]) -> bool {
     let line = words_in(service).join(" ");
@@ -35,8 +39,8 @@ fn of_request(test: &[String], name: &str) -> Option<Probe> {
     let line =
         line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim().trim_end_matches("|| exit 1");
     let words: Vec<&str> = line.split_whitespace().map(|it| it.trim_matches(['"', '\''])).collect();
-    let has_more =
-        line.contains(['|', '&', ';', '$']) || words.iter().any(|it| ["-u", "-H", "-X"].contains(it));
+    let has_more = line.contains(['|', '&', ';', '$', '?', '@'])
+        || words.iter().any(|it| OF_REQUESTS.iter().any(|option| it.starts_with(option)));
     let tool = words.first().filter(|it| ["curl", "wget"].contains(it) && !has_more)?;
     let mut urls =
         words.iter().flat_map(|it| Url::parse(&format!("http://{}", it.trim_start_matches("http://"))));

@@ -6,7 +6,7 @@ use serde_json::Value;
 use trial_serve::existing::stack::ComposeService;
 
 /// Parts of the name of a secret.
-const PARTS: [&str; 9] = [
+const PARTS: [&str; 13] = [
     "password",
     "passwd",
     "passphrase",
@@ -16,6 +16,10 @@ const PARTS: [&str; 9] = [
     "token",
     "credential",
     "jaas",
+    "api_key",
+    "_key_",
+    "dsn",
+    "webhook",
 ];
 /// Last words of such a name.
 const ENDINGS: [&str; 10] =
@@ -26,7 +30,8 @@ const SHORTEST: usize = 4;
 pub fn is_secret_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let last = name.rsplit(['_', '-', '.']).next().unwrap_or_default();
-    let is_about_one = ["file", "path"].contains(&last) || name.contains("allow_empty");
+    let is_about_one = ["file", "path", "serializer", "deserializer", "converter"].contains(&last)
+        || name.contains("allow_empty");
     !is_about_one
         && (PARTS.iter().any(|it| name.contains(it))
             || ENDINGS.contains(&last)

@@ -88,8 +88,11 @@ impl Stack<'_> {
     }
 
     fn registry(&mut self, service: &ComposeService) -> Member {
-        let is_proxy = words_in(service).iter().chain([&service.name]).any(|it| it.contains("rest"));
-        if is_proxy {
+        let is_proxy = words_in(service)
+            .iter()
+            .chain([&service.name])
+            .any(|it| it.split(['-', '_', ' ', '.']).any(|it| it == "rest"));
+        if is_proxy && base_of(service).contains("karapace") {
             return Member::absent(&service.name, "left out: a REST proxy".into());
         }
         if let Some(first) = self.members.iter_mut().find(|it| it.kind == REGISTRY) {

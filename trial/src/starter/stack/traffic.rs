@@ -141,7 +141,7 @@ impl Stack<'_> {
             Some(file) if Path::new(file).exists() => {
                 Some(("samples".into(), self.path(file.as_ref()).into()))
             }
-            Some(text) if text.contains('{') => Some(("value".into(), json_or_text(text))),
+            Some(text) if text.contains(['{', '=']) => Some(("value".into(), json_or_text(text))),
             Some(file) => return Err(format!("there is no file {file} with samples")),
             None => None,
         });
@@ -289,7 +289,11 @@ impl Stack<'_> {
         }
         let mut rules = Vec::new();
         if let Some(command) = command {
-            verify.run = self.query(command, &mut verify).run;
+            let Destination { run, on, .. } = self.query(command, &mut verify);
+            verify
+                .needs
+                .extend(on.map(|it| format!("the client of {it}. `--verify` does not run in its image")));
+            verify.run = run;
             verify
                 .env
                 .extend(["BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"].map(|it| (it.into(), self.bootstrap())));

@@ -11,6 +11,21 @@ use super::{SECRETS, Stack, local::Layout, member::Member};
 use crate::shown::ShowPath;
 
 impl Stack<'_> {
+    /// Whether a container may see what another one writes to this volume.
+    fn is_shared(&self, volume: &ComposeVolume) -> bool {
+        let source = |it: &ComposeVolume| match it {
+            ComposeVolume::Named(name, _) => Some(name.into()),
+            ComposeVolume::Bind(path, _) => Some(self.folder.absolute(path)),
+            _ => None,
+        };
+        let own = source(volume);
+        let users = self
+            .services
+            .iter()
+            .filter(|it| own.is_some() && it.volumes.values().any(|it| source(it) == own));
+        users.map(|it| it.replicas).sum::<u32>() > 1
+    }
+
     /// `layout` is that of a local command.
     pub(super) fn volumes(
         &mut self,
@@ -35,6 +50,7 @@ impl Stack<'_> {
         for (mut target, volume) in all {
             let is_file = matches!(&volume, ComposeVolume::Bind(path, _) if path.is_file());
             let is_data = !is_file && data.iter().any(|it| Path::new(&target).starts_with(it));
+            let is_shared = self.is_shared(&volume);
             if let Some((layout, moved)) = layout.and_then(|it| Some((it, it.below_workdir(&target)?))) {
                 // The sources, and what the image would put into a volume such as node_modules, are there already.
                 let real = layout.real(&moved);
@@ -46,7 +62,7 @@ impl Stack<'_> {
                             || real.read_dir().is_ok_and(|mut it| it.next().is_some())
                     }
                 };
-                if is_there {
+                if is_there && (!is_shared || real.ends_with("node_modules")) {
                     continue;
                 }
                 target = moved;
@@ -55,7 +71,8 @@ impl Stack<'_> {
                 format!("{source}:{target}{}", if is_read_only { ":ro" } else { "" })
             };
             out.extend(match volume {
-                _ if is_data && is_recipe || ["/tmp", "/run", "/dev/shm"].contains(&target.as_str()) => None,
+                _ if is_data && is_recipe => None,
+                _ if !is_shared && ["/tmp", "/run", "/dev/shm"].contains(&target.as_str()) => None,
                 ComposeVolume::Named(name, is_read_only) => Some(with(&name, is_read_only)),
                 ComposeVolume::Bind(path, is_read_only) if !is_data => {
                     let inside = self.folder.inside(&path).filter(|_| !path.starts_with("~"));
