@@ -20,11 +20,15 @@ options=(-c "unix_socket_directories=/run/postgresql,/tmp")
   export PGDATA=~/new PGUSER=$POSTGRES_USER PGHOST=/tmp
   rm -rf ~/new
   printf '%s\n' "$POSTGRES_PASSWORD" >/run/password
-  eval "initdb --username \"\$PGUSER\" --auth trust --no-sync ${POSTGRES_PASSWORD:+--pwfile /run/password} $POSTGRES_INITDB_ARGS" >/dev/null
+  eval "initdb --username \"\$PGUSER\" --auth trust --no-sync --wal-segsize 1 ${POSTGRES_PASSWORD:+--pwfile /run/password} $POSTGRES_INITDB_ARGS" >/dev/null
+  # These make a start, a recovery and idle time cheap. None changes what a commit promises, and your arguments win.
+  printf '%s\n' shared_buffers=16MB bgwriter_delay=10s autovacuum=off jit=off >>~/new/postgresql.conf
+  [ "$(<~/new/PG_VERSION)" -lt 14 ] || echo recovery_init_sync_method=syncfs >>~/new/postgresql.conf
   method=${POSTGRES_PASSWORD:+md5}
   echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-${method:-trust}}" >>~/new/pg_hba.conf
   if [ "$POSTGRES_DB" != postgres ]; then
-    postgres --single -F -c exit_on_error=on postgres >/dev/null <<<"CREATE DATABASE \"${POSTGRES_DB//\"/\"\"}\""
+    [ "$(<~/new/PG_VERSION)" -lt 15 ] || strategy='STRATEGY FILE_COPY'
+    postgres --single -F -c exit_on_error=on postgres >/dev/null <<<"CREATE DATABASE \"${POSTGRES_DB//\"/\"\"}\" $strategy"
   fi
   if compgen -G '/docker-entrypoint-initdb.d/*' >/dev/null; then
     pg_ctl --silent --wait --options "$(printf '%q ' "${options[@]}" "$@" -F -h '' -p "${PGPORT:-5432}")" start
