@@ -18,11 +18,11 @@ def trial(folder: Path, *words: str) -> str:
     return " ".join((ended.stdout + ended.stderr).split())
 
 
-def run(folder: Path, *workload: Json, words: str = "run", **more: object) -> str:
+def run(folder: Path, *workload: Json, words: str = "run --seed=1", **more: object) -> str:
     phases = {"chaos": "10s", "settle": "10s"}
     scenario = {"version": 1, "name": "it", "topology": CLUSTER, "workload": workload, "phases": phases, **more}
     (folder / "it.scenario.json").write_text(json.dumps(scenario))
-    return trial(folder, *words.split(), "it.scenario.json", "--seed=1", "--no-ci", "--out=../out")
+    return trial(folder, *words.split(), "it.scenario.json", "--no-ci", "--out=../out")
 
 
 def printed(folder: Path) -> str:
@@ -105,7 +105,9 @@ def test_an_idempotency_key_takes_effect_once(folder: Path) -> None:
     same, other = f"""{charge} '{{"sum":5}}'""", f"""{charge} '{{"sum":6}}'"""
     route = {"method": "POST", "path": "/charges/*", "status": 201, "body": ["ch_{seq}", "{/sum}"]}
     app = shell(f"{same} -m 1", same, "sleep 2", same, other)
-    assert "4 requests, 1 took effect" in run(folder, app, stub(hosts=["api.pay.example"], routes=[route], latency="2s"))
+    assert "4 requests, 1 took effect" in run(
+        folder, app, stub(hosts=["api.pay.example"], routes=[route], latency="2s")
+    )
     assert re.findall(r"<(\d+)>", printed(folder)) == ["000", "409", "201", "422"]
     assert '["ch_1",5] <201>' in printed(folder)
 
@@ -126,6 +128,14 @@ def test_bad_requests_and_the_end_of_faults(folder: Path) -> None:
     assert re.findall(r"<(\d+)>", printed(folder)) == ["503", "413", "000", "200"]
 
 
+def test_the_first_run_of_a_campaign_has_reliable_stubs(folder: Path) -> None:
+    app, verify = shell("sleep 2", "curl -sf pay && touch paid"), {"run": ["test", "-e", "paid"]}
+    for pay, works in (stub(fails={"chance": 1}), True), (stub(fails={"chance": 1}, status=402), False):
+        text = run(folder, app, pay, words="fuzz --seeds=1 --shrink-time=0s", verify=verify)
+        assert "verify_passes" in text
+        assert ("does not work yet" not in text) == works
+
+
 def test_schemas_survive_a_crash(folder: Path) -> None:
     (folder / "schema.json").write_text(json.dumps({"schema": '"long"'}))
     register = f"{CURL} -H 'Content-Type: application/json' -d @schema.json registry:8081/subjects/a/versions"
@@ -140,7 +150,12 @@ def test_schemas_survive_a_crash(folder: Path) -> None:
 def test_listeners(folder: Path, tls: bool) -> None:
     addresses = [(1, "kafka", 29092), (2, "events.example", 19092), (2, "localhost", 9094)]
     listeners = [{"broker": broker, "host": host, "port": port} for broker, host, port in addresses]
-    topology = {**CLUSTER, "brokers": 2, "listeners": listeners, **({"security": {"clients": "SSL"}} if tls else {})}
+    topology = {
+        **CLUSTER,
+        "brokers": 2,
+        "listeners": listeners,
+        **({"security": {"clients": {"protocol": "SSL"}}} if tls else {}),
+    }
     kcat = "kcat -F {security}/client.conf -X ssl.endpoint.identification.algorithm=https" if tls else "kcat"
     tried = "kafka:29092 events.example:19092 localhost:9094 kafka:19092"
     run(folder, shell(f'for it in {tried}; do {kcat} -L -m 1 -b $it; echo "<$?>"; done'), topology=topology)

@@ -11,7 +11,7 @@ use super::{
     wire::{ProcessLife, Traffic},
 };
 use crate::{
-    scenario::{Scenario, file::Program},
+    scenario::{Scenario, file::Program, services::BrokerListener},
     trace::names::VERIFY,
     words::{grouped, records},
 };
@@ -22,6 +22,7 @@ const ADDRESSES: [&str; 2] = ["{bootstrap}", ":9092"];
 struct Application<'a> {
     scene: Scene<'a>,
     program: &'a Program,
+    listeners: &'a [BrokerListener],
     nodes: Vec<NodeId>,
 }
 
@@ -42,7 +43,12 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
     };
     let (jobs, all): (Vec<_>, Vec<_>) = scenario
         .programs()
-        .map(|program| Application { scene, program, nodes: nodes(&program.name) })
+        .map(|program| Application {
+            scene,
+            program,
+            listeners: &scenario.topology.listeners,
+            nodes: nodes(&program.name),
+        })
         .partition(|it| it.program.job);
     let topics = topics(ledger);
     let unread = topics.iter().find(|it| it.records > 0 && !it.is_read);
@@ -138,7 +144,10 @@ impl Application<'_> {
 
     fn has_address(&self) -> bool {
         let mut words = self.program.words().chain(self.program.env.values());
-        words.any(|word| ADDRESSES.iter().any(|it| word.contains(it)))
+        words.any(|word| {
+            ADDRESSES.iter().any(|it| word.contains(it))
+                || self.listeners.iter().any(|it| word.contains(&format!("{}:{}", it.host, it.port)))
+        })
     }
 
     /// The topics that it subscribes to or fetches.

@@ -253,8 +253,9 @@ impl HttpServer {
     }
 
     fn note(&mut self, trouble: String) {
-        if self.troubles.len() < MOST_TROUBLES && !self.troubles.contains(&trouble) {
-            self.troubles.push(trouble);
+        if self.troubles.len() <= MOST_TROUBLES && !self.troubles.contains(&trouble) {
+            let more = "… and more; see `trial trace show --only http.serve`";
+            self.troubles.push(if self.troubles.len() < MOST_TROUBLES { trouble } else { more.into() });
         }
     }
 }

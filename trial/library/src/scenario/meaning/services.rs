@@ -168,7 +168,7 @@ fn method(it: &mut Checker<'_>, method: Option<&str>, at: JsonLocation<'_>) {
     if let Some(method) = method.filter(|it| !METHODS.contains(it)) {
         let label = format!("expected {}", METHODS.join(", "));
         let problem = Problem::new(format!("there is no method `{method}`"), at.key("method").bytes(), label);
-        it.report(problem.with_help(it.suggest(&method.to_uppercase(), METHODS)));
+        it.report(problem.with_help(it.suggest(method, METHODS)));
     }
 }
 
