@@ -50,6 +50,7 @@ def crash(node: str) -> list[Json]:
     [
         ({}, "20 requests accepted", "20 requests, 20 took effect"),
         ({"status": 422}, "20 refused (422)", "pay: 20 requests"),
+        ({"status": 408}, "20 open (408)", "pay: 20 requests"),
         ({"port": 81}, "20 refused (no connection)", "to port 80: it speaks plain HTTP on port 81"),
         ({"routes": [{"path": "/refunds"}]}, "20 refused (404)", "add a route for POST /charges"),
         ({"fails": {"chance": 1, "when": "before"}}, "20 open (500)", "20 requests, 20 hit by"),

@@ -19,7 +19,7 @@ const EXCERPT: usize = 160;
 pub enum Outcome {
     /// 2xx.
     Accepted,
-    /// 4xx, a redirect that asks for the same request again, or no connection.
+    /// 4xx except timeouts, a redirect that asks for the same request again, or no connection.
     Refused,
     /// Any other status, or none. The request may take effect at any later time.
     Open,
@@ -198,6 +198,8 @@ impl Client {
         (sent.ended, sent.status) = (Some(now), result.as_ref().ok().map(|it| it.status));
         sent.outcome = match sent.status {
             Some(200..=299) => Outcome::Accepted,
+            // A middleware responds to a timeout with these, while its handler goes on.
+            Some(408 | 499) => Outcome::Open,
             Some(301 | 307 | 308 | 400..=499) => Outcome::Refused,
             None if sent.peer.is_none() => Outcome::Refused,
             _ => Outcome::Open,
