@@ -15,7 +15,7 @@ EACH_ORDER = "kcat -CquE -b kafka:9092 -t orders | while read -r order; do"
 def test_the_commands_of_the_report_lead_to_the_line(folder: Path) -> None:
     report = booking(folder, "gives_up").expect("FAIL").text
     event = report.split("--at '")[1].split("'")[0]
-    assert "booking.py:22" in typed(folder, "replay", "--at", event, "--stacks", "worker").text
+    assert "booking.py:23" in typed(folder, "replay", "--at", event, "--stacks", "worker").text
     typed(folder, "explain", "--runs=0", "--forks=0").expect("PASS", "INPUT id 710000005", "not in file booked")
     typed(folder, "explain", "--id=710000002").expect(
         "PASS", "(aborted)", "in topic invoices once", without=["differs", "prints"]

@@ -34,6 +34,8 @@ pub struct InputTrail {
     pub steps: Vec<TrailStep>,
     /// The index of the step at which the stacks of its program tell most.
     pub focus: Option<usize>,
+    /// The programs that may hold it up: they have got it and not passed it on, or no program has fetched it.
+    pub awaited: Vec<NodeId>,
     /// A sentence for each destination.
     pub outcome: Vec<String>,
 }

@@ -19,6 +19,7 @@ def book(order: int) -> None:
                 if b" 201 " in db.recv(1000):
                     return
         except OSError:
+            print("cannot book", order)
             traceback.print_exc()
             if "gives_up" in sys.argv:
                 return

@@ -274,6 +274,10 @@ impl TroublesReader {
         let Some(failed) = summary.main_violation(&scenario.expect).map(|it| it.at) else { return };
         let all =
             self.troubles().remarks(names).into_iter().filter(|it| it.is_grave() && it.first.at.0 <= failed);
+        let has_trail = summary.record.as_ref().is_some_and(|it| it.input_id().is_some());
+        let all = all.filter(|it| {
+            !has_trail || it.silent_at.is_none() || summary.hangs.iter().any(|hang| hang.node == it.node)
+        });
         summary.programs.conversation = all.take(REPORTED).map(|it| it.text).collect();
     }
 

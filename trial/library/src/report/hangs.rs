@@ -20,6 +20,10 @@ pub(super) fn of(run: &Run, verdict: Verdict) -> Vec<Hang> {
     });
     let all = run.programs.hangs.iter().cloned().chain(stuck);
     let mut all: Vec<Hang> = all.filter(|it| it.symptom.is_sure() || verdict == Verdict::Fail).collect();
+    // A service is also silent when the load has ended.
+    if let Some(trail) = run.violations.first().and_then(|it| it.evidence.input.as_ref()) {
+        all.retain(|it| it.symptom != HangSymptom::Silent || trail.awaited.contains(&it.node));
+    }
     all.sort_by_key(|it| (it.node, it.symptom));
     all.dedup_by_key(|it| it.node);
     all.sort_by_key(|it| it.symptom);

@@ -100,12 +100,18 @@ impl<'a> Trail<'a> {
         let errors = reader.errors(&lines).into_iter().filter(|it| !is_of_other(&it.text));
         let error = errors.min_by_key(|it| !it.is_severe).and_then(|error| {
             let same_time = near.iter().filter(|it| it.0.at == error.at);
-            Some((same_time.min_by_key(|it| !error.text.contains(it.1.trim()))?.0, Label::Error, error.text))
+            Some((
+                same_time
+                    .min_by_key(|it| (!error.text.contains(it.1.trim()), self.input.is_named_in(it.1)))?
+                    .0,
+                Label::Error,
+                error.text,
+            ))
         });
         let first =
             near.first().filter(|_| named.is_none()).map(|it| (it.0, Label::Printed, reader.shown(it.1)));
         if let Some((entry, label, text)) = error.or(first) {
-            let doubt = if self.input.is_named_in(&text) { "" } else { " meanwhile" };
+            let doubt = if named == Some(entry.at) { "" } else { " meanwhile" };
             self.add_once(entry, label, format!("prints{doubt}: {text}"));
         }
         for entry in own {
@@ -157,7 +163,7 @@ impl<'a> Trail<'a> {
     }
 
     /// The end of a headline: `, accepted at 14.2 s, orders-0@60, committed at 14.3 s while db was down`.
-    pub fn brief(&self) -> String {
+    pub fn brief(&self, with_fault: bool) -> String {
         let mut steps: Vec<&Step> = self.steps.iter().filter(|it| it.brief.is_some()).take(BRIEF).collect();
         steps.sort_by_key(|it| !matches!(it.label, Label::Accepted | Label::Refused | Label::Open));
         let mut text = steps.iter().flat_map(|it| &it.brief).fold(String::new(), |all, it| all + ", " + it);
@@ -168,10 +174,12 @@ impl<'a> Trail<'a> {
         let is_active = |it: &FaultSpan<'_>| it.number < last.number && last.at < it.until;
         let stops_holder =
             |it: &FaultSpan<'_>| self.holders.iter().any(|(node, _)| it.stopped.contains(node));
-        let latest = |it: &FaultSpan<'_>| if stops_holder(it) { last.at + NEAR } else { last.at };
+        let has_error = self.steps.iter().any(|it| it.label == Label::Error && it.at <= last.at);
+        let latest =
+            |it: &FaultSpan<'_>| if stops_holder(it) && !has_error { last.at + NEAR } else { last.at };
         let is_near =
             |it: &FaultSpan<'_>| self.stops_program(it) && it.fault.at <= latest(it) && it.until >= first.at;
-        let near = spans.iter().filter(|it| is_active(it) || is_near(it));
+        let near = spans.iter().filter(|it| with_fault && (is_active(it) || is_near(it)));
         if let Some(it) = near.min_by_key(|it| (!self.stops_program(it), !is_active(it))) {
             let (from, to) = (moment(it.fault.at.0), moment(it.until.0));
             text += &match (&it.stopped[..], is_active(it)) {

@@ -237,7 +237,14 @@ impl<'a> Trail<'a> {
             node: it.node.map_or("fault".into(), |node| self.run.name(node)),
             what: self.run.shown(&it.what),
         };
+        let is_fetched = self.steps.iter().any(|it| it.label == Label::Fetched);
+        let is_awaited = |node: &NodeId| {
+            let mut own = self.steps.iter().filter(|it| it.node == Some(*node));
+            (!is_fetched || self.holders.iter().any(|it| it.0 == *node))
+                && !own.any(|it| matches!(it.label, Label::Produced | Label::Committed))
+        };
         InputTrail {
+            awaited: self.run.scene.setup.programs.iter().copied().filter(is_awaited).collect(),
             id: self.input.id,
             steps: self.steps.iter().map(step).collect(),
             focus: focus.iter().find_map(|label| self.steps.iter().rposition(|it| it.label == *label)),

@@ -214,7 +214,7 @@ impl<'a> Examination<'a> {
             return violation.line(Label::Try, advice.into());
         };
         let trail = Trail::of(self, &input);
-        violation.headline += &trail.brief();
+        violation.headline += &trail.brief(breach.rule != Rule::NothingArrives);
         let told = trail.finish(if is_loss { &OF_LOSS } else { &OF_ARRIVAL }, self.whereabouts(&input));
         for (step, it) in trail.steps.iter().zip(&told.steps).take(REPORTED) {
             let who = step.node.map_or(String::new(), |_| format!("{} ", it.node));
