@@ -28,7 +28,8 @@ def test_the_commands_of_the_report_lead_to_the_line(folder: Path) -> None:
 def test_a_campaign_has_a_bucket_for_each_rule(folder: Path) -> None:
     pause = {"id": "pause", "when": {"at": "1s"}, "do": {"pause": {"node": "broker-1"}}, "for": "1s"}
     result = run(folder, shop("loses repeats"), {**FILE, **STRICT}, faults=[pause], words="fuzz --seeds 2")
-    result.expect("FAIL", "input-missing-file-booked", "input-duplicated-file-booked", "--at '#")
+    result.expect("FAIL", "input-missing-file-booked", "input-duplicated-file-booked")
+    assert "--at '#" in (folder.parent / "out/fuzz/1/buckets/input-missing-file-booked/report.txt").read_text()
 
 
 @pytest.mark.parametrize("on_error", ["break", "sleep 1"])
