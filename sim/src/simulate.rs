@@ -745,11 +745,7 @@ fn report(
     };
     if let Some(judge) = judge.as_ref().filter(|_| scenario.starts_commands()) {
         programs.is_unchecked = scenario.verify.is_none() && !judge.history().programs.has_assertions;
-        programs.notes.extend(crate::judge::notes::notes(
-            &judge.ledger(),
-            &judge.client_watch.commits,
-            &names.get(),
-        ));
+        programs.notes.extend(crate::judge::notes::notes(&judge.ledger(), &names.get()));
         programs.findings = judge.client_watch.findings(judge.scene());
         programs.settings = judge.client_watch.settings.by_program(judge.scene().setup);
     }

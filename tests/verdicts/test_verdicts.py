@@ -68,22 +68,21 @@ def test_lag_fails_for_a_hung_consumer(trial):
         (12, {"max": "10s"}, "INCONCLUSIVE"),
         (12, {"p99": "2s"}, "INCONCLUSIVE"),
         (12, {"max": "20s"}, "PASS"),
-        (0, {"p99": "2s"}, "PASS"),
+        (3, {"max": "2s"}, "INCONCLUSIVE"),
+        (0, {"p99": "2s"}, "INCONCLUSIVE"),
+        (0, {"p99": "10s"}, "PASS"),
     ],
 )
-def test_the_wire_cannot_decide_lag_if_a_commit_is_later_than_the_limit_and_an_auto_commit(
-    trial, stall, limits, verdict
-):
+def test_the_wire_cannot_decide_lag_if_a_commit_is_later_than_the_limit(trial, stall, limits, verdict):
     result = trial(f"services.py stalls {stall}", require=[{"lag": limits}]).expect(verdict)
     assert ("lag is undecided: ledger fetched records in time" in result.text) == (verdict != "PASS")
-    assert ("lag does not see a hang of ledger" in result.text) == ("p99" in limits)
 
 
 @pytest.mark.parametrize("interval", [0, 1000])
 @pytest.mark.parametrize(("stall", "verdict"), [(4, "INCONCLUSIVE"), (0, "PASS")])
-def test_a_short_hang_shows_against_the_rhythm_of_commits(trial, interval, stall, verdict):
+def test_a_short_hang_shows_between_frequent_commits(trial, interval, stall, verdict):
     result = trial(f"services.py stalls_between_commits {stall} {interval}", require=[{"lag": {"max": "2s"}}])
-    result.expect(verdict, without=["lag does not see"])
+    result.expect(verdict)
 
 
 @pytest.mark.parametrize(("required", "offset"), [("no_gaps", 40), ("no_repeats", 0), ("no_rewinds", 0)])

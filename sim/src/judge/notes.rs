@@ -1,15 +1,13 @@
 //! What a report notes about programs, apart from its verdict.
 
 use super::{
-    client::commits::Commits,
     ledger::{ConsumedState, Ledger},
     programs::{SHOWN, is_of_system_call},
-    undecided::unseen_hangs,
 };
 use crate::{trace::names::RunNames, words::moment};
 
 /// A sentence each for refused system calls, consumers that exited with records left, heartbeats, and rare commits.
-pub(crate) fn notes(ledger: &Ledger<'_>, commits: &Commits, names: &RunNames) -> Vec<String> {
+pub(crate) fn notes(ledger: &Ledger<'_>, names: &RunNames) -> Vec<String> {
     let history = ledger.scene.history;
     let calls = history.programs.refusals.iter().filter(|it| is_of_system_call(&it.1));
     let calls = calls.map(|(node, what)| format!("{} {what}", names.node_name(*node)));
@@ -37,5 +35,5 @@ pub(crate) fn notes(ledger: &Ledger<'_>, commits: &Commits, names: &RunNames) ->
             .is_provisional
             .then(|| "periodic syncs or records were taken for heartbeats, and not awaited".into()),
     };
-    calls.take(SHOWN).chain(exits.take(SHOWN)).chain(periodic).chain(unseen_hangs(ledger, commits)).collect()
+    calls.take(SHOWN).chain(exits.take(SHOWN)).chain(periodic).collect()
 }

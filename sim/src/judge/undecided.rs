@@ -60,14 +60,13 @@ fn left_behind(ledger: &Ledger<'_>) -> Option<String> {
     })
 }
 
-/// A program processes a record between its fetch and its commit, and `lag` has judged the fetch. A commit that comes in its
-/// usual rhythm raises no doubt: otherwise no consumer with default configs could pass a limit below five seconds.
+/// A program processes a record between its fetch and its commit, and `lag` has judged the fetch.
 fn committed_late(ledger: &Ledger<'_>, commits: &Commits, limits: &LagLimits) -> Option<String> {
     limited_groups(ledger, limits).find_map(|reader| {
-        let (_, latencies) = commits.latencies(ledger, &reader)?;
+        let latencies = commits.latencies(ledger, &reader)?;
         let (what, took, limit) = limits.exceeded_by(Waits::of(latencies)?)?;
         let latency = format!("{what} {} {}", brief(took), limit_note(limit));
-        let doubt = "The wire does not show when it processed them";
+        let doubt = "The wire does not show when it processed them: commit more often (auto.commit.interval.ms), or raise the limit";
         Some(format!("{} fetched records in time, and committed them late: {latency}. {doubt}", reader.name))
     })
 }
@@ -75,22 +74,6 @@ fn committed_late(ledger: &Ledger<'_>, commits: &Commits, limits: &LagLimits) ->
 fn limited_groups(ledger: &Ledger<'_>, limits: &LagLimits) -> impl Iterator<Item = Reader> {
     let groups = ledger.readers().filter(|it| it.kind == ReaderKind::ProgramGroup);
     groups.filter(|it| limits.group.as_ref().is_none_or(|name| *name == it.name))
-}
-
-/// A note if a limit of `lag` is shorter than the time between two commits.
-pub(super) fn unseen_hangs(ledger: &Ledger<'_>, commits: &Commits) -> Option<String> {
-    ledger.scene.setup.required.iter().find_map(|it| {
-        let Requirement::Lag(limits) = it else { return None };
-        let limit = [limits.median, limits.p99, limits.longest].into_iter().flatten().map(|it| it.0).min()?;
-        limited_groups(ledger, limits).find_map(|reader| {
-            let rhythm = Some(commits.latencies(ledger, &reader)?.0).filter(|it| *it > limit)?;
-            let rhythm = brief(rhythm.as_nanos() as u64);
-            Some(format!(
-                "lag does not see a hang of {} that ends before its next commit, within {rhythm}",
-                reader.name
-            ))
-        })
-    })
 }
 
 /// Without a connection, records wait or expire in the library.

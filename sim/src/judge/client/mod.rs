@@ -88,7 +88,7 @@ impl ClientWatch {
                     process.events.insert(request.nth, number);
                 }
                 self.settings.request(node, request);
-                self.commits.request(scene.at, node, request);
+                self.commits.request(scene.at, request);
                 self.observe(scene, Observation::Request(request));
             }
             Event::ProgramResponse { response } => {
