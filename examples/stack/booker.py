@@ -1,0 +1,44 @@
+"""Books each order in PostgreSQL. It has a bug, which booker_fixed.py lacks."""
+
+import logging
+import os
+from contextlib import suppress
+from functools import cache
+
+import orders
+import psycopg
+from confluent_kafka import Consumer, KafkaException
+
+log = logging.getLogger("booker")
+
+
+@cache
+def database() -> psycopg.Connection:
+    return psycopg.connect(os.environ["DATABASE"], autocommit=True)
+
+
+def book(order: dict[str, str]) -> None:
+    try:
+        database().execute("insert into orders values (%(id)s, %(item)s) on conflict do nothing", order)
+    except psycopg.OperationalError:
+        log.exception("cannot book order %s", order["id"])
+        database.cache_clear()
+
+
+consumer = Consumer(
+    {
+        "bootstrap.servers": os.environ["KAFKA"],
+        "group.id": "booker",
+        "auto.offset.reset": "earliest",
+        "enable.auto.offset.store": False,
+        "allow.auto.create.topics": True,
+    }
+)
+consumer.subscribe(["orders"])
+while True:
+    record = consumer.poll(1)
+    if record is not None and not record.error():
+        book(orders.decode(record.value() or b""))
+        # This fails if the partition has gone to another member, which then reads the order again.
+        with suppress(KafkaException):
+            consumer.store_offsets(record)
