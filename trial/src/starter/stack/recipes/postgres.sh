@@ -26,6 +26,12 @@ options=(-c "unix_socket_directories=/run/postgresql,/tmp")
   [ "$(<~/new/PG_VERSION)" -lt 14 ] || echo recovery_init_sync_method=syncfs >>~/new/postgresql.conf
   method=${POSTGRES_PASSWORD:+md5}
   echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-${method:-trust}}" >>~/new/pg_hba.conf
+  # Before PostgreSQL 15, every user may create tables.
+  if [[ $IMAGE_VERSION =~ ^(9|1[0-4])$ ]]; then
+    for database in template1 postgres; do
+      postgres --single -F -c exit_on_error=on "$database" >/dev/null <<<'GRANT CREATE ON SCHEMA public TO PUBLIC'
+    done
+  fi
   if [ "$POSTGRES_DB" != postgres ]; then
     [ "$(<~/new/PG_VERSION)" -lt 15 ] || strategy='STRATEGY FILE_COPY'
     postgres --single -F -c exit_on_error=on postgres >/dev/null <<<"CREATE DATABASE \"${POSTGRES_DB//\"/\"\"}\" $strategy"
