@@ -150,6 +150,8 @@ pub(super) fn arguments(text: &str, ends_at_operator: bool) -> Vec<String> {
                 open.get_or_insert_default();
             }
             _ if quote == Some(c) => quote = None,
+            // A Dockerfile's variables are filled in afterwards.
+            ('$', Some('\'')) if !ends_at_operator => open.get_or_insert_default().push_str("$$"),
             (';' | '&' | '|' | '<' | '>', None) if ends_at_operator => break,
             (' ' | '\t' | '\n', None) => all.extend(open.take()),
             _ => open.get_or_insert_default().push(c),

@@ -129,7 +129,8 @@ impl Writer<'_> {
             Schema::Float => self.out.extend(text.parse::<f32>().ok()?.to_le_bytes()),
             Schema::Double => self.out.extend(text.parse::<f64>().ok()?.to_le_bytes()),
             Schema::String => self.bytes(value.as_str()?.as_bytes()),
-            Schema::Bytes | Schema::BigDecimal => self.bytes(&latin_1()?),
+            Schema::BigDecimal => return None,
+            Schema::Bytes => self.bytes(&latin_1()?),
             Schema::Fixed(it) | Schema::Duration(it) => {
                 self.out.extend(latin_1().filter(|all| all.len() == it.size)?)
             }
@@ -207,6 +208,7 @@ fn expected(schema: &Schema) -> String {
         Schema::Enum(it) => format!("one of {}", it.symbols.join(", ")),
         Schema::Fixed(it) | Schema::Duration(it) => format!("a string of {} bytes", it.size),
         Schema::Decimal(it) => format!("a decimal with precision {} and scale {}", it.precision, it.scale),
+        Schema::BigDecimal => "a big-decimal, which Trial cannot write".into(),
         Schema::Uuid(_) => "a UUID".into(),
         Schema::TimestampMillis => "long, such as \"{millis}\"".into(),
         Schema::TimestampMicros => "long, such as \"{millis}000\"".into(),

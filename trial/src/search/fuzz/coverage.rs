@@ -117,6 +117,8 @@ struct CoverageReader {
     deleted: BTreeSet<TopicName>,
     /// Whether the audit phase has begun.
     audit: bool,
+    /// The times of faults count from here.
+    chaos_began: Instant,
 }
 
 impl Drop for CoverageReader {
@@ -131,7 +133,7 @@ impl Drop for CoverageReader {
         let mut moments: Vec<Moment> = self
             .reached
             .iter()
-            .map(|(feature, (at, event))| Moment { feature: *feature, at: *at, event: *event })
+            .map(|(feature, (at, event))| Moment { feature: *feature, at: Instant(at.0.saturating_sub(self.chaos_began.0)), event: *event })
             .collect();
         moments.sort_unstable_by_key(|moment| moment.feature);
         *self.seen.lock().unwrap_or_else(PoisonError::into_inner) =
@@ -154,6 +156,7 @@ impl Reader for CoverageReader {
 
     fn world(&mut self, at: Instant, event: &WorldEvent, _: &RunNames) {
         match event {
+            WorldEvent::PhaseBegan(Phase::Chaos) => self.chaos_began = at,
             WorldEvent::NodeStarted { node } => {
                 self.down.remove(node);
                 if node.role() == NodeRole::Broker {

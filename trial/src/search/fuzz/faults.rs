@@ -130,6 +130,7 @@ impl FaultTargets {
             controllers: scenario.topology.voter_count(),
             clients: (scenario.clients().into_iter())
                 .filter(|it| !matches!(scenario.workload[it.actor], Actor::HttpClient(_)))
+                .filter(|it| !scenario.workload[it.actor].is_job())
                 .map(|client| client.name)
                 .collect(),
             chaos: u64::try_from(scenario.phases.chaos.0.as_millis()).unwrap_or(u64::MAX),

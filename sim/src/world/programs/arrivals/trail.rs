@@ -156,7 +156,10 @@ impl<'a> Trail<'a> {
     fn consuming(&mut self, id: TopicPartition, own: Offset, appended: usize) {
         let (run, mut groups) = (self.run, BTreeSet::new());
         let name = run.scene.cluster.called(id).to_string();
-        let replaced = self.appends(id, own).find(|it| it.number > appended);
+        // A deposed leader may still append at this offset. That replaces nothing.
+        let epoch = |it: &JournalEntry| if let Event::Appended { epoch, .. } = it.event { Some(epoch) } else { None };
+        let first = self.appends(id, own).find(|it| it.number == appended).and_then(epoch);
+        let replaced = self.appends(id, own).find(|it| it.number > appended && epoch(it) >= first);
         let span = appended..replaced.map_or(usize::MAX, |it| it.number);
         let entries = run.journal.entries.iter().filter(|it| span.contains(&it.number) && it.node != VERIFY);
         for entry in entries.filter(|it| it.event.partition() == Some(id)) {
@@ -210,7 +213,8 @@ impl<'a> Trail<'a> {
             // A short id of the server is not recognised in records.
             return self.input.assigned_id.is_none().then_some("no Produce request shows its id");
         }
-        (!has(Label::Fetched) && programs.all(|it| it.share_subscriptions.is_empty()))
+        let has_offset = has(Label::Accepted) || has(Label::Produced);
+        (has_offset && !has(Label::Fetched) && programs.all(|it| it.share_subscriptions.is_empty()))
             .then_some("no program fetches it")
     }
 
