@@ -7,7 +7,6 @@ from datetime import datetime
 from pathlib import Path
 
 import pytest
-
 from feeding import ORDER_AVRO, ORDER_PROTO, REGISTRY, Shop, producer
 
 READ = "kcat -b kafka:9092 -C -t orders -e -q"

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-
 from registry.compare import BODIES, TEXT, avro, call, closed, json_schema, proto, record, reference, responses, typed
 
 ONE, TWO = BODIES["one"], BODIES["two"]

@@ -133,7 +133,11 @@ impl Drop for CoverageReader {
         let mut moments: Vec<Moment> = self
             .reached
             .iter()
-            .map(|(feature, (at, event))| Moment { feature: *feature, at: Instant(at.0.saturating_sub(self.chaos_began.0)), event: *event })
+            .map(|(feature, (at, event))| Moment {
+                feature: *feature,
+                at: Instant(at.0.saturating_sub(self.chaos_began.0)),
+                event: *event,
+            })
             .collect();
         moments.sort_unstable_by_key(|moment| moment.feature);
         *self.seen.lock().unwrap_or_else(PoisonError::into_inner) =

@@ -157,7 +157,8 @@ impl<'a> Trail<'a> {
         let (run, mut groups) = (self.run, BTreeSet::new());
         let name = run.scene.cluster.called(id).to_string();
         // A deposed leader may still append at this offset. That replaces nothing.
-        let epoch = |it: &JournalEntry| if let Event::Appended { epoch, .. } = it.event { Some(epoch) } else { None };
+        let epoch =
+            |it: &JournalEntry| if let Event::Appended { epoch, .. } = it.event { Some(epoch) } else { None };
         let first = self.appends(id, own).find(|it| it.number == appended).and_then(epoch);
         let replaced = self.appends(id, own).find(|it| it.number > appended && epoch(it) >= first);
         let span = appended..replaced.map_or(usize::MAX, |it| it.number);
