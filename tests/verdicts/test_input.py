@@ -139,8 +139,10 @@ def test_ids_are_found_in_each_encoding(shop: Shop) -> None:
         PROTO,
     ]
     feeds = [producer(it, f"feed{nth}", records=3) for nth, it in enumerate(inputs)]
-    rules = [{"from": f"feed{nth}", "topic": "orders", "exactly_once": True} for nth in range(len(feeds))]
-    shop.scenario(*feeds, REGISTRY, verify={"arrives": rules})
-    assert "PASS" in shop.trial("run")
-    shop.scenario(*feeds[2:4], REGISTRY, verify={"arrives": [{**it, "id": "/id"} for it in rules[2:4]]})
+    rules = [{"from": f"feed{nth}", "topic": "copies", "exactly_once": True} for nth in range(len(feeds))]
+    shop.write({"copying.py": (Path(__file__).parent / "programs/copying.py").read_text()})
+    app = {"program": {"name": "app", "run": ["python", "copying.py"]}}
+    shop.scenario(*feeds, REGISTRY, app, verify={"arrives": rules})
+    assert shop.trial("run").count("all 3 ") == len(feeds)
+    shop.scenario(*feeds[2:4], REGISTRY, app, verify={"arrives": [{**it, "id": "/id"} for it in rules[2:4]]})
     assert "PASS" in shop.trial("run")
