@@ -79,6 +79,17 @@ def test_a_late_destination_and_slow_arrivals_are_no_loss(folder: Path) -> None:
     run(folder, [*shop(), copier], {"file": "copy", "within": "15s"}).expect("PASS", "all 7 accepted requests")
 
 
+def test_a_duplicate_after_the_quiet_time_fails(folder: Path) -> None:
+    repeater = shell("sleep 40; row=$(head -1 booked); echo $row >>booked; sleep 999")
+    run(folder, [*shop(), repeater], {**FILE, **STRICT, "within": "50s"}).expect("FAIL", "arrived more than once")
+
+
+def test_seeded_rows_are_not_invented(folder: Path) -> None:
+    entries = [{**it, "id": "/id"} for it in (FILE, LIST)]
+    run(folder, shop("seeds"), *entries).expect("PASS", "not checked: 5 rows")
+    run(folder, shop("seeds invents"), *entries).expect("FAIL", "2 ids arrived that were never sent")
+
+
 @pytest.mark.parametrize("header", ["Order", "Idempotency-Key"])
 def test_a_retry_without_an_idempotency_key_charges_twice(folder: Path, header: str) -> None:
     stub = {"http_stub": {"name": "payments", "fails": {"chance": 0.7, "when": "after"}}}

@@ -48,7 +48,7 @@ pub struct Arrives {
     /// Whether refused inputs may arrive, as in an audit log. Default: false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub allow_refused: bool,
-    /// How long to wait for a further arrival once the programs are idle. Default: `"60s"`.
+    /// How long to wait for a further arrival or a duplicate once the programs are idle. Default: `"60s"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub within: Option<Span>,
 }
@@ -106,6 +106,11 @@ impl Scenario {
     /// The entries of `verify.arrives`.
     pub fn arrives(&self) -> &[Arrives] {
         self.verify.as_ref().map_or(&[], |it| &it.arrives)
+    }
+
+    /// Whether a destination is also read before the load. With `id`, its seeded rows would count as never sent.
+    pub fn reads_before_load(&self) -> bool {
+        self.arrives().iter().any(|it| it.id.is_some())
     }
 
     /// The names of the clients whose inputs have ids.

@@ -87,12 +87,13 @@ impl Actor {
 impl Scenario {
     /// Whether load, faults and phases count from the moment at which all programs are ready.
     pub fn waits_for_stack(&self) -> bool {
-        self.workload.iter().any(|actor| match actor {
-            Actor::Program(it) => {
-                it.ready.is_some() || !it.after.is_empty() || it.job || it.restart.is_some()
-            }
-            Actor::HttpClient(_) => true,
-            _ => false,
-        })
+        self.reads_before_load()
+            || self.workload.iter().any(|actor| match actor {
+                Actor::Program(it) => {
+                    it.ready.is_some() || !it.after.is_empty() || it.job || it.restart.is_some()
+                }
+                Actor::HttpClient(_) => true,
+                _ => false,
+            })
     }
 }

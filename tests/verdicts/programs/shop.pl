@@ -35,6 +35,7 @@ sub get {
     return $row ? (200, $row) : ($is{always_200} ? 200 : 404, qq({"unknown":$id}));
 }
 
+book(map { qq({"id":$_}) } 101 .. 105) if $is{seeds};
 socket my $server, AF_INET, SOCK_STREAM, 0 or die;
 bind $server, sockaddr_in(8000, INADDR_ANY) and listen $server, 5 or die;
 while (accept my $client, $server) {

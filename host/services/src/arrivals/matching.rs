@@ -23,6 +23,8 @@ pub struct Search<'a> {
     pub containing: Option<&'a str>,
     /// Whether the server assigns the ids.
     pub has_assigned_ids: bool,
+    /// The ids that were at the pointer before the load.
+    pub seeded: &'a BTreeSet<String>,
 }
 
 /// Which input is in which row. Numbers are indexes of `rows`.
@@ -64,7 +66,9 @@ impl<'a> Search<'a> {
             if found.is_empty() {
                 match ids.iter().find(|id| !row.is_guessed && senders.contains(&sender(**id))) {
                     Some(id) => result.unsent.push((nth, id.to_string())),
-                    None if self.pointer.is_some() => result.unsent.push((nth, text)),
+                    None if self.pointer.is_some() && !self.seeded.contains(&text) => {
+                        result.unsent.push((nth, text))
+                    }
                     None => result.anonymous += 1,
                 }
             }
@@ -93,6 +97,11 @@ impl Comparison<'_> {
     pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = (&SentInput, &[usize])> {
         let all = self.search.inputs.iter().zip(self.arrivals.iter().map(Vec::as_slice));
         all.filter(move |it| it.0.outcome == outcome)
+    }
+
+    /// The ids that no client has sent.
+    pub fn unsent_ids(self) -> BTreeSet<String> {
+        self.unsent.into_iter().map(|it| it.1).collect()
     }
 
     /// The accepted inputs that are in no row.

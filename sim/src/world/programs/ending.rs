@@ -83,7 +83,8 @@ impl World {
         match step {
             Step::Waiting if self.begins_to_verify(&mut programs) => {
                 let ending = &mut programs.ending;
-                starts_verify = verify.is_some() && !ending.has_failed_early;
+                starts_verify =
+                    verify.is_some() && !ending.has_failed_early && !ending.scenario.reads_before_load();
                 ending.step = Step::Reading;
                 // Without `arrives`, the step lasts no time.
                 if ending.scenario.arrives().is_empty() {
@@ -114,6 +115,22 @@ impl World {
         if starts_verify {
             self.apply(Control::Start(VERIFY));
         }
+    }
+
+    /// Starts the machine of `verify` with the stack, if `arrives` needs it before the load.
+    pub(super) fn start_early_reader(&mut self) {
+        let reads = self.programs.as_ref().is_some_and(|it| it.ending.scenario.reads_before_load());
+        if reads && self.slots[self.index_of(VERIFY)].life != Life::Up {
+            self.apply(Control::Start(VERIFY));
+        }
+    }
+
+    /// Returns whether `arrives` knows what its destinations hold before the load.
+    pub(super) fn read_seeded_rows(&mut self, programs: &mut Programs) -> bool {
+        let mut arrivals = programs.ending.arrivals.take();
+        let is_known = arrivals.as_mut().is_none_or(|it| it.read_seeded_rows(self, programs));
+        programs.ending.arrivals = arrivals;
+        is_known
     }
 
     /// Goes on with `arrives`. After that, starts the command of `verify`, unless that starts with its machine.

@@ -33,8 +33,9 @@ fn is_hopeless(guest: &Guest, it: &Readiness) -> bool {
 impl World {
     /// Called at steady intervals, from the moment at which the cluster runs until the stack is ready.
     pub(in crate::world) fn look_at_stack(&mut self) {
+        self.start_early_reader();
         let Some(mut programs) = self.programs.take() else { return };
-        let is_ready = self.advance_stack(&mut programs);
+        let is_ready = self.advance_stack(&mut programs) && self.read_seeded_rows(&mut programs);
         if is_ready {
             self.end_startup(&mut programs);
         }

@@ -25,7 +25,10 @@ use self::{
     verdict::{Content, Examination},
 };
 use super::Programs;
-use crate::{scenario::Scenario, world::World};
+use crate::{
+    scenario::{Scenario, arrival::Arrives},
+    world::World,
+};
 
 /// The default of `within`.
 const WITHIN: Duration = Duration::from_secs(60);
@@ -44,6 +47,8 @@ pub struct Arrivals {
     round: Option<Round>,
     /// For each destination, the fewest inputs that it has lacked, and since when.
     fewest: Vec<(usize, Instant)>,
+    /// The ids that each destination held before the load. `None` until that is known.
+    seeded: Option<Vec<BTreeSet<String>>>,
 }
 
 /// One look at all destinations.
@@ -65,7 +70,18 @@ impl Arrivals {
             pause: PAUSES[0],
             round: None,
             fewest: Vec::new(),
+            seeded: (!scenario.reads_before_load()).then(Vec::new),
         })
+    }
+
+    /// Goes on with the look before the load. Returns whether it is over.
+    pub fn read_seeded_rows(&mut self, world: &mut World, programs: &mut Programs) -> bool {
+        if self.seeded.is_none()
+            && let Some(seen) = self.read(world, programs)
+        {
+            self.seeded = Some(examine(world, &Arc::new(seen), |it| it.unsent_ids()).unwrap_or_default());
+        }
+        self.seeded.is_some()
     }
 
     /// Goes on. Returns whether the verdict is made.
@@ -80,7 +96,8 @@ impl Arrivals {
         let longest = self.scenario.arrives().iter().map(|it| it.within.map_or(WITHIN, |it| it.0)).max();
         let latest = began + longest.unwrap_or_default() + OVERTIME;
         if let Some(end) = ends.iter().max().filter(|end| now < latest.min(**end)) {
-            self.next_round = (now + self.pause).min(*end);
+            let is_complete = missing.iter().all(|it| *it == 0);
+            self.next_round = if is_complete { *end } else { (now + self.pause).min(*end) };
             self.pause = (self.pause * 2).min(PAUSES[1]);
             return false;
         }
@@ -95,9 +112,13 @@ impl Arrivals {
     fn read(&mut self, world: &mut World, programs: &mut Programs) -> Option<(Facts, Vec<Content>)> {
         if self.round.is_none() && world.now >= self.next_round {
             let inputs = world.sent_inputs(programs, &self.scenario, self.seed);
+            let reading = |it: &Arrives| match self.seeded.is_none() && it.id.is_none() {
+                true => Reading::of(&Arrives::default(), &[]),
+                false => Reading::of(it, inputs.of(it).1),
+            };
             self.round = Some(Round {
                 due: inputs.all().filter(|it| it.outcome == Outcome::Accepted).map(|it| it.id).collect(),
-                readings: self.scenario.arrives().iter().map(|it| Reading::of(it, inputs.of(it).1)).collect(),
+                readings: self.scenario.arrives().iter().map(reading).collect(),
             });
         }
         let is_complete = |round: &mut Round| round.readings.iter_mut().all(|it| it.advance(world, programs));
@@ -105,7 +126,11 @@ impl Arrivals {
         let mut facts = world.facts(programs, &self.scenario, self.seed);
         let accepted = facts.inputs.0.values_mut().flatten().filter(|it| it.outcome == Outcome::Accepted);
         accepted.filter(|it| !due.contains(&it.id)).for_each(|it| it.outcome = Outcome::Open);
-        Some((facts, readings.into_iter().map(|it| it.content).collect()))
+        let mut contents: Vec<Content> = readings.into_iter().map(|it| it.content).collect();
+        for (content, seeded) in contents.iter_mut().zip(self.seeded.iter().flatten()) {
+            content.seeded.clone_from(seeded);
+        }
+        Some((facts, contents))
     }
 
     /// Until when each destination is read again. A duplicate may follow a late arrival, so that is not the end.
@@ -120,8 +145,8 @@ impl Arrivals {
                 *fewest = (missing, now);
             }
             match missing {
-                0 if fewest.1 == Instant::ZERO => now,
-                0 => fewest.1 + self.quiet,
+                0 if !entry.exactly_once && fewest.1 == Instant::ZERO => now,
+                0 if !entry.exactly_once => fewest.1 + self.quiet,
                 _ => fewest.1.max(self.began.unwrap_or(now)) + entry.within.map_or(WITHIN, |it| it.0),
             }
         });

@@ -1,6 +1,6 @@
 //! Judges what the destinations hold, and words the violations.
 
-use std::cell::OnceCell;
+use std::{cell::OnceCell, collections::BTreeSet};
 
 use trial_model::{printable::printable, time::Instant, units::NodeId};
 use trial_services::{
@@ -46,6 +46,8 @@ pub struct Content {
     pub doubt: Option<String>,
     /// Whether a response about one id was no list.
     pub hides_duplicates: bool,
+    /// The ids that it held before the load.
+    pub seeded: BTreeSet<String>,
 }
 
 pub struct Examination<'a> {
@@ -70,7 +72,8 @@ impl ArrivalCheck<'_> {
     fn compare(&self) -> Comparison<'_> {
         let (pointer, containing) = (self.entry.id.as_deref(), self.entry.containing.as_deref());
         let has_assigned_ids = matches!(self.sender, Actor::HttpClient(it) if it.id_from.is_some());
-        Search { inputs: self.inputs, others: &self.others, pointer, containing, has_assigned_ids }
+        let seeded = &self.content.seeded;
+        Search { inputs: self.inputs, others: &self.others, pointer, containing, has_assigned_ids, seeded }
             .compare(&self.content.rows)
     }
 
@@ -91,7 +94,7 @@ impl<'a> Examination<'a> {
         let mut it = Examination { scene, journal, facts, checks: Vec::new(), records: OnceCell::new() };
         for (entry, content) in facts.scenario.arrives().iter().zip(read) {
             let (destination, (name, inputs)) = (entry.destination()?, facts.inputs.of(entry));
-            let content = match destination {
+            let held = match destination {
                 Destination::Topic(topic) => it.topic(topic),
                 Destination::Stub(stub) => {
                     let calls = facts.calls.iter().filter(|call| it.name(call.stub) == stub);
@@ -99,6 +102,7 @@ impl<'a> Examination<'a> {
                 }
                 _ => content.clone(),
             };
+            let content = Content { seeded: content.seeded.clone(), ..held };
             let sender = facts.scenario.workload.iter().find(|it| it.name() == name)?;
             let others =
                 facts.inputs.0.iter().filter(|it| it.0 != name).flat_map(|it| it.1.clone()).collect();
@@ -126,9 +130,14 @@ impl<'a> Examination<'a> {
                 .map(|it| it.row)
                 .collect(),
             error,
-            hides_duplicates: false,
             doubt: records.has_gaps.then(|| format!("topic {topic} {doubt}")),
+            ..Content::default()
         }
+    }
+
+    /// The ids in each destination that no client has sent.
+    pub fn unsent_ids(&self) -> Vec<BTreeSet<String>> {
+        self.checks.iter().map(|it| it.compare().unsent_ids()).collect()
     }
 
     /// How many accepted inputs each destination lacks. `usize::MAX` if it cannot be read.
@@ -210,7 +219,7 @@ impl<'a> Examination<'a> {
             breach.evidence.into_iter().fold(violation, |it, text| it.line(Label::Holds, text));
         let Some(input) = breach.first.map(|id| self.input(id)) else {
             let advice =
-                "if these rows are older than the load, leave them out by the query or by `containing`";
+                "if the stack makes these rows by itself, leave them out by the query or by `containing`";
             return violation.line(Label::Try, advice.into());
         };
         let trail = Trail::of(self, &input);
