@@ -11,7 +11,7 @@ use trial_model::{
     event::EventKind,
     museum::Bug,
     printable::printable,
-    protocol::{ApiKey, NamedPartition, api::Party},
+    protocol::{ApiKey, ErrorCode, NamedPartition, api::Party},
     security::{Mechanism, Operation, SecurityProtocol},
     units::{NodeId, NodeRole},
 };
@@ -156,6 +156,12 @@ pub enum Selector {
     ZooKeeperFollower,
     /// `group:billing`, `app:shop`, `zone:a`: all nodes of a set that the scenario fixes.
     Set(SetKind, String),
+    /// `txn-coordinator:pay-1`: the coordinator of a transactional id.
+    TransactionCoordinator(String),
+    /// `coordinator-of:app`: the coordinator of the group that a program named last.
+    CoordinatorOf(String),
+    /// `txn-coordinator-of:app`: the coordinator of the transactional id that a program named last.
+    TransactionCoordinatorOf(String),
 }
 
 impl Selector {
@@ -174,6 +180,9 @@ impl Selector {
         ("zookeeper:leader", "the leader of ZooKeeper"),
         ("zookeeper:follower", "another server of ZooKeeper, chosen at random"),
         ("coordinator:GROUP", "the coordinator of a consumer group"),
+        ("txn-coordinator:ID", "the coordinator of a transactional id"),
+        ("coordinator-of:shop", "the coordinator of the group that a program named last"),
+        ("txn-coordinator-of:shop", "the coordinator of the transactional id that a program named last"),
         (
             "any:broker",
             "one broker, chosen at random; also any:controller, any:zookeeper, any:client, any:server, any:node",
@@ -248,6 +257,11 @@ impl FromStr for Selector {
                 "followers" => Ok(Selector::Followers(tail.parse()?)),
                 "isr" => Ok(Selector::Isr(tail.parse()?)),
                 "coordinator" if !tail.is_empty() => Ok(Selector::Coordinator(tail.into())),
+                "txn-coordinator" if !tail.is_empty() => Ok(Selector::TransactionCoordinator(tail.into())),
+                "coordinator-of" if !tail.is_empty() => Ok(Selector::CoordinatorOf(tail.into())),
+                "txn-coordinator-of" if !tail.is_empty() => {
+                    Ok(Selector::TransactionCoordinatorOf(tail.into()))
+                }
                 "victim" if !tail.is_empty() => Ok(Selector::Victim(tail.into())),
                 "rack" if !tail.is_empty() => Ok(Selector::Rack(tail.into())),
                 "zone" if !tail.is_empty() => Ok(Selector::Set(SetKind::Zone, tail.into())),
@@ -329,6 +343,9 @@ impl fmt::Display for Selector {
             Selector::Followers(p) => write!(f, "followers:{p}"),
             Selector::Isr(p) => write!(f, "isr:{p}"),
             Selector::Coordinator(group) => write!(f, "coordinator:{group}"),
+            Selector::TransactionCoordinator(id) => write!(f, "txn-coordinator:{id}"),
+            Selector::CoordinatorOf(name) => write!(f, "coordinator-of:{name}"),
+            Selector::TransactionCoordinatorOf(name) => write!(f, "txn-coordinator-of:{name}"),
             Selector::ActiveController => f.write_str("controller:active"),
             Selector::StandbyController => f.write_str("controller:standby"),
             Selector::Any(group) => write!(f, "any:{}", names(group).0),
@@ -485,6 +502,17 @@ in_a_list!(TriggerKind, "event", TriggerKind::all(), |kind: &TriggerKind| kind.n
 pub struct Api(pub ApiKey);
 
 in_a_list!(Api, "request", ApiKey::ALL.iter().copied().map(Api), |api: &Api| api.0.name());
+
+/// An error code by its name in Kafka's protocol: `NOT_COORDINATOR`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ErrorName(pub ErrorCode);
+
+in_a_list!(
+    ErrorName,
+    "error",
+    (-1..i16::MAX).filter_map(ErrorCode::from_code).map(ErrorName),
+    |it: &ErrorName| it.0.name()
+);
 
 in_a_list!(Preset, "preset", Preset::all(), |preset: &Preset| preset.name());
 

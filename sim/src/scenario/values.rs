@@ -13,7 +13,8 @@ use trial_model::time::{billionths, parse_duration};
 pub use trial_model::units::Ratio;
 
 pub use super::names::{
-    Api, BugName, CheckName, ExcuseName, NodeKind, PartitionName, Selector, Setting, TriggerKind, WorldKind,
+    Api, BugName, CheckName, ErrorName, ExcuseName, NodeKind, PartitionName, Selector, Setting, TriggerKind,
+    WorldKind,
 };
 
 /// Implements serde and JSON Schema for a value that is written as a string. `FromStr` reads it, `Display` writes it.

@@ -238,7 +238,10 @@ impl Places<'_> {
                 let truth = known.and_then(|known| known.truth.as_ref());
                 truth.map_or_else(Vec::new, |truth| truth.isr.iter().collect())
             }
-            Selector::Coordinator(group) => self.coordinator(&group).into_iter().collect(),
+            Selector::Coordinator(group) => self.coordinator(OFFSETS_TOPIC, &group).into_iter().collect(),
+            Selector::TransactionCoordinator(id) => {
+                self.coordinator(trial_model::transaction::TRANSACTIONS_TOPIC, &id).into_iter().collect()
+            }
             Selector::ActiveController => self.active_controllers(),
             Selector::ZooKeeperLeader => self.voters(true),
             Selector::StandbyController | Selector::ZooKeeperFollower => self.voters(false),
@@ -252,7 +255,10 @@ impl Places<'_> {
                 let topology = &self.scenario.topology;
                 self.in_racks(&of.into_iter().filter_map(|node| topology.rack_of(node)).collect::<Vec<_>>())
             }
-            Selector::Victim(_) | Selector::Rest => {
+            Selector::Victim(_)
+            | Selector::Rest
+            | Selector::CoordinatorOf(_)
+            | Selector::TransactionCoordinatorOf(_) => {
                 return Err(format!("`{text}` has a meaning only within a fault"));
             }
             Selector::Broker(_) | Selector::Controller(_) | Selector::ZooKeeper(_) | Selector::Client(_) => {
@@ -312,10 +318,10 @@ impl Places<'_> {
         all.into_iter().collect()
     }
 
-    fn coordinator(&self, group: &str) -> Option<NodeId> {
-        let topic = self.names.topic_named(OFFSETS_TOPIC)?;
+    fn coordinator(&self, topic: &str, key: &str) -> Option<NodeId> {
+        let topic = self.names.topic_named(topic)?;
         let count = self.cluster.partitions.iter().filter(|partition| partition.id.topic == topic).count();
-        let at = partition_of(&group.into(), u32::try_from(count).ok().filter(|count| *count > 0)?);
+        let at = partition_of(&key.into(), u32::try_from(count).ok().filter(|count| *count > 0)?);
         self.leader(TopicPartition::new(topic, at))
     }
 

@@ -4,10 +4,14 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::ApiKey,
+};
 
 use super::Action;
 use crate::scenario::{
-    names::{PartitionName, Selector, TriggerKind},
+    names::{Api, ErrorName, PartitionName, Selector, TriggerKind},
     values::Span,
 };
 
@@ -103,6 +107,16 @@ pub struct EventPattern {
     /// Only events at this node, such as `"broker-1"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<Selector>,
+    /// Only a `program.request` or `program.response` of this API, such as `"OFFSET_COMMIT"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub api: Option<Api>,
+    /// Only a `program.response` with this error, such as `"NOT_COORDINATOR"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<ErrorName>,
+    /// Only events that contain this text: in the line of `program.print`, the file of `program.write` and
+    /// `program.sync`, the message of `program.assert`, or the request of `http.request`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
     /// Only the n-th matching event; the first is 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nth: Option<u32>,
@@ -112,11 +126,69 @@ pub struct EventPattern {
     /// Counts events only after the fault with this id has begun.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
+    /// Counts events only from this time of the run on, such as `"2s"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<Span>,
 }
 
 impl EventPattern {
+    /// The kinds of events that have a `text`.
+    pub const WITH_TEXT: [EventKind; 5] = [
+        EventKind::ProgramPrinted,
+        EventKind::ProgramWrote,
+        EventKind::ProgramSynced,
+        EventKind::ProgramAsserted,
+        EventKind::HttpRequest,
+    ];
+
     /// Every event of this kind.
     pub fn of(kind: impl Into<TriggerKind>) -> EventPattern {
-        EventPattern { kind: kind.into(), partition: None, node: None, nth: None, every: None, after: None }
+        EventPattern {
+            kind: kind.into(),
+            partition: None,
+            node: None,
+            api: None,
+            error: None,
+            text: None,
+            nth: None,
+            every: None,
+            after: None,
+            from: None,
+        }
+    }
+
+    /// Every request of this API that a program sends.
+    pub fn request(api: ApiKey) -> EventPattern {
+        EventPattern { api: Some(Api(api)), ..EventPattern::of(EventKind::ProgramRequest) }
+    }
+
+    /// Every response of this API that a program gets.
+    pub fn response(api: ApiKey) -> EventPattern {
+        EventPattern { api: Some(Api(api)), ..EventPattern::of(EventKind::ProgramResponse) }
+    }
+
+    /// Whether an event of its kind has its `partition`, `api`, `error` and `text`. `is_about` says whether the event
+    /// as a whole is about a partition.
+    pub(crate) fn fits(&self, event: &Event, is_about: impl Fn(&PartitionName) -> bool) -> bool {
+        match event {
+            Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it } => {
+                let wanted = self.partition.as_ref().map(PartitionName::named);
+                let parts =
+                    || it.partitions.iter().filter(|part| wanted.as_ref().is_none_or(|it| *it == part.0));
+                let has =
+                    |error| it.fields.error == Some(error) || parts().any(|part| part.1.error == Some(error));
+                self.api.is_none_or(|api| api.0 == it.api)
+                    && (wanted.is_none() || parts().next().is_some())
+                    && self.error.is_none_or(|error| has(error.0))
+            }
+            Event::ProgramPrinted { line: text }
+            | Event::ProgramWrote { file: text }
+            | Event::ProgramSynced { file: text }
+            | Event::ProgramAsserted { message: text, .. }
+            | Event::HttpRequest { request: text, .. } => {
+                self.partition.is_none() && self.text.as_deref().is_none_or(|it| text.contains(it))
+            }
+            _ => self.partition.as_ref().is_none_or(is_about),
+        }
     }
 }

@@ -9,7 +9,7 @@ use trial_model::{
     event::Event,
     rng::Rng,
     time::Instant,
-    units::{NodeId, NodeRole, NodeSet, TopicPartition},
+    units::{NodeId, NodeRole, NodeSet},
 };
 
 use super::{
@@ -73,6 +73,8 @@ struct PlannedFault {
 enum Due {
     /// Begins the fault with this index.
     Begin(usize),
+    /// Lets the fault with this index count events.
+    Arm(usize),
     /// Ends the active fault with this number.
     End(u64),
     /// Restarts the next node of a roll, whose description has this index.
@@ -129,6 +131,9 @@ impl Plan {
                 Some(Trigger::At(time)) => {
                     let begins = Instant::ZERO + time + when.delay();
                     plan.schedule(begins, Due::Begin(at));
+                }
+                Some(Trigger::Event(&EventPattern { from: Some(from), .. })) => {
+                    plan.schedule(Instant::ZERO + from.0, Due::Arm(at));
                 }
                 Some(Trigger::Event(pattern)) if pattern.after.is_none() => plan.triggers.arm(at, pattern),
                 Some(Trigger::Event(EventPattern { after: Some(id), .. })) => {
@@ -198,6 +203,11 @@ impl Plan {
             let Some((_, due)) = self.agenda.pop_first() else { return };
             match due {
                 Due::Begin(fault) => self.begin(fault, now, view, names, out),
+                Due::Arm(fault) => {
+                    if let Some(pattern) = &self.faults[fault].fault.when.event {
+                        self.triggers.arm(fault, pattern);
+                    }
+                }
                 Due::End(number) => self.end(number, now, out),
                 Due::Turn(mut turns, record) => {
                     let taken = turns.take(view, |node| self.returning.contains_key(&node));
@@ -372,7 +382,7 @@ impl Plan {
         for event in events {
             let kind = TriggerKind::Node(event.kind());
             if self.triggers.awaits(kind) {
-                self.seen(now, kind, node, event.partition(), view, names);
+                self.seen(now, kind, node, Some(event), view, names);
             }
         }
     }
@@ -396,20 +406,23 @@ impl Plan {
         now: Instant,
         kind: TriggerKind,
         node: NodeId,
-        partition: Option<TopicPartition>,
+        event: Option<&Event>,
         view: &ClusterView,
         names: &RunNames,
     ) {
         let (faults, racks, victims) = (&mut self.faults, &self.racks, &self.victims);
         let is_about = |wanted: &PartitionName| {
-            partition.is_some_and(|p| names.partition_named(&wanted.to_string()) == Some(p))
+            event
+                .and_then(Event::partition)
+                .is_some_and(|p| names.partition_named(&wanted.to_string()) == Some(p))
         };
         let is_at = |wanted: &Selector, fault: usize| {
             let rng = &mut faults[fault].rng;
             resolve(wanted, &mut SelectorContext { view, names, racks, sets: &self.sets, victims, rng }, &[])
                 .contains(&node)
         };
-        for at in self.triggers.count(kind, is_about, is_at) {
+        let fits = |it: &EventPattern| event.map_or(it.partition.is_none(), |event| it.fits(event, is_about));
+        for at in self.triggers.count(kind, fits, is_at) {
             let PlannedFault { fault, fired, .. } = &self.faults[at];
             if *fired >= fault.times.unwrap_or(1) {
                 self.triggers.disarm(at);

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use trial_model::{
     group::{OFFSETS_TOPIC, partition_of},
     rng::Rng,
+    transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, NodeRole, TopicPartition},
 };
 
 use super::view::ClusterView;
 use crate::{
     scenario::{
-        node_sets::NodeSets,
+        node_sets::{NodeSets, SetKind},
         values::{NodeKind, PartitionName, Selector},
     },
     trace::names::RunNames,
@@ -61,7 +62,18 @@ pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[
         Selector::Isr(partition) => {
             state(partition, context).map_or(Vec::new(), |state| state.isr.iter().collect())
         }
-        Selector::Coordinator(group) => coordinator(group, context).into_iter().collect(),
+        Selector::Coordinator(group) => coordinator(OFFSETS_TOPIC, group, context).into_iter().collect(),
+        Selector::TransactionCoordinator(id) => {
+            coordinator(TRANSACTIONS_TOPIC, id, context).into_iter().collect()
+        }
+        Selector::CoordinatorOf(name) => {
+            let group = of_program(name, &view.groups, context);
+            group.and_then(|it| coordinator(OFFSETS_TOPIC, it.as_str(), context)).into_iter().collect()
+        }
+        Selector::TransactionCoordinatorOf(name) => {
+            let id = of_program(name, &view.transactional_ids, context);
+            id.and_then(|it| coordinator(TRANSACTIONS_TOPIC, it.as_str(), context)).into_iter().collect()
+        }
         Selector::ActiveController => view.controller().into_iter().collect(),
         Selector::StandbyController | Selector::ZooKeeperFollower => {
             let active = view.leading_voter();
@@ -89,11 +101,21 @@ fn in_racks(context: &SelectorContext<'_>, is_meant: impl Fn(&String) -> bool) -
     context.racks.iter().filter(|(_, rack)| is_meant(rack)).map(|(node, _)| *node).collect()
 }
 
-/// The coordinator of a group: the leader of the group's partition of `__consumer_offsets`.
-fn coordinator(group: &str, context: &SelectorContext<'_>) -> Option<NodeId> {
-    let topic = context.names.topic_named(OFFSETS_TOPIC)?;
+/// The entry of an instance, or of the first instance of a program that has one.
+fn of_program<'a, T>(
+    name: &str,
+    all: &'a BTreeMap<NodeId, T>,
+    context: &SelectorContext<'_>,
+) -> Option<&'a T> {
+    let instances = context.sets.get(&(SetKind::App, name.to_owned())).into_iter().flatten().copied();
+    context.names.node_named(name).into_iter().chain(instances).find_map(|node| all.get(&node))
+}
+
+/// The coordinator of a group or a transactional id: the leader of its partition of an internal topic.
+fn coordinator(topic: &str, key: &str, context: &SelectorContext<'_>) -> Option<NodeId> {
+    let topic = context.names.topic_named(topic)?;
     let partitions = context.view.partitions().filter(|(partition, _)| partition.topic == topic).count();
-    let at = partition_of(&group.into(), u32::try_from(partitions).ok()?);
+    let at = partition_of(&key.into(), u32::try_from(partitions).ok()?);
     context.view.partition(TopicPartition::new(topic, at))?.leader
 }
 

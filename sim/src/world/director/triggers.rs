@@ -1,13 +1,13 @@
 //! Counts the events that faults wait for.
 //!
-//! Faults that wait for the same kind of event, at the same node and partition, share a counter. So the cost of an event
+//! Faults that wait for the same kind of event, with the same node and content, share a counter. So the cost of an event
 //! does not grow with the number of faults.
 
 use std::collections::BTreeMap;
 
 use crate::scenario::{
     file::EventPattern,
-    values::{PartitionName, Selector, TriggerKind},
+    values::{Selector, TriggerKind},
 };
 
 /// All counters of a run. Faults are named by their index in the plan.
@@ -22,9 +22,7 @@ pub struct Triggers {
 
 /// Counts the events that match one pattern.
 struct Counter {
-    kind: TriggerKind,
-    partition: Option<PartitionName>,
-    node: Option<Selector>,
+    pattern: EventPattern,
     seen: u64,
     /// The faults that start at a count, and after how many events each of them starts again.
     due: BTreeMap<u64, Vec<(usize, Option<u64>)>>,
@@ -45,15 +43,15 @@ impl Triggers {
     }
 
     fn counter_of(&mut self, pattern: &EventPattern) -> usize {
-        let EventPattern { kind, partition, node, .. } = pattern;
+        let pattern = EventPattern { nth: None, every: None, after: None, from: None, ..pattern.clone() };
         // A selector that draws a node draws another one for each fault.
-        let draws =
-            matches!(node, Some(Selector::Any(_) | Selector::Follower(_) | Selector::StandbyController));
-        let same = |it: &Counter| it.kind == *kind && it.partition == *partition && it.node == *node;
-        let shared = self.counters.iter().position(same).filter(|_| !draws);
+        let draws = matches!(
+            pattern.node,
+            Some(Selector::Any(_) | Selector::Follower(_) | Selector::StandbyController)
+        );
+        let shared = self.counters.iter().position(|it| it.pattern == pattern).filter(|_| !draws);
         shared.unwrap_or_else(|| {
-            let (partition, node) = (partition.clone(), node.clone());
-            self.counters.push(Counter { kind: *kind, partition, node, seen: 0, due: BTreeMap::new() });
+            self.counters.push(Counter { pattern, seen: 0, due: BTreeMap::new() });
             self.counters.len() - 1
         })
     }
@@ -92,23 +90,22 @@ impl Triggers {
         self.awaited.is_empty()
     }
 
-    /// Counts an event, and returns the faults that it starts, in order. `is_about` says whether the event is about a
-    /// partition. `is_at` says whether a selector means the event's node; it may draw random numbers of the given fault.
+    /// Counts an event, and returns the faults that it starts, in order. `fits` says whether it has the content of a
+    /// pattern. `is_at` says whether a selector means the event's node; it may draw random numbers of the given fault.
     pub fn count(
         &mut self,
         kind: TriggerKind,
-        is_about: impl Fn(&PartitionName) -> bool,
+        fits: impl Fn(&EventPattern) -> bool,
         mut is_at: impl FnMut(&Selector, usize) -> bool,
     ) -> Vec<usize> {
         let mut started = Vec::new();
         for (at, counter) in self.counters.iter_mut().enumerate() {
-            let Some((_, first)) = counter.due.first_key_value().filter(|_| counter.kind == kind) else {
+            let Some((_, first)) = counter.due.first_key_value().filter(|_| counter.pattern.kind == kind)
+            else {
                 continue;
             };
             let fault = first[0].0;
-            if counter.partition.as_ref().is_none_or(&is_about)
-                && counter.node.as_ref().is_none_or(|node| is_at(node, fault))
-            {
+            if fits(&counter.pattern) && counter.pattern.node.as_ref().is_none_or(|node| is_at(node, fault)) {
                 counter.seen += 1;
                 let due = counter.due.remove(&counter.seen).into_iter().flatten();
                 started.extend(due.map(|(fault, again)| (fault, at, again)));
@@ -130,8 +127,8 @@ impl Triggers {
     fn update_awaited(&mut self) {
         self.awaited.clear();
         for counter in self.counters.iter().filter(|counter| !counter.due.is_empty()) {
-            if !self.awaited.contains(&counter.kind) {
-                self.awaited.push(counter.kind);
+            if !self.awaited.contains(&counter.pattern.kind) {
+                self.awaited.push(counter.pattern.kind);
             }
         }
     }
@@ -155,7 +152,7 @@ mod tests {
     /// Counts acknowledgements in a partition, and returns which faults each of them starts.
     fn acks(triggers: &mut Triggers, partition: u32, count: usize) -> Vec<Vec<usize>> {
         let kind = pattern(json!({})).kind;
-        let about = |wanted: &PartitionName| wanted.partition == partition;
+        let about = |it: &EventPattern| it.partition.as_ref().is_none_or(|it| it.partition == partition);
         (0..count).map(|_| triggers.count(kind, about, |_, _| false)).collect()
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use trial_model::{
     event::{Event, PartitionState, ZooKeeperRole},
-    units::{LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition},
+    units::{GroupId, LeaderEpoch, NodeId, NodeRole, NodeSet, Offset, TopicPartition, TransactionalId},
 };
 
 /// The cluster according to the committed metadata and the controllers' events.
@@ -17,6 +17,10 @@ pub struct ClusterView {
     zookeeper_leader: Option<(u32, NodeId)>,
     alive: NodeSet,
     all: Vec<NodeId>,
+    /// The group that each program named last.
+    pub(super) groups: BTreeMap<NodeId, GroupId>,
+    /// The transactional id that each program named last.
+    pub(super) transactional_ids: BTreeMap<NodeId, TransactionalId>,
     /// A node of another cluster that reaches into this one. `all:` and `any:` do not mean it.
     pub(super) visitor: Option<NodeId>,
 }
@@ -48,6 +52,10 @@ impl ClusterView {
             }
             Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Leading, epoch, .. } => {
                 self.zookeeper_leader = self.zookeeper_leader.max(Some((*epoch, node)));
+            }
+            Event::ProgramRequest { request } => {
+                self.groups.extend(request.fields.group.clone().map(|it| (node, it)));
+                self.transactional_ids.extend(request.fields.transactional_id.clone().map(|it| (node, it)));
             }
             _ => {}
         }

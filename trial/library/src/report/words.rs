@@ -161,6 +161,9 @@ fn pattern(event: &EventPattern) -> String {
         (None, Some(every)) if every > 1 => format!("every {} {}", ordinal(every), event.kind),
         _ => event.kind.to_string(),
     };
+    text.extend(event.api.map(|api| format!(" {api}")));
+    text.extend(event.error.map(|error| format!(" with {error}")));
+    text.extend(event.text.as_ref().map(|part| format!(" with \"{}\"", printable(part))));
     if let Some(partition) = &event.partition {
         text.push_str(&format!(" {partition}"));
     }
@@ -168,6 +171,7 @@ fn pattern(event: &EventPattern) -> String {
         // `coordinator:GROUP` names a group.
         text.push_str(&format!(" of {}", printable(&node.to_string())));
     }
+    text.extend(event.from.map(|from| format!(" (from {from} on)")));
     if let Some(after) = &event.after {
         text.push_str(&format!(" (after {after})"));
     }

@@ -104,7 +104,9 @@ fn why_not(fault: &Fault, clients: bool) -> Option<String> {
     let mut copy = fault.clone();
     for selector in selectors(&mut copy) {
         match selector {
-            Selector::Client(name) => {
+            Selector::Client(name)
+            | Selector::CoordinatorOf(name)
+            | Selector::TransactionCoordinatorOf(name) => {
                 return Some(format!("there is no client `{name}`, because real clients have no names"));
             }
             Selector::Set(..) => {

@@ -41,8 +41,15 @@ fn forget_clients(before: &Scenario, candidate: &mut Scenario) {
     let gone: Vec<String> =
         before.clients().into_iter().map(|client| client.name).filter(|name| !there.contains(name)).collect();
     let groups = mend::drop_groups(candidate);
+    // Only a run shows the groups of programs.
+    let programs: Vec<String> = candidate.programs().map(|it| it.name.clone()).collect();
     mend::rename_nodes(candidate, |selector| match selector {
-        Selector::Coordinator(group) if !groups.contains(group) => None,
+        Selector::Coordinator(group) if !groups.contains(group) && programs.is_empty() => None,
+        Selector::CoordinatorOf(name) | Selector::TransactionCoordinatorOf(name)
+            if !there.contains(name) && !programs.contains(name) =>
+        {
+            None
+        }
         // If only one of several processes is left, `p-1` is now called `p`.
         Selector::Client(name) if gone.contains(name) => {
             let only = name.strip_suffix("-1").filter(|only| there.iter().any(|name| name == only));

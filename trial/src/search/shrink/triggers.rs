@@ -78,12 +78,10 @@ fn causes(observed: &[ObservedEvent], at: Instant, before: Option<&(Instant, Str
         let like = |other: &&&ObservedEvent| other.kind == it.kind && other.partition == it.partition;
         let nth = counted.iter().filter(like).filter(|other| other.at <= it.at).count() as u32;
         let event = EventPattern {
-            kind: it.kind,
             partition: it.partition.clone().filter(|partition| partition.topic != "__cluster_metadata"),
-            node: None,
             nth: (nth > 1).then_some(nth),
-            every: None,
             after: before.map(|(_, id)| id.clone()),
+            ..EventPattern::of(it.kind)
         };
         let delay = Some(Span(Duration::from_micros(back.as_micros() as u64))).filter(|it| !it.0.is_zero());
         let when = When { at: None, event: Some(event), step: None, delay };

@@ -184,7 +184,9 @@ impl<'a> Checker<'a> {
             return;
         }
         // In the same way, they create the topic of transactions for the first transactional producer.
-        if it.topic == trial_model::transaction::TRANSACTIONS_TOPIC && self.index.has_transactions {
+        if it.topic == trial_model::transaction::TRANSACTIONS_TOPIC
+            && (self.index.has_transactions || self.scenario.starts_commands())
+        {
             return;
         }
         let Some(most) = self.most_partitions(&it.topic) else {
@@ -243,6 +245,14 @@ impl<'a> Checker<'a> {
             }
             Selector::Client(name) => return self.needs_client(name, at, title),
             Selector::Coordinator(group) => return self.needs_group(group, at, title),
+            Selector::TransactionCoordinator(_)
+                if !self.index.has_transactions && !self.scenario.starts_commands() =>
+            {
+                return self.report_at(at, format!("{title}no client has transactions"), "selects no node");
+            }
+            Selector::CoordinatorOf(name) | Selector::TransactionCoordinatorOf(name) => {
+                return self.needs_program(name, at, title);
+            }
             Selector::ZooKeeperFollower if controllers == 1 => {
                 let title = format!("{title}ZooKeeper's only server always leads, so there is no follower");
                 return self.report_at(at, title, "selects no node");
@@ -334,6 +344,18 @@ impl<'a> Checker<'a> {
         let problem = Problem::new(format!("{title}there is no node `{name}`"), at.bytes(), "unknown node");
         let help = help.or_else(|| Some("`trial list selectors` shows all nodes and roles".into()));
         self.report(problem.with_help(help));
+    }
+
+    /// Reports a name that is neither a program nor one of its instances. `title` is the start of the sentence.
+    fn needs_program(&mut self, name: &str, at: JsonLocation<'_>, title: &str) {
+        let scenario = self.scenario;
+        if !scenario.programs().any(|it| it.name == name)
+            && !scenario.names_program(&Selector::Client(name.into()))
+        {
+            let help = self.suggest(name, scenario.programs().map(|it| it.name.as_str()));
+            let title = format!("{title}there is no program `{name}`");
+            self.report(Problem::new(title, at.bytes(), "unknown program").with_help(help));
+        }
     }
 
     /// Reports a consumer group that no client joins. `title` is the start of the sentence.

@@ -1,5 +1,7 @@
 //! Checks triggers: can every fault fire?
 
+use trial_model::event::EventKind;
+
 use super::{Checker, Problem};
 use crate::scenario::{
     file::{EventPattern, Fault, Trigger},
@@ -41,11 +43,17 @@ fn one_trigger(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
 
 /// Reports a fault whose time is after the chaos phase.
 fn timing(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
-    let Some(Trigger::At(time)) = fault.when.trigger() else { return };
+    let (time, at) = match fault.when.trigger() {
+        Some(Trigger::At(time)) => (time, at.key("when").key("at")),
+        Some(Trigger::Event(EventPattern { from: Some(from), .. })) => {
+            (from.0, at.key("when").key("event").key("from"))
+        }
+        _ => return,
+    };
     let chaos = it.scenario.phases.chaos;
     if time + fault.when.delay() >= chaos.0 {
         let title = format!("`{}` can never fire: the chaos phase is over by then", fault.id);
-        let problem = Problem::new(title, at.key("when").key("at").bytes(), "too late");
+        let problem = Problem::new(title, at.bytes(), "too late");
         let ends = it.root.key("phases").key("chaos");
         it.report(problem.with_context(ends.bytes(), format!("the chaos phase ends at {chaos}")));
     }
@@ -90,6 +98,32 @@ fn pattern(it: &mut Checker<'_>, fault: &Fault, event: &EventPattern, at: JsonLo
     }
     if let Some(after) = &event.after {
         it.needs_fault(after, at.key("after"), &title);
+        if event.from.is_some() {
+            let problem = Problem::new(
+                format!("`{}` has both `after` and `from`", fault.id),
+                at.key("from").name(),
+                "and this",
+            );
+            it.report(problem.with_context(at.key("after").name(), "this"));
+        }
+    }
+    content(it, event, at, &title);
+}
+
+/// Reports an `api`, an `error` or a `text` that events of this kind lack.
+fn content(it: &mut Checker<'_>, event: &EventPattern, at: JsonLocation<'_>, title: &str) {
+    let keys: [(&str, bool, &[EventKind]); 3] = [
+        ("api", event.api.is_some(), &[EventKind::ProgramRequest, EventKind::ProgramResponse]),
+        ("error", event.error.is_some(), &[EventKind::ProgramResponse]),
+        ("text", event.text.is_some(), &EventPattern::WITH_TEXT),
+    ];
+    for (key, is_set, kinds) in keys {
+        if is_set && !kinds.iter().any(|kind| event.kind == TriggerKind::Node(*kind)) {
+            let names: Vec<String> = kinds.iter().map(|kind| format!("`{}`", kind.name())).collect();
+            let title = format!("{title}the event `{}` has no `{key}`", event.kind);
+            let problem = Problem::new(title, at.key(key).name(), "remove it");
+            it.report(problem.with_help(format!("`{key}` is for {}", names.join(", "))));
+        }
     }
 }
 
