@@ -13,10 +13,12 @@ pub mod check;
 pub mod words;
 
 mod cpu;
+pub mod family;
 pub mod panics;
 pub mod run;
 pub mod simulate;
 
+pub use family::trunk_seed;
 pub use judge::{history, mirror, require};
 pub use run::{Engine, Options, Run, Scheduling};
 pub use scenario::{

@@ -66,6 +66,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Fault> {
             faults.push(Fault { id: format!("n{}", faults.len() + 1), when, act, lasts, times: None });
         }
     }
+    crate::family::count_from_branch(&mut faults, seed);
     faults
 }
 

@@ -1,0 +1,110 @@
+//! Families of seeds. Their runs are the same until the branch time, so real processes start only once for all.
+//!
+//! A seed holds its family and that time, and so names the same run everywhere. In `0xb7a9c_01e_3fa27c_05`, `b7a9c` is the
+//! tag, `01e` the time in tenths of a second, `3fa27c` the family and `05` the branch. Other seeds are ordinary.
+
+use std::time::Duration;
+
+use crate::{
+    nth_seed,
+    scenario::{
+        Scenario,
+        file::{Fault, Trigger},
+        values::Span,
+    },
+};
+
+const TAG: u64 = 0xb7a9c;
+const TIME_MASK: u64 = 0xfff;
+const FAMILY_MASK: u64 = 0xffff_ff00;
+const BRANCH_MASK: u64 = 0xff;
+const TIME_UNIT: Duration = Duration::from_millis(100);
+/// The seeds of a campaign come in blocks: a family, and one ordinary seed. The first two blocks have half this size.
+const BLOCK: u64 = 32;
+/// Without a nemesis, the start is much of what a seed varies. So families have this size, after as many ordinary seeds.
+const SMALL_FAMILY: u64 = 4;
+/// Branches part so long before a fault with a fixed time, so that it meets another state in each.
+const LEAD: Duration = Duration::from_secs(1);
+
+/// The time of the scenario from which the whole seed decides. `None` for an ordinary seed.
+pub fn branch_time(seed: u64) -> Option<Duration> {
+    (seed >> 44 == TAG).then(|| TIME_UNIT * ((seed >> 32) & TIME_MASK) as u32)
+}
+
+/// The seed that decides everything before the branch time. An ordinary seed is its own.
+pub fn trunk_seed(seed: u64) -> u64 {
+    if branch_time(seed).is_some() { seed & !BRANCH_MASK } else { seed }
+}
+
+/// The `nth` other seed of the same family, counted from 1. A family has 256. An ordinary seed has unrelated ones.
+pub fn sibling(seed: u64, nth: u64) -> u64 {
+    match branch_time(seed) {
+        Some(_) => trunk_seed(seed) | (seed.wrapping_add(nth.wrapping_mul(BLOCK + 1)) & BRANCH_MASK),
+        None => nth_seed(seed, nth),
+    }
+}
+
+/// The seed of a scenario's `nth` run in a campaign.
+pub fn campaign_seed(scenario: &Scenario, base: u64, nth: u64) -> u64 {
+    match shared_start(scenario) {
+        Ok(time) if scenario.nemesis.is_some() => seed_in_families(base, nth, time),
+        Ok(time) if nth >= SMALL_FAMILY => member(base, nth, SMALL_FAMILY, time),
+        _ => nth_seed(base, nth),
+    }
+}
+
+/// The `nth` seed of a series whose families branch at `time`, or up to 100 ms earlier.
+pub fn seed_in_families(base: u64, nth: u64, time: Duration) -> u64 {
+    let block = if nth < BLOCK { BLOCK / 2 } else { BLOCK };
+    if nth % block == block - 1 { nth_seed(base, nth) } else { member(base, nth, block, time) }
+}
+
+fn member(base: u64, nth: u64, block: u64, time: Duration) -> u64 {
+    let units = ((time.as_millis() / TIME_UNIT.as_millis()) as u64).min(TIME_MASK);
+    (TAG << 44) | (units << 32) | (nth_seed(base, nth - nth % block) & FAMILY_MASK) | (nth % block + 1)
+}
+
+/// Until which time the runs of a scenario may be the same, or why they share no start.
+pub fn shared_start(scenario: &Scenario) -> Result<Duration, &'static str> {
+    if !scenario.has_real_processes() {
+        return Err("the model starts at no cost");
+    }
+    if scenario.second_cluster.is_some() {
+        return Err("the scenario has two clusters");
+    }
+    if scenario.ranges.iter().any(|it| !it.path.starts_with("faults.") && !it.path.starts_with("phases.")) {
+        return Err("each seed draws times of the workload");
+    }
+    let fixed = scenario.faults.iter().filter_map(earliest_time).map(|at| at - LEAD.min(at / 2));
+    let first = fixed.chain(scenario.nemesis.iter().map(|it| it.between[0].0)).min();
+    match first {
+        _ if scenario.waits_for_stack() => Ok(first.unwrap_or_default().min(scenario.phases.chaos.0 / 2)),
+        None => Err("the scenario has no faults"),
+        Some(time) if time < TIME_UNIT => Err("a fault may begin during the start"),
+        Some(time) => Ok(time.min(scenario.phases.chaos.0.saturating_sub(TIME_UNIT))),
+    }
+}
+
+/// `None` if the fault follows another one.
+fn earliest_time(fault: &Fault) -> Option<Duration> {
+    match fault.when.trigger()? {
+        Trigger::At(time) => Some(time),
+        Trigger::Event(it) if it.after.is_none() => Some(it.from.unwrap_or_default().0),
+        _ => None,
+    }
+}
+
+/// Lets drawn faults count their events from the seed's branch time on.
+pub fn count_from_branch(faults: &mut [Fault], seed: u64) {
+    let time = branch_time(seed).filter(|it| !it.is_zero()).map(Span);
+    for event in faults.iter_mut().filter_map(|it| it.when.event.as_mut()).filter(|it| it.after.is_none()) {
+        event.from = event.from.or(time);
+    }
+}
+
+impl Scenario {
+    /// Whether programs or Apache Kafka's servers run.
+    pub fn has_real_processes(&self) -> bool {
+        self.starts_commands() || self.kafka.is_some()
+    }
+}
