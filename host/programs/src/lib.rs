@@ -41,6 +41,7 @@ pub use machine::{
     command::{CommandPipes, CommandState},
     debugger::{Debugger, Execution, Tracee},
     exec::{ExecId, ExecOutput},
+    stalls::{StallFault, Stalls, ThreadStall},
 };
 pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};
 pub use sockets::{Ending, SocketId, Sockets};

@@ -51,6 +51,7 @@ impl World {
                 let index = self.index_of(node);
                 self.slots[index].slow = by;
             }
+            Control::Preempt(node, id, fault) => self.preempt(node, id, fault),
             Control::JumpClock(node, by) => {
                 let index = self.index_of(node);
                 self.slots[index].clock.jump(by);

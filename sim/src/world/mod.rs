@@ -24,6 +24,7 @@
 //! - `kafka`: Apache Kafka's own servers.
 //! - `visit`: stops the world, for a look into the machine of a program or a server.
 //! - `hang`: a moment at which a program hangs.
+//! - `stall`: a stall of one of its threads.
 //! - `unready`: a program that never gets ready.
 //! - `tally`: the counters.
 
@@ -54,6 +55,7 @@ mod kafka;
 #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
 pub mod visit;
 pub mod hang;
+pub mod stall;
 pub mod unready;
 mod slot;
 mod tally;
@@ -732,6 +734,8 @@ pub struct ProgramOutcome {
     pub unclean_shutdowns: Vec<String>,
     /// For each program that hangs or is silent, the moment.
     pub hangs: Vec<hang::Hang>,
+    /// The stalls of their threads.
+    pub stalls: Vec<stall::Stall>,
     /// The result of `verify.arrives`.
     pub arrivals: crate::judge::journal::ArrivalOutcome,
     /// Their processor time.

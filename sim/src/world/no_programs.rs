@@ -22,6 +22,8 @@ impl World {
         false
     }
 
+    pub(super) fn preempt<T>(&mut self, _: trial_model::units::NodeId, _: super::network::FaultId, _: T) {}
+
     pub(super) fn step_programs(&mut self) {}
 
     pub(super) fn program_ended(&mut self, _: NodeIndex, _: Stop) {}

@@ -14,7 +14,7 @@ use std::{
 
 use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
-use trial_sim::{Options, Scenario, check::Violation, simulate};
+use trial_sim::{Options, Scenario, check::Violation, simulate, world::stall::Stall};
 
 use trial_library::report::waits;
 
@@ -25,6 +25,7 @@ use super::{
     reports::{self, Reported},
     require::RequireArgs,
     run_options::RunOptions,
+    stalls,
     subject::{self, Subject},
 };
 use crate::{
@@ -198,7 +199,8 @@ fn search_and_tell(
     let mut written = Ok(());
     if let Some(case) = &known.case {
         let told = known.told(case);
-        let explained = Explained { told: &told, record: known.record.as_ref(), scenario: &name };
+        let explained =
+            Explained { told: &told, record: known.record.as_ref(), stalls: &known.stalls, scenario: &name };
         match (look, common.format) {
             (Look::Human, _) => output.say(&where_the_time_went(&scenario, seed, case)),
             (Look::Json, format) => output.document(format, &explained.document()),
@@ -236,6 +238,7 @@ fn where_the_time_went(scenario: &trial_sim::Scenario, seed: u64, case: &Case) -
 struct Explained<'a> {
     told: &'a Told<'a>,
     record: Option<&'a RecordHistory>,
+    stalls: &'a [Stall],
     scenario: &'a str,
 }
 
@@ -245,12 +248,16 @@ impl Explained<'_> {
         if let Some(record) = self.record {
             all["record"] = serde_json::json!(record);
         }
+        if !self.stalls.is_empty() {
+            all["stalls"] = serde_json::json!(self.stalls);
+        }
         all
     }
 
     fn tests(&self) -> TestReport {
         let Violation { check, headline, .. } = &self.told.case.violation;
         let details = show(self.told, Look::Human)
+            + &stalls::text(self.stalls)
             + &self.record.map_or(String::new(), |it| format!("\n{}", it.show()));
         let case = TestCase { details, ..TestCase::of(*check, Outcome::Failed, headline) };
         TestReport::of("trial explain", self.scenario, vec![case])
@@ -268,7 +275,9 @@ impl Reported for Explained<'_> {
 
     fn markdown(&self) -> String {
         let record = self.record.map(|it| format!("\n{}", markdown::block(&it.show())));
-        show(self.told, Look::Markdown) + &record.unwrap_or_default()
+        let stalls =
+            (!self.stalls.is_empty()).then(|| format!("\n{}", markdown::block(&stalls::text(self.stalls))));
+        show(self.told, Look::Markdown) + &stalls.unwrap_or_default() + &record.unwrap_or_default()
     }
 
     fn json(&self) -> Result<String, String> {
@@ -349,6 +358,7 @@ enum Answer {
     Passes,
     Case(Arc<Case>, Vec<Line>),
     Record(Box<RecordHistory>),
+    Stalls(Vec<Stall>),
     Parts(Option<Parts>),
     Needed(Needed),
     Turned(Turned),
@@ -378,6 +388,7 @@ impl Search {
         if let Some(history) = case.record_history(scenario, seed) {
             answers.send(Answer::Record(Box::new(history)))?;
         }
+        answers.send(Answer::Stalls(stalls::of_run(scenario, seed)))?;
         if case.wrong.is_none() && !case.is_long() {
             answers.send(Answer::Parts(parts_with(scenario, seed, check, effort)))?;
         }
@@ -403,6 +414,7 @@ struct Known {
     case: Option<Arc<Case>>,
     lines: Vec<Line>,
     record: Option<RecordHistory>,
+    stalls: Vec<Stall>,
     parts: Option<Parts>,
     needed: Option<Needed>,
     turned: Option<Turned>,
@@ -425,6 +437,10 @@ impl Known {
             Answer::Record(history) => {
                 self.record = Some(*history);
                 String::new()
+            }
+            Answer::Stalls(all) => {
+                self.stalls = all;
+                if look == Look::Human { stalls::text(&self.stalls) } else { String::new() }
             }
             Answer::Parts(parts) => {
                 self.parts.clone_from(&parts);

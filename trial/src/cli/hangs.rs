@@ -12,9 +12,18 @@ use trial_sim::{judge::failure::redacted, scenario::variables, simulate::Prepara
 
 use crate::{report::Summary, scenario::Scenario};
 
-/// For each node, the lines for the report and the whole text.
+/// For each node, the lines for the report and the whole text. The same run takes the stacks of stalls.
 #[derive(Clone, Default)]
-pub struct HangStacks(Arc<Mutex<BTreeMap<NodeId, (Vec<String>, String)>>>);
+pub struct HangStacks(Arc<Mutex<BTreeMap<NodeId, (Vec<String>, String)>>>, super::stalls::StallStacks);
+
+/// The names and values that no stack may show.
+pub fn secrets(scenario: &Scenario) -> Vec<(String, String)> {
+    let passed = scenario.passed_variables().into_iter();
+    passed
+        .filter_map(|name| Some((name.into(), variables::value(name)?)))
+        .chain(scenario.secrets_of_files())
+        .collect()
+}
 
 impl HangStacks {
     /// Puts the stacks into the summary, and all of them into `directory`. A hang that only the end of the run has
@@ -23,11 +32,8 @@ impl HangStacks {
         for hang in summary.hangs.iter().take(SHOWN).filter(|it| !it.symptom.is_sure()) {
             self.replay(hang, scenario, summary);
         }
-        let passed = scenario.passed_variables().into_iter();
-        let secrets: Vec<_> = passed
-            .filter_map(|name| Some((name.into(), variables::value(name)?)))
-            .chain(scenario.secrets_of_files())
-            .collect();
+        self.1.add_to(&mut summary.programs.stalls, scenario);
+        let secrets = secrets(scenario);
         let (taken, mut text) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), String::new());
         for hang in &mut summary.hangs {
             let Some((lines, whole)) = taken.get(&hang.node) else { continue };
@@ -50,7 +56,10 @@ impl HangStacks {
     /// Lets a run take the stacks when a program surely hangs.
     pub fn preparation(&self) -> Preparation {
         let all = self.clone();
-        Box::new(move |world| world.on_hang(|node| all.sink(node)))
+        Box::new(move |world| {
+            world.on_hang(|node| all.sink(node));
+            all.1.preparation()(world);
+        })
     }
 
     fn sink(&self, node: NodeId) -> trial_debug::SnapshotSink {

@@ -20,6 +20,7 @@ mod progress;
 // Single runs.
 mod launch;
 mod hangs;
+mod stalls;
 mod nemesis;
 mod require;
 mod event_filter;

@@ -8,6 +8,7 @@ use super::{Frame, Origin, ProcessStacks, Stacks, Thread};
 
 const MOST_NAMES: usize = 6;
 const STACKS_IN_SUMMARY: usize = 6;
+const OWN_FRAMES: usize = 5;
 /// The states in which Go and the JVM wait for a lock, or for a receiver.
 const BLOCKED: [&str; 5] = ["BLOCKED", "deadlock", "Lock", "semacquire", "chan send"];
 
@@ -98,6 +99,19 @@ impl Stacks {
             json!({ "id": it.id, "command": it.command, "notes": it.notes, "threads": threads })
         };
         self.0.iter().map(process).collect()
+    }
+
+    /// The lines for a report about the marked thread: the user's frames and the one that they call, or else the innermost.
+    pub fn of_marked_thread(&self) -> Vec<String> {
+        let mut lines: Vec<String> = self.0.iter().flat_map(|it| it.notes.clone()).collect();
+        if let Some(thread) = self.0.iter().flat_map(|it| &it.threads).find(|it| it.is_marked) {
+            let own = thread.frames.iter().filter(|it| it.origin == Origin::User).take(OWN_FRAMES);
+            let inner = thread.frames.iter().take_while(|it| it.origin != Origin::User);
+            let skipped = if own.clone().count() > 0 { inner.clone().count().saturating_sub(1) } else { 0 };
+            lines.push(plain(&format!("{} {}", thread.kind, thread.name), 100));
+            lines.extend(inner.skip(skipped).take(2 * OWN_FRAMES).chain(own).flat_map(|it| it.lines(false)));
+        }
+        lines
     }
 
     /// The lines for a report: of the first stacks, the innermost frame outside the runtime, and the user's innermost.

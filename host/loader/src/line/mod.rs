@@ -156,8 +156,9 @@ mod sockets;
 mod processes;
 mod inspection;
 mod credentials;
+mod stalls;
 
-pub use self::{credentials::*, files::*, inspection::*, processes::*, sockets::*};
+pub use self::{credentials::*, files::*, inspection::*, processes::*, sockets::*, stalls::*};
 
 structs! {
     /// What the first process of a machine runs, and what it sees.
@@ -220,6 +221,8 @@ structs! {
         is_watched: bool,
         /// Whether the machine has sent bytes to a debugger since its last turn.
         serves_debugger: bool,
+        /// Whether the process sends `StallMessage::Passes`.
+        offers_stalls: bool,
     }
 
     /// The simulator's answer to a message.
@@ -271,6 +274,8 @@ enums! {
         11 OfSockets { message: SocketMessage },
         /// About processes.
         12 OfProcesses { message: ProcessMessage },
+        /// About the stall of a thread.
+        20 OfStalls { thread: i32, message: StallMessage },
     }
 
     /// Why a process cannot have what it wants. It goes on only after `MissingCall`.

@@ -130,6 +130,7 @@ impl Process {
         self.threads.swap(0, self.current);
         self.threads.truncate(1);
         self.current = 0;
+        self.threads[0].stall = Default::default();
         (self.threads[0].id, self.threads[0].robust_list) = (self.id, UserPtr::default());
     }
 }

@@ -101,15 +101,17 @@ impl Process {
     /// Stops the current thread, does `work`, and goes on with the thread that is current then.
     pub fn switch(&mut self, frame: &mut Frame, is_fault: bool, work: impl FnOnce(&mut Process)) {
         self.spins.note_progress(frame);
-        if self.tracing.is_on {
+        if core::mem::take(&mut self.stalls.is_stepping) || self.tracing.is_on {
             frame.set_single_step(false);
         }
         self.thread().context.save(frame, is_fault);
         work(self);
         if self.tracing.is_on {
-            return self.resume_traced(frame);
+            self.resume_traced(frame);
+            return self.resume_steps(frame);
         }
         self.thread().context.restore(frame);
+        self.resume_steps(frame);
         if self.thread().spun > 0 && self.visit.is_none() {
             self.spins.look_again(frame);
         }
@@ -122,16 +124,16 @@ extern "C" fn on_system_call(_: i32, _: &[u64; 16], frame: &mut Frame) {
 
 /// Most faults are the program's own. A JVM has them all the time.
 extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
-    if frame.recover_from_copy() {
-        return;
-    }
     let (at, code, address) = (frame.address(), info[1] as i32, info[2]);
-    // A debugger's step passes through the loader's clocks.
-    if (signal, code) == (SIGTRAP, TRAP_TRACE) && (LOADER..LOADER + LOADER_SIZE).contains(&at) {
+    // A single step passes through the loader's clocks.
+    if (signal, code) == (SIGTRAP, TRAP_TRACE) && (LOADER..LOADER + LOADER_SIZE).contains(&at)
+        || frame.recover_from_copy()
+    {
         return;
     }
     assert!(!(LOADER..LOADER + LOADER_SIZE).contains(&at), "signal {signal} at {at:#x}, about {address:#x}");
     with_process(|process| match signal {
+        SIGTRAP if code == TRAP_TRACE && process.stalls.is_stepping => process.on_step_to_stall(frame),
         SIGTRAP if code == TRAP_TRACE && process.spins.is_looking() => process.on_single_step(frame),
         SIGTRAP if code == TRAP_TRACE && process.tracing.is_on => process.switch(frame, false, |_| ()),
         SIGSEGV if process.visit.is_some() && process.takes_fault_in_copy(frame, address) => {}
@@ -156,6 +158,10 @@ extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
         if process.visit.is_some() {
             return process.switch(frame, false, Process::tick_in_copy);
         }
+        // The time of single steps is not the program's.
+        if process.stalls.is_stepping {
+            return;
+        }
         process.line.ticks_in_turn += 1;
         if process.spins.tick(frame).is_multiple_of(TICKS_PER_SECOND / 10) {
             simulator::end_if_alone();
@@ -164,7 +170,9 @@ extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
         }
         if process.line.ticks_in_turn > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
             process.switch(frame, false, |it| {
-                it.give_up(Trouble::NeverRests { addresses: it.spins.samples.into() })
+                if !it.yields_to_stalled() {
+                    it.give_up(Trouble::NeverRests { addresses: it.spins.samples.into() })
+                }
             });
         }
     });

@@ -15,6 +15,7 @@
 //! - `calls`: which function carries out which system call.
 //! - `threads`, `clones`, `futexes`: the scheduler, the start and end of threads, and their locks.
 //! - `spins`, `go_loops`: loops that wait without a call.
+//! - `stalls`: a thread stands while the others go on.
 //! - `clocks`, `vdso`: time.
 //! - `inspection`, `copy`: what a debugger sees, and the fork in which a runtime tells its stacks.
 //! - `tracing`: breakpoints and single steps.
@@ -34,6 +35,7 @@ mod clones;
 mod futexes;
 mod spins;
 mod go_loops;
+mod stalls;
 mod clocks;
 mod vdso;
 mod inspection;
@@ -64,6 +66,7 @@ struct Process {
     current: usize,
     scheduler: threads::Scheduler,
     spins: spins::Spins,
+    stalls: stalls::Stalls,
     tracing: tracing::Tracing,
     cpu: cpuid::Cpu,
     /// The commands of `membarrier` that the process has registered for.

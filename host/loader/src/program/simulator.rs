@@ -173,6 +173,7 @@ impl Process {
     fn begin_turn(&mut self, turn: Turn) {
         self.line.ticks_in_turn = 0;
         (self.line.is_due, self.line.is_watched) = (false, turn.is_watched);
+        self.stalls.are_offered = turn.offers_stalls;
         if turn.serves_debugger {
             self.scheduler.excuse_calls();
         }

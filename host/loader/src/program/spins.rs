@@ -238,7 +238,8 @@ impl Process {
         let time = thread.spun.clamp(LATENESS.start, LATENESS.end);
         (thread.spun, thread.spent, thread.spins_until) =
             (thread.spun + time, thread.spent + time, now + time);
-        if thread.spun > most {
+        // The wait for a stalled thread does not count.
+        if thread.spun > most && now + time > self.stalls.until.saturating_add(most) {
             self.give_up(Trouble::NeverRests { addresses: [address].into() });
         }
         self.clock.spent += time;

@@ -48,6 +48,7 @@ pub struct Thread {
     pub spins_until: u64,
     /// Other registers mean that it has gone on to another wait.
     pub spins_with: Registers,
+    pub stall: super::stalls::ThreadStall,
     pub has_ended: bool,
 }
 
@@ -184,8 +185,13 @@ impl Process {
             }
             if self.thread().has_ended {
                 self.threads.remove(self.current);
-            } else if self.thread().call.is_none() && !gives_way && !self.scheduler.ends_turn {
+            } else if self.thread().call.is_none()
+                && !self.stalls_now()
+                && !gives_way
+                && !self.scheduler.ends_turn
+            {
                 self.thread().spins_until = 0;
+                self.thread().stall.until = 0;
                 return self.run_handler(None);
             }
             gives_way = false;
@@ -207,6 +213,7 @@ impl Process {
         if answer == Err(crate::abi::errno::EMFILE) {
             self.note_lack_of_descriptors();
         }
+        self.pass_site(number, arguments, answer);
         let news = self.scheduler.news;
         let thread = self.thread();
         // `execve` and `rt_sigreturn` have no result.
@@ -239,6 +246,7 @@ impl Process {
             able.clear();
             for (index, thread) in self.threads.iter().enumerate() {
                 match &thread.call {
+                    None if thread.stall.until > self.clock.now => until = until.min(thread.stall.until),
                     None if thread.spins_until > self.clock.now && self.signal_for(index).is_none() => {
                         until = until.min(thread.spins_until);
                     }

@@ -227,6 +227,30 @@ impl Frame {
     pub fn would_show_single_step(&self) -> bool {
         matches!(UserPtr::<[u8; 2]>::new(self.address()).read(), Ok([0x0f, 0x05] | [0x9c | 0x9d, _]) | Err(_))
     }
+
+    pub fn next_step(&self) -> NextStep {
+        const MOST_ROUNDS: u64 = 512;
+        let byte = |nth: u64| UserPtr::<u8>::new(self.address().wrapping_add(nth)).read().unwrap_or(0);
+        let prefixes =
+            (0..4).take_while(|nth| matches!(byte(*nth), 0x40..=0x4f | 0x66 | 0xf2 | 0xf3)).count() as u64;
+        match byte(prefixes) {
+            0x9c | 0x9d => NextStep::Impossible,
+            0xa4..=0xa7 | 0xaa..=0xaf if (0..prefixes).any(|nth| byte(nth) >= 0xf2) => {
+                if self.0.registers[RCX] > MOST_ROUNDS { NextStep::Impossible } else { NextStep::Uncounted }
+            }
+            _ => NextStep::Counted,
+        }
+    }
+}
+
+/// What the next instruction means for a count of single steps.
+#[derive(PartialEq)]
+pub enum NextStep {
+    Counted,
+    /// It has `rep`. Processors differ in how often that traps.
+    Uncounted,
+    /// `pushf` and `popf` would keep or clear the trap flag, and a long `rep` takes too many steps.
+    Impossible,
 }
 
 /// The registers of a thread.

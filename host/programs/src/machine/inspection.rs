@@ -53,7 +53,7 @@ impl Machine {
         self.snapshot_in_turn_of(stage, 0)
     }
 
-    fn snapshot_in_turn_of(&mut self, stage: &Stage, id: i32) -> io::Result<Snapshot> {
+    pub(super) fn snapshot_in_turn_of(&mut self, stage: &Stage, id: i32) -> io::Result<Snapshot> {
         let views = self.views()?;
         Ok(Snapshot {
             processes: views.iter().map(|it| self.process(it.id).copy(it.id)).collect::<io::Result<_>>()?,

@@ -8,6 +8,7 @@ pub mod debugger;
 pub mod command;
 pub mod exec;
 mod inspection;
+pub mod stalls;
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
@@ -53,6 +54,8 @@ pub struct Machine {
     pub sockets: Sockets,
     /// The faults of its disk.
     pub disk: Disk,
+    /// The stalls of its threads.
+    pub stalls: stalls::Stalls,
     files: files::MachineFiles,
     /// The bytes after the last line of output, and of assertions.
     unfinished: [Vec<u8>; 2],
@@ -71,6 +74,14 @@ pub struct Machine {
     pub stuck_in: String,
 }
 
+/// SplitMix64.
+fn split_mix(state: &mut u64) -> u64 {
+    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let mixed = (*state ^ *state >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+    mixed ^ mixed >> 31
+}
+
 impl From<io::Error> for Trouble {
     fn from(error: io::Error) -> Trouble {
         Trouble::Failed(error.to_string())
@@ -84,6 +95,7 @@ impl Machine {
             own: stage.root.join(format!("machine-{}", launch.address)),
             sockets: Sockets::new(launch.address),
             disk: Disk::default(),
+            stalls: Default::default(),
             files: Default::default(),
             launch,
             container: Container::default(),
@@ -231,6 +243,7 @@ impl Machine {
             seed,
             serves_debugger: std::mem::take(&mut self.debugging.has_sent),
             is_watched: self.watch.is_some(),
+            offers_stalls: self.stalls.are_offered(now) && !self.execs.has(id) && self.command.is_none(),
             sockets: self.sockets.news_for(id),
             files: self.begin_file_turn(stage, now, wall_offset),
         };
@@ -242,12 +255,8 @@ impl Machine {
         self.busy += self.busy_until - now;
     }
 
-    /// SplitMix64.
     fn draw(&mut self) -> u64 {
-        self.chance = self.chance.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.chance ^ self.chance >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ mixed >> 31
+        split_mix(&mut self.chance)
     }
 
     fn member(&mut self, id: i32) -> &mut Member {
@@ -305,6 +314,7 @@ impl Machine {
                 Message::Halted { why } => self.hear_of_halt(id, why)?,
                 Message::AwaitsInput => self.note_wait_for_input(id, true),
                 Message::OfFiles { message } => self.handle_files(stage, turn, message)?,
+                Message::OfStalls { thread, message } => self.handle_stalls(stage, turn, thread, message)?,
                 Message::OfSockets { message } => self.handle_sockets(turn, message)?,
                 Message::OfProcesses { message: line::ProcessMessage::Answer { error, data } } => {
                     self.member(id).answer = Reply { result: error.into(), data, ..Reply::default() };

@@ -16,6 +16,7 @@ pub mod upgrade;
 pub mod pause;
 pub mod slow_node;
 pub mod stall_thread;
+pub mod preempt;
 pub mod cut;
 pub mod heal;
 pub mod drop_messages;
@@ -221,6 +222,8 @@ faults! {
     SlowNode = 7 "slow_node",
     /// Stops the background thread of a client, while its application goes on.
     StallThread = 29 "stall_thread",
+    /// Stalls the threads of a program, one at a time, to find races between them.
+    Preempt = 57 "preempt",
     /// A network partition between groups of nodes.
     Cut = 8 "cut" | "network_partition",
     /// Ends network faults early.

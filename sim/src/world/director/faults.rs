@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     scenario::{
-        faults::{FailDir, Upgrade, upgrade},
+        faults::{FailDir, Upgrade, preempt::Preempt, upgrade},
         file::{Action, BitRot, DamageFile, DiskErrorKind, Fault},
         values::{Api, NodeKind, Selector, Span, Spread},
     },
@@ -141,6 +141,7 @@ impl<'a> FaultBuilder<'a> {
                 self.each(|node| (Control::Slow(node, by), Some(Control::Slow(node, Duration::ZERO))));
             }
             Action::StallThread(it) => self.stall_thread(&it.node),
+            Action::Preempt(it) => self.preempt(it),
             Action::ClockJump(it) => {
                 self.choose(&it.node, "jump the clock of");
                 self.what += &format!(" by {}", it.by);
@@ -291,6 +292,16 @@ impl<'a> FaultBuilder<'a> {
             on_restart,
         };
         self.each(|node| (control(node, &change), undo.as_ref().map(|undo| control(node, undo))));
+    }
+
+    fn preempt(&mut self, it: &Preempt) {
+        self.choose(&it.node, if it.only.is_some() { "stall one thread of" } else { "stall threads of" });
+        self.what += &format!(" ({} {})", if it.only.is_some() { "once," } else { "each up to" }, it.by);
+        for node in self.nodes.clone() {
+            let (id, seed) = (self.id.take(), self.context.rng.next_u64());
+            self.begin.push(Control::Preempt(node, id, Some(Box::new((it.clone(), seed)))));
+            self.undo.push(Control::Preempt(node, id, None));
+        }
     }
 
     fn stall_thread(&mut self, node: &Selector) {

@@ -89,6 +89,8 @@ pub enum Control {
     Resume(NodeId),
     /// Makes each step of a process take this long.
     Slow(NodeId, Duration),
+    /// Begins stalls of a program's threads, with their seed. `None` ends them.
+    Preempt(NodeId, FaultId, Option<Box<(crate::scenario::faults::preempt::Preempt, u64)>>),
     /// Moves a wall clock by this many milliseconds.
     JumpClock(NodeId, i64),
     /// Lets clocks gain this many microseconds a second. `None` restores the initial drift.

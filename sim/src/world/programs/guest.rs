@@ -188,6 +188,12 @@ impl Guest {
         self.active
     }
 
+    /// A thread stalls from `now` on. That time is neither idle, nor part of the grace after SIGTERM.
+    pub fn excuse_delay(&mut self, now: Instant, delay: Duration) {
+        self.active = self.active.max(now + delay);
+        self.killed_at = self.killed_at.map(|it| it + delay);
+    }
+
     pub fn has_reached_a_broker(&self) -> bool {
         self.connections.has_reached_a_broker
     }

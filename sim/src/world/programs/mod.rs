@@ -6,6 +6,7 @@
 //! - `stack`, `diagnosis`: the order in which programs start, and why one never gets ready.
 //! - `root`: its image and its volumes.
 //! - `disk`: the faults of its disk.
+//! - `stalls`: the stalls of its threads.
 //! - `connections`, `connection`: its sockets on the simulated network.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
 //! - `handshakes`, `keys`: TLS and SASL on that connection, and the files that the program needs for them.
@@ -28,6 +29,7 @@ mod stack;
 mod diagnosis;
 mod root;
 mod disk;
+mod stalls;
 mod connections;
 mod connection;
 mod broker_link;
@@ -268,6 +270,7 @@ impl World {
             let (guest, mut around) = self.surroundings(programs, place);
             let trouble = guest.step(now, input, &mut effects, &mut around).err();
             let facts = guest.take_facts();
+            self.record_stalls(&mut programs.guests[place]);
             if node != VERIFY {
                 programs.ending.activity.step(self.now, node, &facts, &effects.events, &self.names);
             }

@@ -5,6 +5,7 @@ pub mod origin;
 pub mod summary;
 pub mod commands;
 pub mod hangs;
+pub mod stalls;
 pub mod human;
 pub mod clients;
 pub mod client_findings;

@@ -33,6 +33,9 @@ pub struct ProgramsSummary {
     /// The start of the stack, if the scenario waits for it. A run that passes has it, too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub startup: Option<StackStartup>,
+    /// The stalls of their threads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stalls: Vec<trial_sim::world::stall::Stall>,
 }
 
 /// The phase in which the programs start.
@@ -108,7 +111,13 @@ impl ProgramsSummary {
         }
         history.sort_by_key(|it| it.at);
         let failure = main.evidence.failure.as_ref().map(|_| name_of_violation(main));
-        ProgramsSummary { failure, history, conversation: Vec::new(), focus: focus(run, main), startup }
+        let stalls: Vec<_> = run.programs.stalls.iter().filter(|it| it.at <= main.at.0).cloned().collect();
+        let of_stall = stalls.iter().rfind(|it| it.is_only).map(|it| ProgramFocus {
+            program: it.program.clone(),
+            at: Some(format!("{}s", super::words::seconds(it.at, 6))),
+        });
+        let focus = of_stall.or_else(|| focus(run, main));
+        ProgramsSummary { failure, history, conversation: Vec::new(), focus, startup, stalls }
     }
 
     pub(super) fn is_empty(&self) -> bool {

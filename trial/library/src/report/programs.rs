@@ -29,6 +29,7 @@ pub(super) fn body(summary: &Summary, scenario: &Scenario, main: &Broken) -> Str
         client_findings::lines(summary.client_findings.iter().filter(|it| it.headline != main.headline)),
         summary.programs.conversation.iter().flat_map(|it| paragraph("wire", it, 3)).collect(),
         cause(summary, main),
+        super::stalls::lines(&summary.programs.stalls),
         super::hangs::lines(&summary.hangs),
         [schedule(summary, scenario, main), checks(summary)].concat(),
     ];

@@ -191,6 +191,7 @@ impl Plan {
                 Point::BeforeStep(step) => {
                     machine.on_hang = (self.prefers_hang || visit.now == *at && self.kinds.is_empty())
                         .then(|| on_hang.clone());
+                    machine.stalls.sink = (visit.now == *at && self.kinds.is_empty()).then(|| sink.clone());
                     if !is_watched && event.as_ref().map_or(visit.now == *at, |it| it.step == step) {
                         machine.watch_for_event(self.kinds.len() - 1, self.filter(), sink.clone());
                         is_watched = true;

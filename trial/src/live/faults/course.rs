@@ -397,6 +397,7 @@ impl CourseThread {
             // Not possible on a real machine. `possible` has reported these faults.
             Control::JumpClock(..)
             | Control::DriftClock(..)
+            | Control::Preempt(..)
             | Control::BeginDisk(..)
             | Control::BeginDir(..)
             | Control::Upgrade { .. }

@@ -13,6 +13,7 @@ mod system;
 mod written;
 
 // The passes, in the order in which they run.
+mod stalls;
 mod idle;
 mod second_cluster;
 mod faults;
@@ -170,8 +171,10 @@ pub fn shrink(
     let system = (rest == Rest::Keep).then(|| System::of(&before));
     let mut lab = Lab::new(&before, wanted, (kept, system), limits, began, tell);
     let mut now = before.clone();
+    stalls::pass(&mut lab, &mut now, Some(&first));
     lab.doing("faults");
-    lab.adopt(&mut now, idle::without(&before, &first));
+    let without_idle = idle::without(&now, &first);
+    lab.adopt(&mut now, without_idle);
     lab.doing("strength");
     lab.go_on_until(MEASURED);
     let (strength_before, tried_before) = lab.strength(&before);
@@ -243,6 +246,7 @@ fn rounds(lab: &mut Lab<'_>, now: &mut Scenario, strength_before: usize) {
         second_cluster::pass(lab, now);
         lab.doing("faults");
         on_both(lab, now, faults::pass);
+        stalls::pass(lab, now, None);
         lab.doing("length");
         length::pass(lab, now, round == 0);
         if round == 0 {

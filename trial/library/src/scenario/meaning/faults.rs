@@ -1,6 +1,6 @@
 //! Checks faults and the nemesis: do they have targets, and do they have an effect?
 
-use trial_sim::scenario::node_sets::SetKind;
+use trial_sim::scenario::{faults::preempt::Preempt, node_sets::SetKind};
 
 use super::{Checker, Problem, servers, topology};
 use crate::scenario::{
@@ -114,6 +114,7 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
     }
     match &fault.act {
         Action::DamageFile(damage) => check_damage(it, fault, damage, at),
+        Action::Preempt(preempt) => check_preempt(it, fault, preempt, at),
         Action::StallThread(stall) => needs_client(it, fault, &stall.node, at.key("node")),
         Action::FailDir(fail) => servers::needs_dir(it, &fail.node, &fail.dir, at.key("dir")),
         Action::Upgrade(upgrade) => servers::upgrade(it, upgrade, at),
@@ -194,6 +195,21 @@ fn disk(it: &mut Checker<'_>, fault: &Fault, selector: &Selector, at: JsonLocati
         );
     }
     node(it, fault, selector, at);
+}
+
+fn check_preempt(it: &mut Checker<'_>, fault: &Fault, preempt: &Preempt, at: JsonLocation<'_>) {
+    if !it.scenario.names_program(&preempt.node) {
+        let title = format!("`{}` hits nothing: `preempt` is a fault of programs", fault.id);
+        it.report_at(at.key("node"), title, "the name of a program, or `app:NAME`");
+    }
+    if !(Preempt::SHORTEST..=Preempt::LONGEST).contains(&preempt.by) {
+        let title = format!("a stall lasts from {} to {}", Preempt::SHORTEST, Preempt::LONGEST);
+        it.report_at(at.key("by"), title, "`pause` stops a whole program for any time");
+    }
+    if preempt.only.is_some_and(|only| only.instructions > preempt.steps()) {
+        let title = format!("`{}` has too few `steps` to get there", fault.id);
+        it.report_at(at.key("only").key("instructions"), title, format!("at most {}", preempt.steps()));
+    }
 }
 
 /// Reports a fault of clients that names no client.

@@ -1,0 +1,23 @@
+//! A stall of a program's thread, which the fault `preempt` has caused.
+
+use serde::{Deserialize, Serialize};
+
+use crate::scenario::faults::preempt::StallPoint;
+
+/// One thread stands while the others go on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stall {
+    /// The name of its node.
+    pub program: String,
+    /// The simulated time, in nanoseconds.
+    pub at: u64,
+    /// In nanoseconds.
+    pub length: u64,
+    /// Where the thread stands.
+    pub point: StallPoint,
+    /// Whether its fault names that point. Otherwise it is one of many random stalls.
+    pub is_only: bool,
+    /// The thread's frames, as lines of a report. Empty unless they were taken.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stack: Vec<String>,
+}
