@@ -224,7 +224,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         }
         ClusterStart::UnderLoad => director,
     };
-    let director = director.waiting_for_stack(scenario);
+    let director = director.with_spares(scenario).waiting_for_stack(scenario);
     let except = options.without.iter().map(|check| (*check).to_string()).collect();
     let judged = (!options.unjudged).then(|| judging::judge_setup(scenario, &all_nodes, except));
     let inspector = judged.as_ref().map(|setup| Inspector::new(setup, Box::new(names.clone())));
@@ -292,7 +292,7 @@ pub struct AllNodes {
 
 impl AllNodes {
     pub fn of(scenario: &Scenario) -> AllNodes {
-        let clients = scenario.clients();
+        let clients = scenario.all_clients();
         let built_in = BuiltInClients::NODES;
         let brokers = (1..=scenario.topology.brokers).map(NodeId::broker);
         let servers = brokers.chain(scenario.topology.voters()).collect();
@@ -591,7 +591,7 @@ fn is_named_by(scenario: &Scenario, node: NodeId, selector: &Selector) -> bool {
         Selector::Broker(nth) => node == NodeId::broker(*nth),
         Selector::Controller(nth) => node == scenario.topology.coordination.voter(*nth),
         Selector::ZooKeeper(nth) => {
-            match scenario.clients().iter().find(|it| it.name == selector.to_string()) {
+            match scenario.all_clients().iter().find(|it| it.name == selector.to_string()) {
                 Some(client) => node == client.id,
                 None => node == scenario.topology.coordination.voter(*nth),
             }
@@ -603,7 +603,7 @@ fn is_named_by(scenario: &Scenario, node: NodeId, selector: &Selector) -> bool {
         }
         Selector::Client(name) if node == MIRROR => name == trial_model::mirror::NAME,
         Selector::Client(name) => {
-            scenario.clients().iter().any(|client| client.id == node && client.name == *name)
+            scenario.all_clients().iter().any(|client| client.id == node && client.name == *name)
         }
         _ => false,
     }

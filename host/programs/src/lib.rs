@@ -44,7 +44,7 @@ pub use machine::{
     stalls::{StallFault, Stalls, ThreadStall},
 };
 pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};
-pub use sockets::{Ending, SocketId, Sockets};
+pub use sockets::{Ending, LookupFault, NameServer, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};
 pub use strace::{TracedCall, call_name};
 

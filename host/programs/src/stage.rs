@@ -17,7 +17,7 @@ use crate::{files::FileSystem, system_files};
 pub const WORKING_DIRECTORY: &str = "/trial/work";
 const PREFIX: &str = "trial-programs-";
 
-/// A machine of the simulated network, as `/etc/hosts` has it.
+/// A machine of the simulated network, as `/etc/hosts` or a name server has it.
 #[derive(Clone, Debug)]
 pub struct Host {
     /// Its address.

@@ -35,7 +35,7 @@ pub fn write(root: &Path, hosts: &[Host]) -> io::Result<()> {
         ("etc/hosts", &format!("127.0.0.1 localhost\n{named}")[..]),
         ("etc/host.conf", "multi on\n"),
         ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
-        ("etc/resolv.conf", "nameserver 127.0.0.53\n"),
+        ("etc/resolv.conf", "nameserver 127.0.0.53\noptions ndots:0\n"),
         (
             "etc/passwd",
             &format!(

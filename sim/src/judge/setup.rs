@@ -353,6 +353,12 @@ pub struct JudgeSetup {
     pub hiccups: BTreeSet<String>,
     /// The ids of the faults that work until they end, such as a network partition.
     pub lasting: BTreeSet<String>,
+    /// The faults that only change the load or add an instance. They keep no client from its work.
+    pub harmless: BTreeSet<String>,
+    /// The faults that live on in a DNS cache, and for how long.
+    pub dns_caches: Vec<(String, Duration)>,
+    /// The instances of programs that run only during a fault.
+    pub spares: Vec<NodeId>,
     /// Whether a `max.message.bytes` is too small for the records of the audit.
     pub has_tiny_batches: bool,
     /// `group.consumer.session.timeout.ms`, which the wire does not show.

@@ -556,7 +556,7 @@ impl Scenario {
         let controllers = self.topology.voters();
         let brokers = (1..=self.topology.brokers).map(NodeId::broker);
         let servers = controllers.chain(brokers).map(|node| (node, node.to_string()));
-        servers.chain(self.clients().into_iter().map(|client| (client.id, client.name))).collect()
+        servers.chain(self.all_clients().into_iter().map(|client| (client.id, client.name))).collect()
     }
 
     /// When the chaos phase and the settle phase end, counted from the beginning of the run. The run can end earlier,

@@ -37,7 +37,7 @@ pub type NodeSets = BTreeMap<(SetKind, String), Vec<NodeId>>;
 impl Scenario {
     /// All groups, applications and zones.
     pub fn node_sets(&self) -> NodeSets {
-        let (mut sets, clients) = (NodeSets::new(), self.clients());
+        let (mut sets, clients) = (NodeSets::new(), self.all_clients());
         for client in &clients {
             let actor = &self.workload[client.actor];
             let group = match actor {

@@ -27,3 +27,8 @@ pub fn interval_at(peaks: &[Peak], usual: Duration, now: Duration) -> Duration {
     let changes = peaks.iter().flat_map(|it| [it.at.0, it.at.0 + it.lasts.0]).filter(|at| *at > now);
     changes.fold(during.map_or(usual, |it| it.rate.interval()), |wait, at| wait.min(at - now))
 }
+
+/// An interval during a `burst` with this factor, in whole microseconds.
+pub fn paced(interval: Duration, factor: u32) -> Duration {
+    if factor > 1 { Duration::from_micros(((interval / factor).as_micros() as u64).max(1)) } else { interval }
+}

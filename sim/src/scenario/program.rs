@@ -8,9 +8,10 @@ use std::{
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use trial_model::units::NodeId;
 
 use super::{
-    file::{Actor, Scenario, one},
+    file::{Actor, Client, Scenario, one},
     node_sets::SetKind,
     readiness::{Ready, RestartPolicy},
     values::{Selector, Size, Span},
@@ -53,6 +54,10 @@ pub struct Program {
     /// Number of instances, each on a machine of its own. Default: 1.
     #[serde(default = "one")]
     pub count: u32,
+    /// The most instances that may run together. Those beyond `count` are spares, such as app-2: the fault `add_instance`
+    /// starts one, and so may `explore`. Default: `count`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_count: Option<u32>,
     /// The user whose certificate and password it gets, if the cluster has `security`. `{user}` and `{password}` stand for
     /// them, and `{security}` for the folder with its files. Default: `name`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -146,6 +151,7 @@ impl Verify {
             name: Verify::NAME.into(),
             run: self.run.clone(),
             count: 1,
+            max_count: None,
             image: None,
             entrypoint: None,
             workdir: None,
@@ -172,6 +178,19 @@ impl Verify {
     }
 }
 
+impl Program {
+    /// The limit of `count` and `max_count`. Each instance is at least one real process.
+    pub const MOST_INSTANCES: u32 = 100;
+}
+
+impl Actor {
+    /// The numbers of its spare instances, counted from zero.
+    pub fn spares(&self) -> std::ops::Range<u32> {
+        let Actor::Program(it) = self else { return 0..0 };
+        it.count..it.max_count.unwrap_or(0).min(Program::MOST_INSTANCES)
+    }
+}
+
 /// The root of the git repository that has this directory.
 pub(crate) fn repository_of(directory: &Path) -> Option<PathBuf> {
     directory.canonicalize().ok()?.ancestors().find(|it| it.join(".git").exists()).map(Path::to_owned)
@@ -186,6 +205,24 @@ impl Scenario {
         })
     }
 
+    /// The instances that only `add_instance` starts. Their nodes follow those of [`Scenario::clients`].
+    pub fn spares(&self) -> Vec<Client> {
+        let mut last = self.workload.iter().map(Actor::count).fold(0, u32::saturating_add);
+        let mut spares = Vec::new();
+        for (actor, it) in self.workload.iter().enumerate() {
+            for nth in it.spares() {
+                last = last.saturating_add(1);
+                spares.push(Client { name: it.process(nth), id: NodeId::client(last), actor, nth });
+            }
+        }
+        spares
+    }
+
+    /// The clients, and then the spare instances.
+    pub fn all_clients(&self) -> Vec<Client> {
+        self.clients().into_iter().chain(self.spares()).collect()
+    }
+
     /// Whether a run of the scenario starts commands, or has a node that lives among them.
     pub fn starts_commands(&self) -> bool {
         self.verify.is_some()
@@ -197,7 +234,7 @@ impl Scenario {
     pub fn names_program(&self, selector: &Selector) -> bool {
         match selector {
             Selector::Client(name) => self
-                .clients()
+                .all_clients()
                 .iter()
                 .any(|it| it.name == *name && matches!(self.workload[it.actor], Actor::Program(_))),
             Selector::Set(SetKind::App, name) => self.programs().any(|it| it.name == *name),

@@ -110,7 +110,7 @@ impl Scenario {
         };
         let named = Requester::new(Requester::ANONYMOUS, trial_model::mirror::NAME);
         let mirror = (MIRROR, ClientNames { producing: named.clone(), otherwise: named });
-        let clients = self.clients().into_iter().map(|client| (client.id, self.names_of(&client)));
+        let clients = self.all_clients().into_iter().map(|client| (client.id, self.names_of(&client)));
         Some(QuotaSetup {
             quotas: self.topology.quotas.iter().map(|quota| (quota.entity(), limits(quota))).collect(),
             clients: clients.chain(self.second_cluster.is_some().then_some(mirror)).collect(),

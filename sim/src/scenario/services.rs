@@ -190,6 +190,7 @@ impl Scenario {
     pub fn host_names(&self, client: &Client) -> Vec<String> {
         let actor = &self.workload[client.actor];
         let more: &[String] = match actor {
+            Actor::Program(it) if client.nth >= it.count => return vec![client.name.clone()],
             Actor::Program(it) => &it.hosts,
             Actor::HttpStub(it) => &it.hosts,
             Actor::SchemaRegistry(it) => &it.hosts,

@@ -72,7 +72,11 @@ impl Actor {
 
     /// The name of one of the actor's processes, counted from zero.
     pub fn process(&self, nth: u32) -> String {
-        if self.count() == 1 { self.name().into() } else { format!("{}-{}", self.name(), nth + 1) }
+        if self.count() == 1 && nth == 0 {
+            self.name().into()
+        } else {
+            format!("{}-{}", self.name(), nth + 1)
+        }
     }
 
     /// How many client processes the actor has.

@@ -90,6 +90,15 @@ pub(super) fn judge_setup(
         rolls: faults_that(scenario, |act| matches!(act, Action::Roll(_) | Action::Upgrade(_))),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),
         lasting: faults_that(scenario, |act| act.about().length == Length::Lasts),
+        harmless: faults_that(scenario, |act| {
+            matches!(act, Action::AddInstance(_) | Action::Burst(_) | Action::Silence(_))
+        }),
+        dns_caches: scenario
+            .faults
+            .iter()
+            .filter_map(|it| Some((it.id.clone(), it.act.cached_for()?)))
+            .collect(),
+        spares: scenario.spares().iter().map(|it| it.id).collect(),
         consumer_session_timeout: broker.group_consumer_session_timeout_ms,
         share_session_timeout: broker.group_share_session_timeout_ms,
         has_tiny_batches: has_tiny_batches(topology, &broker),
@@ -113,7 +122,7 @@ pub(super) fn judge_setup(
 /// The nodes of the programs that `fits` chooses.
 fn programs(scenario: &Scenario, fits: fn(&file::Program) -> bool) -> impl Iterator<Item = NodeId> {
     let is_meant = move |client: &file::Client| matches!(&scenario.workload[client.actor], Actor::Program(it) if fits(it));
-    scenario.clients().into_iter().filter(is_meant).map(|client| client.id)
+    scenario.all_clients().into_iter().filter(is_meant).map(|client| client.id)
 }
 
 fn faults_that(scenario: &Scenario, fits: impl Fn(&Action) -> bool) -> BTreeSet<String> {

@@ -48,7 +48,7 @@ pub fn auth_setup(scenario: &Scenario) -> Option<AuthSetup> {
 /// Gives the security of each node. It has none if the scenario has none.
 pub(super) fn of_nodes(scenario: &Scenario) -> impl Fn(NodeId) -> Option<Box<NodeSecurity>> {
     let shared = auth_setup(scenario).map(|auth| (Arc::new(access_setup(scenario, &auth)), Arc::new(auth)));
-    let clients = if shared.is_some() { scenario.clients() } else { Vec::new() };
+    let clients = if shared.is_some() { scenario.all_clients() } else { Vec::new() };
     move |node| {
         let (security, (access, auth)) = scenario.topology.security.as_ref().zip(shared.clone())?;
         let user = match clients.iter().find(|it| it.id == node) {

@@ -10,7 +10,7 @@ use trial_model::{
 
 use super::{
     Life, NodeIndex, World,
-    director::{Control, Recovery, workload::MIRROR},
+    director::{Control, Recovery, stack_faults::StackControl, workload::MIRROR},
     disk::{DamagedAt, DiskFault},
     network::FaultId,
     pair::Signal,
@@ -69,6 +69,18 @@ impl World {
                 self.slots[index].install(to);
                 self.apply(Control::Tell(node, NodeCommand::Shutdown));
             }
+            Control::Stack(node, control) => match *control {
+                StackControl::Admit(may_run) => {
+                    self.director.admit_spare(node, may_run);
+                    self.apply(if may_run {
+                        Control::Start(node)
+                    } else {
+                        Control::Tell(node, NodeCommand::Shutdown)
+                    });
+                }
+                StackControl::Pace(id, factor) => self.director.workload.set_pace(node, id, factor),
+                other => self.apply_to_peers(node, other),
+            },
             Control::DamageFile(node, id, wanted) => {
                 let index = self.index_of(node);
                 let slot = &mut self.slots[index];

@@ -23,6 +23,7 @@
 //! - `programs`: the user's own programs.
 //! - `kafka`: Apache Kafka's own servers.
 //! - `visit`: stops the world, for a look into the machine of a program or a server.
+//! - `contacts`: the names and services that a program has used.
 //! - `hang`: a moment at which a program hangs.
 //! - `stall`: a stall of one of its threads.
 //! - `unready`: a program that never gets ready.
@@ -54,6 +55,7 @@ mod kafka;
 mod kafka;
 #[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
 pub mod visit;
+pub mod contacts;
 pub mod hang;
 pub mod stall;
 pub mod unready;
@@ -726,6 +728,8 @@ pub struct ProgramOutcome {
     pub notes: Vec<String>,
     /// The files that they have read. Relative paths count from the scenario's folder.
     pub files_read: std::collections::BTreeSet<std::path::PathBuf>,
+    /// The names and services that each instance has used.
+    pub contacts: std::collections::BTreeMap<String, contacts::Contacts>,
     /// Why the files that they have written could not be kept.
     pub unkept: Option<String>,
     /// Their processes, if a check has failed.

@@ -24,6 +24,13 @@ impl World {
 
     pub(super) fn preempt<T>(&mut self, _: trial_model::units::NodeId, _: super::network::FaultId, _: T) {}
 
+    pub(super) fn apply_to_peers(
+        &mut self,
+        _: trial_model::units::NodeId,
+        _: super::director::stack_faults::StackControl,
+    ) {
+    }
+
     pub(super) fn step_programs(&mut self) {}
 
     pub(super) fn program_ended(&mut self, _: NodeIndex, _: Stop) {}

@@ -34,8 +34,11 @@ use std::{
 use rustix::io::{Errno, Result};
 use trial_loader::line::{Interest, SocketNews, View};
 
-pub use self::network::Ending;
 use self::socket::{Edge, Packet, Protocol, Socket, State};
+pub use self::{
+    name_server::{LookupFault, NameServer},
+    network::Ending,
+};
 use crate::{Refusal, Report};
 
 const SECOND: u64 = 1_000_000_000;
@@ -46,7 +49,10 @@ pub struct SocketId(u64);
 
 /// The sockets of a machine.
 pub struct Sockets {
-    address: Ipv4Addr,
+    /// The address of `eth0`. It may change while no process runs.
+    pub address: Ipv4Addr,
+    /// Answers its DNS queries.
+    pub name_server: NameServer,
     /// Whether other machines also reach its TCP listeners on localhost, as if they were on the same host.
     pub shares_loopback: bool,
     all: BTreeMap<SocketId, Box<Socket>>,
@@ -89,6 +95,7 @@ impl Sockets {
             address,
             all,
             shares_loopback: false,
+            name_server: NameServer::default(),
             created: 0,
             last_port: 0,
             listened,

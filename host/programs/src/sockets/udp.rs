@@ -8,7 +8,7 @@ use trial_loader::{abi::io::*, line::Control};
 use super::{
     Edge, Packet, Protocol, SocketId, Sockets, State,
     addresses::{Inet, family_of, octets},
-    field, integers, name_server,
+    field, integers,
     network::as_v4,
     socket::OVERHEAD,
 };
@@ -57,10 +57,13 @@ impl Sockets {
         }
         if let Some(receiver) = self.receiver(Protocol::Udp, from, to).filter(|_| self.is_own(to.ip())) {
             self.deliver(receiver, header, bytes);
-        } else if let Some((name, answer)) = name_server::deny(bytes).filter(|_| to.port() == DNS_PORT) {
-            self.deliver(id, Header { from: to, to: from, ..header }, &answer);
-            // The C library asks for the names of addresses by itself.
-            self.reports.extend((!name.ends_with(".arpa")).then_some(Report::Refused(Refusal::Name(name))));
+        } else if to.port() == DNS_PORT
+            && let Some(lookup) = self.name_server.look_up(bytes, self.address)
+        {
+            if let Some(response) = lookup.response {
+                self.deliver(id, Header { from: to, to: from, ..header }, &response);
+            }
+            self.reports.extend(lookup.unknown.map(|name| Report::Refused(Refusal::Name(name))));
         } else {
             self.reports.push(Report::Refused(Refusal::Datagram(as_v4(to))));
             if self.is_broadcast(to.ip()) {

@@ -32,6 +32,8 @@ pub(super) struct Obstacles {
     hindered: BTreeMap<NodeId, Instant>,
     /// When any fault last worked, a partition could not be written, or a program was down.
     disturbed: Instant,
+    /// Until when a DNS cache may have an outdated entry.
+    cached: Instant,
 }
 
 impl Obstacles {
@@ -45,7 +47,13 @@ impl Obstacles {
     }
 
     pub(super) fn world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
+        if let WorldEvent::FaultBegan { id, .. } | WorldEvent::FaultEnded { id } = event
+            && let Some((_, ttl)) = scene.setup.dns_caches.iter().find(|it| it.0 == *id)
+        {
+            self.cached = self.cached.max(scene.at + *ttl);
+        }
         let nodes = match event {
+            WorldEvent::FaultBegan { id, .. } if scene.setup.harmless.contains(id) => return,
             WorldEvent::FaultBegan { id, .. } if scene.setup.hiccups.contains(id) => return,
             WorldEvent::FaultBegan { id, nodes } => {
                 let nodes = nodes.clone().unwrap_or_default();
@@ -96,9 +104,12 @@ impl Obstacles {
             !it.deleted && lacks_replicas.is_some_and(|lacks| lacks || live_leader(scene, it).is_none())
         };
         let is_down = |node: &NodeId| {
-            *node != VERIFY && scene.cluster.process(*node).is_some_and(|it| it.lives > 0 && !it.is_running())
+            *node != VERIFY
+                && !scene.setup.spares.contains(node)
+                && scene.cluster.process(*node).is_some_and(|it| it.lives > 0 && !it.is_running())
         };
         if !self.active.is_empty()
+            || scene.at < self.cached
             || scene.cluster.phase.0 == Phase::Startup
             || (scene.cluster.phase.0 == Phase::Chaos && scene.setup.programs.iter().any(is_down))
             || scene.cluster.partitions.iter().any(is_unavailable)

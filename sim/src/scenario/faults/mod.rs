@@ -26,6 +26,13 @@ pub mod lossy_link;
 pub mod limit_link;
 pub mod flaky_link;
 pub mod reset;
+pub mod half_open;
+pub mod break_connection;
+pub mod dns_failure;
+pub mod change_address;
+pub mod add_instance;
+pub mod burst;
+pub mod silence;
 pub mod slow_disk;
 pub mod slow_log;
 pub mod disk_error;
@@ -242,6 +249,20 @@ faults! {
     FlakyLink = 25 "flaky_link",
     /// Resets the open connections between nodes.
     Reset = 15 "reset",
+    /// The peer loses the connections that a program has opened. Their packets vanish, and get a reset after the fault.
+    HalfOpen = 40 "half_open",
+    /// Resets, drops or delays one request of a program to a service, before or after it takes effect.
+    BreakConnection = 41 "break_connection",
+    /// Lets a program's DNS lookups fail.
+    DnsFailure = 42 "dns_failure",
+    /// Kills a broker or a service. It starts again after the fault's `for`, and programs find it at another IP address.
+    ChangeAddress = 43 "change_address",
+    /// Starts a spare instance of a program with `max_count`. It gets SIGTERM when the fault ends.
+    AddInstance = 44 "add_instance",
+    /// Multiplies the rate of a producer or an HTTP client.
+    Burst = 45 "burst",
+    /// Lets a producer or an HTTP client send nothing.
+    Silence = 46 "silence",
     /// Slows down all operations of a disk.
     SlowDisk = 16 "slow_disk",
     /// Slows down the disk operations of one log, as if it were on a slow disk of its own.

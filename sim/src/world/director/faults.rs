@@ -34,7 +34,7 @@ use crate::{
 
 /// Gives ids to the parts of a fault. They depend only on the fault's name and on how often it has begun, so removing
 /// another fault from the plan does not change them.
-struct FaultIds {
+pub(super) struct FaultIds {
     next: u32,
 }
 
@@ -45,7 +45,7 @@ impl FaultIds {
         FaultIds { next: hash.wrapping_add(firing.wrapping_mul(0x9e37_79b9)) & !0x3f }
     }
 
-    fn take(&mut self) -> FaultId {
+    pub(super) fn take(&mut self) -> FaultId {
         self.next = self.next.wrapping_add(1);
         FaultId(self.next)
     }
@@ -54,8 +54,10 @@ impl FaultIds {
 /// What the world has to do for one fault.
 pub struct FaultBuilder<'a> {
     now: Instant,
-    id: FaultIds,
-    context: SelectorContext<'a>,
+    pub(super) id: FaultIds,
+    /// The fault's id in the scenario.
+    pub(super) name: String,
+    pub(super) context: SelectorContext<'a>,
     /// The nodes that the fault hits.
     pub nodes: Vec<NodeId>,
     /// The description of the fault.
@@ -86,6 +88,7 @@ impl<'a> FaultBuilder<'a> {
         let mut built = FaultBuilder {
             now,
             id: FaultIds::of(&fault.id, nth),
+            name: fault.id.clone(),
             context,
             nodes: Vec::new(),
             what: String::new(),
@@ -229,6 +232,13 @@ impl<'a> FaultBuilder<'a> {
                 self.what = "flaky link".into();
                 self.link(&it.from, &it.to, !it.one_way, vec![LinkFaultKind::Reset(it.chance.0)]);
             }
+            Action::HalfOpen(it) => self.half_open(it),
+            Action::BreakConnection(it) => self.break_connection(it),
+            Action::DnsFailure(it) => self.dns_failure(it),
+            Action::ChangeAddress(it) => self.change_address(&it.node, lasts),
+            Action::AddInstance(it) => self.add_instance(&it.node),
+            Action::Burst(it) => self.pace(&it.node, it.factor),
+            Action::Silence(it) => self.pace(&it.node, 0),
             Action::Reset(it) => {
                 self.what = "reset connections".into();
                 self.link(&it.from, &it.to, false, vec![LinkFaultKind::ResetAll]);
@@ -402,7 +412,7 @@ impl<'a> FaultBuilder<'a> {
         }
     }
 
-    fn choose(&mut self, selector: &Selector, verb: &str) {
+    pub(super) fn choose(&mut self, selector: &Selector, verb: &str) {
         self.nodes = resolve(selector, &mut self.context, &[]);
         let names: Vec<String> = self.nodes.iter().map(|node| self.context.names.node_name(*node)).collect();
         self.what = match selector {
@@ -437,7 +447,7 @@ impl<'a> FaultBuilder<'a> {
         }
     }
 
-    fn stop(&mut self, lasts: Option<Duration>, how: impl Fn(NodeId) -> Control) {
+    pub(super) fn stop(&mut self, lasts: Option<Duration>, how: impl Fn(NodeId) -> Control) {
         for node in &self.nodes {
             self.begin.push(how(*node));
             if let Some(lasts) = lasts {
@@ -482,7 +492,7 @@ impl<'a> FaultBuilder<'a> {
         LinkWords { view: self.context.view, names: self.context.names }
     }
 
-    fn link(&mut self, from: &Selector, to: &Selector, both: bool, kinds: Vec<LinkFaultKind>) {
+    pub(super) fn link(&mut self, from: &Selector, to: &Selector, both: bool, kinds: Vec<LinkFaultKind>) {
         let selectors = [vec![from.clone()], vec![to.clone()]];
         let from = resolve(from, &mut self.context, &[]);
         let to = resolve(to, &mut self.context, &from);

@@ -40,7 +40,7 @@ impl LinkWords<'_> {
             return why;
         }
         let ends = without_own_links(&ends);
-        let everybody = self.view.all().len();
+        let everybody = self.view.all().len() - self.view.absent.len();
         let is_rest = |side: &NodeSet| {
             side.len() > 2
                 && side.len() + 1 == everybody
@@ -83,7 +83,14 @@ impl LinkWords<'_> {
         let mut names: Vec<String> = Vec::new();
         for (role, all) in roles {
             let members: Vec<NodeId> = nodes.iter().filter(|node| node.role() == role).collect();
-            if members.len() > 2 && members.len() == self.view.of_role(role).count() {
+            if members.len() > 2
+                && members.len()
+                    == self
+                        .view
+                        .of_role(role)
+                        .filter(|it| nodes.contains(*it) || !self.view.absent.contains(*it))
+                        .count()
+            {
                 names.push(all.into());
             } else {
                 names.extend(members.into_iter().map(|node| self.names.node_name(node)));

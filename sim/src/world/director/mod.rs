@@ -9,6 +9,7 @@
 //! - `turns`: nodes that are restarted one after the other.
 //! - `repairs`: what an operator mends once faults are over.
 //! - `faults`: what the world does for each kind of fault.
+//! - `stack_faults`: the same for the instances, the load, the names and the connections of programs.
 //! - `links`: which links a fault of the network hits, in words.
 //! - `nemesis`: faults that the seed draws.
 //! - `ambush`: how it aims at the user's programs.
@@ -26,6 +27,7 @@ pub mod presence;
 pub mod select;
 mod setup;
 mod stack;
+pub mod stack_faults;
 mod startup;
 mod triggers;
 mod turns;
@@ -110,6 +112,8 @@ pub enum Control {
     },
     /// Ends a fault of a disk.
     EndDisk(NodeId, FaultId),
+    /// Changes the instances, the load, the names or the connections of programs.
+    Stack(NodeId, Box<stack_faults::StackControl>),
     /// Damages a file.
     DamageFile(NodeId, FaultId, FileDamage),
     /// Begins a fault of links.
@@ -293,7 +297,7 @@ impl Director {
 
     /// Whether a client does not belong to this cluster at `now`: no process of it starts.
     pub(super) fn is_away(&self, node: NodeId, now: Instant) -> bool {
-        self.presence.is_away(node, now)
+        self.presence.is_away(node, now) || self.view.absent.contains(node)
     }
 
     /// Whether the chaos phase is over.

@@ -13,7 +13,7 @@ use trial_model::{
 
 use crate::scenario::{
     file::{self, Keys},
-    peaks::{Peak, interval_at},
+    peaks::{Peak, interval_at, paced},
     values::Chance,
 };
 
@@ -33,6 +33,8 @@ pub struct Producer {
     headers: Vec<(String, Bytes)>,
     interval: Duration,
     peaks: Vec<Peak>,
+    /// The factor of its rate. 0 is a silence.
+    pub(super) pace: u32,
     records: u64,
     until: Instant,
     next: Instant,
@@ -108,6 +110,7 @@ impl Producer {
             headers: it.headers.iter().map(|h| (h.key.clone(), Bytes::from(h.value.clone()))).collect(),
             interval,
             peaks: it.peaks.clone(),
+            pace: 1,
             records: it.records.unwrap_or(u64::MAX),
             until: it.until.map_or(chaos_ends, |until| (Instant::ZERO + until.0).min(chaos_ends)),
             next: Instant::ZERO + it.from.0 + phase,
@@ -163,9 +166,20 @@ impl Producer {
         self.next = now;
     }
 
+    /// When the record after one at `now` is due.
+    fn after(&self, now: Instant) -> Instant {
+        now + paced(interval_at(&self.peaks, self.interval, now.since(Instant::ZERO)), self.pace)
+    }
+
     /// The client's next command, if there is one now, and when to ask again.
     pub fn act(&mut self, name: &str, now: Instant) -> (Option<NodeCommand>, Option<Instant>) {
         let is_over = self.backlog == 0 && (self.sent >= self.records || now >= self.until);
+        if self.pace == 0 && !is_over && self.backlog == 0 && now >= self.next {
+            self.next = self.after(now);
+            if self.transactions.is_none() {
+                return (None, Some(self.next));
+            }
+        }
         let is_due = self.backlog > 0 || now >= self.next;
         if let Some(transactions) = &mut self.transactions {
             if let Some(command) = transactions.boundary(now, is_over, is_due, &mut self.rng) {
@@ -192,7 +206,7 @@ impl Producer {
         }
         self.sent += 1;
         self.backlog = self.backlog.saturating_sub(1);
-        self.next = now + interval_at(&self.peaks, self.interval, now.since(Instant::ZERO));
+        self.next = self.after(now);
         // The record may be the last one of its transaction.
         let again = if self.transactions.is_some() || self.backlog > 0 { now } else { self.next };
         (Some(NodeCommand::Send(record)), Some(again))

@@ -41,7 +41,11 @@ pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[
     let known = |node: NodeId| if view.all().contains(&node) { vec![node] } else { Vec::new() };
     let voter = |nth: u32| view.of_role(NodeRole::Controller).find(|node| node.nth() == nth);
     let of_kind = |kind: &NodeKind| -> Vec<NodeId> {
-        view.all().iter().copied().filter(|node| kind.has(*node) && Some(*node) != view.visitor).collect()
+        view.all()
+            .iter()
+            .copied()
+            .filter(|node| kind.has(*node) && Some(*node) != view.visitor && !view.absent.contains(*node))
+            .collect()
     };
     match selector {
         Selector::Broker(nth) => known(NodeId::broker(*nth)),
@@ -90,7 +94,10 @@ pub fn resolve(selector: &Selector, context: &mut SelectorContext<'_>, taken: &[
             all.extend(inside.iter().filter(|node| !context.racks.contains_key(node)));
             all
         }
-        Selector::Set(kind, name) => context.sets.get(&(*kind, name.clone())).cloned().unwrap_or_default(),
+        Selector::Set(kind, name) => {
+            let all = context.sets.get(&(*kind, name.clone())).into_iter().flatten();
+            all.copied().filter(|it| !view.absent.contains(*it)).collect()
+        }
         Selector::Victim(fault) => context.victims.get(fault).cloned().unwrap_or_default(),
         Selector::Rest => view.all().iter().copied().filter(|node| !taken.contains(node)).collect(),
     }

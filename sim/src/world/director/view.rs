@@ -16,6 +16,8 @@ pub struct ClusterView {
     controller: Option<(LeaderEpoch, NodeId)>,
     zookeeper_leader: Option<(u32, NodeId)>,
     alive: NodeSet,
+    /// The spare instances of programs, except those that a fault has added.
+    pub(super) absent: NodeSet,
     all: Vec<NodeId>,
     /// The group that each program named last.
     pub(super) groups: BTreeMap<NodeId, GroupId>,

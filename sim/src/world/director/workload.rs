@@ -33,7 +33,7 @@ use crate::{
         values::PartitionName,
     },
     trace::names::{RunNames, is_internal},
-    world::clock::EPOCH,
+    world::{clock::EPOCH, network::FaultId},
 };
 
 /// A command for a client, and its number among the commands for this client.
@@ -59,6 +59,8 @@ pub struct Workload {
     suspended: Option<Vec<Reverse<(Instant, usize)>>>,
     /// The producers that have had a result since the settle phase began.
     worked: Vec<NodeId>,
+    /// The bursts and silences that last, with their factors.
+    paces: Vec<(NodeId, FaultId, u32)>,
 }
 
 /// The application of one client.
@@ -163,6 +165,7 @@ impl Workload {
             held: None,
             suspended: None,
             worked: Vec::new(),
+            paces: Vec::new(),
         };
         for client in clients {
             let rng = Rng::named(seed, &format!("workload/{}", client.name));
@@ -223,6 +226,22 @@ impl Workload {
         if let Some(Actor { behaviour: Behaviour::Producer(producer), .. }) = actor {
             producer.input = Some(input);
         }
+    }
+
+    /// Begins or ends a burst or a silence.
+    pub fn set_pace(&mut self, node: NodeId, fault: FaultId, factor: Option<u32>) {
+        self.paces.retain(|it| (it.0, it.1) != (node, fault));
+        self.paces.extend(factor.map(|factor| (node, fault, factor)));
+        let pace = self.pace_of(node);
+        let actor = self.actors.iter_mut().find(|actor| actor.node == node);
+        if let Some(Actor { behaviour: Behaviour::Producer(producer), .. }) = actor {
+            producer.pace = pace;
+        }
+    }
+
+    /// The factor of a client's rate. The latest fault counts.
+    pub fn pace_of(&self, node: NodeId) -> u32 {
+        self.paces.iter().rfind(|it| it.0 == node).map_or(1, |it| it.2)
     }
 
     fn add(&mut self, node: NodeId, name: &str, behaviour: Behaviour, first: Option<Instant>) {

@@ -258,13 +258,13 @@ impl Link {
         }
     }
 
-    fn ours(&self, channel: Channel) -> Option<usize> {
+    pub(super) fn ours(&self, channel: Channel) -> Option<usize> {
         self.connections
             .iter()
             .position(|c| c.channel == channel && !c.is_server && c.state != State::Closing)
     }
 
-    fn find(&self, id: ConnectionId, is_server: bool) -> Option<usize> {
+    pub(super) fn find(&self, id: ConnectionId, is_server: bool) -> Option<usize> {
         self.connections.iter().position(|c| c.id == id && c.is_server == is_server)
     }
 
@@ -400,7 +400,7 @@ impl Link {
     }
 
     /// Ends a connection at once. The process is told in the next instant.
-    fn break_off(&mut self, wire: &mut Wire<'_>, at: usize, why: DisconnectReason) {
+    pub(super) fn break_off(&mut self, wire: &mut Wire<'_>, at: usize, why: DisconnectReason) {
         let connection = &mut self.connections[at];
         match connection.state {
             State::Broken => {}
@@ -649,7 +649,10 @@ impl Message {
     }
 }
 
-/// Time from the first attempt to repetition `nth`, when the pauses double.
+/// Time from the first attempt to repetition `nth`, when the pauses double up to `TCP_RTO_MAX`.
 fn backed_off(first: Duration, nth: u32) -> Duration {
-    first.saturating_mul((1u32 << nth.min(20)) - 1)
+    const TCP_RTO_MAX: Duration = Duration::from_secs(120);
+    (0..nth)
+        .map(|it| first.saturating_mul(1 << it.min(20)).min(TCP_RTO_MAX.max(first)))
+        .fold(Duration::ZERO, Duration::saturating_add)
 }

@@ -6,6 +6,7 @@
 //! - `connection`: one end of a TCP connection.
 //! - `queue`: the packets and timers that are due next.
 //! - `fault`: the faults of links.
+//! - `single`: the faults of single connections.
 //! - `stream`: plain bytes between programs.
 //! - `codec`: encodes messages as Kafka's frames, for scenarios with `"wire": true`.
 
@@ -18,6 +19,7 @@ mod codec;
 #[path = "no_codec.rs"]
 mod codec;
 mod queue;
+mod single;
 mod stream;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -137,6 +139,8 @@ pub struct Network {
     faults: BTreeMap<FaultId, LinkFault>,
     /// Counts the changes of `faults`, so that links notice them.
     faults_version: u64,
+    /// The connections whose packets vanish: until the end of a fault, or for good.
+    black_holes: BTreeMap<ConnectionId, Option<FaultId>>,
     /// The nodes that run the user's programs.
     pub(super) programs: NodeSet,
     /// Gets the bytes between programs and brokers.
@@ -199,6 +203,7 @@ impl Network {
             unlike: BTreeMap::new(),
             faults: BTreeMap::new(),
             faults_version: 0,
+            black_holes: BTreeMap::new(),
             programs: NodeSet::new(),
             capture: None,
             arrivals: Vec::new(),
@@ -335,6 +340,9 @@ impl Network {
                 continue;
             }
             let from = match &what {
+                Occurrence::Packet { connection, .. } if self.black_holes.contains_key(connection) => {
+                    continue;
+                }
                 Occurrence::Packet { .. } => origin,
                 Occurrence::Timer { peer, .. } => *peer,
             };
@@ -402,6 +410,7 @@ impl Network {
     /// Ends a fault. Returns whether it was active.
     pub fn end(&mut self, id: FaultId, _now: Instant) -> bool {
         self.faults_version += 1;
+        self.black_holes.retain(|_, fault| *fault != Some(id));
         self.faults.remove(&id).is_some()
     }
 

@@ -27,6 +27,8 @@ const KAFKA: &str = "kafka";
 pub struct Addresses {
     nodes: BTreeMap<Ipv4Addr, NodeId>,
     pub hosts: Vec<Host>,
+    /// The present address of each node that has moved. `nodes` keeps its former ones.
+    moved: BTreeMap<NodeId, Ipv4Addr>,
     pub brokers: u32,
     listeners: Vec<BrokerListener>,
 }
@@ -51,12 +53,12 @@ fn is_of(listener: &BrokerListener, broker: NodeId) -> bool {
     listener.broker.is_none_or(|nth| nth == broker.nth())
 }
 
-/// The address of a listener whose host needs no entry in `/etc/hosts`.
+/// The address of a listener whose host needs no DNS record.
 fn fixed_address(listener: &BrokerListener) -> Option<Ipv4Addr> {
     if listener.host == "localhost" { Some(Ipv4Addr::LOCALHOST) } else { listener.host.parse().ok() }
 }
 
-/// The names of a broker in `/etc/hosts`. `broker-2` stays with that broker, because the metadata has this name.
+/// The names of a broker in DNS. `broker-2` stays with that broker, because the metadata has this name.
 fn broker_names(broker: NodeId, Topology { brokers, listeners, .. }: &Topology) -> Vec<String> {
     let mut names = vec![broker.to_string()];
     names.extend(listeners.iter().all(|it| it.host != KAFKA).then(|| KAFKA.into()));
@@ -73,15 +75,34 @@ impl Addresses {
         let brokers = (1..=scenario.topology.brokers).map(NodeId::broker);
         let listeners = &scenario.topology.listeners;
         let brokers = brokers.map(|node| (node, broker_names(node, &scenario.topology)));
-        let programs = scenario.clients().into_iter().map(|client| (client.id, scenario.host_names(&client)));
+        let programs =
+            scenario.all_clients().into_iter().map(|client| (client.id, scenario.host_names(&client)));
         let programs = programs.filter(|(_, names)| !names.is_empty());
         let all: Vec<_> = brokers.chain(programs).chain([(VERIFY, vec![Verify::NAME.into()])]).collect();
         let nodes = all.iter().filter(|(node, _)| *node != VERIFY || scenario.verify.is_some());
         Addresses {
             nodes: nodes.map(|(node, _)| (address_of(*node), *node)).collect(),
             hosts: all.into_iter().map(|(node, names)| Host { address: address_of(node), names }).collect(),
+            moved: BTreeMap::new(),
             brokers: scenario.topology.brokers,
             listeners: listeners.clone(),
+        }
+    }
+
+    pub fn present(&self, node: NodeId) -> Ipv4Addr {
+        self.moved.get(&node).copied().unwrap_or(address_of(node))
+    }
+
+    /// Gives a node an unused address in the upper half of its network.
+    pub fn renumber(&mut self, node: NodeId) {
+        let old = self.present(node);
+        let mut all = (0x8001..0xff00).map(|nth| Ipv4Addr::from_bits((old.to_bits() & !0xffff) | nth));
+        if let Some(host) = self.hosts.iter_mut().find(|it| it.address == old)
+            && let Some(new) = all.find(|it| !self.nodes.contains_key(it))
+        {
+            host.address = new;
+            self.nodes.insert(new, node);
+            self.moved.insert(node, new);
         }
     }
 

@@ -3,12 +3,14 @@
 use trial_model::{
     event::{ConnectionFailure, Event},
     machine::DisconnectReason,
+    time::Instant,
     units::NodeId,
 };
 use trial_programs::SocketId;
 
 use super::{
     Surroundings, broker_link::BrokerLink, exchanges::capture, kafka_link::KafkaLink, observer::Observer,
+    service_requests::Turn,
 };
 use crate::{
     judge::wire::WireFact,
@@ -21,9 +23,19 @@ pub struct Connection {
     pub link: Link,
     /// Its number in events, until its end is known. A connection that the program has accepted has none.
     pub nth: Option<u32>,
+    pub turn: Turn,
 }
 
 impl Connection {
+    /// Whether the program waits for the peer, other than in the ordinary way.
+    pub fn waits(&self, now: Instant) -> bool {
+        match &self.link {
+            Link::Program => self.turn.is_held || self.turn.is_lost && self.turn.is_asking,
+            Link::Broker(link) => !self.is_open || link.is_overdue(now),
+            Link::Kafka(link) => !self.is_open || link.is_overdue(now),
+        }
+    }
+
     /// Captures a step of TCP, if the peer is a broker.
     pub fn capture(&self, around: &Surroundings<'_>, what: impl FnOnce(Flow) -> Captured) {
         match &self.link {

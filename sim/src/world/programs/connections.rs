@@ -16,7 +16,7 @@ use trial_programs::{Ending, Report, SocketId, Sockets};
 
 use super::{
     Surroundings,
-    addresses::{BROKER_PORT, address_of},
+    addresses::BROKER_PORT,
     broker_link::BrokerLink,
     connection::{Connection, Link},
     exchanges::Exchanges,
@@ -24,6 +24,8 @@ use super::{
     kafka_link::KafkaLink,
     keys::Keys,
     observer::Observer,
+    peer_faults::Peers,
+    service_requests::Turn,
 };
 use crate::{
     judge::wire::WireFact,
@@ -35,8 +37,9 @@ use crate::{
 };
 
 pub struct Connections {
-    node: NodeId,
-    all: BTreeMap<(NodeId, StreamEnd), Connection>,
+    pub node: NodeId,
+    pub peers: Peers,
+    pub all: BTreeMap<(NodeId, StreamEnd), Connection>,
     /// Connections to brokers that were closed in this step. Their channels are free only when the network knows.
     closing: Vec<(NodeId, StreamEnd)>,
     opened: u32,
@@ -75,6 +78,7 @@ impl Connections {
             node,
             all,
             closing,
+            peers: Peers::default(),
             opened: 0,
             published: BTreeMap::new(),
             has_reached_a_broker: false,
@@ -86,13 +90,9 @@ impl Connections {
         }
     }
 
-    /// Whether the program waits for a broker, other than for new records.
+    /// Whether the program waits for a broker, other than for new records, or for a service behind a fault.
     pub fn waits(&self, now: Instant) -> bool {
-        self.all.values().any(|it| match &it.link {
-            Link::Program => false,
-            Link::Broker(link) => !it.is_open || link.is_overdue(now),
-            Link::Kafka(link) => !it.is_open || link.is_overdue(now),
-        })
+        self.all.values().any(|it| it.waits(now))
     }
 
     /// The process is gone, and the network knows. Returns how long a group may still wait for it.
@@ -185,6 +185,11 @@ impl Connections {
         if stops || matches!(report, Report::Closed(_) | Report::Resets(_)) {
             effects.events.extend(connection.ends(key.0, ConnectionFailure::Abandoned, &mut self.observer));
         }
+        if let (Report::Sent(_, bytes), Link::Program, StreamEnd::Client(channel)) =
+            (&report, &connection.link, key.1)
+        {
+            self.peers.sends(bytes, &mut connection.turn, (self.node, key.0, channel), around);
+        }
         let mut send = |segment| around.network.send_segment(around.now, self.node, key.0, key.1, segment);
         match (report, &mut connection.link) {
             (Report::Sent(_, bytes), Link::Program) => send(Segment::Bytes(bytes.into())),
@@ -265,8 +270,10 @@ impl Connections {
         around: &mut Surroundings<'_>,
     ) {
         self.opened += 1;
+        let is_former =
+            around.addresses.node_at(*to.ip()).is_some_and(|it| around.addresses.present(it) != *to.ip());
         let to = *self.published.get(&to.port()).filter(|_| to.ip().is_loopback()).unwrap_or(&to);
-        let is_own = to.ip().is_loopback() || *to.ip() == address_of(self.node);
+        let is_own = to.ip().is_loopback() || around.addresses.node_at(*to.ip()) == Some(self.node);
         let broker = around.addresses.broker_at(to, is_own, self.opened);
         let peer = broker
             .or(around.addresses.node_at(*to.ip()).filter(|it| !is_own && it.role() == NodeRole::Client));
@@ -300,8 +307,10 @@ impl Connections {
             return sockets.end(socket, Ending::Refused);
         };
         let from = sockets.address(socket).map_or(0, |address| address.port());
-        let (local, remote) =
-            (SocketAddrV4::new(address_of(self.node), from), SocketAddrV4::new(address_of(peer), to.port()));
+        let (local, remote) = (
+            SocketAddrV4::new(sockets.address, from),
+            if is_former { to } else { SocketAddrV4::new(around.addresses.present(peer), to.port()) },
+        );
         let flow = Flow { program: self.node, connection, broker: peer, local, remote };
         let link = match peer.role() {
             NodeRole::Client => Link::Program,
@@ -314,7 +323,13 @@ impl Connections {
         };
         let knock = matches!(link, Link::Program).then_some(Segment::Knock { from, to: to.port() });
         around.network.connect(around.now, self.node, peer, channel, knock);
-        let connection = Connection { socket, is_open: false, link, nth: Some(connection) };
+        let mut turn = Turn::default();
+        if is_former && let Some(id) = around.network.connection(around.now, self.node, peer, channel) {
+            around.network.sever(around.now, id, None);
+            self.peers.former_addresses.insert((peer, *to.ip()), around.now);
+            turn.is_held = true;
+        }
+        let connection = Connection { socket, is_open: false, link, nth: Some(connection), turn };
         connection.capture(around, |flow| Captured::Sent(flow, TcpContent::Syn));
         self.all.insert(key(channel), connection);
     }
@@ -323,14 +338,23 @@ impl Connections {
         let Arrival { from: peer, end, segment, .. } = arrival;
         match (segment, self.all.get_mut(&(peer, end)), end) {
             (Segment::Knock { from, to }, _, StreamEnd::Server(connection)) => {
-                let Some(socket) = sockets.incoming(to, SocketAddrV4::new(address_of(peer), from)) else {
+                let Some(socket) =
+                    sockets.incoming(to, SocketAddrV4::new(around.addresses.present(peer), from))
+                else {
                     return around.network.send(around.now, self.node, Outgoing::Close { connection });
                 };
                 self.all.insert(
                     (peer, end),
-                    Connection { socket, is_open: true, link: Link::Program, nth: None },
+                    Connection {
+                        socket,
+                        is_open: true,
+                        link: Link::Program,
+                        nth: None,
+                        turn: Turn::default(),
+                    },
                 );
                 sockets.expect_acks(socket);
+                self.peers.contacts.is_server = true;
                 self.observer.facts.push(WireFact::HasPeer);
                 around.network.send_segment(around.now, self.node, peer, end, Segment::Opened);
             }
@@ -344,7 +368,10 @@ impl Connections {
                 sockets.opened(connection.socket);
                 sockets.expect_acks(connection.socket);
             }
-            (Segment::Bytes(bytes), Some(connection), _) => sockets.receive(connection.socket, &bytes),
+            (Segment::Bytes(bytes), Some(connection), _) => {
+                self.peers.receives(&mut connection.turn, around);
+                sockets.receive(connection.socket, if connection.turn.is_lost { &[] } else { &bytes[..] });
+            }
             (Segment::Frame(_, bytes), Some(Connection { socket, link: Link::Kafka(link), .. }), _) => {
                 sockets.receive(*socket, &bytes);
                 link.hear(&bytes, &mut self.observer, &mut self.heard, around);

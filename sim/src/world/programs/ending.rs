@@ -155,6 +155,11 @@ impl World {
     /// Whether the programs are idle, or their time is over. If so, tells the judge.
     fn begins_to_verify(&mut self, programs: &mut Programs) -> bool {
         let (now, Programs { guests, ending, services, .. }) = (self.now, programs);
+        for guest in guests.iter_mut() {
+            if guest.awaits_timeout(now) {
+                ending.deadline = ending.deadline.max(now + OVERTIME);
+            }
+        }
         let Activity { worked, stirred, .. } = ending.activity;
         let active = ending.chaos_ends.max(if ending.has_failed_early { stirred } else { worked });
         let waiting = guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));

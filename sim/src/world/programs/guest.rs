@@ -110,7 +110,7 @@ impl Guest {
         };
         let placeholders = ["{bootstrap}", "{name}", "{nth}", "{security}", "{user}"]
             .map(|it| (it.to_owned(), filled(&it.into())));
-        let is_in_stack = node != VERIFY && scenario.waits_for_stack();
+        let is_in_stack = node != VERIFY && nth < program.count && scenario.waits_for_stack();
         let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
         let launch = Launch {
             address: address_of(node),
@@ -129,6 +129,7 @@ impl Guest {
         let mut machine = Machine::new(stage, launch.clone());
         machine.cpus = program.cpus.unwrap_or(1);
         machine.container = super::root::container(node, program, scenario);
+        machine.sockets.name_server.hosts.clone_from(&addresses.hosts);
         machine.sockets.shares_loopback = program.localhost.is_some();
         let mut connections = Connections::new(node);
         connections.published.extend(program.localhost.iter().flat_map(|it| addresses.published(it)));
@@ -294,6 +295,9 @@ impl Guest {
         }
         self.fetcher.iter_mut().for_each(|it| it.advance(around.now, &mut self.machine));
         self.connections.end_step();
+        self.active = self
+            .active
+            .max(self.connections.peers.note_lookups(around.now, &mut self.machine.sockets.name_server));
         self.report_refusals(effects);
         self.watch_readiness(effects, around);
         self.machine.end_step(effects.events.len());

@@ -8,6 +8,7 @@
 //! - `disk`: the faults of its disk.
 //! - `stalls`: the stalls of its threads.
 //! - `connections`, `connection`: its sockets on the simulated network.
+//! - `peer_faults`, `service_requests`: the faults of its lookups and connections, and of its requests to services.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
 //! - `handshakes`, `keys`: TLS and SASL on that connection, and the files that the program needs for them.
 //! - `kafka_link`: the same frames on their way to a real server.
@@ -32,6 +33,8 @@ mod disk;
 mod stalls;
 mod connections;
 mod connection;
+mod peer_faults;
+mod service_requests;
 mod broker_link;
 mod handshakes;
 mod keys;
@@ -136,7 +139,7 @@ impl World {
             Err(why) => return self.give_up_programs(None, why),
         };
         let folder = scenario.real_folder();
-        let mut stage = match Stage::new(&folder, &addresses.hosts) {
+        let mut stage = match Stage::new(&folder, &[]) {
             Ok(stage) => stage,
             Err(error) => {
                 let why = format!(
@@ -150,12 +153,16 @@ impl World {
         stage.set_seed(seed);
         crate::scenario::results::paths().for_each(|it| stage.hide(&it));
         let of_workload =
-            scenario.clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
+            scenario.all_clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
                 Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
                 _ => None,
             });
         let of_verify = scenario.verify.iter().map(|it| (VERIFY, Verify::NAME.into(), 0, it.program()));
         let guests = of_workload.chain(of_verify).map(|(node, name, nth, mut program)| {
+            // A fault decides when a spare instance runs.
+            if nth >= program.count {
+                (program.from, program.until) = Default::default();
+            }
             if scenario.has_https() {
                 services::https::trust_stubs(&mut program);
             }
@@ -302,6 +309,7 @@ impl World {
     pub(super) fn finish_programs(&mut self) {
         let Some(mut programs) = self.programs.take() else { return };
         programs.services.report(&mut self.of_programs);
+        self.report_peers(&mut programs);
         let Programs { guests, stage, keep, .. } = &mut *programs;
         guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
         self.of_programs.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();

@@ -10,6 +10,19 @@ use crate::scenario::{
     values::Selector,
 };
 
+/// The faults that are made for programs. The studio runs none, so its forms leave them out.
+const OF_PROGRAMS: &[&str] = &[
+    "add_instance",
+    "break_connection",
+    "burst",
+    "change_address",
+    "dns_failure",
+    "fail_request",
+    "half_open",
+    "preempt",
+    "silence",
+];
+
 /// Everything, as the page reads it.
 pub fn all() -> Value {
     let settings = settings::rows().into_iter().map(|row| {
@@ -22,8 +35,12 @@ pub fn all() -> Value {
     scenarios.sort_by_key(|name| {
         (!is_in(name, &["lessons/"]), is_in(name, &["bench/", "gate/", "regressions/", "soak/"]))
     });
+    let mut schema = json!(schemars::schema_for!(Scenario));
+    if let Some(Value::Array(actions)) = schema.pointer_mut("/$defs/Action/oneOf") {
+        actions.retain(|it| OF_PROGRAMS.iter().all(|name| it["required"][0] != *name));
+    }
     json!({
-        "schema": schemars::schema_for!(Scenario),
+        "schema": schema,
         "settings": settings.collect::<Vec<_>>(),
         "at_once": at_once.map(|(name, ..)| name).collect::<Vec<_>>(),
         "selectors": Selector::FORMS,

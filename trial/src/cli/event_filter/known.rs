@@ -54,7 +54,7 @@ impl KnownNames {
         for (node, name) in scenario.nodes().into_iter().chain(AllNodes::of(scenario).called()) {
             names.nodes.entry(name).or_default().insert(node);
         }
-        for client in scenario.clients() {
+        for client in scenario.all_clients() {
             let actor = &scenario.workload[client.actor];
             names.nodes.entry(actor.name().into()).or_default().insert(client.id);
             if let Actor::Consumer(consumer) = actor

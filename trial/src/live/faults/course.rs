@@ -400,6 +400,7 @@ impl CourseThread {
             | Control::Preempt(..)
             | Control::BeginDisk(..)
             | Control::BeginDir(..)
+            | Control::Stack(..)
             | Control::Upgrade { .. }
             | Control::ChangeCredentials { .. }
             | Control::MendCredentials(_)

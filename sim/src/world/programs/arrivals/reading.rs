@@ -18,10 +18,7 @@ use crate::{
         values::Span,
     },
     trace::names::VERIFY,
-    world::{
-        Life, World,
-        programs::{Programs, address_of},
-    },
+    world::{Life, World, programs::Programs},
 };
 
 /// No client gets this far.
@@ -120,7 +117,7 @@ impl Reading {
         let place = instances.min_by_key(|it| !programs.guests[*it].machine.is_running());
         let place = place.ok_or_else(|| format!("no program has the host name {}", urls[0].host))?;
         let guest = &mut programs.guests[place];
-        guest.fetcher = Some(Box::new(Fetcher::new(address_of(guest.node), urls)));
+        guest.fetcher = Some(Box::new(Fetcher::new(guest.machine.sockets.address, urls)));
         Ok(ReadingState::Fetching(place))
     }
 

@@ -18,7 +18,7 @@ use trial_services::{
 
 use super::{Addresses, ServiceStep};
 use crate::{
-    scenario::{services::HttpClient, values::Span},
+    scenario::{peaks::paced, services::HttpClient, values::Span},
     words::grouped,
     world::network::{Arrival, Segment, StreamEnd},
 };
@@ -83,10 +83,11 @@ impl LoadClient {
         } else if now < begins {
             self.next = Some(begins);
         } else if self.next.is_some_and(|next| next <= now) {
-            self.next = Some(ends.min(now + self.config.rate.interval()));
+            self.next = Some(ends.min(now + paced(self.config.rate.interval(), step.pace)));
             let is_wanted = self.config.requests.is_none_or(|most| self.made < most);
             match ids::id(step.node.nth(), self.made + 1).filter(|_| is_wanted) {
                 None => self.next = None,
+                Some(_) if step.pace == 0 => {}
                 Some(id) if self.client.has_room() => self.make(id, step)?,
                 Some(_) => self.unsent += 1,
             }

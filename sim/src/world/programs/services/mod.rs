@@ -63,6 +63,8 @@ struct ServiceStep<'a> {
     clock: Now,
     /// Empty while the stack starts.
     chaos: Range<Instant>,
+    /// The factor of a client's rate. 0 is a silence.
+    pace: u32,
     network: &'a mut Network,
     effects: &'a mut Effects,
 }
@@ -222,6 +224,7 @@ impl World {
     pub(super) fn step_service(&mut self, services: &mut Services, index: NodeIndex) {
         let (node, now, mut effects) = (self.slots[index].id, self.now, Effects::new());
         let chaos = self.director.stack_ready().map_or(now..now, |ready| ready..ready + services.chaos.0);
+        let pace = self.director.workload.pace_of(node);
         let Some(service) = services.of(node) else { return };
         let local = self.slots[index].clock.now(now).monotonic;
         let on_own_clock = |due: Instant| local + due.max(now).since(now);
@@ -231,8 +234,10 @@ impl World {
             let kind = InputKind::from(&input);
             self.note_input(index, &input);
             let (chaos, network) = (chaos.clone(), &mut self.network);
-            let result = service
-                .step(input, &mut ServiceStep { node, now, clock, chaos, network, effects: &mut effects });
+            let result = service.step(
+                input,
+                &mut ServiceStep { node, now, clock, chaos, pace, network, effects: &mut effects },
+            );
             let halts = effects.halt.is_some();
             self.record_step(index, kind, &mut effects, None);
             self.perform(index, &mut effects);

@@ -26,6 +26,7 @@ pub fn check(it: &mut Checker<'_>) {
         check_duration(it, fault, at);
         let arguments = at.key("do").variant();
         check_action(it, fault, arguments);
+        super::stack_faults::check(it, fault, arguments);
     }
     if let Some(nemesis) = &scenario.nemesis {
         let at = it.root.key("nemesis");

@@ -85,7 +85,7 @@ impl<'a> Index<'a> {
         }
         for (nth, actor) in scenario.workload.iter().enumerate() {
             // By mistake, a file may ask for billions of processes, or for none. That is reported elsewhere.
-            for process in 0..actor.count().clamp(1, PROCESSES) {
+            for process in (0..actor.count().clamp(1, PROCESSES)).chain(actor.spares()) {
                 it.clients.entry(actor.process(process)).or_insert(nth);
             }
         }

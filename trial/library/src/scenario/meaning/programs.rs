@@ -9,8 +9,7 @@ use crate::scenario::{
 };
 
 const PLACEHOLDERS: [&str; 3] = ["bootstrap", "name", "nth"];
-/// Each instance is at least one real process.
-const MOST_INSTANCES: u32 = 100;
+const MOST_INSTANCES: u32 = Program::MOST_INSTANCES;
 
 pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     let name = &program.name;
@@ -29,6 +28,17 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
             format!("`{name}` has too many instances"),
             format!("at most {MOST_INSTANCES}"),
         );
+    }
+    match program.max_count {
+        Some(_) if program.job => {
+            it.report_at(at.key("max_count"), format!("the job `{name}` runs once"), "remove this")
+        }
+        Some(most) if !(program.count..=MOST_INSTANCES).contains(&most) => it.report_at(
+            at.key("max_count"),
+            format!("`max_count` of `{name}` cannot be {most}"),
+            format!("from `count` ({}) to {MOST_INSTANCES}", program.count),
+        ),
+        _ => {}
     }
     if program.from.0 > it.scenario.phases.chaos.0 {
         it.report_at(

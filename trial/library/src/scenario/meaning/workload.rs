@@ -77,10 +77,11 @@ fn name(it: &mut Checker<'_>, actor: &Actor, at: JsonLocation<'_>, nth: usize) {
             );
         }
     }
-    let taken = (0..actor.count()).map(|process| actor.process(process)).find_map(|name| {
-        let first = *it.index.clients.get(&name)?;
-        (first < nth).then_some((name, first))
-    });
+    let taken =
+        (0..actor.count()).chain(actor.spares()).map(|process| actor.process(process)).find_map(|name| {
+            let first = *it.index.clients.get(&name)?;
+            (first < nth).then_some((name, first))
+        });
     if let Some((name, before)) = taken {
         let problem =
             Problem::new(format!("two clients are called `{name}`"), at.key("name").bytes(), "second");

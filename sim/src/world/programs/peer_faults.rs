@@ -1,0 +1,183 @@
+//! The faults of a program's lookups and connections: their beginning, their end, and what they have met.
+
+use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
+
+use trial_model::{machine::ConnectionId, time::Instant, units::NodeId};
+use trial_programs::{LookupFault, NameServer};
+
+use super::{Programs, guest::Guest};
+use crate::{
+    scenario::faults::dns_failure::{DnsError, NEGATIVE_TTL},
+    trace::names::VERIFY,
+    words::moment,
+    world::{
+        World,
+        contacts::Contacts,
+        director::stack_faults::{PeerFault, StackControl},
+        network::{FaultId, Network, StreamEnd},
+    },
+};
+
+/// How long a correct client may wait on a half-open connection. JoinGroup has `max.poll.interval.ms` and 5 s.
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(310);
+
+/// What one program has had to do with other nodes.
+#[derive(Default)]
+pub struct Peers {
+    pub contacts: Contacts,
+    /// All faults that have begun.
+    pub faults: Vec<ActiveFault>,
+    /// When it last dialled each address that a node has left.
+    pub former_addresses: BTreeMap<(NodeId, Ipv4Addr), Instant>,
+    /// When it was last seen to wait for each peer on a half-open connection, after the faults.
+    half_open: BTreeMap<NodeId, Instant>,
+}
+
+pub struct ActiveFault {
+    pub id: FaultId,
+    name: String,
+    began: Instant,
+    pub fault: PeerFault,
+    pub is_over: bool,
+    /// When it first had an effect.
+    pub hit: Option<Instant>,
+    /// How many requests it has counted.
+    pub requests: u32,
+    /// The connection that it resets at its end.
+    pub resets: Option<ConnectionId>,
+}
+
+impl Peers {
+    pub fn active(&mut self, id: FaultId) -> Option<&mut ActiveFault> {
+        self.faults.iter_mut().find(|it| it.id == id && !it.is_over)
+    }
+
+    /// Ends a step. Returns until when a failed lookup may keep the program from its work.
+    pub fn note_lookups(&mut self, now: Instant, server: &mut NameServer) -> Instant {
+        let hits = std::mem::take(&mut server.hits);
+        for id in &hits {
+            if let Some(active) = self.active(FaultId(*id)) {
+                active.hit.get_or_insert(now);
+            }
+        }
+        if hits.is_empty() { Instant::ZERO } else { now + NEGATIVE_TTL }
+    }
+}
+
+impl Guest {
+    /// Whether it waits on a half-open connection, and a default timeout of Kafka's clients may still end that.
+    pub(super) fn awaits_timeout(&mut self, now: Instant) -> bool {
+        let peers = &mut self.connections.peers;
+        let waiting = self.connections.all.iter().filter(|it| it.1.turn.is_lost && it.1.waits(now));
+        peers.half_open.extend(waiting.map(|(key, _)| (key.0, now)));
+        peers.half_open.values().any(|at| *at == now)
+            && peers.faults.iter().any(|it| now.since(it.began) < LONGEST_TIMEOUT)
+    }
+
+    fn begin_peer_fault(
+        &mut self,
+        now: Instant,
+        (id, name): (FaultId, String),
+        fault: PeerFault,
+        network: &mut Network,
+    ) {
+        let mut hit = None;
+        match &fault {
+            PeerFault::Dns(it) => {
+                let rcode = match it.error {
+                    DnsError::Nxdomain => Some(NameServer::NXDOMAIN),
+                    DnsError::Servfail => Some(NameServer::SERVFAIL),
+                    DnsError::Timeout => None,
+                };
+                self.machine
+                    .sockets
+                    .name_server
+                    .faults
+                    .insert(id.0, LookupFault { name: it.host.clone(), rcode });
+            }
+            PeerFault::HalfOpen(peers) => {
+                for (&(peer, end), it) in &mut self.connections.all {
+                    if let StreamEnd::Client(channel) = end
+                        && it.is_open
+                        && peers.contains(peer)
+                        && let Some(connection) = network.connection(now, self.node, peer, channel)
+                    {
+                        network.sever(now, connection, Some(id));
+                        (it.turn.is_lost, hit) = (true, Some(now));
+                    }
+                }
+            }
+            PeerFault::Request(..) => {}
+        }
+        let active =
+            ActiveFault { id, name, began: now, fault, is_over: false, hit, requests: 0, resets: None };
+        self.connections.peers.faults.push(active);
+    }
+
+    fn end_peer_fault(&mut self, now: Instant, id: FaultId, network: &mut Network) {
+        let Some(active) = self.connections.peers.active(id) else { return };
+        active.is_over = true;
+        active.resets.into_iter().for_each(|it| network.reset(now, it));
+        network.end(id, now);
+        self.machine.sockets.name_server.faults.remove(&id.0);
+    }
+}
+
+impl World {
+    pub(in crate::world) fn apply_to_peers(&mut self, node: NodeId, control: StackControl) {
+        let Some(programs) = self.programs.as_deref_mut().filter(|_| node != VERIFY) else { return };
+        let (now, network) = (self.now, &mut self.network);
+        match (control, programs.place_of(node)) {
+            (StackControl::Begin(id, name, fault), Some(place)) => {
+                programs.guests[place].begin_peer_fault(now, (id, name), fault, network)
+            }
+            (StackControl::End(id), Some(place)) => programs.guests[place].end_peer_fault(now, id, network),
+            (StackControl::Move, _) => {
+                programs.addresses.renumber(node);
+                for guest in &mut programs.guests {
+                    guest.machine.sockets.address = programs.addresses.present(guest.node);
+                    guest.machine.sockets.name_server.hosts.clone_from(&programs.addresses.hosts);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds to the outcome what the programs have used, and to each fault what it has met.
+    pub(super) fn report_peers(&mut self, programs: &mut Programs) {
+        let mut faults = Vec::new();
+        for guest in programs.guests.iter_mut().filter(|it| it.node != VERIFY) {
+            let (name, mut peers) =
+                (self.names.node_name(guest.node), std::mem::take(&mut guest.connections.peers));
+            for ((node, address), at) in peers.former_addresses {
+                let (node, at) = (self.names.node_name(node), moment(at.0));
+                self.of_programs
+                    .notes
+                    .push(format!("{name} still dialled {address} at {at}, the former address of {node}"));
+            }
+            for (node, at) in peers.half_open {
+                let (node, at) = (self.names.node_name(node), moment(at.0));
+                self.of_programs
+                    .notes
+                    .push(format!("{name} still waited at {at} on a half-open connection to {node}"));
+            }
+            faults.append(&mut peers.faults);
+            peers.contacts.names = std::mem::take(&mut guest.machine.sockets.name_server.asked);
+            self.of_programs.contacts.insert(name, peers.contacts);
+        }
+        // Of several instances, the one that was hit first counts.
+        faults.sort_by_key(|it| (it.id, it.hit.unwrap_or(Instant::FOREVER)));
+        faults.dedup_by_key(|it| it.id);
+        for it in faults {
+            let Some(record) = self.director.fault_record(&it.name, it.began) else { continue };
+            record.hit = it.hit.is_some();
+            record.what += &match (it.fault, it.hit) {
+                (PeerFault::HalfOpen(_), Some(_)) => continue,
+                (_, Some(at)) => format!(" (hit at {})", moment(at.0)),
+                (PeerFault::Dns(_), None) => ": no effect, there was no such lookup".into(),
+                (PeerFault::HalfOpen(_), None) => ": no effect, none was open".into(),
+                (PeerFault::Request(..), None) => ": no effect, there was no such request".into(),
+            };
+        }
+    }
+}
