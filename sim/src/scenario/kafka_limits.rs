@@ -168,6 +168,10 @@ impl Scenario {
                     "only writes and flushes can fail",
                 ));
             }
+            if matches!(fault.act, Action::FailRequest(_)) {
+                let why = "Trial leaves the responses of real servers as they are; use drop, delay or reset";
+                all.push(refused(&["faults", &nth, "do"], format!("the failed requests of `{id}`"), why));
+            }
             let event = fault.when.event.as_ref().filter(|it| is_hidden(it.kind));
             all.extend(event.map(|it| {
                 refused(

@@ -98,6 +98,8 @@ impl World {
             Control::EndLink(id) => {
                 self.network.end(id, now);
             }
+            Control::BeginRequests(node, fault) => self.fail_requests(node, *fault, true),
+            Control::EndRequests(node, fault) => self.fail_requests(node, *fault, false),
             Control::Tell(node, command) => {
                 let index = self.index_of(node);
                 if self.slots[index].life != Life::Down {

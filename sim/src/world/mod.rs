@@ -714,6 +714,9 @@ pub struct ProgramOutcome {
     pub never_rested: bool,
     /// Whether no program has opened a connection to a broker.
     pub never_connected: bool,
+    /// The errors that Kafka could have given to the requests of each instance.
+    pub possible_errors:
+        std::collections::BTreeSet<(NodeId, trial_model::protocol::ApiKey, trial_model::protocol::ErrorCode)>,
     /// Why the run has not tested them, if they have accepted no request of an HTTP client.
     pub without_load: Option<String>,
     /// Whether neither `verify` nor an assertion has judged their results.

@@ -31,6 +31,14 @@ impl World {
     ) {
     }
 
+    pub(super) fn fail_requests(
+        &mut self,
+        _: trial_model::units::NodeId,
+        _: super::director::RequestFault,
+        _: bool,
+    ) {
+    }
+
     pub(super) fn step_programs(&mut self) {}
 
     pub(super) fn program_ended(&mut self, _: NodeIndex, _: Stop) {}

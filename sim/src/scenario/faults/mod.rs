@@ -5,6 +5,7 @@
 //!
 //! - `when`: when a fault begins, and how long it lasts.
 //! - `fields`: fields that several faults share.
+//! - `kafka_errors`: the errors that Kafka can give for each API.
 //! - `nemesis`: faults that are drawn at random.
 
 pub mod crash;
@@ -21,6 +22,8 @@ pub mod cut;
 pub mod heal;
 pub mod drop_messages;
 pub mod delay_messages;
+pub mod fail_request;
+pub mod kafka_errors;
 pub mod slow_link;
 pub mod lossy_link;
 pub mod limit_link;
@@ -68,6 +71,7 @@ pub use self::{
     disk_error::{DiskErrorKind, FailDisk},
     drop_messages::DropMessages,
     fail_dir::FailDir,
+    fail_request::FailRequest,
     fields::{OnNode, ShiftClock, SlowNode},
     flaky_link::FlakyLink,
     heal::Heal,
@@ -239,6 +243,8 @@ faults! {
     Drop = 10 "drop",
     /// Delays messages of one kind.
     Delay = 11 "delay",
+    /// Answers a program's requests of one kind with an error, or closes their connection.
+    FailRequest = 50 "fail_request",
     /// Delays all messages between nodes.
     SlowLink = 12 "slow_link",
     /// Loses TCP segments between nodes, which TCP sends again.

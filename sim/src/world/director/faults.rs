@@ -215,6 +215,22 @@ impl<'a> FaultBuilder<'a> {
                     each_api(it.api.map(|a| a.0), |api| MessageFault::Delay { api, half, chance, by });
                 self.link(&it.from, &it.to, false, kinds);
             }
+            Action::FailRequest(it) => {
+                let (verb, rest) = it.words();
+                self.choose(&it.node, &verb);
+                self.what += &rest;
+                let fault = Box::new(super::RequestFault {
+                    id: self.name.clone(),
+                    since: self.now,
+                    fields: it.clone(),
+                });
+                self.each(|node| {
+                    (
+                        Control::BeginRequests(node, fault.clone()),
+                        Some(Control::EndRequests(node, fault.clone())),
+                    )
+                });
+            }
             Action::SlowLink(it) => {
                 let by = self.draw(it.by);
                 self.what = "slow link".into();

@@ -120,6 +120,10 @@ pub enum Control {
     BeginLink(FaultId, LinkFault),
     /// Ends a fault of links.
     EndLink(FaultId),
+    /// Lets requests of a program fail.
+    BeginRequests(NodeId, Box<RequestFault>),
+    /// Ends that.
+    EndRequests(NodeId, Box<RequestFault>),
     /// Gives a node a command.
     Tell(NodeId, NodeCommand),
     /// Changes the credentials on a machine.
@@ -144,6 +148,17 @@ pub enum Control {
     LookAtStack,
     /// Ends the run.
     End,
+}
+
+/// A `fail_request` that has begun.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RequestFault {
+    /// Its id in the scenario.
+    pub id: String,
+    /// When it began.
+    pub since: Instant,
+    /// What the scenario says about it.
+    pub fields: crate::scenario::faults::FailRequest,
 }
 
 /// How often the start of a stack and the recovery are checked.
@@ -467,6 +482,11 @@ impl Director {
     /// The faults that have begun.
     pub fn faults(&self) -> &[FaultRecord] {
         &self.plan.records
+    }
+
+    /// The same, to add what only the end of the run shows.
+    pub fn faults_mut(&mut self) -> &mut [FaultRecord] {
+        &mut self.plan.records
     }
 
     /// The clients that start with the audit.

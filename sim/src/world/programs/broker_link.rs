@@ -21,10 +21,11 @@ use trial_wire::{
 use super::{
     Surroundings,
     addresses::address_of,
-    exchanges::Exchanges,
+    exchanges::{Exchanges, annotate, version_of},
     handshakes::{Handshakes, Refusal},
     keys::Keys,
     observer::{Asked, Observer},
+    request_faults::Interference,
 };
 use crate::{trace::capture::Flow, world::index_of};
 
@@ -32,6 +33,14 @@ use crate::{trace::capture::Flow, world::index_of};
 const LARGEST_REQUEST: usize = 100 << 20;
 /// A healthy broker answers within this time, besides the wait that a fetch allows.
 const SOON: Duration = Duration::from_secs(1);
+
+/// Travels to the broker and back in place of a request that the broker does not get. So responses keep their order.
+const STAND_IN: Request = Request::ApiVersions(ApiVersionsRequest);
+
+/// Whether a request gets no response.
+fn is_silent(request: &Request) -> bool {
+    matches!(request, Request::Produce(it) if it.acks == Acks::None)
+}
 
 /// When the response to a request is overdue.
 pub fn overdue_at(request: Option<&Request>, now: Instant) -> Instant {
@@ -65,6 +74,8 @@ pub struct BrokerLink {
     unread: BytesMut,
     last: CorrelationId,
     waiting: VecDeque<Waiting>,
+    /// A fault closes the connection at one of `waiting`, so the broker reads no later request.
+    is_closing: bool,
     handshakes: Handshakes,
     /// The principal that the program has named in TLS or SASL. The connection ends if the broker rejects it.
     principal: Principal,
@@ -79,7 +90,8 @@ struct Waiting {
 }
 
 enum Answer {
-    OfBroker(Box<Call>, Asked),
+    /// If a fault leaves nothing of the request for the broker, an ApiVersions request makes the journey.
+    OfBroker(Box<Call>, Asked, Option<Box<Interference>>),
     /// The answer does not depend on the broker. An ApiVersions request makes the journey for it.
     Known(Bytes),
     /// It is that to this step of TLS or SASL. No other frame is read until then.
@@ -89,7 +101,7 @@ enum Answer {
 impl BrokerLink {
     pub fn new(flow: Flow, channel: Channel, listener: ListenerSecurity, hosts: Vec<String>) -> BrokerLink {
         let Flow { program: client, broker, connection, .. } = flow;
-        let session = FetchSession::default().numbered(connection);
+        let session = FetchSession::remembering().numbered(connection);
         BrokerLink {
             client,
             broker,
@@ -98,6 +110,7 @@ impl BrokerLink {
             unread: BytesMut::new(),
             last: CorrelationId(0),
             waiting: VecDeque::new(),
+            is_closing: false,
             handshakes: Handshakes::new(broker, listener, hosts),
             principal: Principal::ANONYMOUS.into(),
             exchanges: Exchanges::new(flow),
@@ -151,18 +164,51 @@ impl BrokerLink {
                 Ok(ReceivedRequest::Node { request, .. }) => note(Some(request)),
                 _ => note(in_any_session(&frame, around).as_ref()),
             }
-            let (request, answer) = match decoded? {
+            match decoded? {
                 ReceivedRequest::Answer(frame) => {
-                    (Request::ApiVersions(ApiVersionsRequest), Answer::Known(frame))
+                    self.send(STAND_IN, Answer::Known(frame), effects, around);
                 }
                 ReceivedRequest::Node { call, mut request, .. } => {
                     trial_wire::note_member_host(&mut request, address_of(self.client).into());
-                    let asked = observer.asks(&request, around.names, effects);
-                    (request, Answer::OfBroker(call, asked))
+                    self.pass_on(call, request, version_of(&frame), observer, effects, around);
                 }
-            };
-            self.send(request, answer, effects, around);
+            }
         }
+    }
+
+    /// Sends a request, or what a fault leaves of it. Its event is the last of `effects`.
+    fn pass_on(
+        &mut self,
+        call: Box<Call>,
+        request: Request,
+        version: i16,
+        observer: &mut Observer,
+        effects: &mut Effects,
+        around: &Surroundings<'_>,
+    ) {
+        let hit = if self.is_closing {
+            None
+        } else {
+            observer.exchanges.faults.hit(&call, &request, version, &self.session, around)
+        };
+        if let Some(hit) = hit.as_ref().filter(|it| it.closes()) {
+            annotate(effects.events.last_mut(), format_args!("the fault {} closes the connection", hit.id));
+        }
+        let asked = observer.asks(&request, around.names, effects);
+        let Some(mut hit) = hit else {
+            return self.send(request, Answer::OfBroker(call, asked, None), effects, around);
+        };
+        let (mut rest, closes) = (hit.for_broker(request), hit.closes());
+        if let Some(silent) = rest.take_if(|it| is_silent(it)) {
+            self.send(silent, Answer::Known(Bytes::new()), effects, around);
+        }
+        self.send(
+            rest.unwrap_or(STAND_IN),
+            Answer::OfBroker(call, asked, Some(Box::new(hit))),
+            effects,
+            around,
+        );
+        self.is_closing = closes;
     }
 
     fn note_principal(&mut self, step: &AuthenticateRequest) {
@@ -207,8 +253,11 @@ impl BrokerLink {
     }
 
     fn send(&mut self, request: Request, answer: Answer, effects: &mut Effects, around: &Surroundings<'_>) {
+        if self.is_closing {
+            return;
+        }
         self.last = self.last.next();
-        if !matches!(&request, Request::Produce(it) if it.acks == Acks::None) {
+        if !is_silent(&request) {
             let overdue_at = overdue_at(Some(&request), around.now);
             self.waiting.push_back(Waiting { correlation: self.last, overdue_at, answer });
         }
@@ -225,7 +274,10 @@ impl BrokerLink {
         effects: &mut Effects,
         around: &Surroundings<'_>,
     ) -> Result<(), Refusal> {
-        let waiting = self.waiting.pop_front().filter(|first| first.correlation == correlation);
+        let mut waiting = self.waiting.pop_front().filter(|first| first.correlation == correlation);
+        if let Some(Waiting { answer: Answer::OfBroker(_, _, hit), .. }) = &mut waiting {
+            *hit = hit.take().filter(|it| observer.exchanges.faults.confirms(it, &response, around));
+        }
         let mut note = |frame: &[u8], response: Option<&Response>| {
             effects.events.extend(self.exchanges.response(frame, response, &observer.exchanges, around))
         };
@@ -242,7 +294,21 @@ impl BrokerLink {
                 note(&frame[SIZE_BYTES..], None);
                 self.handshakes.send(&frame);
             }
-            (Answer::OfBroker(call, asked), response) => {
+            (Answer::OfBroker(call, asked, Some(hit)), response) => {
+                let id = hit.id.clone();
+                let (frame, content) =
+                    hit.write(&call, response, &mut self.session, around).ok_or(Refusal::Injected)?;
+                note(
+                    &frame[SIZE_BYTES..],
+                    content.as_ref().filter(|it| !matches!(it, Response::ApiVersions(_))),
+                );
+                annotate(effects.events.last_mut(), format_args!("injected by the fault {id}"));
+                if let Some(content) = &content {
+                    observer.hears(asked, content, around.names, effects);
+                }
+                self.handshakes.send(&frame);
+            }
+            (Answer::OfBroker(call, asked, None), response) => {
                 let frame =
                     write_response(&call, &response, around.book).expect("a response fits its request");
                 note(

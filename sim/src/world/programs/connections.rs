@@ -252,6 +252,7 @@ impl Connections {
             Ok(()) => return,
             Err(Refusal::Broken(why)) => self.refused.push(format!("is disconnected by a broker: {why}")),
             Err(Refusal::Failed(event)) => effects.note(*event),
+            Err(Refusal::Injected) => {}
         }
         sockets.end(*socket, Ending::Closed);
         let connection = self.all.get_mut(&key);

@@ -49,6 +49,8 @@ pub enum Refusal {
     Broken(String),
     /// Its authentication has failed.
     Failed(Box<Event>),
+    /// A fault closes it.
+    Injected,
 }
 
 impl From<String> for Refusal {

@@ -10,6 +10,7 @@
 //! - `connections`, `connection`: its sockets on the simulated network.
 //! - `peer_faults`, `service_requests`: the faults of its lookups and connections, and of its requests to services.
 //! - `broker_link`: Kafka's frames on one connection, as the model's requests and responses.
+//! - `request_faults`: errors and closed connections that a fault injects there.
 //! - `handshakes`, `keys`: TLS and SASL on that connection, and the files that the program needs for them.
 //! - `kafka_link`: the same frames on their way to a real server.
 //! - `observer`: what the requests and responses tell about the program.
@@ -36,6 +37,7 @@ mod connection;
 mod peer_faults;
 mod service_requests;
 mod broker_link;
+mod request_faults;
 mod handshakes;
 mod keys;
 mod kafka_link;
@@ -313,6 +315,11 @@ impl World {
         let Programs { guests, stage, keep, .. } = &mut *programs;
         guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
         self.of_programs.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();
+        request_faults::report(guests, &mut self.director);
+        for guest in guests.iter().filter(|it| it.node != VERIFY) {
+            let errors = guest.connections.observer.exchanges.possible_errors();
+            self.of_programs.possible_errors.extend(errors.map(|it| (guest.node, it.api, it.error)));
+        }
         self.of_programs.files_read = stage.files_read();
         self.of_programs.never_connected =
             guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());

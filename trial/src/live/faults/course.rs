@@ -400,6 +400,8 @@ impl CourseThread {
             | Control::Preempt(..)
             | Control::BeginDisk(..)
             | Control::BeginDir(..)
+            | Control::BeginRequests(..)
+            | Control::EndRequests(..)
             | Control::Stack(..)
             | Control::Upgrade { .. }
             | Control::ChangeCredentials { .. }

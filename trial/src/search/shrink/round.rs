@@ -12,6 +12,14 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
     let times: [fn(&mut Fault) -> &mut Option<Span>; 3] =
         [|it| &mut it.when.at, |it| &mut it.when.delay, |it| &mut it.lasts];
     for at in 0..now.faults.len() {
+        let from = now.faults[at].when.event.as_ref().and_then(|it| it.from);
+        for rounder in from.into_iter().flat_map(rounder) {
+            let mut candidate = now.clone();
+            candidate.faults[at].when.event.iter_mut().for_each(|it| it.from = Some(rounder));
+            if lab.adopt(now, candidate) {
+                break;
+            }
+        }
         for time in times {
             let Some(own) = *time(&mut now.faults[at].clone()) else { continue };
             for rounder in rounder(own) {

@@ -44,6 +44,14 @@ fn shorter(lab: &mut Lab<'_>, now: &mut Scenario, at: usize, length: fn(&mut Fau
 /// a random part, and both directions of a link. A crash keeps unflushed data.
 fn plainer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
     lab.adopt(now, changed(now, at, |fault| fault.times = None));
+    for count in [1, 2, 5] {
+        let mut candidate = now.clone();
+        if let trial_sim::Action::FailRequest(it) = &mut candidate.faults[at].act
+            && it.count.replace(count).is_none_or(|own| own > count)
+        {
+            lab.adopt(now, candidate);
+        }
+    }
     lab.adopt(
         now,
         changed(now, at, |fault| {

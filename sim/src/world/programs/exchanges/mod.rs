@@ -23,8 +23,11 @@ use self::{
     content::{Content, millis},
     header::Header,
 };
-use super::Surroundings;
-use crate::trace::capture::{Captured, Flow, TcpContent};
+use super::{Surroundings, request_faults::RequestFaults};
+use crate::{
+    scenario::faults::kafka_errors::{ERRORS, PossibleError},
+    trace::capture::{Captured, Flow, TcpContent},
+};
 
 /// The partitions of a fetch session. An incremental fetch names only the changes (KIP-227).
 type SessionPartitions = BTreeMap<NamedPartition, PartitionFields>;
@@ -37,6 +40,19 @@ pub struct ProgramExchanges {
     other_groups: BTreeSet<GroupId>,
     /// The session of the last closed connection to each broker. Apache Kafka lets a new connection continue it.
     sessions: BTreeMap<NodeId, SessionPartitions>,
+    /// The rows of [`ERRORS`] that fit one of its requests.
+    fitting: BTreeSet<usize>,
+    pub faults: RequestFaults,
+}
+
+impl ProgramExchanges {
+    /// The errors that Kafka could have given to its requests.
+    pub fn possible_errors(&self) -> impl Iterator<Item = &'static PossibleError> {
+        let rows = self.fitting.iter().map(|row| &ERRORS[*row]);
+        rows.filter(|it| {
+            it.needs_api().is_none_or(|api| self.fitting.iter().any(|row| ERRORS[*row].api == api))
+        })
+    }
 }
 
 /// The exchanges on one connection.
@@ -63,6 +79,32 @@ pub fn capture(around: &Surroundings<'_>, what: impl FnOnce() -> Captured) {
     if let Some(capture) = &around.network.capture {
         capture.add(around.now, what());
     }
+}
+
+/// The API version of a request.
+pub fn version_of(frame: &[u8]) -> i16 {
+    Header::of(frame).map_or(0, |it| it.version)
+}
+
+/// Adds to the details of the event of a request or a response.
+pub fn annotate(event: Option<&mut Event>, text: std::fmt::Arguments<'_>) {
+    if let Some(Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it }) = event {
+        content::add_detail(&mut it.fields.details, text);
+    }
+}
+
+/// Whether a response or one of its parts has an error.
+pub fn has_error(response: &Response, around: &Surroundings<'_>) -> bool {
+    let mut content = Content::new(MessageFields::default(), around.names);
+    collect(response.throttle_and_rest().1, 0, &BTreeSet::new(), &mut content);
+    content.fields.error.is_some() || content.partitions.iter().any(|it| it.1.error.is_some())
+}
+
+fn collect(response: &Response, version: i16, other_groups: &BTreeSet<GroupId>, out: &mut Content<'_>) {
+    records::response(response, version, out);
+    groups::response(response, other_groups, out);
+    transactions::response(response, out);
+    admin::response(response, out);
 }
 
 fn sized(frame: &[u8]) -> TcpContent {
@@ -109,6 +151,10 @@ impl Exchanges {
             None => {}
         }
         header.and_then(|it| it.name_besides(api)).into_iter().for_each(|name| content.detail(name));
+        if let Some((request, header)) = request.zip(header) {
+            let rows = ERRORS.iter().enumerate().filter(|(_, it)| it.api == api);
+            program.fitting.extend(rows.filter(|(_, it)| it.fits(request, header.version)).map(|it| it.0));
+        }
         program.requests += 1;
         let (nth, fields) = (program.requests, &content.fields);
         if fields.acks != Some(0) {
@@ -141,10 +187,7 @@ impl Exchanges {
         match response.map(Response::throttle_and_rest) {
             Some((throttle, response)) => {
                 content.fields.throttle_ms = millis(throttle).filter(|it| *it > 0);
-                records::response(response, header.map_or(0, |it| it.version), &mut content);
-                groups::response(response, &program.other_groups, &mut content);
-                transactions::response(response, &mut content);
-                admin::response(response, &mut content);
+                collect(response, header.map_or(0, |it| it.version), &program.other_groups, &mut content);
             }
             None => header?.read_error(frame, &mut content),
         }

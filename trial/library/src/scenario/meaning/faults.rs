@@ -117,6 +117,7 @@ fn check_action(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {
         Action::DamageFile(damage) => check_damage(it, fault, damage, at),
         Action::Preempt(preempt) => check_preempt(it, fault, preempt, at),
         Action::StallThread(stall) => needs_client(it, fault, &stall.node, at.key("node")),
+        Action::FailRequest(fail) => super::fail_request::check(it, fail, at, &title),
         Action::FailDir(fail) => servers::needs_dir(it, &fail.node, &fail.dir, at.key("dir")),
         Action::Upgrade(upgrade) => servers::upgrade(it, upgrade, at),
         other => super::security::check_fault(it, other, at),

@@ -20,6 +20,7 @@ mod readiness;
 mod containers;
 mod kafka;
 mod faults;
+mod fail_request;
 mod stack_faults;
 mod triggers;
 mod properties;
