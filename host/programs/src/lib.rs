@@ -12,6 +12,7 @@
 //! - `mounts`, `files`: what a machine sees, the inodes of the run, and what a power loss takes back.
 //! - `strace`, `symbols`: the names of system calls, and of the functions in a process.
 //! - `snapshot`: a process as a debugger sees it, and copies of it.
+//! - `trunk`: forks of the whole simulator, with its machines.
 //! - `disk`: the faults of a machine's disk.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -30,6 +31,7 @@ mod disk;
 mod strace;
 mod symbols;
 mod snapshot;
+mod trunk;
 
 use std::net::SocketAddrV4;
 
@@ -47,6 +49,7 @@ pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSin
 pub use sockets::{Ending, LookupFault, NameServer, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};
 pub use strace::{TracedCall, call_name};
+pub use trunk::{Branch, Forked, RunningBranch, StageMachines, Trunk};
 
 /// What a machine tells its caller.
 #[derive(Clone, Debug, PartialEq, Eq)]

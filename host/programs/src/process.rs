@@ -3,10 +3,10 @@
 use std::{
     collections::VecDeque,
     fs::File,
-    io::{self, IoSliceMut, Write},
+    io::{self, IoSlice, IoSliceMut, Write},
     mem::MaybeUninit,
     os::{
-        fd::{AsRawFd, OwnedFd},
+        fd::{AsRawFd, BorrowedFd, OwnedFd},
         unix::net::UnixStream,
     },
     path::PathBuf,
@@ -19,16 +19,23 @@ use rustix::{
     event::{PollFd, PollFlags, poll},
     fs::{MemfdFlags, memfd_create},
     io::{Errno, retry_on_intr},
-    net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendFlags, recvmsg, send},
-    process::{Pid, WaitOptions, kill_process, waitpid},
+    net::{
+        RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
+        SendFlags, recvmsg, send, sendmsg,
+    },
+    process::{Pid, getpid, kill_process},
 };
 use trial_loader::line::{Field, Message, first_frame};
+
+use crate::trunk::children;
 
 const LONG_TURN: Duration = Duration::from_millis(300);
 
 /// A real process that runs under the loader. Dropping it ends it.
 pub struct Process {
     id: Pid,
+    /// The simulator that ends it. A trunk and its branch leave each other's processes alone.
+    pub owner: Option<Pid>,
     line: UnixStream,
     received: Vec<u8>,
     /// How much of `received` was read.
@@ -64,16 +71,26 @@ impl Process {
     /// Takes over a process that the loader has forked.
     pub fn adopt(id: i32, line: OwnedFd) -> io::Result<Process> {
         let id = Pid::from_raw(id.max(0)).ok_or(io::ErrorKind::InvalidData)?;
-        let line = UnixStream::from(line);
-        Ok(Process {
+        children::note_start(id);
+        Ok(Process::new(id, Some(getpid()), line.into()))
+    }
+
+    /// A second handle, for orders between turns. Dropping it leaves the process alive.
+    pub fn borrowed(&self) -> io::Result<Process> {
+        Ok(Process::new(self.id, None, self.line.try_clone()?))
+    }
+
+    fn new(id: Pid, owner: Option<Pid>, line: UnixStream) -> Process {
+        Process {
             id,
+            owner,
             line,
             received: Vec::new(),
             taken: 0,
             descriptors: VecDeque::new(),
             go_text: 0,
             waiting_since: Instant::now(),
-        })
+        }
     }
 
     pub fn send(&mut self, value: &impl Field) -> io::Result<()> {
@@ -83,6 +100,15 @@ impl Process {
         while !rest.is_empty() {
             rest = &rest[retry_on_intr(|| send(&self.line, rest, SendFlags::NOSIGNAL))?..];
         }
+        Ok(())
+    }
+
+    /// Sends one byte with a descriptor.
+    pub fn send_descriptor(&self, descriptor: BorrowedFd<'_>) -> io::Result<()> {
+        let (rights, mut space) = ([descriptor], [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))]);
+        let mut control = SendAncillaryBuffer::new(&mut space);
+        control.push(SendAncillaryMessage::ScmRights(&rights));
+        retry_on_intr(|| sendmsg(&self.line, &[IoSlice::new(&[0])], &mut control, SendFlags::NOSIGNAL))?;
         Ok(())
     }
 
@@ -158,7 +184,9 @@ impl Process {
 impl Drop for Process {
     /// Its locks and its sockets must be gone before the run goes on.
     fn drop(&mut self) {
-        let _ = kill_process(self.id, rustix::process::Signal::KILL);
-        let _ = retry_on_intr(|| waitpid(Some(self.id), WaitOptions::empty()));
+        if self.owner == Some(getpid()) {
+            let _ = kill_process(self.id, rustix::process::Signal::KILL);
+            children::await_end(self.id);
+        }
     }
 }

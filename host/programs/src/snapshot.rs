@@ -84,7 +84,7 @@ impl Snapshot {
     }
 }
 
-fn region(row: &str) -> Option<MemoryRegion> {
+pub(crate) fn region(row: &str) -> Option<MemoryRegion> {
     let hex = |text: &str| u64::from_str_radix(text, 16).ok();
     let mut fields = row.split(' ');
     let (start, end) = fields.next()?.split_once('-')?;

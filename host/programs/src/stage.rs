@@ -39,6 +39,8 @@ pub struct Stage {
     pub keeps_waiting: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Tells other runs that the directory is in use.
     _lock: File,
+    /// The real process that removes the directory. A branch of the run leaves it.
+    owner: u32,
 }
 
 impl Stage {
@@ -70,11 +72,34 @@ impl Stage {
         lock.lock()?;
         let files = FileSystem::new(root.join("inodes"))?;
         let folder = root.join("folder");
-        let stage =
-            Stage { root, folder, files, processor_time: Duration::ZERO, keeps_waiting: None, _lock: lock };
+        let stage = Stage {
+            root,
+            folder,
+            files,
+            processor_time: Duration::ZERO,
+            keeps_waiting: None,
+            _lock: lock,
+            owner: std::process::id(),
+        };
         fs::create_dir_all(stage.working_directory())?;
         system_files::write(&stage.root, hosts)?;
         Ok(stage)
+    }
+
+    /// Removes the directories of a real process that was killed and reaped. It waits up to a second for a branch of that
+    /// process to end.
+    pub fn remove_left_by(process: u32) {
+        let prefix = format!("{PREFIX}{process}-");
+        let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
+        for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(&prefix)) {
+            let Ok(directory) = File::open(entry.path()) else { continue };
+            for _ in 0..100 {
+                if directory.try_lock().is_ok() && fs::remove_dir_all(entry.path()).is_ok() {
+                    break;
+                }
+                std::thread::sleep(Duration::from_millis(10));
+            }
+        }
     }
 
     /// Lets the kernels write changes of files after this time, in place of 30 s.
@@ -133,7 +158,9 @@ impl Stage {
 
 impl Drop for Stage {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.root);
+        if self.owner == std::process::id() {
+            let _ = fs::remove_dir_all(&self.root);
+        }
     }
 }
 

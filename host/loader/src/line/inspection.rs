@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::Field;
+use super::{BranchOrder, Field};
 
 /// Free memory in a copy, for the arguments of calls. A jump to its start ends [`Order::Call`] and [`Order::Resume`].
 pub const SCRATCH: Range<u64> = 0x5fff_ff00_0000..0x5fff_ff10_0000;
@@ -76,6 +76,8 @@ enums! {
         4 Signal { thread: i32, number: i32 },
         /// Sets how the process goes on. Answers with one byte.
         5 Trace { resumption: Resumption },
+        /// About a branch of the run.
+        6 OfBranch { order: BranchOrder },
     }
 }
 

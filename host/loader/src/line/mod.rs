@@ -155,10 +155,11 @@ mod files;
 mod sockets;
 mod processes;
 mod inspection;
+mod branching;
 mod credentials;
 mod stalls;
 
-pub use self::{credentials::*, files::*, inspection::*, processes::*, sockets::*, stalls::*};
+pub use self::{branching::*, credentials::*, files::*, inspection::*, processes::*, sockets::*, stalls::*};
 
 structs! {
     /// What the first process of a machine runs, and what it sees.

@@ -179,6 +179,8 @@ enums! {
         0 Timer { id: u64, due: u64, interval: u64 },
         /// A process has ended.
         1 Ended { process: i32 },
+        /// A new seed for the order of its threads and for its random bytes.
+        9 Reseed { seed: u64 },
         /// The turn is only for this question. The program does not run, and no time passes.
         2 Asked { question: Question },
         /// See `ProcessMessage::FutexWake`.

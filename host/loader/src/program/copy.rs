@@ -74,7 +74,9 @@ impl Process {
         loop {
             let Some(Notice::Ordered { order }) = self.line.receive::<Turn>().notices.pop() else { end() };
             match order {
-                Order::Describe | Order::Copy | Order::Trace { .. } => self.obey(&order),
+                Order::Describe | Order::Copy | Order::Trace { .. } | Order::OfBranch { .. } => {
+                    self.obey(&order)
+                }
                 Order::Call { thread, .. } | Order::Resume { thread, .. } | Order::Signal { thread, .. } => {
                     return self.begin_visit(thread, order);
                 }

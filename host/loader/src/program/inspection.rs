@@ -4,7 +4,6 @@ use alloc::vec::Vec;
 
 use super::{
     Process,
-    descriptors::{line, socket_pair},
     kernel::{Stop, syscall},
     process::limits::with_spare_descriptors,
     simulator::send_at_once,
@@ -12,10 +11,7 @@ use super::{
     user::UserPtr,
 };
 use crate::{
-    abi::{
-        files::O_RDWR,
-        process::{CLONE_PARENT, MADV_DOFORK, MADV_DONTFORK, SIGCHLD},
-    },
+    abi::files::O_RDWR,
     line::{Message, Order, ProcessState, ThreadState, to_data},
 };
 
@@ -32,10 +28,13 @@ fn state_of(thread: &Thread) -> ThreadState {
 }
 
 impl Process {
-    /// Carries out `Trace`, `Describe` or `Copy`. The answer is empty if that fails.
+    /// Carries out an order that runs no code of the program. The answer is empty if that fails.
     pub fn obey(&mut self, order: &Order) {
         if let Order::Trace { resumption } = order {
             return self.take_resumption(resumption);
+        }
+        if let Order::OfBranch { order } = order {
+            return self.obey_for_branch(order);
         }
         let answer =
             with_spare_descriptors(|| if *order == Order::Copy { self.fork_copy() } else { self.describe() });
@@ -59,20 +58,7 @@ impl Process {
     }
 
     fn fork_copy(&mut self) -> Result<(Vec<u8>, i32), Stop> {
-        let [own, theirs] = socket_pair()?;
-        let advise = |advice| {
-            for (range, _) in self.memory.mappings.all().filter(|it| it.1.stays_in_parent) {
-                let _ = syscall!(madvise, range.start, range.end - range.start, advice);
-            }
-        };
-        advise(MADV_DOFORK);
-        let forked = syscall!(clone, CLONE_PARENT | SIGCHLD as u64, 0, 0, 0, 0);
-        advise(MADV_DONTFORK);
-        if forked == Ok(0) {
-            let _ = syscall!(dup3, own, line(), 0);
-            self.become_copy();
-        }
-        let _ = (syscall!(close, own), forked.is_err().then(|| syscall!(close, theirs)));
-        Ok((to_data(&(forked? as i32)), theirs))
+        let Some((id, line)) = self.fork_with_threads()? else { self.become_copy() };
+        Ok((to_data(&id), line.keep() as i32))
     }
 }

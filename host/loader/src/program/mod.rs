@@ -18,6 +18,7 @@
 //! - `stalls`: a thread stands while the others go on.
 //! - `clocks`, `vdso`: time.
 //! - `inspection`, `copy`: what a debugger sees, and the fork in which a runtime tells its stacks.
+//! - `branching`: the fork that goes on in a branch of the run.
 //! - `tracing`: breakpoints and single steps.
 //! - `files/`, `io/`, `process/`: all other calls.
 
@@ -40,6 +41,7 @@ mod clocks;
 mod vdso;
 mod inspection;
 mod copy;
+mod branching;
 mod tracing;
 mod files;
 mod io;

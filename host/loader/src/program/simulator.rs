@@ -126,12 +126,16 @@ impl Process {
     /// Waits for the turn that gives a new process its id and its seed.
     pub fn take_first_turn(&mut self) {
         let turn = self.receive_turn();
-        let mut seeds = Random(turn.seed);
         self.id = turn.process;
         self.thread().id = turn.process;
+        self.seed(turn.seed);
+        self.begin_turn(turn);
+    }
+
+    pub fn seed(&mut self, seed: u64) {
+        let mut seeds = Random(seed);
         self.entropy = Random(seeds.next());
         self.scheduler.seed(seeds.next());
-        self.begin_turn(turn);
     }
 
     /// Gives the turn to the simulator until `until`, or until it has news.

@@ -17,7 +17,7 @@ use crate::{Disk, DiskFault, Report};
 const FREE_BLOCKS: u64 = 1 << 23;
 
 /// Not every real file system can punch holes.
-fn zero(file: &File, bytes: Range<u64>) -> io::Result<()> {
+pub fn zero(file: &File, bytes: Range<u64>) -> io::Result<()> {
     let punch = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
     fallocate(file, punch, bytes.start, bytes.end - bytes.start).or_else(|_| {
         let mut parts = extents(file, bytes)
@@ -79,6 +79,8 @@ impl FileSystem {
         it.fill(blocks_of(offset, length.min(it.status.size.saturating_sub(offset))));
         it.mapped.insert(blocks_of(offset, length));
         self.modify(inode);
+        // A trunk knows changed files by their mtime, and tmpfs sets none for a write to a mapping.
+        self.open_stored(inode)?.set_modified(std::time::SystemTime::now()).map_err(errno)?;
         self.note_mapping(inode)
     }
 

@@ -274,6 +274,12 @@ impl FileSystem {
         self.descriptions.real_ids.insert(real_id, self.process());
     }
 
+    pub fn replace_real_id(&mut self, old: i32, new: i32) {
+        if let Some(process) = self.descriptions.real_ids.remove(&old) {
+            self.descriptions.real_ids.insert(new, process);
+        }
+    }
+
     /// A process of another machine has the id 0, like one in another PID namespace.
     pub(super) fn holder(&self, real_id: i32) -> i32 {
         self.descriptions.real_ids.get(&real_id).filter(|it| it.0 == self.caller.machine).map_or(0, |it| it.1)

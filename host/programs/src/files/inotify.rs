@@ -92,6 +92,10 @@ impl FileSystem {
         Ok(())
     }
 
+    pub fn inotify_eventfds(&mut self) -> impl Iterator<Item = &mut OwnedFd> {
+        self.inotifies.values_mut().map(|it| &mut it.eventfd)
+    }
+
     pub(super) fn inotify(&mut self, description: u64) -> Result<&mut Inotify> {
         self.inotifies.get_mut(&(self.caller.machine, description)).ok_or(EINVAL)
     }

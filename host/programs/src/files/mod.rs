@@ -47,11 +47,13 @@ use trial_loader::{
     line::{Credentials, FileTime},
 };
 
-use self::{descriptions::Descriptions, inode::Inode, inotify::Inotify, journal::Journal, mounts::Namespace};
 pub use self::{
+    contents::zero,
     mounts::{Mount, Source},
     relocation::Relocation,
+    upper::extents,
 };
+use self::{descriptions::Descriptions, inode::Inode, inotify::Inotify, journal::Journal, mounts::Namespace};
 use crate::Report;
 
 type Result<T> = std::result::Result<T, Stop>;
@@ -134,6 +136,14 @@ impl FileSystem {
         std::fs::create_dir(&store)?;
         Ok(FileSystem { store, write_back: USUAL_WRITE_BACK, last_inode: 1000, ..FileSystem::default() })
     }
+
+    /// The pipes of a branch keep their numbers. `new` has their real inodes by those of the trunk.
+    pub fn replace_real_inodes(&mut self, new: &BTreeMap<(u64, u64), (u64, u64)>) {
+        for ((machine, device, inode), number) in std::mem::take(&mut self.anonymous) {
+            let (device, inode) = new.get(&(device, inode)).copied().unwrap_or((device, inode));
+            self.anonymous.insert((machine, device, inode), number);
+        }
+    }
 }
 
 fn errno(error: impl Into<io::Error>) -> Stop {
@@ -144,7 +154,7 @@ fn require(holds: bool, error: Stop) -> Result<()> {
     if holds { Ok(()) } else { Err(error) }
 }
 
-fn as_path(bytes: &[u8]) -> &Path {
+pub fn as_path(bytes: &[u8]) -> &Path {
     Path::new(OsStr::from_bytes(bytes))
 }
 

@@ -47,7 +47,9 @@ impl FileSystem {
 
     /// The inode whose content is at a real path.
     pub(super) fn inode_stored_at(&self, real: &Path) -> Option<u64> {
-        self.known(real.strip_prefix(&self.store).ok()?.to_str()?.parse().ok()?).ok()
+        // `/proc` adds the suffix for good when a branch of the run removes the file.
+        let name = real.strip_prefix(&self.store).ok()?.to_str()?.trim_end_matches(" (deleted)");
+        self.known(name.parse().ok()?).ok()
     }
 
     /// Where the content of a file is.

@@ -42,6 +42,11 @@ fn seconds(turn: &Turn) -> u64 {
 }
 
 impl Ipc {
+    pub fn segment_paths(&self) -> impl Iterator<Item = &std::path::Path> {
+        let segments = self.objects.values().filter(|it| it.kind == IpcKind::Segment);
+        segments.map(|it| crate::files::as_path(&it.status.path))
+    }
+
     pub fn handle(
         &mut self,
         turn: &Turn,

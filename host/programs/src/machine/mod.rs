@@ -4,6 +4,7 @@ mod files;
 mod sockets;
 mod processes;
 mod ipc;
+mod branching;
 pub mod debugger;
 pub mod command;
 pub mod exec;

@@ -76,6 +76,10 @@ pub fn hand_over(parcel: Option<Arc<OwnedFd>>, to: Option<OwnedFd>) -> Result<()
 }
 
 impl Sockets {
+    pub(crate) fn has_rights_in_flight(&self) -> bool {
+        self.all.values().flat_map(|it| &it.queue).any(|it| it.parcel.is_some())
+    }
+
     /// The caller's `struct ucred`.
     fn ucred(&self) -> [i32; 3] {
         [self.caller, self.caller_ids[0] as i32, self.caller_ids[1] as i32]

@@ -24,6 +24,7 @@ mod inotify;
 
 use alloc::{collections::BTreeMap, rc::Rc, vec::Vec};
 
+pub use self::table::replace_real;
 use self::{attributes::Times, paths::Target, table::OpenFile};
 use super::{Process, io::transfer::Transfer, kernel::Answer};
 use crate::{

@@ -66,8 +66,13 @@ fn with_header(control: &mut [u8], call: impl FnOnce(&mut [u64; 7]) -> Answer) -
 }
 
 fn unpack(socket: Temporary, most: usize, flags: i32) -> Result<Vec<Temporary>, Stop> {
+    receive_descriptors(socket.0, most, flags)
+}
+
+/// Takes one byte with its descriptors from a real socket.
+pub fn receive_descriptors(socket: i32, most: usize, flags: i32) -> Result<Vec<Temporary>, Stop> {
     let mut control = vec![0; HEADER + most * size_of::<i32>()];
-    with_header(&mut control, |header| syscall!(recvmsg, socket.0, header, flags | MSG_DONTWAIT))?;
+    with_header(&mut control, |header| syscall!(recvmsg, socket, header, flags | MSG_DONTWAIT))?;
     control.truncate(Cmsghdr::from_bytes(&control).unwrap_or_default().cmsg_len as usize);
     Ok(Envelope::decode(&control)?.descriptors.into_iter().map(Temporary).collect())
 }

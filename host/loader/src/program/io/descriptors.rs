@@ -171,6 +171,15 @@ impl Process {
         Ok(0)
     }
 
+    pub fn eventfd(&mut self, count: u64, flags: u64) -> Answer {
+        const EFD_SEMAPHORE: u64 = 1;
+        let descriptor = syscall!(eventfd2, count, flags)?;
+        if flags & EFD_SEMAPHORE != 0 {
+            syscall!(fcntl, descriptor, F_SETSIG, crate::line::SEMAPHORE_MARK)?;
+        }
+        Ok(self.descriptors.set(descriptor, Kind::Pipe))
+    }
+
     fn forget(&mut self, descriptor: i32) {
         self.descriptors.notifications.retain_mut(|it| {
             it.descriptors.retain(|it| *it != descriptor);

@@ -182,6 +182,8 @@ impl Process {
             room => syscall!(epoll_pwait, own, to, room, 0, 0)?,
         };
         let mut events = to.read_all(real)?;
+        // The order of the real ready list depends on past events, which a branch of the run has not had.
+        events.sort_unstable_by_key(|it| (it.data, it.events));
         if ready.len() > room - events.len() {
             self.shuffle_events(&mut ready);
             ready.sort_by_key(|it| it.0);

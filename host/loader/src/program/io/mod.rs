@@ -18,6 +18,7 @@ mod sockets;
 mod messages;
 mod ancillary;
 
+pub use self::ancillary::receive_descriptors;
 use self::{
     descriptors::{Kind, status_flags},
     polling::Timeout,
@@ -27,7 +28,7 @@ use self::{
 use super::{
     Process,
     clocks::timeout,
-    kernel::{Answer, syscall},
+    kernel::Answer,
     user::UserPtr,
 };
 use crate::{
@@ -60,8 +61,8 @@ impl Process {
             ioctl => self.ioctl(descriptor, b as u32, c.into()),
             pipe => self.pipe(a.into(), 0),
             pipe2 => self.pipe(a.into(), b),
-            eventfd => Ok(self.descriptors.set(syscall!(eventfd2, a, 0)?, Kind::Pipe)),
-            eventfd2 => Ok(self.descriptors.set(syscall!(eventfd2, a, b)?, Kind::Pipe)),
+            eventfd => self.eventfd(a, 0),
+            eventfd2 => self.eventfd(a, b),
 
             // Reading and writing.
             read => self.read(descriptor, &Transfer::of(b, c)?),

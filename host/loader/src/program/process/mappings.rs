@@ -29,6 +29,8 @@ pub struct Mapping {
     pub is_locked: bool,
     /// `MADV_DONTFORK`.
     pub stays_in_parent: bool,
+    /// `MADV_WIPEONFORK`.
+    pub is_wiped_on_fork: bool,
     /// The NUMA policy of `mbind`.
     pub policy: i32,
 }

@@ -156,7 +156,10 @@ impl Memory {
             MADV_FREE if any(|it| it.base != 0) => Err(EINVAL),
             // The real kernel would discard such pages only when it lacks memory.
             MADV_FREE => advise(MADV_DONTNEED),
-            MADV_DONTNEED | MADV_REMOVE | MADV_WIPEONFORK | MADV_KEEPONFORK => advise(advice),
+            MADV_DONTNEED | MADV_REMOVE => advise(advice),
+            MADV_WIPEONFORK | MADV_KEEPONFORK => advise(advice).inspect(|_| {
+                self.mappings.change(range.clone(), |it| it.is_wiped_on_fork = advice == MADV_WIPEONFORK);
+            }),
             MADV_DONTFORK | MADV_DOFORK => {
                 self.mappings.change(range.clone(), |it| it.stays_in_parent = advice == MADV_DONTFORK);
                 advise(advice)

@@ -18,6 +18,7 @@ impl Process {
         for notice in notices {
             match notice {
                 Notice::Timer { id, due, interval } => self.timers.update(id, due, interval),
+                Notice::Reseed { seed } => self.seed(seed),
                 Notice::Ended { process } => {
                     let pidfds = self.descriptors.all().filter(|it| it.1 == Kind::Pidfd(process));
                     pidfds.for_each(|(descriptor, _)| counters::add(descriptor, 1));

@@ -1,0 +1,151 @@
+//! The real processes of a branch: the fork of the simulator, and who reaps whom.
+//!
+//! The copies of the trunk's programs, and all that they fork, are children of the trunk. So the branch tells a thread of
+//! the trunk of each process that starts or ends. That thread also ends those which outlive the branch.
+
+#![allow(unsafe_code, reason = "neither std nor rustix has `fork`, `_exit` and `wait4`")]
+
+use std::{
+    collections::BTreeSet,
+    io::{self, Read, Write},
+    os::unix::net::UnixStream,
+    sync::{Mutex, OnceLock, PoisonError},
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+use rustix::process::{
+    Pid, Signal, WaitId, WaitIdOptions, getpid, getppid, kill_process, set_child_subreaper,
+    set_parent_process_death_signal, waitid,
+};
+
+use super::{Branch, Forked, RunningBranch};
+use crate::process::Process;
+
+/// In a branch, the line to the trunk's thread. It carries the id of a new process, or the negated id of a killed one.
+static REAPER: OnceLock<Mutex<UnixStream>> = OnceLock::new();
+
+pub fn is_branch() -> bool {
+    REAPER.get().is_some()
+}
+
+pub fn note_start(id: Pid) {
+    tell_reaper(id.as_raw_pid());
+}
+
+/// Returns when a killed process is gone, even if it is a child of the trunk.
+pub fn await_end(id: Pid) {
+    reap(id);
+    tell_reaper(-id.as_raw_pid());
+}
+
+fn tell_reaper(number: i32) {
+    if let Some(mut line) = REAPER.get().map(|it| it.lock().unwrap_or_else(PoisonError::into_inner))
+        && line.write_all(&number.to_ne_bytes()).and_then(|()| line.read_exact(&mut [0])).is_err()
+    {
+        exit();
+    }
+}
+
+/// Forks the simulator. `processes` belong to the branch afterwards.
+pub(super) fn fork<'a>(processes: impl Iterator<Item = &'a mut Process>) -> io::Result<Forked> {
+    // The branch of another thread must not inherit the far ends of these lines.
+    static FORKING: Mutex<()> = Mutex::new(());
+    let _alone = FORKING.lock();
+    let (trunk, results, ids) = (getpid(), UnixStream::pair()?, UnixStream::pair()?);
+    set_child_subreaper(Some(trunk))?;
+    // SAFETY: the child never resumes another thread. What such a thread was changing stays behind its lock.
+    let forked = unsafe { libc::fork() };
+    if forked < 0 {
+        return Err(io::Error::last_os_error());
+    }
+    let Some(branch) = Pid::from_raw(forked) else {
+        if set_parent_process_death_signal(Some(Signal::KILL)).is_err() || getppid() != Some(trunk) {
+            exit();
+        }
+        // Ctrl-C in a terminal is for the trunk.
+        let _ = rustix::process::setpgid(None, None);
+        processes.for_each(|it| it.owner = Some(getpid()));
+        REAPER.get_or_init(|| Mutex::new(ids.1));
+        return Ok(Forked::Branch(Branch { line: results.1, _exit: ExitOnDrop }));
+    };
+    let processes: Vec<_> = processes.collect();
+    let living = processes.iter().map(|it| it.real_id()).collect();
+    let reaper = thread::Builder::new().spawn(move || serve(branch, ids.0, living));
+    let reaper = reaper.inspect_err(|_| _ = kill_and_reap(branch))?;
+    processes.into_iter().for_each(|it| it.owner = Some(branch));
+    Ok(Forked::Trunk(RunningBranch { line: results.0, children: Children(Some((branch, reaper))) }))
+}
+
+/// Reaps processes until all of the branch's are gone. Returns their CPU time.
+fn serve(branch: Pid, mut line: UnixStream, mut living: BTreeSet<i32>) -> Duration {
+    let (mut time, mut number) = (Duration::ZERO, [0; 4]);
+    let end = |id: i32| Pid::from_raw(id).map_or(Duration::ZERO, kill_and_reap);
+    while line.read_exact(&mut number).is_ok() {
+        match i32::from_ne_bytes(number) {
+            id @ 0.. => _ = living.insert(id),
+            negated => time += living.take(&-negated).map_or(Duration::ZERO, end),
+        }
+        let _ = line.write_all(&[0]);
+    }
+    // Its own children become the trunk's only when it is a zombie.
+    let _ = rustix::io::retry_on_intr(|| {
+        waitid(WaitId::Pid(branch), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT)
+    });
+    time + living.into_iter().map(end).sum()
+}
+
+/// A branch and the thread that serves it. Dropping the value ends both.
+pub(super) struct Children(Option<(Pid, JoinHandle<Duration>)>);
+
+impl Children {
+    /// Returns the CPU time of all processes of the branch.
+    pub fn end(&mut self) -> Duration {
+        let Some((branch, reaper)) = self.0.take() else { return Duration::ZERO };
+        let _ = kill_process(branch, Signal::KILL);
+        reaper.join().unwrap_or_default() + reap(branch)
+    }
+}
+
+impl Drop for Children {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+/// Does nothing unless the process is a child. The id of any other may have been reused.
+fn kill_and_reap(id: Pid) -> Duration {
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    waitid(WaitId::Pid(id), options)
+        .and_then(|_| kill_process(id, Signal::KILL))
+        .map_or(Duration::ZERO, |()| reap(id))
+}
+
+/// Waits for a child. Returns its CPU time, with that of the children which it has reaped.
+fn reap(id: Pid) -> Duration {
+    // SAFETY: `rusage` has only numbers, and `wait4` writes nothing else.
+    let usage = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        while libc::wait4(id.as_raw_pid(), std::ptr::null_mut(), 0, &mut usage) < 0
+            && io::Error::last_os_error().kind() == io::ErrorKind::Interrupted
+        {}
+        usage
+    };
+    [usage.ru_utime, usage.ru_stime]
+        .iter()
+        .map(|it| Duration::new(it.tv_sec as u64, it.tv_usec as u32 * 1000))
+        .sum()
+}
+
+pub(super) fn exit() -> ! {
+    // SAFETY: it has no precondition.
+    unsafe { libc::_exit(0) }
+}
+
+pub(super) struct ExitOnDrop;
+
+impl Drop for ExitOnDrop {
+    fn drop(&mut self) {
+        exit();
+    }
+}
