@@ -100,6 +100,7 @@ pub fn simulate_prepared(scenario: &Scenario, seed: u64, mut options: Options, p
 }
 
 fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare: Preparation) -> Run {
+    let unplanned = nemesis::lacks_planner(scenario);
     let mut scenario = nemesis::written_out(scenario, seed);
     if let Some(Ok(version)) = scenario.kafka.as_ref().map(|_| prepare_kafka(&scenario, &mut |_| ())) {
         scenario.take_defaults_of(&version);
@@ -160,6 +161,7 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
         let theirs = report(&other, seed, theirs, None, &names, options);
         two_clusters::add_other(&mut run, theirs, compared, scenario, options);
     }
+    run.violations.extend(unplanned.map(|why| Violation::new(Finding::ProgramCannotRun, why)));
     if let Some(identity) = report_first {
         run.violations.sort_by_key(|it| it.identity() != *identity);
     }

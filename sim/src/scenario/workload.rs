@@ -245,6 +245,8 @@ pub enum Keys {
     Zipf(KeyCount),
     /// All keys in turn: `k-0`, `k-1` … and again from `k-0`.
     Cycle(KeyCount),
+    /// `nemesis.explore` draws few, many, hot or unique keys. Without it, 100 keys are equally frequent.
+    Any,
 }
 
 /// How many keys there are.

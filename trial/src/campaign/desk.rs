@@ -186,6 +186,7 @@ impl RunExecutor<'_> {
             digest: String::new(),
             events: BTreeMap::new(),
             coverage: None,
+            met: None,
             against: Vec::new(),
             assertions: Default::default(),
             failure: Some(failure),

@@ -1,13 +1,18 @@
 //! The run without faults before a campaign: do the programs work at all?
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_sim::{check::Label, nth_seed};
 
 use super::{desk::RunExecutor, plan::Plan, wire::JudgeEngine};
 use crate::{
-    report::{campaign::INCONCLUSIVE, failure::paragraph, programs::is_of_cluster},
+    report::{
+        campaign::{INCONCLUSIVE, met::Encounters},
+        failure::paragraph,
+        programs::is_of_cluster,
+    },
     scenario::{Scenario, values::Seed},
+    search::explore::learn::usage_within,
     search::fuzz::{Failure, FinishedRun, Proposal},
 };
 
@@ -57,6 +62,21 @@ pub fn check(
         }
     }
     Ok(if broken.len() == names.len() { broken } else { Vec::new() })
+}
+
+/// Learns what the programs of each scenario with `explore` do. Returns what they can meet, by the scenario's name.
+pub fn learn(plan: &Plan) -> Result<BTreeMap<String, Encounters>, String> {
+    let mut all = BTreeMap::new();
+    for it in plan.campaign.scenarios.iter().filter(|it| it.explores()) {
+        match usage_within(it, plan.campaign.limits.run) {
+            Some(usage) => all.insert(it.name.clone(), Encounters::possible(it, &usage)),
+            None if crate::interrupt::interrupted() => break,
+            None => {
+                return Err(format!("the first run of {} did not end in time: raise --run-timeout", it.name));
+            }
+        };
+    }
+    Ok(all)
 }
 
 /// The error and the likely next step. `None` if the run passes, or its failure is known or one of the cluster.

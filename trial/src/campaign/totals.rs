@@ -9,7 +9,7 @@ use trial_sim::judge::client::is_client_requirement;
 
 use super::regressions::PastResults;
 use crate::{
-    report::campaign::{INCONCLUSIVE, NOT_CHECKED, Objection, ScenarioRuns},
+    report::campaign::{INCONCLUSIVE, NOT_CHECKED, Objection, ScenarioRuns, met::Encounters},
     scenario::values::Seed,
     search::{
         fuzz::{FinishedRun, InterestingRuns, Landmarks},
@@ -37,6 +37,8 @@ pub struct CampaignTotals {
     pub scenarios: BTreeMap<String, (u64, Duration)>,
     /// What stands against the passes of each scenario, by requirement. Each has the index of the run that shows it.
     pub against: BTreeMap<String, BTreeMap<String, (u64, Objection)>>,
+    /// What the programs of each scenario have met.
+    pub met: BTreeMap<String, Encounters>,
     /// The number of failing runs, by kind of failure and scenario.
     pub times: BTreeMap<String, BTreeMap<String, u64>>,
     /// What checks have reported in the runs of each kind of failure, as [`Failure::kind`] names it.
@@ -71,6 +73,9 @@ impl CampaignTotals {
         let (runs, took) = self.scenarios.entry(tried.scenario.name.clone()).or_default();
         *runs += 1;
         *took += tried.took;
+        if let Some(met) = &tried.met {
+            self.met.entry(tried.scenario.name.clone()).or_default().add(&Encounters::of(met));
+        }
         if !tried.against.is_empty() {
             self.add_objections(tried);
         }
@@ -119,6 +124,7 @@ impl CampaignTotals {
             client_findings: against.extract_if(.., |it| is_client_requirement(&it.requirement)).collect(),
             against,
             inconclusive,
+            met: self.met.get(name).cloned(),
             unchecked: unchecked.map_or(0, |it| it.runs),
         }
     }

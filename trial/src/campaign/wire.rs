@@ -93,6 +93,7 @@ pub struct RunOutcome {
     digest: String,
     events: BTreeMap<String, u64>,
     coverage: Option<RunCoverage>,
+    met: Option<crate::search::explore::met::Met>,
     /// What stands against a pass: the names of requirements, each with a headline.
     against: Vec<(String, String)>,
     #[serde(default)]
@@ -152,6 +153,7 @@ impl RunOutcome {
             digest: tried.digest.clone(),
             events: tried.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
             coverage: tried.coverage.as_ref().map(RunCoverage::of),
+            met: tried.met.clone(),
             against: tried.against.clone(),
             assertions: tried.assertions.clone(),
             broken,
@@ -185,6 +187,7 @@ impl RunOutcome {
             digest: self.digest,
             events,
             coverage: self.coverage.map(RunCoverage::coverage),
+            met: self.met,
             against: self.against,
             assertions: self.assertions,
             failure: broken,

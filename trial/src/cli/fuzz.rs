@@ -210,6 +210,9 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         if common.format == Format::Human { output.say(text) } else { output.note(text) }
     });
     let broken = broken.map_err(|why| output.fail(Exit::Internal, &why))?;
+    if broken.is_empty() {
+        seen.met = first_run::learn(&plan).map_err(|why| output.fail(Exit::Inconclusive, &why))?;
+    }
     let executor = RunExecutor { causes: KnownCauses::default(), ..executor };
     let found =
         runs::run(&plan, &executor, &findings, watch.began, &broken, &mut seen, &mut |event| match event {

@@ -28,6 +28,9 @@ pub fn put(scenario: &mut Scenario, name: &str) -> Result<(), String> {
     let millis =
         |min, mean, max| Spread { min: Span::millis(min), mean: Span::millis(mean), max: Span::millis(max) };
     let preset = |every: u64, at_most: u32, kinds: &[(NemesisKind, u32)]| Nemesis {
+        explore: None,
+        except: Vec::new(),
+        longest: None,
         between: [part(1), part(9)],
         every: millis(every / 10, every, every * 10),
         lasts: millis(100, 1_500, 6_000),

@@ -126,6 +126,11 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         input::put_first(&mut loaded.scenario, alias).map_err(|why| output.fail(Exit::Usage, &why))?;
     }
     it.options.on.apply(&mut loaded.scenario, output)?;
+    // The saved run has its faults, so it replays without learning about the programs again.
+    if loaded.scenario.explores() {
+        interrupt::listen();
+        loaded.scenario = crate::search::explore::planner::written_out(&loaded.scenario, seed.0);
+    }
     let (story, reader) = Story::new();
     let reader: Option<Box<dyn Reader>> = it.story.then(|| Box::new(reader) as Box<dyn Reader>);
     let (mut summary, draft, trace) = carry_out(it, common, &loaded, seed, reader, output)?;

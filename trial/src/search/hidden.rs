@@ -121,6 +121,7 @@ mod tests {
             digest: String::new(),
             events: BTreeMap::new(),
             coverage: None,
+            met: None,
             against: Vec::new(),
             assertions: Default::default(),
             failure: first.map(|_| Failure::Broken { signature, headline: String::new() }),

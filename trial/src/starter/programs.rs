@@ -56,14 +56,14 @@ pub fn text(programs: &[String], verify: Option<&str>, inputs: &[String], folder
     for (nth, topic) in inputs.iter().enumerate() {
         let name = if nth == 0 { "feed".into() } else { format!("feed{}", nth + 1) };
         workload.push(format!(
-            r#"{{ "producer": {{ "name": "{name}", "topic": {}, "rate": "20/s", "keys": {{ "uniform": {{ "count": 100 }} }} }} }}"#,
+            r#"{{ "producer": {{ "name": "{name}", "topic": {}, "rate": "20/s", "keys": "any" }} }}"#,
             quoted(topic)
         ));
     }
     let mut names = Vec::new();
     for command in programs {
         let (name, run) = (name_of(command, &names), run_of(command));
-        workload.push(format!("{{ \"program\": {{\n      \"name\": \"{name}\",\n      \"run\": {run},\n      \"env\": {ENV}\n    }} }}"));
+        workload.push(format!("{{ \"program\": {{\n      \"name\": \"{name}\",\n      \"run\": {run},\n      \"max_count\": 3,\n      \"env\": {ENV}\n    }} }}"));
         names.push(name);
     }
     let verify = match verify {

@@ -6,7 +6,7 @@
 //! - `when`: when a fault begins, and how long it lasts.
 //! - `fields`: fields that several faults share.
 //! - `kafka_errors`: the errors that Kafka can give for each API.
-//! - `nemesis`: faults that are drawn at random.
+//! - `nemesis`, `explore`: faults that are drawn at random.
 
 pub mod crash;
 pub mod lose_disk;
@@ -55,6 +55,7 @@ pub mod use_password;
 pub mod stop_issuer;
 pub mod fields;
 pub mod nemesis;
+pub mod explore;
 mod on_zookeeper;
 pub mod when;
 

@@ -1,10 +1,11 @@
 //! The nemesis: faults that are drawn at random from the seed. `world/director/nemesis.rs` draws them.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::explore::{Explore, ThemeName};
 use crate::scenario::{
     file::one,
     values::{Chance, Span, Spread},
@@ -14,9 +15,20 @@ use crate::scenario::{
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nemesis {
+    /// Aims the faults at what your programs do: `true`, or themes such as `["elections", "kills"]`. It takes the place of
+    /// `every` and `weights`. Long faults stretch `between` and the chaos phase.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explore: Option<Explore>,
+    /// Themes that `explore` leaves out, such as `["kills"]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub except: Vec<ThemeName>,
+    /// With `explore`: no fault lasts longer, such as `"20s"`. Default: the timeouts of the programs decide.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest: Option<Span>,
     /// Earliest and latest time at which faults begin, such as `["1s", "14s"]`.
     pub between: [Span; 2],
     /// Time from one fault to the next, such as `"2s"` or `{ "mean": "2s" }`.
+    #[serde(default = "no_time", skip_serializing_if = "is_no_time")]
     pub every: Spread,
     /// Duration of each fault. Default: 1s on average, from 100ms to 5s.
     #[serde(default = "nemesis_lasts")]
@@ -32,7 +44,30 @@ pub struct Nemesis {
     #[serde(default)]
     pub keep: Keep,
     /// Relative frequency of each kind of fault: `{ "crash": 2, "network_partition": 1 }` makes crashes twice as likely.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub weights: BTreeMap<NemesisKind, u32>,
+}
+
+impl Nemesis {
+    /// How long a fault of `explore` may last.
+    pub fn longest_fault(&self) -> Duration {
+        self.longest.map_or(Duration::MAX, |it| it.0)
+    }
+
+    /// The keys that are set and have no effect: some need `explore`, and others exclude it.
+    pub fn idle_keys(&self) -> impl Iterator<Item = &'static str> {
+        let keys = match self.explores() {
+            true => vec![
+                ("every", !is_no_time(&self.every)),
+                ("lasts", self.lasts != nemesis_lasts()),
+                ("at_most", self.at_most != 1),
+                ("swarm", self.swarm.is_some()),
+                ("weights", !self.weights.is_empty()),
+            ],
+            false => vec![("except", !self.except.is_empty()), ("longest", self.longest.is_some())],
+        };
+        keys.into_iter().filter(|it| it.1).map(|it| it.0)
+    }
 }
 
 /// A kind of fault that is drawn at random.
@@ -100,6 +135,14 @@ pub enum KeepRule {
     One,
     /// None: faults may hit all of them at once.
     Nothing,
+}
+
+fn no_time() -> Spread {
+    Spread::fixed(Span::default())
+}
+
+fn is_no_time(time: &Spread) -> bool {
+    *time == no_time()
 }
 
 fn nemesis_lasts() -> Spread {

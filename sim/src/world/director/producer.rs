@@ -268,6 +268,7 @@ impl KeyDraw {
     fn draw(&self, nth: u64, rng: &mut Rng) -> Bytes {
         let key = match self.keys {
             Keys::Uniform(of) => rng.below(u64::from(of.count)),
+            Keys::Any => rng.below(100),
             Keys::Cycle(of) => nth % u64::from(of.count.max(1)),
             Keys::Zipf(_) => {
                 let drawn = rng.below(self.weights.last().copied().unwrap_or(1));

@@ -58,6 +58,8 @@ pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
     // The owner of a known failure has read its report.
     if let Some(worst) = summary.counted().next() {
         text += &format!("\n{}", summary.report(worst, program(), joined(place, worst.place())));
+    } else {
+        text.extend(summary.scenarios.iter().map(super::met::text));
     }
     text
 }
@@ -65,7 +67,8 @@ pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
 /// The kinds of events and the situations that no run reached: the campaign says nothing about them. One line each,
 /// with as many names as fit.
 pub fn unreached(summary: &CampaignSummary) -> String {
-    if summary.runs < ENOUGH_RUNS {
+    // These are events of the cluster. For programs, `text` says what they have never met.
+    if summary.runs < ENOUGH_RUNS || summary.scenarios.iter().any(|it| !super::met::text(it).is_empty()) {
         return String::new();
     }
     let situations: Vec<&str> = summary.unreached.iter().map(String::as_str).collect();

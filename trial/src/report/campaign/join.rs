@@ -138,6 +138,7 @@ fn add(all: &mut Vec<ScenarioRuns>, ran: &ScenarioRuns) {
                 known.inconclusive.get_or_insert_with(|| super::Objection { runs: 0, ..it.clone() }).runs +=
                     it.runs;
             }
+            ran.met.iter().for_each(|it| known.met.get_or_insert_default().add(it));
             known.unchecked += ran.unchecked;
             known.runs += ran.runs;
             known.took_ms += ran.took_ms;

@@ -49,6 +49,9 @@ pub fn page(summary: &CampaignSummary) -> String {
         let report = summary.report(bucket, "trial", bucket.place());
         let _ = writeln!(out, "{}", folded(&bucket.kind, &report));
     }
+    for met in summary.scenarios.iter().map(super::met::text).filter(|it| !it.is_empty()) {
+        let _ = writeln!(out, "{}", folded("met and never met", &met));
+    }
     out += &foot(summary);
     out
 }

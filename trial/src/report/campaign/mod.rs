@@ -5,6 +5,7 @@ pub mod github;
 pub mod human;
 pub mod junit;
 pub mod markdown;
+pub mod met;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -157,6 +158,9 @@ pub struct ScenarioRuns {
     /// How many runs have passed although neither `verify` nor an assertion has judged their programs.
     #[serde(default, skip_serializing_if = "is_none")]
     pub unchecked: u64,
+    /// What its programs have met, and what they never have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub met: Option<met::Encounters>,
 }
 
 fn is_none(runs: &u64) -> bool {
@@ -591,6 +595,7 @@ pub(crate) mod tests {
     /// A summary of one shard of four in which a check has failed.
     pub fn one(nth: u64) -> CampaignSummary {
         let ran = ScenarioRuns {
+            met: None,
             name: "leader-crash".into(),
             file: Some("scenarios/leader-crash.scenario.json".into()),
             runs: 500,

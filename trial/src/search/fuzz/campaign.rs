@@ -33,7 +33,11 @@ use crate::{
     explain::LaterFailure,
     report::campaign::{RUN_CRASH, RUN_DIFFERS, RUN_MEMORY, RUN_TIMEOUT},
     scenario::Scenario,
-    search::{bucket::Signature, shrink::mend::count_faults},
+    search::{
+        bucket::Signature,
+        explore::met::{Met, MetWatcher},
+        shrink::mend::count_faults,
+    },
 };
 use crate::{
     explain::is_requirement,
@@ -115,6 +119,8 @@ pub struct FinishedRun {
     pub events: BTreeMap<&'static str, u64>,
     /// Its coverage, if the strategy asked for it.
     pub coverage: Option<Coverage>,
+    /// What its programs have met.
+    pub met: Option<Met>,
     /// What stands against a pass: the names of requirements that it breaks and does not have, each with a headline.
     /// The names `inconclusive` and `unchecked` say that it has tested nothing, or not the results of its programs.
     pub against: Vec<(String, String)>,
@@ -271,7 +277,12 @@ impl Campaign {
             }
             scenarios => {
                 let kept = self.corpus.scenarios().cloned().collect();
-                Box::new(GivenScenarios { scenarios: scenarios.to_vec(), kept, series })
+                Box::new(GivenScenarios {
+                    scenarios: scenarios.to_vec(),
+                    kept,
+                    series,
+                    feedback: BTreeMap::new(),
+                })
             }
         };
         Search::new(series, strategy)
@@ -287,7 +298,9 @@ impl Campaign {
         let (seed, scenario) = (proposal.seed, &proposal.scenario);
         let watcher = proposal.watched.then(|| Watcher::of(scenario));
         let began = RealTime::now();
-        let (run, too_long) = self.observed(scenario, seed, Options::default(), watcher.as_ref());
+        let met = MetWatcher::of(scenario);
+        let options = Options { readers: met.iter().map(MetWatcher::reader).collect(), ..Options::default() };
+        let (run, too_long) = self.observed(scenario, seed, options, watcher.as_ref());
         let broken = Signature::of(&run).map(|signature| Failure::Broken {
             signature,
             headline: run.violations.first().map(|violation| violation.headline.clone()).unwrap_or_default(),
@@ -318,6 +331,7 @@ impl Campaign {
             took: began.elapsed(),
             cpu: run.cpu,
             digest: run.digest.hex(),
+            met: met.map(|it| it.seen(&run)),
             events: run.events,
             assertions: run.assertions,
             against,
@@ -348,7 +362,7 @@ impl Campaign {
         let options = Options {
             museum: self.museum,
             without: self.without.clone(),
-            readers: watcher.map(Watcher::reader).into_iter().collect(),
+            readers: watcher.map(Watcher::reader).into_iter().chain(options.readers).collect(),
             progress: Some(Box::new(move |_| {
                 ADVANCES.fetch_add(1, Ordering::Relaxed);
                 let over = began.elapsed() > limit;

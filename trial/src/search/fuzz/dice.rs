@@ -1,5 +1,7 @@
 //! Named random numbers for drawing scenarios.
 
+use std::time::Duration;
+
 use serde_json::{Map, Value};
 use trial_model::{rng::Rng, units::Ratio};
 
@@ -20,6 +22,29 @@ impl Dice {
     /// One of the values, all equally likely. Panics if there are none.
     pub fn one<T: Clone>(&mut self, of: &[T]) -> T {
         self.rng.pick(of).expect("there is at least one value to choose from").clone()
+    }
+
+    /// One of the values, if there are any.
+    pub fn pick<'a, T>(&mut self, of: &'a [T]) -> Option<&'a T> {
+        self.rng.pick(of)
+    }
+
+    /// One of the values, each as likely as its weight says.
+    pub fn weighted<'a, T>(&mut self, of: &'a [(u64, T)]) -> Option<&'a T> {
+        let mut drawn = self.below(of.iter().map(|it| it.0).sum());
+        for (weight, value) in of {
+            let Some(rest) = drawn.checked_sub(*weight) else { return Some(value) };
+            drawn = rest;
+        }
+        None
+    }
+
+    /// Whole milliseconds from `least` to `most`. Each doubling is equally likely.
+    pub fn duration(&mut self, least: Duration, most: Duration) -> Duration {
+        let least = (least.as_millis() as u64).max(1);
+        let most = (most.as_millis() as u64).max(least);
+        let low = least << self.below(most.div_ceil(least).next_power_of_two().ilog2().into());
+        Duration::from_millis(self.between(low, (low * 2).min(most)))
     }
 
     /// True once in `n` times.

@@ -114,6 +114,7 @@ mod tests {
                 moments: features.iter().map(moment).collect(),
                 ..Coverage::default()
             }),
+            met: None,
             against: Vec::new(),
             assertions: Default::default(),
             failure: None,

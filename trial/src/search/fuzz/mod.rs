@@ -45,6 +45,7 @@ pub use self::{
     campaign::{BestRun, Campaign, Failure, FinishedRun, FoundFailure, Limits},
     corpus::{Corpus, prepared},
     coverage::{Coverage, Moment, Watcher},
+    dice::Dice,
     draw::{DrawOptions, cluster, draw},
     interesting::InterestingRuns,
     landmarks::{Landmark, Landmarks},

@@ -15,7 +15,10 @@ use super::{
     Shard,
     strategy::{Proposal, Proposed, RunFeedback, Strategy},
 };
-use crate::scenario::{Scenario, values::Seed};
+use crate::{
+    scenario::{Scenario, values::Seed},
+    search::explore::feedback::Feedback,
+};
 
 /// How many runs later a strategy learns a result: when run `n` is proposed, exactly the results of the runs
 /// before `n + 1 - LAG` are known. For example, run 40 is proposed with the results of runs 0 to 8, on one
@@ -57,7 +60,7 @@ impl Search {
         }
         let nth = self.next;
         if self.strategy.listens() {
-            while self.learned + LAG <= nth {
+            while self.learned + self.strategy.lag(nth) <= nth {
                 // The strategy learns nothing from a run without a result.
                 if let Some(Some(learned)) = self.waiting.remove(&self.learned) {
                     self.strategy.learn(self.learned, &learned);
@@ -85,7 +88,8 @@ impl Search {
 
     fn must_wait(&self) -> bool {
         self.strategy.listens()
-            && (self.learned..(self.next + 1).saturating_sub(LAG)).any(|nth| !self.waiting.contains_key(&nth))
+            && (self.learned..(self.next + 1).saturating_sub(self.strategy.lag(self.next)))
+                .any(|nth| !self.waiting.contains_key(&nth))
     }
 
     /// Shares the search among several threads.
@@ -163,6 +167,8 @@ pub struct GivenScenarios {
     pub kept: Vec<Scenario>,
     /// The series of runs.
     pub series: Series,
+    /// What is known of each scenario with `explore`, by its name.
+    pub feedback: BTreeMap<String, Feedback>,
 }
 
 impl Strategy for GivenScenarios {
@@ -188,7 +194,29 @@ impl Strategy for GivenScenarios {
         let turns = self.scenarios.len() as u64;
         let scenario = &self.scenarios[(before % turns) as usize];
         let seed = nth_seed(self.series.base, before / turns);
-        Proposed { by: "given", seed, scenario: nemesis::written_out(scenario, seed), watched: false }
+        let (seed, scenario) = match scenario.explores() {
+            true => self.feedback.entry(scenario.name.clone()).or_default().choose(scenario, seed),
+            false => (seed, nemesis::written_out(scenario, seed)),
+        };
+        Proposed { by: "given", seed, scenario, watched: false }
+    }
+
+    fn learn(&mut self, _nth: u64, run: &RunFeedback) {
+        // A failure is found once. More runs like it would show nothing new.
+        if let (Some(feedback), Some(met), None) =
+            (self.feedback.get_mut(&run.scenario.name), &run.met, &run.failed)
+        {
+            feedback.learn(&run.scenario, met);
+        }
+    }
+
+    fn listens(&self) -> bool {
+        self.scenarios.iter().any(Scenario::explores)
+    }
+
+    /// A short campaign must learn early, and a long one may have many jobs.
+    fn lag(&self, nth: u64) -> u64 {
+        LAG / 2 + nth / 4
     }
 }
 
@@ -229,7 +257,7 @@ mod tests {
 
     fn result_of(proposal: &Proposal) -> RunFeedback {
         let Proposal { nth, seed, ref scenario, .. } = *proposal;
-        RunFeedback { failed: None, steps: nth, scenario: scenario.clone(), seed, coverage: None }
+        RunFeedback { failed: None, steps: nth, scenario: scenario.clone(), seed, coverage: None, met: None }
     }
 
     #[test]
@@ -284,7 +312,12 @@ mod tests {
         };
         let series = Series { base: 7, shard: Shard::WHOLE, runs: 100 };
         let proposed = |kept: Vec<Scenario>| {
-            let mut given = GivenScenarios { scenarios: vec![of("a", 1), of("b", 1)], kept, series };
+            let mut given = GivenScenarios {
+                scenarios: vec![of("a", 1), of("b", 1)],
+                kept,
+                series,
+                feedback: BTreeMap::new(),
+            };
             let all = (0..9).map(|nth| given.propose(nth, 0));
             all.map(|it| (it.scenario.name, it.seed)).collect::<Vec<_>>()
         };

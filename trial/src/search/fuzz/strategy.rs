@@ -17,7 +17,7 @@ use super::{
     tour::Tours,
     turns::{Opening, Turns},
 };
-use crate::scenario::Scenario;
+use crate::{scenario::Scenario, search::explore::met::Met};
 
 /// Decides which runs a campaign tries.
 ///
@@ -34,6 +34,11 @@ pub trait Strategy: Send {
     /// are known.
     fn listens(&self) -> bool {
         false
+    }
+
+    /// How many runs later it learns a result, when it proposes the `nth` run.
+    fn lag(&self, _nth: u64) -> u64 {
+        super::LAG
     }
 }
 
@@ -81,6 +86,8 @@ pub struct RunFeedback {
     pub seed: u64,
     /// Its coverage, if that was measured.
     pub coverage: Option<Coverage>,
+    /// What its programs have met.
+    pub met: Option<Met>,
 }
 
 impl RunFeedback {
@@ -92,6 +99,7 @@ impl RunFeedback {
             scenario: tried.scenario.clone(),
             seed: tried.seed,
             coverage: tried.coverage.clone(),
+            met: tried.met.clone(),
         }
     }
 }

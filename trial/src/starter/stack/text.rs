@@ -42,6 +42,7 @@ pub fn scenario(request: &StackRequest<'_>, stack: &Stack<'_>, topology: &Descri
         1,
         "// The load begins late, so that consumers with auto.offset.reset=latest have joined their groups.",
     );
+    line(out, 1, "// \"max_count\": 3 lets a search start more instances of a group's consumer.");
     line(out, 1, "\"workload\": [");
     for member in stack.members.iter().filter(|it| it.kind == MemberKind::Absent) {
         line(out, 2, &printable(&format!("// {}: {}", member.name, member.became)));
@@ -65,17 +66,14 @@ pub fn scenario(request: &StackRequest<'_>, stack: &Stack<'_>, topology: &Descri
     without_last_commas(&(text + FAULTS))
 }
 
-const FAULTS: &str = r#"  // Times count from the moment when all programs are ready. client_restart kills a service or a database, which then
-  // starts again. crash kills a broker or a controller, if a majority remains.
-  "nemesis": {
-    "between": ["8s", "34s"],
-    "every": { "min": "1s", "mean": "3s", "max": "6s" },
-    "lasts": { "min": "500ms", "mean": "3s", "max": "10s" },
-    "weights": { "client_restart": 6, "client_pause": 1, "crash": 2, "network_partition": 2, "reset": 1, "slow_link": 1 }
-  },
+const FAULTS: &str = r#"  // Times count from the moment when all programs are ready.
+  // Each seed draws faults that are aimed at what the programs do. Long ones stretch the chaos phase.
+  // "except": ["kills"] leaves a theme out, and "longest": "20s" limits outages. Without "keep", most brokers stay up.
+  "nemesis": { "explore": true, "between": ["8s", "34s"], "keep": { "brokers": "nothing" } },
 
   "phases": { "chaos": "40s", "settle": "20s" },
-  "require": ["no_loss"]
+  // The last two fail a program that stands still although the cluster could serve it.
+  "require": ["no_loss", "no_stalls", "no_stale_brokers"]
 }
 "#;
 

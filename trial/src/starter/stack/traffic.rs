@@ -174,7 +174,7 @@ impl Stack<'_> {
             senders.push(("feed", PRODUCER, format!("records to {topic}"), fields));
         }
         for topic in inputs {
-            let fields = json!({ "topic": topic, "keys": { "uniform": { "count": 100 } } });
+            let fields = json!({ "topic": topic, "keys": "any" });
             senders.push(("feed", PRODUCER, format!("records of plain text to {topic}"), given(fields)));
         }
         for (name, kind, what, fields) in senders {

@@ -301,6 +301,23 @@ fn ends_with_chaos(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'_>
     }
 }
 
+fn check_explore(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'_>) {
+    use trial_sim::scenario::faults::explore::Explore;
+    if it.scenario.programs().all(|it| it.job) {
+        it.report_at(
+            at.key("explore"),
+            "`explore` needs a program that is no job",
+            "use `every` and `weights`",
+        );
+    }
+    if matches!(&nemesis.explore, Some(Explore::Only(all)) if !all.iter().any(|it| nemesis.has_theme(*it))) {
+        it.report_at(at.key("explore"), "the nemesis has no theme to draw", "`true`, or at least one theme");
+    }
+    if nemesis.longest == Some(Span::default()) {
+        it.report_at(at.key("longest"), "the faults have no length", "more than 0s");
+    }
+}
+
 /// Reports a nemesis that can cause no faults in any scenario.
 pub fn check_nemesis(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'_>) {
     if nemesis.between[0] >= nemesis.between[1] {
@@ -308,6 +325,23 @@ pub fn check_nemesis(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'
             at.key("between"),
             "the nemesis stops before it starts",
             "expected the earlier time first",
+        );
+    }
+    for key in nemesis.idle_keys() {
+        let title = format!(
+            "`{key}` has no effect {} `explore`",
+            if nemesis.explores() { "with" } else { "without" }
+        );
+        it.report_at(at.key(key), title, if key == "lasts" { "use `longest`" } else { "remove it" });
+    }
+    if nemesis.explores() {
+        return check_explore(it, nemesis, at);
+    }
+    if let Some(key) = ["every", "weights"].into_iter().find(|key| !at.key(key).exists()) {
+        return it.report_at(
+            at,
+            format!("the nemesis has no `{key}`"),
+            "give `every` and `weights`, or `explore`",
         );
     }
     if nemesis.at_most == 0 {

@@ -195,6 +195,12 @@ impl<'a> Checker<'a> {
             let problem =
                 Problem::new(format!("{title}there is no topic `{}`", it.topic), at.bytes(), "unknown topic");
             let nearest = self.suggest(&it.topic, self.index.topics());
+            // A program may create the topic. A saved run has no typing errors.
+            if self.scenario.programs().next().is_some()
+                && (nearest.is_none() || self.scenario.origin.is_some())
+            {
+                return;
+            }
             let help = nearest.map(|help| help.replace("`?", &format!("-{}`?", it.partition)));
             let problem = self.show_topics(problem).with_help(help);
             return self.report(problem);

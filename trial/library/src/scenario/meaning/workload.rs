@@ -138,8 +138,9 @@ fn check_producer(it: &mut Checker<'_>, producer: &Producer, at: JsonLocation<'_
     }
     if let Some(keys) = producer.keys {
         use crate::scenario::file::Keys;
-        let (Keys::Uniform(keys) | Keys::Zipf(keys) | Keys::Cycle(keys)) = keys;
-        if !(1..=1_000_000).contains(&keys.count) {
+        if let Keys::Uniform(keys) | Keys::Zipf(keys) | Keys::Cycle(keys) = keys
+            && !(1..=1_000_000).contains(&keys.count)
+        {
             let title = format!("`{name}` must have 1 to 1000000 keys");
             it.report_at(at.key("keys").variant().key("count"), title, format!("not {}", keys.count));
         }

@@ -1,0 +1,328 @@
+//! Learns the [`Usage`] of a scenario's programs from one run.
+//!
+//! The run has no faults for the length of the chaos phase. Then all brokers restart in turn, and at last the programs get
+//! SIGTERM. It has a fixed seed, so every command plans the same faults for a seed.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant as RealTime},
+};
+
+use trial_model::{
+    event::{Event, EventKind, Exchange},
+    protocol::ApiKey,
+    time::Instant,
+    units::NodeId,
+};
+use trial_sim::{
+    Options, Run,
+    scenario::faults::{Roll, kafka_errors},
+    simulate,
+    trace::{
+        Reader, Step,
+        names::RunNames,
+        world_event::{Phase, WorldEvent},
+    },
+};
+
+use super::{Occasion, ProgramUsage, RequestUsage, Usage, feed, secs};
+use crate::scenario::{
+    Scenario,
+    file::{Action, EventPattern, Expect, Fault, OnNode, When},
+    values::{NodeKind, PartitionName, Selector, Span},
+};
+
+/// A program has started this long after it first fetches or produces.
+const START: Duration = Duration::from_secs(1);
+/// The undisturbed part is no longer than this.
+const LONGEST: Duration = Duration::from_secs(120);
+/// The time from the restart of one broker to that of the next.
+const TURN: Duration = Duration::from_secs(3);
+
+/// What this process has learned, by the scenario of the run.
+static KNOWN: Mutex<Vec<(Scenario, Arc<Usage>)>> = Mutex::new(Vec::new());
+
+pub(super) fn lock<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
+    it.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// What the programs do. Only the first call for a scenario runs them. Empty after an interruption.
+pub fn usage(scenario: &Scenario) -> Arc<Usage> {
+    usage_within(scenario, Duration::MAX).unwrap_or_default()
+}
+
+/// The same. `None` if the run is interrupted, or takes more real time than `limit`.
+pub fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> {
+    let rolls = scenario.phases.chaos.0.min(LONGEST) + secs(5);
+    let stops = rolls + TURN * (scenario.topology.brokers + 1);
+    let probe = probe(scenario, rolls, stops);
+    let mut known = lock(&KNOWN);
+    if let Some((_, usage)) = known.iter().find(|it| it.0 == probe) {
+        return Some(usage.clone());
+    }
+    let began = RealTime::now();
+    let goes_on = move || began.elapsed() < limit && !crate::interrupt::interrupted();
+    let learner = Arc::new(Mutex::new(Learner::new(&probe, rolls, stops)));
+    let options = Options {
+        readers: vec![Box::new(SharedReader(learner.clone()))],
+        progress: Some(Box::new(move |it| it.phase <= Phase::Chaos && goes_on())),
+        ..Options::default()
+    };
+    let run = simulate(&probe, 1, options);
+    let usage = lock(&learner).finish(&probe, &run);
+    let usage = goes_on().then(|| Arc::new(usage))?;
+    known.push((probe, usage.clone()));
+    Some(usage)
+}
+
+/// The scenario of the run. It has nothing in which the commands that run a scenario may differ.
+fn probe(scenario: &Scenario, rolls: Duration, stops: Duration) -> Scenario {
+    let mut probe = Scenario {
+        seed: None,
+        origin: None,
+        nemesis: None,
+        plant: Vec::new(),
+        ranges: Vec::new(),
+        require: Vec::new(),
+        expect: Expect::Pass,
+        ..scenario.clone()
+    };
+    probe.remove_stub_faults();
+    feed::spread(&mut probe);
+    probe.phases.chaos = Span(stops + secs(3));
+    let roll = Roll { node: Selector::All(NodeKind::Brokers), every: Some(Span(TURN)), wait_for_isr: false };
+    let mut faults = vec![(When::at(Span(rolls)), Action::Roll(roll), Some(Span(secs(1))))];
+    for (_, name, _) in instances(scenario) {
+        let node = Selector::Client(name);
+        faults.push((When::at(Span(stops)), Action::Shutdown(OnNode { node: node.clone() }), None));
+        // A program reports its writes only while a fault waits for them.
+        let never = EventPattern { nth: Some(u32::MAX), ..EventPattern::of(EventKind::ProgramWrote) };
+        faults.push((When::on(never, Span::default()), Action::Pause(OnNode { node }), None));
+    }
+    let fault =
+        |(nth, (when, act, lasts))| Fault { id: format!("probe-{nth}"), when, act, lasts, times: None };
+    probe.faults = faults.into_iter().enumerate().map(fault).collect();
+    probe
+}
+
+/// The node, its name and the program's name, for each instance of a program that is no job.
+pub(super) fn instances(scenario: &Scenario) -> Vec<(NodeId, String, String)> {
+    let all = scenario
+        .all_clients()
+        .into_iter()
+        .map(|it| (it.id, it.name, scenario.workload[it.actor].name().into()));
+    all.filter(|it: &(_, _, String)| scenario.programs().any(|of| of.name == it.2 && !of.job)).collect()
+}
+
+/// A reader that its owner can look at after the run.
+pub(super) struct SharedReader<T>(pub Arc<Mutex<T>>);
+
+impl<T: Reader> Reader for SharedReader<T> {
+    fn step(&mut self, step: Step<'_>, names: &RunNames) {
+        lock(&self.0).step(step, names);
+    }
+
+    fn world(&mut self, at: Instant, event: &WorldEvent, names: &RunNames) {
+        lock(&self.0).world(at, event, names);
+    }
+}
+
+struct Learner {
+    programs: Vec<SeenProgram>,
+    instances: BTreeMap<NodeId, SeenInstance>,
+    /// From when the scenario's times count. `None` while the stack starts.
+    zero: Option<Instant>,
+    rolls: Duration,
+    stops: Duration,
+}
+
+/// A program, and what it did while it worked undisturbed.
+#[derive(Default)]
+struct SeenProgram {
+    usage: ProgramUsage,
+    requests: BTreeMap<ApiKey, Occurrences>,
+    writes: Occurrences,
+    syncs: Occurrences,
+}
+
+/// How often something has happened in each second.
+#[derive(Default)]
+struct Occurrences(BTreeMap<u64, u32>);
+
+impl Occurrences {
+    fn add(&mut self, time: Duration) {
+        *self.0.entry(time.as_secs()).or_default() += 1;
+    }
+
+    /// The mean time between two, for instances with these `lives`. `None` if it belongs to the start, like a cache file.
+    fn every(&self, lives: &[Duration]) -> Option<Duration> {
+        let recurs = self.0.len() > 4 || secs(*self.0.last_key_value()?.0 + 1) * 2 > *lives.iter().max()?;
+        // A rough figure keeps the faults of a seed when the program changes a little.
+        recurs.then(|| lives.iter().sum::<Duration>() / (1 << self.0.values().sum::<u32>().ilog2()))
+    }
+}
+
+#[derive(Default)]
+struct SeenInstance {
+    program: usize,
+    has_started: bool,
+    works_since: Option<Instant>,
+    ended: Option<Duration>,
+}
+
+impl Learner {
+    fn new(scenario: &Scenario, rolls: Duration, stops: Duration) -> Learner {
+        let (mut programs, mut seen) = (Vec::<SeenProgram>::new(), BTreeMap::new());
+        for (node, _, name) in instances(scenario) {
+            let program = programs.iter().position(|it| it.usage.name == name).unwrap_or(programs.len());
+            if program == programs.len() {
+                let usage = ProgramUsage { name, ..ProgramUsage::default() };
+                programs.push(SeenProgram { usage, ..SeenProgram::default() });
+            }
+            seen.insert(node, SeenInstance { program, ..SeenInstance::default() });
+        }
+        let zero = (!scenario.waits_for_stack()).then_some(Instant::ZERO);
+        Learner { programs, instances: seen, zero, rolls, stops }
+    }
+
+    fn finish(&mut self, scenario: &Scenario, run: &Run) -> Usage {
+        for (node, api, error) in &run.programs.possible_errors {
+            let Some(instance) = self.instances.get(node) else { continue };
+            for it in self.programs[instance.program].usage.requests.iter_mut().filter(|it| it.api == *api) {
+                let new = kafka_errors::find(*api, *error).filter(|error| !it.errors.contains(error));
+                it.errors.extend(new);
+            }
+        }
+        let started = || self.instances.values().filter(|it| it.has_started);
+        let ends: Option<BTreeSet<Duration>> = started().map(|it| it.ended).collect();
+        let mut programs = Vec::new();
+        for (nth, SeenProgram { mut usage, requests, writes, syncs }) in self.programs.drain(..).enumerate() {
+            let lives: Vec<Duration> =
+                started().filter(|it| it.program == nth).map(|it| it.ended.unwrap_or(self.rolls)).collect();
+            (usage.writes_files_every, usage.syncs_every) = (writes.every(&lives), syncs.every(&lives));
+            let is_member = usage.is_member();
+            usage.requests.sort_by_key(|it| it.api);
+            for it in &mut usage.requests {
+                it.every = requests.get(&it.api).and_then(|it| it.every(&lives));
+                for occasion in
+                    it.occasions.iter_mut().filter(|of| **of == Occasion::Steady && it.every.is_none())
+                {
+                    *occasion = Occasion::Start;
+                }
+                let rebalances =
+                    matches!(it.api, ApiKey::JoinGroup | ApiKey::SyncGroup | ApiKey::OffsetFetch);
+                it.occasions.extend((is_member && rebalances).then_some(Occasion::Rebalance));
+                it.occasions.sort();
+                it.occasions.dedup();
+            }
+            // The brokers set the session timeout of the newer protocols.
+            if is_member {
+                let is_shared = usage.request(ApiKey::ShareGroupHeartbeat).is_some();
+                let key =
+                    format!("group.{}.session.timeout.ms", if is_shared { "share" } else { "consumer" });
+                let set = scenario.topology.broker_config.get(&key).and_then(|it| it.0.trim().parse().ok());
+                usage
+                    .timeouts
+                    .entry("session.timeout.ms")
+                    .or_insert(set.map_or(secs(45), Duration::from_millis));
+            }
+            programs.push(usage);
+        }
+        Usage { programs, ended: ends.and_then(|it| it.last().copied()) }
+    }
+}
+
+impl Reader for Learner {
+    fn step(&mut self, step: Step<'_>, _: &RunNames) {
+        let Some(instance) = self.instances.get_mut(&step.node) else { return };
+        let program = &mut self.programs[instance.program];
+        let time = self.zero.map_or(Duration::ZERO, |zero| step.at.since(zero));
+        let is_calm = self.zero.is_some() && time < self.rolls;
+        for event in step.events {
+            match event {
+                Event::ProgramStarted {} => {
+                    (instance.has_started, instance.works_since, instance.ended) = (true, None, None);
+                }
+                Event::ProgramEnded { .. } if time < self.rolls => {
+                    instance.ended = Some(secs(time.as_secs() + 1))
+                }
+                Event::ProgramWrote { .. } if is_calm => program.writes.add(time),
+                Event::ProgramSynced { .. } if is_calm => program.syncs.add(time),
+                Event::ProgramRequest { request } => {
+                    if matches!(request.api, ApiKey::Fetch | ApiKey::ShareFetch | ApiKey::Produce) {
+                        instance.works_since.get_or_insert(step.at);
+                    }
+                    let works = instance.works_since.map_or(time > secs(10), |it| step.at.since(it) >= START);
+                    let occasion = match time {
+                        it if it >= self.stops => Occasion::Stop,
+                        it if it >= self.rolls => Occasion::Election,
+                        _ => occasion_of(request.api, works && is_calm),
+                    };
+                    if occasion == Occasion::Steady {
+                        program.requests.entry(request.api).or_default().add(time);
+                    }
+                    program.request(request, occasion);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn world(&mut self, at: Instant, event: &WorldEvent, _: &RunNames) {
+        if *event == WorldEvent::PhaseBegan(Phase::Chaos) {
+            self.zero.get_or_insert(at);
+        }
+    }
+}
+
+/// Why an undisturbed program sends a request. A client may start late, such as a producer at the first input.
+fn occasion_of(api: ApiKey, works: bool) -> Occasion {
+    match api {
+        ApiKey::LeaveGroup => Occasion::Stop,
+        ApiKey::ApiVersions
+        | ApiKey::FindCoordinator
+        | ApiKey::InitProducerId
+        | ApiKey::JoinGroup
+        | ApiKey::SyncGroup
+        | ApiKey::CreateTopics => Occasion::Start,
+        _ if works => Occasion::Steady,
+        _ => Occasion::Start,
+    }
+}
+
+impl SeenProgram {
+    fn request(&mut self, request: &Exchange, occasion: Occasion) {
+        let (usage, api, fields) = (&mut self.usage, request.api, &request.fields);
+        let place = usage.requests.iter().position(|it| it.api == api).unwrap_or_else(|| {
+            usage.requests.push(RequestUsage { api, occasions: Vec::new(), every: None, errors: Vec::new() });
+            usage.requests.len() - 1
+        });
+        let known = &mut usage.requests[place];
+        if !known.occasions.contains(&occasion) {
+            known.occasions.push(occasion);
+        }
+        let partitions = request.partitions.iter();
+        let partitions = partitions
+            .map(|(it, _)| PartitionName { topic: it.topic.as_str().into(), partition: it.partition });
+        match api {
+            ApiKey::Fetch | ApiKey::ShareFetch => usage.reads.extend(partitions),
+            ApiKey::Produce => usage.writes.extend(partitions),
+            _ => {}
+        }
+        usage.groups.extend(fields.group.iter().map(ToString::to_string));
+        usage.transactional_ids.extend(fields.transactional_id.iter().map(ToString::to_string));
+        let is_transactional = api == ApiKey::InitProducerId && fields.transactional_id.is_some();
+        let stated = [
+            ("request.timeout.ms", fields.timeout_ms.filter(|_| api == ApiKey::Produce)),
+            ("transaction.timeout.ms", fields.timeout_ms.filter(|_| is_transactional)),
+            ("session.timeout.ms", fields.session_timeout_ms),
+            ("max.poll.interval.ms", fields.rebalance_timeout_ms),
+        ];
+        for (key, millis) in stated {
+            let Some(millis) = millis.filter(|it| *it > 0) else { continue };
+            let known = usage.timeouts.entry(key).or_default();
+            *known = Duration::from_millis(millis.into()).max(*known);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! `nemesis.explore`: faults that are aimed at what the user's programs do.
+//!
+//! - `usage`: what the programs do. `learn` finds it out in one run.
+//! - `themes`: the families of faults, one file and one row each.
+//! - `schedule`: the faults of one run, while themes add them.
+//! - `feed`: the keys and partitions of the input.
+//! - `planner`: writes a seed out as a scenario with plain faults.
+//! - `met`: what the programs meet in a run. `feedback` chooses the next seeds by it.
+
+pub mod usage;
+pub mod learn;
+pub mod themes;
+pub mod schedule;
+mod feed;
+pub mod planner;
+pub mod met;
+pub mod feedback;
+
+pub use self::{
+    schedule::{Schedule, millis, secs},
+    themes::Theme,
+    usage::{Occasion, ProgramUsage, RequestUsage, Usage},
+};
+pub use super::fuzz::Dice;
+pub use trial_sim::scenario::faults::explore::ThemeName;
+
+/// Lets [`trial_sim::simulate()`] run scenarios with `explore`. The command line calls this at its start.
+pub fn install() {
+    trial_sim::world::director::nemesis::set_planner(planner::written_out);
+}

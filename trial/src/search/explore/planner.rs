@@ -1,0 +1,126 @@
+//! Writes a seed out as a scenario with plain faults.
+//!
+//! A run has only a few themes, and each several times (swarm testing, Groce et al. 2012). With all themes in every run, a kill
+//! would always cure the stall that an election has caused.
+
+use std::time::Duration;
+
+use super::{
+    Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, feed, learn, millis, secs,
+    themes::{THEMES, added_partitions},
+};
+use crate::scenario::{Scenario, values::Span};
+
+/// An episode uses up at most this much of `between`. The rest of it stretches the chaos phase.
+const EPISODE: Duration = secs(3);
+/// No further episode begins once the chaos phase has grown by this much. Simulated time costs CPU time.
+const STRETCH: Duration = secs(45);
+
+/// The scenario with the faults of a seed, and without `nemesis`.
+pub fn written_out(scenario: &Scenario, seed: u64) -> Scenario {
+    plan(scenario, &learn::usage(scenario), seed)
+}
+
+/// The same for a known usage.
+pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
+    let Some(nemesis) = &scenario.nemesis else { return scenario.clone() };
+    let possible: Vec<_> =
+        THEMES.iter().filter_map(|theme| Some((theme, theme.targets(usage, scenario).ok()?))).collect();
+    let mut world = scenario.with_drawn_times(seed);
+    let trunk = trial_sim::trunk_seed(seed);
+    for (theme, targets) in &possible {
+        for program in targets {
+            let mut dice = Dice::new(trunk, &format!("explore/{}/{}", theme.name.name(), program.name));
+            (theme.prepare)(program, &mut dice, &mut world);
+        }
+    }
+    feed::spread(&mut world);
+    feed::draw_keys(&mut world, &mut Dice::new(trunk, "explore/keys"));
+    world.nemesis = None;
+
+    // Programs that end so soon would meet no fault at all.
+    let is_brief = usage.ended.is_some_and(|it| it <= nemesis.between[0].0 + secs(1));
+    let begins = if is_brief { Duration::ZERO } else { nemesis.between[0].0 };
+    let mut schedule = Schedule {
+        usage,
+        nemesis,
+        scenario: world,
+        theme: ThemeName::Elections,
+        now: begins,
+        ends: begins,
+        brokers_return: begins,
+    };
+    // A program that is ended at a fixed time would miss the later input.
+    let stretches = scenario.programs().all(|it| it.until.is_none());
+    add_episodes(&mut schedule, possible, stretches, seed);
+    added_partitions::announce(&mut schedule);
+
+    let Schedule { scenario: mut written, ends, .. } = schedule;
+    if stretches {
+        // Records that come after the last fault show whether the programs still work.
+        written.phases.chaos = written.phases.chaos.max(Span(secs(ends.as_secs() + 4)));
+    }
+    written
+}
+
+fn add_episodes(
+    schedule: &mut Schedule<'_>,
+    all: Vec<(&Theme, Vec<&ProgramUsage>)>,
+    stretches: bool,
+    seed: u64,
+) {
+    let mut dice = Dice::new(seed, "explore");
+    let mut unused: Vec<_> = all.iter().enumerate().map(|(nth, it)| (it.0.weight, nth)).collect();
+    let mut draw_theme = |dice: &mut Dice| {
+        let drawn = *dice.weighted(&unused)?;
+        unused.retain(|it| it.1 != drawn);
+        Some(&all[drawn])
+    };
+    let mut chosen: Vec<_> = (0..dice.between(2, 5)).filter_map(|_| draw_theme(&mut dice)).collect();
+
+    let (begins, ends) = (schedule.now, schedule.nemesis.between[1].0);
+    let ends = schedule.usage.ended.map_or(ends, |it| it.clamp(begins, ends)).max(begins + millis(1));
+    let widest_gap = ((ends - begins) / 8).min(secs(2)).as_millis() as u64;
+    let most_stretch =
+        if stretches && schedule.usage.ended.is_none() { STRETCH.max(ends) } else { Duration::ZERO };
+    let mut stretch = Duration::ZERO;
+    schedule.now += millis(dice.below(widest_gap));
+    for episode in 0..10_000 {
+        if chosen.is_empty() || schedule.now >= ends + stretch.min(most_stretch) {
+            break;
+        }
+        let place = if episode < chosen.len() { episode } else { dice.below(chosen.len() as u64) as usize };
+        let ((theme, targets), now) = (chosen[place], schedule.now);
+        let mut own = Dice::new(seed, &format!("explore/{episode}"));
+        let (faults, ended) = (schedule.scenario.faults.len(), schedule.ends);
+        schedule.theme = theme.name;
+        (theme.draw)(own.one(targets), &mut own, schedule);
+        if !is_possible(&schedule.scenario, faults, stretches) {
+            schedule.scenario.faults.truncate(faults);
+        }
+        if schedule.scenario.faults.len() == faults {
+            schedule.ends = ended;
+            chosen[place] = draw_theme(&mut dice).unwrap_or(chosen[place]);
+            schedule.now += millis(100);
+            continue;
+        }
+        let over = millis(schedule.ends.max(now).as_millis() as u64);
+        // Many bugs need a second fault while the program deals with the first, or recovers from it.
+        schedule.now = match dice.below(6) {
+            0 => now + dice.duration(millis(1), secs(1)),
+            1 => over + dice.duration(millis(1), millis(300)),
+            _ => over + millis(dice.between(widest_gap / 8, widest_gap) + 1),
+        };
+        stretch += (schedule.now - now).saturating_sub(EPISODE);
+    }
+}
+
+/// Whether a scenario can have its faults from `first` on.
+fn is_possible(scenario: &Scenario, first: usize, stretches: bool) -> bool {
+    let is_in_time = scenario.faults[first..].iter().all(|it| {
+        let time = it.when.at.or(it.when.event.as_ref().and_then(|it| it.from));
+        time.unwrap_or_default().0 + it.when.delay() + it.lasts.unwrap_or_default().0
+            < scenario.phases.chaos.0
+    });
+    (stretches || is_in_time) && (scenario.kafka.is_none() || scenario.impossible_on_kafka().is_empty())
+}

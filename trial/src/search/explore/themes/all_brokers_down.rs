@@ -1,0 +1,36 @@
+//! All brokers are down at once. They keep their page caches, so no record is lost.
+
+use super::{Applies, needs, spare_brokers, uses_kafka};
+use crate::{
+    scenario::{
+        Scenario,
+        file::{Action, Crash},
+        values::{NodeKind, Selector},
+    },
+    search::explore::{Dice, ProgramUsage, Schedule, Theme, ThemeName, secs},
+};
+
+pub const THEME: Theme = Theme { weight: 8, applies, ..Theme::new(ThemeName::AllBrokersDown, draw) };
+
+fn applies(program: &ProgramUsage, scenario: &Scenario) -> Applies {
+    uses_kafka(program, scenario)?;
+    let is_allowed =
+        scenario.nemesis.iter().any(|it| spare_brokers(it, scenario) >= scenario.topology.brokers);
+    needs(is_allowed, r#"it needs "keep": { "brokers": "nothing" }"#)
+}
+
+fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+    let lasts = match dice.one_in(2) {
+        true => schedule.beyond_timeout(program, dice, secs(60)),
+        false => dice.duration(secs(1), secs(20)),
+    };
+    // A broker can register again only when its former session has ended.
+    let unavailable = lasts.max(secs(10)) + secs(2);
+    let Some(begins) = schedule.claim_broker(unavailable) else { return };
+    schedule.at(
+        begins,
+        Action::Crash(Crash { node: Selector::All(NodeKind::Brokers), lose_unsynced: false }),
+        lasts,
+    );
+    schedule.wait_until(begins + secs(12));
+}
