@@ -9,7 +9,7 @@ use crate::{
     nth_seed,
     scenario::{
         Scenario,
-        file::{Fault, Trigger},
+        file::{Action, Fault, Trigger},
         values::Span,
     },
 };
@@ -106,5 +106,28 @@ impl Scenario {
     /// Whether programs or Apache Kafka's servers run.
     pub fn has_real_processes(&self) -> bool {
         self.starts_commands() || self.kafka.is_some()
+    }
+
+    /// Whether a fault takes the power of a machine.
+    pub fn has_power_loss(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(&fault.act, Action::Crash(it) if it.lose_unsynced))
+    }
+
+    /// Whether a fault delays or fails the operations of a disk.
+    pub fn has_disk_faults(&self) -> bool {
+        use Action::*;
+        let mut all = self.faults.iter().map(|fault| &fault.act);
+        all.any(|it| {
+            matches!(it, SlowDisk(_) | SlowLog(_) | DiskError(_) | FullDisk(_) | FailDir(_) | LyingFlush(_))
+        })
+    }
+
+    /// The seed with which a run begins. Only real processes in one cluster have families.
+    pub(crate) fn first_seed(&self, seed: u64) -> u64 {
+        if self.has_families() { trunk_seed(seed) } else { seed }
+    }
+
+    pub(crate) fn has_families(&self) -> bool {
+        self.has_real_processes() && self.second_cluster.is_none()
     }
 }

@@ -1,10 +1,16 @@
 //! Runs a scenario: builds its cluster, lets an engine run it, and collects the result.
 
+pub mod branches;
 mod calm;
 pub mod internal_topics;
 mod judging;
 mod security;
 mod links;
+#[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+mod trunk;
+#[cfg(not(all(feature = "wire", target_os = "linux", target_arch = "x86_64")))]
+#[path = "simulate/no_trunk.rs"]
+mod trunk;
 mod two_clusters;
 mod work;
 
@@ -99,27 +105,31 @@ pub fn simulate_prepared(scenario: &Scenario, seed: u64, mut options: Options, p
     })
 }
 
-fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare: Preparation) -> Run {
-    let unplanned = nemesis::lacks_planner(scenario);
+/// The scenario as it runs with this seed. Adds to `options` what it implies.
+fn resolved(scenario: &Scenario, seed: u64, options: &mut Options) -> Scenario {
     let mut scenario = nemesis::written_out(scenario, seed);
     if let Some(Ok(version)) = scenario.kafka.as_ref().map(|_| prepare_kafka(&scenario, &mut |_| ())) {
         scenario.take_defaults_of(&version);
     }
-    let scenario = &scenario;
-    let names = SharedNames::default();
-    let variant = scenario
-        .kafka
-        .as_ref()
-        .and_then(|it| it.variant)
-        .filter(|it| *it > 0)
-        .map(|it| nth_seed(seed, it.into()));
     if scenario.kafka.is_some() {
         options.without.extend(crate::check::not_judged_on_kafka(&scenario.topology));
-        options.reseed = options.reseed.or(variant.map(|seed| (Instant::ZERO, seed)));
+        options.reseed = options.reseed.or(variant_seed(&scenario, seed).map(|seed| (Instant::ZERO, seed)));
     }
     let report_first = scenario.origin.as_ref().and_then(|it| it.report_first.as_ref());
     options.stop_at_first &= report_first.is_none();
-    let mut world = build(scenario, seed, options, &names);
+    scenario
+}
+
+/// The seed of Apache Kafka's servers, if the scenario names a variant.
+fn variant_seed(scenario: &Scenario, seed: u64) -> Option<u64> {
+    let variant = scenario.kafka.as_ref()?.variant.filter(|it| *it > 0)?;
+    Some(nth_seed(scenario.first_seed(seed), variant.into()))
+}
+
+/// The world with its inputs, programs and real servers.
+fn populated(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNames) -> World {
+    let mut world = build(scenario, seed, options, names);
+    let (seed, variant) = (scenario.first_seed(seed), variant_seed(scenario, seed));
     if scenario.has_input() {
         world.add_inputs(scenario, seed);
     }
@@ -129,6 +139,13 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
     if scenario.kafka.is_some() {
         world.add_kafka(scenario, variant.unwrap_or(seed), options.keep_files.as_deref());
     }
+    world
+}
+
+fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare: Preparation) -> Run {
+    let unplanned = nemesis::lacks_planner(scenario);
+    let (scenario, names) = (&resolved(scenario, seed, options), SharedNames::default());
+    let mut world = populated(scenario, seed, options, &names);
     let other =
         scenario.of_other_cluster().map(|it| (nemesis::written_out(&it, seed), SharedNames::default()));
     if let Some((other, names)) = &other {
@@ -162,14 +179,19 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
         two_clusters::add_other(&mut run, theirs, compared, scenario, options);
     }
     run.violations.extend(unplanned.map(|why| Violation::new(Finding::ProgramCannotRun, why)));
-    if let Some(identity) = report_first {
-        run.violations.sort_by_key(|it| it.identity() != *identity);
-    }
+    put_reported_first(scenario, &mut run);
     run
 }
 
+fn put_reported_first(scenario: &Scenario, run: &mut Run) {
+    if let Some(identity) = scenario.origin.as_ref().and_then(|it| it.report_first.as_ref()) {
+        run.violations.sort_by_key(|it| it.identity() != *identity);
+    }
+}
+
 pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNames) -> World {
-    let seed = scenario.cluster_seed(seed);
+    let whole_seed = scenario.cluster_seed(seed);
+    let seed = scenario.first_seed(whole_seed);
     let all_nodes = AllNodes::of(scenario);
     for (node, name) in all_nodes.called() {
         names.get().call(node, &name);
@@ -208,7 +230,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         .iter_mut()
         .filter(|_| scenario.topology.has_zookeeper())
         .for_each(|it| it.act.adapt_to_zookeeper());
-    let plan = Plan::new(faults, seed, chaos_ends)
+    let plan = Plan::new(faults, whole_seed, chaos_ends)
         .in_racks(scenario.topology.racks())
         .with_sets(scenario.node_sets());
     let workload = Workload::new(scenario, &all_nodes.clients, all_nodes.built_in, seed);
@@ -255,6 +277,9 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
     );
     if let Some((at, seed)) = options.reseed {
         world.reseed_at(at, scenario.cluster_seed(seed));
+    }
+    if let Some(time) = crate::family::branch_time(seed).filter(|_| scenario.has_families()) {
+        world.branch_at(time, nth_seed(whole_seed, 0));
     }
     options.scribe.take().into_iter().for_each(|scribe| world.write_down(scribe));
     world

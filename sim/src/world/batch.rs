@@ -116,6 +116,14 @@ impl Batch {
         taken
     }
 
+    /// The same batch without spare memory.
+    #[must_use]
+    pub fn compacted(mut self) -> Batch {
+        self.steps.shrink_to_fit();
+        self.events.shrink_to_fit();
+        self
+    }
+
     /// Empties the batch and keeps its memory.
     pub fn clear(&mut self) {
         self.steps.clear();

@@ -15,6 +15,7 @@
 //! - `slot`: what belongs to one node besides the node itself.
 //! - `agenda`: when each node needs attention next.
 //! - `batch`: steps that the observers have not seen yet.
+//! - `reseeding`, `branching`: how a run goes on with another seed, or as that of another scenario.
 //! - `controls`: what the director does to processes, disks, clocks and links.
 //! - `credentials`: the certificates and passwords on the machines.
 //! - `inputs`: the samples and templates that clients send.
@@ -37,6 +38,9 @@ pub mod director;
 pub mod engine;
 mod agenda;
 mod batch;
+mod reseeding;
+#[cfg(all(feature = "wire", target_os = "linux", target_arch = "x86_64"))]
+mod branching;
 mod controls;
 mod credentials;
 #[cfg_attr(not(feature = "wire"), path = "no_inputs.rs")]
@@ -126,8 +130,7 @@ pub struct World {
     names: RunNames,
     /// A copy of `names` for the inspector and for the result of the run. The world keeps it up to date.
     shared_names: SharedNames,
-    /// From this instant on, random values come from this seed.
-    reseed: (Instant, u64),
+    seeds: reseeding::Reseeds,
     /// Records the cause of each step, if the run is to be explained.
     scribe: Option<CauseRecorder>,
     progress: Option<Box<dyn FnMut(Progress) -> bool + Send>>,
@@ -223,7 +226,7 @@ impl World {
             inspector,
             names,
             shared_names,
-            reseed: (Instant::FOREVER, 0),
+            seeds: Default::default(),
             scribe: None,
             progress,
             next_progress: Instant::ZERO,
@@ -252,17 +255,6 @@ impl World {
     /// reader of the trace.
     pub fn write_down(&mut self, scribe: CauseRecorder) {
         self.scribe = Some(scribe);
-    }
-
-    /// From `at` on, the network, the disks and newly started processes draw from `seed`.
-    pub fn reseed_at(&mut self, at: Instant, seed: u64) {
-        self.reseed = (at, seed);
-    }
-
-    fn reseed(&mut self) {
-        let (_, seed) = std::mem::replace(&mut self.reseed, (Instant::FOREVER, 0));
-        self.network.reseed(seed);
-        self.slots.iter_mut().for_each(|slot| slot.reseed(seed));
     }
 
     /// Closes the current instant and begins the next one at which something is due. Returns `None` when the run is
@@ -305,9 +297,7 @@ impl World {
         );
         self.now = at;
         self.open = true;
-        if at >= self.reseed.0 {
-            self.reseed();
-        }
+        self.reseed_if_due();
         self.report_progress();
         // An interrupted run ends exactly as a run with `until` at this instant, so it can be repeated.
         if self.ended {
@@ -581,10 +571,15 @@ impl World {
         if self.batch.is_full() || stops_at_first {
             self.show_batch();
         }
-        if stops_at_first {
-            let has_found = |judge: &Judge| judge.violations().iter().any(|it| !it.is_early());
-            self.ended |= self.observing.ask(move |it| it.judge.as_ref().is_some_and(has_found));
+        if stops_at_first && !matches!(self.observing, Observing::Postponed(_)) {
+            self.ended |= self.has_violation();
         }
+    }
+
+    /// Whether the judge has found a violation at which `stop_at_first` ends the run.
+    fn has_violation(&mut self) -> bool {
+        let has_found = |judge: &Judge| judge.violations().iter().any(|it| !it.is_early());
+        self.observing.ask(move |it| it.judge.as_ref().is_some_and(has_found))
     }
 
     /// Shows all closed instants to the observers.

@@ -76,6 +76,14 @@ pub enum Observing {
     SameThread(Box<Observers>, Batch),
     /// On a thread of their own, some batches behind the simulation.
     OwnThread(ObserverThread),
+    /// In a trunk, which has no observers: each branch shows this to its own. A question panics, which ends the trunk.
+    Postponed(Vec<Observation>),
+}
+
+/// What observers have yet to see.
+pub enum Observation {
+    Steps(Batch),
+    World(Instant, WorldEvent),
 }
 
 /// The simulation's end of the observers' thread.
@@ -110,6 +118,20 @@ impl Observing {
                 let taken = batch.take(thread.seen.try_recv().unwrap_or_default());
                 thread.order(Order::See(taken));
             }
+            Observing::Postponed(all) => {
+                all.push(Observation::Steps(batch.take(Batch::default()).compacted()))
+            }
+        }
+    }
+
+    /// Shows all that was postponed to `other`, in the same batches.
+    pub fn show_to(&mut self, other: &mut Observing) {
+        let Observing::Postponed(all) = self else { return };
+        for observation in all.drain(..) {
+            match observation {
+                Observation::Steps(mut batch) => other.see(&mut batch),
+                Observation::World(at, event) => other.world(at, event),
+            }
         }
     }
 
@@ -118,6 +140,7 @@ impl Observing {
         match self {
             Observing::SameThread(observers, _) => observers.world(at, &event),
             Observing::OwnThread(thread) => thread.order(Order::World(at, event)),
+            Observing::Postponed(all) => all.push(Observation::World(at, event)),
         }
     }
 
@@ -125,6 +148,7 @@ impl Observing {
     pub fn ask<T: Send + 'static>(&mut self, question: impl FnOnce(&Observers) -> T + Send + 'static) -> T {
         match self {
             Observing::SameThread(observers, _) => question(observers),
+            Observing::Postponed(_) => panic!("a trunk has no observers to ask"),
             Observing::OwnThread(thread) => {
                 let (answer, answered) = channel();
                 thread.order(Order::Answer(Box::new(move |observers| {
@@ -139,6 +163,7 @@ impl Observing {
     pub fn end(self) -> (Observers, Duration) {
         match self {
             Observing::SameThread(observers, _) => (*observers, Duration::ZERO),
+            Observing::Postponed(_) => unreachable!("only the branches of a trunk finish"),
             Observing::OwnThread(ObserverThread { orders, thread, .. }) => {
                 drop(orders);
                 let thread = thread.expect("observers that panicked have ended the run");

@@ -4,6 +4,7 @@
 //! - `startup`: when a new cluster runs, so that the clients begin.
 //! - `stack`: the phase in which the programs start.
 //! - `plan`: the faults, and when they begin and end.
+//! - `prefix`: whether another plan would have done the same so far.
 //! - `presence`: the clients that a failover moves, and the mirror.
 //! - `triggers`: counts the events that faults wait for.
 //! - `turns`: nodes that are restarted one after the other.
@@ -19,6 +20,7 @@
 mod ambush;
 mod faults;
 mod links;
+mod prefix;
 mod producer;
 mod repairs;
 pub mod nemesis;
@@ -49,6 +51,7 @@ use trial_model::{
 
 use self::{
     plan::Plan,
+    prefix::PlanInput,
     presence::Presence,
     repairs::Repairs,
     startup::{Stage, Startup},
@@ -217,6 +220,8 @@ pub struct Director {
     audit_waits: Option<Duration>,
     /// Whether the cluster was at rest at the last look.
     at_rest: bool,
+    /// In a trunk: what the plan was given.
+    inputs: Option<Vec<(Instant, PlanInput)>>,
 }
 
 impl Director {
@@ -253,6 +258,7 @@ impl Director {
             repairs: Repairs::default(),
             audit_waits: None,
             at_rest: false,
+            inputs: None,
         }
     }
 
@@ -369,8 +375,7 @@ impl Director {
             return out;
         }
         self.presence.due(now, &mut out);
-        let stays_away = |node| self.workload.has_finished(node, of_workload);
-        self.plan.due(now, &self.view, names, stays_away, &mut out);
+        self.follow_plan(now, names, &mut out);
         self.advance_startup(now, self.ends.chaos, names, &mut out);
         if self.phase == Phase::Chaos && now >= self.ends.chaos {
             self.begin_settling(now, &mut out);
@@ -522,6 +527,7 @@ impl Director {
 
     /// Processes the events of a node's step. Called at the end of an instant.
     pub fn observe(&mut self, now: Instant, node: NodeId, events: &[Event], names: &RunNames) {
+        self.record(now, || PlanInput::Events(node, events.to_vec()));
         for event in events {
             self.view.observe(node, event);
             self.repairs.observe(node, event);
@@ -547,6 +553,7 @@ impl Director {
 
     /// A process has started.
     pub fn started(&mut self, now: Instant, node: NodeId, names: &RunNames) {
+        self.record(now, || PlanInput::Started(node));
         self.view.started(node);
         self.repairs.started(node);
         self.workload.started(node, self.time_of_workload(now));
@@ -555,6 +562,7 @@ impl Director {
 
     /// A process has ended.
     pub fn stopped(&mut self, now: Instant, node: NodeId, how: Stop, names: &RunNames) {
+        self.record(now, || PlanInput::Stopped(node, how));
         self.view.stopped(node);
         self.startup.iter_mut().for_each(|startup| startup.stopped(node));
         self.plan.stopped(node, now);
@@ -565,6 +573,7 @@ impl Director {
 
     /// A process was paused, or continues.
     pub fn paused(&mut self, now: Instant, node: NodeId, paused: bool, names: &RunNames) {
+        self.record(now, || PlanInput::Paused(node, paused));
         self.startup.iter_mut().for_each(|startup| startup.paused(node, paused));
         let kind = if paused { WorldKind::Pause } else { WorldKind::Resume };
         self.plan.observe_world(now, kind, node, &self.view, names);

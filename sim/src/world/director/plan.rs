@@ -57,6 +57,11 @@ pub struct Plan {
     triggers: Triggers,
     /// The same while the stack starts, and no event counts.
     suspended: Triggers,
+    /// The faults whose events count only from a later time of the scenario. That time is no instant of the run, so such a
+    /// fault changes nothing before it begins.
+    unarmed: Vec<(Duration, usize)>,
+    /// The instant from which the scenario's times count. `None` while the stack starts.
+    origin: Option<Instant>,
     /// The faults that begin after another one, or count events only after it, by its id.
     followers: BTreeMap<String, Vec<usize>>,
 }
@@ -73,8 +78,6 @@ struct PlannedFault {
 enum Due {
     /// Begins the fault with this index.
     Begin(usize),
-    /// Lets the fault with this index count events.
-    Arm(usize),
     /// Ends the active fault with this number.
     End(u64),
     /// Restarts the next node of a roll, whose description has this index.
@@ -123,6 +126,8 @@ impl Plan {
             healed: false,
             triggers: Triggers::default(),
             suspended: Triggers::default(),
+            unarmed: Vec::new(),
+            origin: Some(Instant::ZERO),
             followers: BTreeMap::new(),
         };
         for at in 0..plan.faults.len() {
@@ -133,7 +138,7 @@ impl Plan {
                     plan.schedule(begins, Due::Begin(at));
                 }
                 Some(Trigger::Event(&EventPattern { from: Some(from), .. })) => {
-                    plan.schedule(Instant::ZERO + from.0, Due::Arm(at));
+                    plan.unarmed.push((from.0, at));
                 }
                 Some(Trigger::Event(pattern)) if pattern.after.is_none() => plan.triggers.arm(at, pattern),
                 Some(Trigger::Event(EventPattern { after: Some(id), .. })) => {
@@ -161,7 +166,7 @@ impl Plan {
 
     /// No event counts until [`Plan::resume`].
     pub(super) fn suspend(&mut self) {
-        self.suspended = std::mem::take(&mut self.triggers);
+        (self.suspended, self.origin) = (std::mem::take(&mut self.triggers), None);
     }
 
     /// Events count from now on, and all times are so much later.
@@ -170,6 +175,18 @@ impl Plan {
             |((at, nth), due): ((Instant, u64), Due)| ((at.max(Instant::ZERO + TICK) + delay, nth), due);
         self.agenda = std::mem::take(&mut self.agenda).into_iter().map(later).collect();
         (self.triggers, self.chaos_ends) = (std::mem::take(&mut self.suspended), self.chaos_ends + delay);
+        self.origin = Some(Instant::ZERO + delay);
+    }
+
+    /// Arms the faults whose `from` has come. Must be called before an event is counted.
+    #[inline]
+    fn arm_due(&mut self, now: Instant) {
+        let Some(origin) = self.origin.filter(|_| !self.unarmed.is_empty()) else { return };
+        for (_, at) in self.unarmed.extract_if(.., |(from, _)| now >= origin + *from) {
+            if let Some(pattern) = &self.faults[at].fault.when.event {
+                self.triggers.arm(at, pattern);
+            }
+        }
     }
 
     /// When something is due next.
@@ -203,11 +220,6 @@ impl Plan {
             let Some((_, due)) = self.agenda.pop_first() else { return };
             match due {
                 Due::Begin(fault) => self.begin(fault, now, view, names, out),
-                Due::Arm(fault) => {
-                    if let Some(pattern) = &self.faults[fault].fault.when.event {
-                        self.triggers.arm(fault, pattern);
-                    }
-                }
                 Due::End(number) => self.end(number, now, out),
                 Due::Turn(mut turns, record) => {
                     let taken = turns.take(view, |node| self.returning.contains_key(&node));
@@ -244,6 +256,7 @@ impl Plan {
             fault.fired = u32::MAX;
         }
         self.triggers.clear();
+        self.unarmed.clear();
         while let Some(active) = self.active.first() {
             let number = active.number;
             self.end(number, now, out);
@@ -376,6 +389,7 @@ impl Plan {
         view: &ClusterView,
         names: &RunNames,
     ) {
+        self.arm_due(now);
         if self.triggers.is_empty() {
             return;
         }
@@ -396,6 +410,7 @@ impl Plan {
         view: &ClusterView,
         names: &RunNames,
     ) {
+        self.arm_due(now);
         if self.triggers.awaits(TriggerKind::World(kind)) {
             self.seen(now, TriggerKind::World(kind), node, None, view, names);
         }

@@ -36,7 +36,7 @@ pub struct Producer {
     /// The factor of its rate. 0 is a silence.
     pub(super) pace: u32,
     records: u64,
-    until: Instant,
+    pub(super) until: Instant,
     next: Instant,
     /// How long after its beginning it sends the first record.
     phase: Duration,
@@ -46,7 +46,7 @@ pub struct Producer {
     /// What the scenario says of the end: after so many records, or at this time.
     finishes: (Option<u64>, Option<Instant>),
     transactions: Option<TransactionPlan>,
-    rng: Rng,
+    pub(super) rng: Rng,
 }
 
 /// How keys are drawn.

@@ -2,7 +2,7 @@
 
 use trial_model::time::Instant;
 
-use super::{Control, Director, LOOK_EVERY};
+use super::{Control, Director, LOOK_EVERY, PlanInput};
 use crate::{
     scenario::{Scenario, readiness::Ready},
     trace::{
@@ -31,14 +31,20 @@ impl Director {
 
     /// The stack is ready. Returns what the world has to do now.
     pub fn begin_chaos(&mut self, now: Instant, names: &RunNames) -> Vec<Control> {
-        (self.phase, self.next_look, self.delay) = (Phase::Chaos, None, now.since(Instant::ZERO));
-        (self.ends.chaos, self.ends.settle) = (self.ends.chaos + self.delay, self.ends.settle + self.delay);
-        self.plan.resume(self.delay);
-        self.workload.resume(now);
+        self.count_from(now);
         let mut out = vec![Control::Say(WorldEvent::PhaseBegan(Phase::Chaos))];
         // The first faults come a moment later, so that they find the clients running.
         out.extend(self.controls(now, names));
         out
+    }
+
+    /// The scenario's times count from `now`.
+    pub(super) fn count_from(&mut self, now: Instant) {
+        self.record(now, || PlanInput::StackReady);
+        (self.phase, self.next_look, self.delay) = (Phase::Chaos, None, now.since(Instant::ZERO));
+        (self.ends.chaos, self.ends.settle) = (self.ends.chaos + self.delay, self.ends.settle + self.delay);
+        self.plan.resume(self.delay);
+        self.workload.resume(now);
     }
 
     #[inline]

@@ -244,6 +244,40 @@ impl Workload {
         self.paces.iter().rfind(|it| it.0 == node).map_or(1, |it| it.2)
     }
 
+    /// From now on, `seed` decides keys and operations.
+    pub(in crate::world) fn reseed(&mut self, seed: u64) {
+        for actor in &mut self.actors {
+            let rng = Rng::named(seed, &format!("workload/{}", actor.name));
+            match &mut actor.behaviour {
+                Behaviour::Producer(it) => it.rng = rng,
+                Behaviour::Admin(it) => it.rng = rng,
+                _ => {}
+            }
+        }
+    }
+
+    /// The latest time at which a client plans its next record or drawn operation.
+    pub(super) fn next_load(&self) -> Option<Instant> {
+        let next = |actor: &Actor| match &actor.behaviour {
+            Behaviour::Producer(it) => Some(it.first()),
+            Behaviour::Admin(it) => it.every.map(|_| it.next),
+            _ => None,
+        };
+        self.actors.iter().filter_map(next).max()
+    }
+
+    /// Lets the load end as in `other`, which has the same clients.
+    pub(super) fn take_end(&mut self, other: &Workload) {
+        self.chaos_ends = other.chaos_ends;
+        for (own, other) in self.actors.iter_mut().zip(&other.actors) {
+            if let (Behaviour::Producer(own), Behaviour::Producer(other)) =
+                (&mut own.behaviour, &other.behaviour)
+            {
+                own.until = other.until;
+            }
+        }
+    }
+
     fn add(&mut self, node: NodeId, name: &str, behaviour: Behaviour, first: Option<Instant>) {
         let at = self.actors.len();
         self.actors.push(Actor { node, name: name.into(), commands: 0, behaviour });

@@ -9,23 +9,26 @@ use crate::{trace::InputKind, world::World};
 
 /// Runs the world until the run is over.
 pub fn run(world: &mut World) {
-    let mut nodes = Nodes::default();
-    while world.next_instant().is_some() {
-        nodes.step(world);
-    }
+    Nodes::default().run(world);
 }
 
 /// The processes of a world.
 #[derive(Default)]
-pub(in crate::world) struct Nodes {
+pub(crate) struct Nodes {
     nodes: Vec<Option<Node>>,
     effects: Effects,
 }
 
 impl Nodes {
+    pub(crate) fn run(&mut self, world: &mut World) {
+        while world.next_instant().is_some() {
+            self.step(world);
+        }
+    }
+
     /// Lets the nodes take their steps in the instant that has begun.
     #[inline]
-    pub(in crate::world) fn step(&mut self, world: &mut World) {
+    pub(crate) fn step(&mut self, world: &mut World) {
         if world.has_other_processes() {
             self.replace_processes(world);
         }

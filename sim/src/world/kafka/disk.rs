@@ -29,7 +29,7 @@ use crate::{
 
 pub struct Disks {
     node: NodeId,
-    seed: u64,
+    pub seed: u64,
     /// The log directories, each with its real place.
     pub directories: Vec<(String, PathBuf)>,
     /// How often they were replaced by empty ones.
@@ -45,7 +45,10 @@ impl Disks {
     pub fn new(plan: &Plan, kafka: &Installation, machine: &mut Machine) -> Result<Disks, String> {
         trial_kafka::format(kafka, &plan.settings, 0, |it| machine.real_path(it))?;
         let [write, sync] = plan.slower.map(|it| it.as_nanos() as u64);
-        machine.disk.begin(u64::MAX, PathBuf::from("/"), RealFault::Slow { write, sync });
+        // A family is always prepared for faults of disks. Each write would ask for its delay of zero.
+        if write + sync > 0 || crate::family::branch_time(plan.seed).is_none() {
+            machine.disk.begin(u64::MAX, PathBuf::from("/"), RealFault::Slow { write, sync });
+        }
         let directories =
             plan.settings.directories().into_iter().map(|it| (it.clone(), machine.real_path(Path::new(&it))));
         Ok(Disks {

@@ -23,7 +23,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
-use trial_programs::{Machine, Stage};
+use trial_programs::{Machine, Stage, StageMachines};
 
 use self::server::Server;
 pub use self::warm_up::prepare_kafka;
@@ -58,6 +58,15 @@ struct Surroundings<'a> {
 }
 
 impl Cluster {
+    pub(super) fn stage_machines(&mut self) -> StageMachines<'_> {
+        let machines = self.servers.iter_mut().map(|it| &mut it.machine).collect();
+        StageMachines { stage: &mut self.shared.stage, machines }
+    }
+
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.servers.iter_mut().for_each(|it| it.reseed(seed));
+    }
+
     pub(super) fn machine_of(&mut self, index: NodeIndex) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
         let server = self.servers.get_mut(index)?;
         let shift = server.clock_shift();

@@ -118,6 +118,11 @@ impl Server {
         })
     }
 
+    pub fn reseed(&mut self, seed: u64) {
+        (self.plan.seed, self.disks.seed) = (seed, seed);
+        self.machine.reseed(Rng::named(seed, &self.node.to_string()).next_u64());
+    }
+
     pub fn deadline(&self) -> Option<Instant> {
         // Simulated time has whole microseconds.
         let turn =

@@ -23,7 +23,7 @@ use super::{
 use crate::{
     scenario::{
         Scenario,
-        file::{Action, Actor, Disk, Topology},
+        file::{Actor, Disk, Topology},
     },
     simulate::{AllNodes, broker_config, controller_config},
     world::programs::address_of,
@@ -137,11 +137,8 @@ pub fn cluster(
     witness.nodes = nodes.iter().chain(clients.keys()).map(|it| (address_of(*it).to_string(), *it)).collect();
     witness.set_broker_config(broker_config(topology, NodeId::broker(1)));
     let shared = Shared { stage, witness, installations, clients };
-    let has = |is_it: fn(&Action) -> bool| scenario.faults.iter().any(|fault| is_it(&fault.act));
-    let has_disk_faults = has(|it| {
-        use Action::*;
-        matches!(it, SlowDisk(_) | SlowLog(_) | DiskError(_) | FullDisk(_) | FailDir(_) | LyingFlush(_))
-    });
+    // The start of a family must not depend on the faults of one run.
+    let is_in_family = crate::family::branch_time(seed).is_some();
     let longer = |of: fn(&Disk) -> Duration| of(&topology.disk).saturating_sub(of(&Disk::default()));
     let server = |node: &NodeId| {
         let mut settings = settings(topology, *node);
@@ -159,8 +156,8 @@ pub fn cluster(
         let plan = Plan {
             release: topology.release_of(*node),
             seed,
-            may_lose_power: has(|it| matches!(it, Action::Crash(it) if it.lose_unsynced)),
-            has_disk_faults,
+            may_lose_power: is_in_family || scenario.has_power_loss(),
+            has_disk_faults: is_in_family || scenario.has_disk_faults(),
             slower: [longer(|it| it.write.mean.0), longer(|it| it.flush.mean.0)],
             listens_at_once: node.role() == NodeRole::Broker
                 && broker_config(topology, *node).listeners_open_at_start,

@@ -23,10 +23,11 @@ use super::{
     readiness::Readiness,
 };
 use crate::{
+    family::branch_time,
     judge::wire::WireFact,
     scenario::{
         Scenario,
-        file::{Action, Program, Verify},
+        file::{Program, Verify},
         readiness::RestartPolicy,
         values::{Size, Span},
     },
@@ -111,7 +112,6 @@ impl Guest {
         let placeholders = ["{bootstrap}", "{name}", "{nth}", "{security}", "{user}"]
             .map(|it| (it.to_owned(), filled(&it.into())));
         let is_in_stack = node != VERIFY && nth < program.count && scenario.waits_for_stack();
-        let takes_power = |act: &Action| matches!(act, Action::Crash(it) if it.lose_unsynced);
         let launch = Launch {
             address: address_of(node),
             run: program.words().map(filled).collect(),
@@ -119,7 +119,7 @@ impl Guest {
                 .into_iter()
                 .chain(program.environment().iter().map(|(key, value)| (key.clone(), filled(value))))
                 .collect(),
-            may_lose_power: node != VERIFY && scenario.faults.iter().any(|fault| takes_power(&fault.act)),
+            may_lose_power: node != VERIFY && (scenario.has_power_loss() || branch_time(seed).is_some()),
             memory_limit: program.memory.unwrap_or(MEMORY).0,
             output_limit: OUTPUT.0,
             patience: program.computes.unwrap_or(COMPUTES).0,
@@ -158,6 +158,11 @@ impl Guest {
             fetcher: None,
             has_https: scenario.has_https(),
         }
+    }
+
+    pub fn reseed(&mut self, seed: u64) {
+        self.seed = seed;
+        self.machine.reseed(Rng::named(seed, &self.launch.name).next_u64());
     }
 
     pub fn deadline(&self) -> Option<Instant> {

@@ -58,7 +58,7 @@ use trial_model::{
     time::{Instant, Now},
     units::NodeId,
 };
-use trial_programs::{Machine, Stage};
+use trial_programs::{Machine, Stage, StageMachines};
 use trial_wire::ClusterBook;
 
 use self::{addresses::Addresses, ending::Ending, guest::Guest, services::Services};
@@ -120,6 +120,31 @@ impl Programs {
     /// Whether a node is a program or a service.
     fn has(&self, node: NodeId) -> bool {
         self.place_of(node).is_some() || self.services.nodes().any(|it| it == node)
+    }
+
+    pub(super) fn stage_machines(&mut self) -> StageMachines<'_> {
+        StageMachines {
+            stage: &mut self.stage,
+            machines: self.guests.iter_mut().map(|it| &mut it.machine).collect(),
+        }
+    }
+
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.guests.iter_mut().for_each(|it| it.reseed(seed));
+        self.services.reseed(seed);
+    }
+
+    /// The latest instant at which an HTTP client plans its next request.
+    pub(super) fn next_request(&self) -> Option<Instant> {
+        self.services.next_request()
+    }
+
+    /// Goes on with the faults and phases of `scenario`. The chaos phase has begun after `delay`, and is not over.
+    pub(super) fn take_future(&mut self, scenario: &Scenario, seed: u64, delay: std::time::Duration) {
+        let former = std::mem::replace(&mut self.ending, Ending::of(scenario, seed));
+        self.ending.activity = former.activity;
+        self.ending.postpone(delay);
+        self.services.chaos = scenario.phases.chaos;
     }
 
     pub(super) fn machine_of(&mut self, node: NodeId) -> Option<(&mut Machine, &mut Stage, ClockShift)> {

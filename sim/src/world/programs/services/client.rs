@@ -37,7 +37,7 @@ pub struct LoadClient {
     /// How many were due, but waited for earlier ones until the end.
     unsent: usize,
     /// When the next one is due. `None` after the last.
-    next: Option<Instant>,
+    pub next: Option<Instant>,
 }
 
 impl LoadClient {

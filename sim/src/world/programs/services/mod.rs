@@ -40,7 +40,7 @@ use crate::{
 
 pub struct Services {
     all: Vec<Service>,
-    chaos: Span,
+    pub chaos: Span,
 }
 
 struct Service {
@@ -105,6 +105,21 @@ impl Services {
             all.push(Service { node: client.id, name: client.name, role, unread: Vec::new() });
         }
         Ok(Services { all, chaos: scenario.phases.chaos })
+    }
+
+    pub fn reseed(&mut self, seed: u64) {
+        for service in &mut self.all {
+            if let ServiceRole::Server(server) = &mut service.role
+                && let Handler::Stub(stub) = &mut server.handler
+            {
+                stub.rng = trial_model::rng::Rng::named(seed, &format!("stub/{}", service.name));
+            }
+        }
+    }
+
+    pub fn next_request(&self) -> Option<Instant> {
+        let next = |it: &Service| if let ServiceRole::Client(client) = &it.role { client.next } else { None };
+        self.all.iter().filter_map(next).max()
     }
 
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> {

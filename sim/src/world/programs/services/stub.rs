@@ -22,7 +22,7 @@ use crate::{
 pub struct FaultyStub {
     pub stub: Stub,
     config: HttpStub,
-    rng: Rng,
+    pub rng: Rng,
     handled: BTreeMap<Handling, u64>,
     delayed: u64,
     failed: u64,

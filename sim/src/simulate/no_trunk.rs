@@ -1,0 +1,19 @@
+//! Stands in for `trunk.rs` where no real process can run.
+
+use super::branches::Course;
+use crate::{Options, Run, Scenario};
+
+#[derive(Default)]
+pub(super) struct TrunkSlot {}
+
+impl TrunkSlot {
+    pub(super) fn branch(
+        &mut self,
+        _: &Course,
+        _: (&Scenario, u64),
+        _: &mut Options,
+        _: &mut dyn FnMut(Run) -> Vec<u8>,
+    ) -> Result<Vec<u8>, String> {
+        Err("branches need Linux on x86-64".into())
+    }
+}

@@ -1,0 +1,268 @@
+//! A trunk: a run that waits between two instants, and forks with all its machines for each branch.
+//!
+//! A branch builds the world of its own scenario, as a plain run does. `world/branching.rs` brings the plan and the
+//! observers of that world up to date, and puts them into the running one. Everything else is in [`Premises`].
+
+use std::{
+    collections::BTreeSet,
+    io::{self, Read, Write},
+    net::Shutdown,
+    os::unix::net::UnixStream,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use trial_model::{config::Release, museum::Museum, time::Instant};
+use trial_programs::{Branch, Forked};
+
+use super::{branches::Course, build, populated, put_reported_first, report, resolved, variant_seed};
+use crate::{
+    Engine, Options, Run, Scenario,
+    cpu::ThreadClock,
+    family::{branch_time, trunk_seed},
+    panics,
+    run::Progress,
+    scenario::values::Span,
+    trace::names::SharedNames,
+    world::{World, engine::direct::Nodes},
+};
+
+/// How often a waiting trunk asks whether the run is to go on.
+const ASK_EVERY: Duration = Duration::from_millis(50);
+
+type Callback = Option<Box<dyn FnMut(Progress) -> bool + Send>>;
+
+/// All that a branch must have in common with its trunk, apart from the faults so far.
+#[derive(Clone, PartialEq)]
+struct Premises {
+    /// Without its faults and the lengths of its phases.
+    scenario: Scenario,
+    trunk_seed: u64,
+    /// Whether machines prepare for a power loss, and Kafka's for faults of disks. A family prepares for both.
+    preparations: Option<(bool, bool)>,
+    releases: Vec<Release>,
+    museum: Museum,
+    without: BTreeSet<&'static str>,
+    unjudged: bool,
+    stop_at_first: bool,
+    clients_wait: Duration,
+}
+
+impl Premises {
+    fn of(scenario: &Scenario, seed: u64, options: &Options) -> Premises {
+        let mut rest = Scenario { faults: Vec::new(), seed: None, about: None, ..scenario.clone() };
+        (rest.phases.chaos, rest.phases.settle) = (Span::default(), Span::default());
+        let is_prepared = branch_time(seed).is_some() && variant_seed(scenario, seed).is_none();
+        Premises {
+            scenario: rest,
+            trunk_seed: trunk_seed(seed),
+            preparations: (!is_prepared)
+                .then(|| (scenario.has_power_loss(), scenario.kafka.is_some() && scenario.has_disk_faults())),
+            releases: scenario.kafka_versions().into_keys().collect(),
+            museum: options.museum,
+            without: options.without.clone(),
+            unjudged: options.unjudged,
+            stop_at_first: options.stop_at_first,
+            clients_wait: options.clients_wait,
+        }
+    }
+}
+
+/// A place for one trunk. The first branch starts it.
+#[derive(Default)]
+pub(super) struct TrunkSlot {
+    trunk: Option<Trunk>,
+    /// Why the last trunk was given up. Another one with these premises would fare no better.
+    failure: Option<(Premises, String)>,
+}
+
+struct Trunk {
+    /// Must be gone before the machines run or end.
+    snapshot: Option<trial_programs::Trunk>,
+    world: World,
+    nodes: Nodes,
+    names: SharedNames,
+    premises: Premises,
+    course: Course,
+    /// The callback `progress` of the current run.
+    callback: Arc<Mutex<Callback>>,
+}
+
+impl TrunkSlot {
+    /// Runs a branch, and returns the bytes of `answer`. After an error, `options` can still serve a plain run.
+    pub(super) fn branch(
+        &mut self,
+        course: &Course,
+        (scenario, seed): (&Scenario, u64),
+        options: &mut Options,
+        answer: &mut dyn FnMut(Run) -> Vec<u8>,
+    ) -> Result<Vec<u8>, String> {
+        let keeps_more = options.scribe.is_some()
+            || options.keep_files.is_some()
+            || options.readers.iter().any(|it| it.capture().is_some());
+        if keeps_more || options.engine != Engine::Direct {
+            return Err("the run is recorded from its start".into());
+        }
+        let Options { museum, unjudged, stop_at_first, clients_wait, .. } = *options;
+        let without = options.without.clone();
+        let mut of_trunk =
+            Options { museum, without, unjudged, stop_at_first, clients_wait, ..Options::default() };
+        let course = (resolved(&course.0, course.1, &mut of_trunk), course.1, course.2);
+        let scenario = resolved(scenario, seed, options);
+        let premises = Premises::of(&scenario, seed, options);
+        if premises != Premises::of(&course.0, course.1, &of_trunk) {
+            return Err("the run has another seed, cluster or workload than the trunk".into());
+        }
+        if let Some((_, why)) = self.failure.as_ref().filter(|it| it.0 == premises) {
+            return Err(why.clone());
+        }
+        self.trunk.take_if(|it| it.premises != premises || !it.follow(&course, &of_trunk));
+        let trunk = self.trunk.get_or_insert_with(|| Trunk::new(course, premises.clone(), of_trunk));
+        let result = match trunk.advance(options) {
+            Ok(()) => {
+                let own = trunk.own_world(&scenario, seed, options)?;
+                trunk.fork(own, (&scenario, seed), options, answer)
+            }
+            Err(error) => Err(error),
+        };
+        let goes_on = result.is_ok() || trunk.goes_on(options);
+        result.map_err(|error| {
+            (self.trunk, self.failure) = (None, goes_on.then(|| (premises, error.to_string())));
+            error.to_string()
+        })
+    }
+}
+
+impl Trunk {
+    fn new(course: Course, premises: Premises, mut options: Options) -> Trunk {
+        let (callback, names) = (Arc::<Mutex<Callback>>::default(), SharedNames::default());
+        let current = callback.clone();
+        options.progress = Some(Box::new(move |at| locked(&current).as_mut().is_none_or(|it| it(at))));
+        let mut world = populated(&course.0, course.1, &mut options, &names);
+        world.become_trunk();
+        Trunk { snapshot: None, world, nodes: Nodes::default(), names, premises, course, callback }
+    }
+
+    /// Changes to another course. Returns false if the trunk has already left it, or has gone too far.
+    fn follow(&mut self, course: &Course, options: &Options) -> bool {
+        if self.course == *course {
+            return true;
+        }
+        let (scenario, seed, stop) = course;
+        if *stop < self.course.2 && *stop <= Some(self.world.now()) {
+            return false;
+        }
+        let Ok(own) = self.own_world(scenario, *seed, options) else { return false };
+        self.world.take_future(own, scenario, trunk_seed(*seed));
+        self.course.clone_from(course);
+        true
+    }
+
+    /// The world of a run without its observers, if the run is the same as the trunk so far.
+    fn own_world(&self, scenario: &Scenario, seed: u64, options: &Options) -> Result<World, &'static str> {
+        let Options { until, reseed, .. } = *options;
+        let mut bare = Options { until, reseed, unjudged: true, ..Options::default() };
+        let mut own = build(scenario, seed, &mut bare, &SharedNames::default());
+        own.catch_up_with(&self.world).map(|()| own)
+    }
+
+    /// Runs until the end of its course.
+    fn advance(&mut self, options: &mut Options) -> io::Result<()> {
+        *locked(&self.callback) = options.progress.take();
+        let panic = panics::catch(|| {
+            while !self.world.has_reached(self.course.2) {
+                self.snapshot = None;
+                if self.world.next_instant().is_some() {
+                    self.nodes.step(&mut self.world);
+                }
+            }
+        });
+        options.progress = locked(&self.callback).take();
+        match panic.is_none() && self.world.can_branch() {
+            true => Ok(()),
+            false => Err(io::Error::other("the run ends or parts from others during its start")),
+        }
+    }
+
+    fn goes_on(&self, options: &mut Options) -> bool {
+        options.progress.as_mut().is_none_or(|it| it(self.world.progress_now()))
+    }
+
+    fn fork(
+        &mut self,
+        own: World,
+        (scenario, seed): (&Scenario, u64),
+        options: &mut Options,
+        answer: &mut dyn FnMut(Run) -> Vec<u8>,
+    ) -> io::Result<Vec<u8>> {
+        let mut snapshot = match self.snapshot.take() {
+            Some(snapshot) => snapshot,
+            None => trial_programs::Trunk::new(&mut self.world.stages())?,
+        };
+        let forked = snapshot.fork(&mut self.world.stages())?;
+        match forked {
+            Forked::Branch(branch) => {
+                self.world.take_future(own, scenario, trunk_seed(seed));
+                if let Some(run) = self.run_branch(&branch, scenario, seed, options) {
+                    let _ = (&branch.line).write_all(&answer(run));
+                }
+                branch.exit()
+            }
+            Forked::Trunk(branch) => {
+                let bytes = self.await_answer(&branch.line, options);
+                snapshot.join(branch)?;
+                self.snapshot = Some(snapshot);
+                bytes
+            }
+        }
+    }
+
+    /// A branch has only a copy of the callback, and does not see ctrl-c. So the trunk tells it when to stop.
+    fn await_answer(&self, mut line: &UnixStream, options: &mut Options) -> io::Result<Vec<u8>> {
+        line.set_read_timeout(Some(ASK_EVERY))?;
+        let mut bytes = Vec::new();
+        loop {
+            match line.read_to_end(&mut bytes) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                ended => return ended.map(|_| bytes),
+            }
+            if !self.goes_on(options) {
+                let _ = line.shutdown(Shutdown::Write);
+            }
+        }
+    }
+
+    /// The rest of the run, in the forked process. `None` if a plain run would have ended before the fork.
+    fn run_branch(
+        &mut self,
+        branch: &Branch,
+        scenario: &Scenario,
+        seed: u64,
+        options: &mut Options,
+    ) -> Option<Run> {
+        let began = ThreadClock::start();
+        let of_trunk: Duration = self.world.stages().iter().map(|it| it.stage.processor_time()).sum();
+        let (mut line, mut callback) = (branch.line.try_clone().ok()?, options.progress.take());
+        let listener = std::thread::Builder::new().stack_size(64 << 10);
+        let stop = listener.spawn(move || line.read_exact(&mut [0])).ok()?;
+        *locked(&self.callback) = Some(Box::new(move |at| {
+            let is_stopped = stop.is_finished();
+            callback.as_mut().is_none_or(|it| it(at)) && !is_stopped
+        }));
+        let mut world = build(scenario, seed, options, &SharedNames::default());
+        std::mem::swap(&mut world, &mut self.world);
+        if !world.take_observers(&mut self.world) {
+            return None;
+        }
+        let panic = panics::catch(|| self.nodes.run(&mut world));
+        let outcome = world.finish(panic.is_none());
+        let panic = panic.filter(|_| !options.without.contains("no_panics"));
+        let mut run = report(scenario, seed, outcome, panic, &self.names, options);
+        put_reported_first(scenario, &mut run);
+        Some(Run { cpu: (began.elapsed() + run.cpu).saturating_sub(of_trunk), ..run })
+    }
+}
+
+fn locked(callback: &Mutex<Callback>) -> MutexGuard<'_, Callback> {
+    callback.lock().unwrap_or_else(PoisonError::into_inner)
+}
