@@ -39,7 +39,8 @@ pub fn trunk_seed(seed: u64) -> u64 {
 /// The `nth` other seed of the same family, counted from 1. A family has 256. An ordinary seed has unrelated ones.
 pub fn sibling(seed: u64, nth: u64) -> u64 {
     match branch_time(seed) {
-        Some(_) => trunk_seed(seed) | (seed.wrapping_add(nth.wrapping_mul(BLOCK + 1)) & BRANCH_MASK),
+        // The first seven are no other seeds of the campaign, nor their siblings.
+        Some(_) => seed ^ u64::from((nth as u8).rotate_left(BLOCK.ilog2())),
         None => nth_seed(seed, nth),
     }
 }

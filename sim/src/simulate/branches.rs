@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use trial_model::time::Instant;
 
+pub use super::trunk::remove_files_of;
 use super::{simulate, trunk::TrunkSlot};
 use crate::{Options, Run, Scenario};
 
@@ -58,6 +59,11 @@ pub struct Branches {
 }
 
 impl Branches {
+    /// Starts every run afresh.
+    pub fn without_forks() -> Branches {
+        Branches { is_faithful: Some(false), ..Branches::default() }
+    }
+
     /// Later runs branch off this run before `at`, or at the branch time of its seed. The instant is moved into the chaos
     /// phase. Nothing runs until a branch is needed.
     pub fn branch_off(&mut self, scenario: &Scenario, seed: u64, at: Option<Instant>) {

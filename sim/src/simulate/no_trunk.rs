@@ -17,3 +17,6 @@ impl TrunkSlot {
         Err("branches need Linux on x86-64".into())
     }
 }
+
+/// Runs leave no files here.
+pub fn remove_files_of(_: u32) {}

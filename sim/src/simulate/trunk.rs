@@ -266,3 +266,8 @@ impl Trunk {
 fn locked(callback: &Mutex<Callback>) -> MutexGuard<'_, Callback> {
     callback.lock().unwrap_or_else(PoisonError::into_inner)
 }
+
+/// Removes the directories of the runs of a process that was killed.
+pub fn remove_files_of(process: u32) {
+    trial_programs::Stage::remove_left_by(process);
+}

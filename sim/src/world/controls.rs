@@ -71,7 +71,7 @@ impl World {
             }
             Control::Stack(node, control) => match *control {
                 StackControl::Admit(may_run) => {
-                    self.director.admit_spare(node, may_run);
+                    self.director.admit_spare(self.now, node, may_run);
                     self.apply(if may_run {
                         Control::Start(node)
                     } else {

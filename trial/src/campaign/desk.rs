@@ -4,6 +4,11 @@ use std::{collections::BTreeMap, sync::Mutex, time::Duration};
 
 use std::path::Path;
 
+use trial_sim::{
+    family,
+    simulate::branches::{BRANCH_DIFFERED, RunStart},
+};
+
 use crate::{
     campaign::failures::{list::kind_in, occurs},
     explain::is_requirement,
@@ -79,16 +84,20 @@ impl RunExecutor<'_> {
     pub fn tries(&self) -> impl FnMut(&Proposal) -> Result<Option<FinishedRun>, String> {
         let mut worker = self.worker();
         let mut worker_without_canary = self.worker_without_canary.clone().map(WorkerSlot::new);
+        let mut forks = true;
         move |proposal| {
-            let Some((mut tried, findings)) = self.try_one(&mut worker, proposal)? else { return Ok(None) };
+            let Some((mut tried, findings)) = self.try_confirmed(&mut worker, proposal, &mut forks)? else {
+                return Ok(None);
+            };
             if let Some(worker_without_canary) = &mut worker_without_canary
                 && tried.failure.is_some()
                 && self.try_one(worker_without_canary, proposal)?.is_none_or(|(it, _)| it.failure.is_some())
             {
                 tried.failure = None;
             }
-            // Programs can escape the seed. A failing run is repeated anyway.
+            // Programs can escape the seed. A failing run is repeated anyway, and so is a first branch.
             if proposal.nth == 0
+                && tried.start != Some(RunStart::Branch)
                 && tried.failure.is_none()
                 && proposal.scenario.starts_commands()
                 && let Some((again, _)) = self.try_one(&mut worker, proposal)?
@@ -102,10 +111,61 @@ impl RunExecutor<'_> {
         }
     }
 
+    /// Like `try_one`, as a branch if the seed is of a family. A branch that fails or is the first run is replayed without a
+    /// fork, and the replay counts. If the two differ, `forks` becomes false.
+    fn try_confirmed(
+        &self,
+        worker: &mut WorkerSlot,
+        proposal: &Proposal,
+        forks: &mut bool,
+    ) -> Result<Option<(FinishedRun, String)>, String> {
+        if !proposal.scenario.has_real_processes() {
+            return self.try_one(worker, proposal);
+        }
+        let given = self.campaign.scenarios.iter().find(|it| it.name == proposal.scenario.name);
+        let why_fresh = match family::branch_time(proposal.seed) {
+            Some(_) if proposal.by == "corpus" => Some("runs of the corpus have their own starts"),
+            Some(_) => (!*forks).then_some(BRANCH_DIFFERED),
+            None => given
+                .and_then(|it| family::shared_start(it).err())
+                .or(Some("some runs test the start itself")),
+        };
+        let Some(mut tried) = self.request_run(worker, proposal, why_fresh.is_none())? else {
+            return Ok(None);
+        };
+        let fresh = RunStart::Fresh(why_fresh.unwrap_or("the worker was lost").into());
+        let (mut start, digest) = (tried.0.start.take().unwrap_or(fresh), tried.0.digest.clone());
+        let needs_replay = match tried.0.failure {
+            Some(Failure::TooLong) => false,
+            Some(_) => true,
+            None => proposal.nth == 0 || RunStart::is_checked(),
+        };
+        // After an interruption or a timeout the branch stands. Its bucket is confirmed at the end.
+        if start == RunStart::Branch
+            && needs_replay
+            && let Some(plain) =
+                self.try_one(worker, proposal)?.filter(|it| it.0.failure != Some(Failure::TooLong))
+        {
+            start.print_check(proposal.seed, &digest, &plain.0.digest);
+            if (&plain.0.digest, &plain.1, &plain.0.against) != (&digest, &tried.1, &tried.0.against) {
+                (start, *forks) = (RunStart::Fresh(BRANCH_DIFFERED.into()), false);
+            }
+            tried = plain;
+        } else if start != RunStart::Branch {
+            start.print_check(proposal.seed, &digest, &digest);
+        }
+        tried.0.start = Some(start);
+        Ok(Some(tried))
+    }
+
     /// Finds the cause of a run that failed a check.
     fn name_cause(&self, worker: &mut WorkerSlot, tried: &mut FinishedRun, findings: &str) {
+        let obvious = tried.cause.take();
         let Some(Failure::Broken { signature, .. }) = &tried.failure else { return };
         let named = self.causes.name(&format!("{signature} {findings}"), || {
+            if let Some(cause) = obvious {
+                return Some((cause, Vec::new()));
+            }
             let explained = self.explain(worker, &tried.scenario, Seed(tried.seed))?;
             // Several checks may have noticed the same cause. But an explanation knows nothing of checks that are off.
             let is_it = self.campaign.without.is_empty() || explained.check == signature.check();
@@ -149,12 +209,19 @@ impl RunExecutor<'_> {
         worker: &mut WorkerSlot,
         proposal: &Proposal,
     ) -> Result<Option<(FinishedRun, String)>, String> {
+        self.request_run(worker, proposal, false)
+    }
+
+    fn request_run(
+        &self,
+        worker: &mut WorkerSlot,
+        proposal: &Proposal,
+        as_branch: bool,
+    ) -> Result<Option<(FinishedRun, String)>, String> {
         let began = std::time::Instant::now();
-        let ask = WorkerRequest::Try(
-            Box::new(Scenario::clone(&proposal.scenario)),
-            Seed(proposal.seed),
-            proposal.watched,
-        );
+        let request = if as_branch { WorkerRequest::Branch } else { WorkerRequest::Try };
+        let ask =
+            request(Box::new(Scenario::clone(&proposal.scenario)), Seed(proposal.seed), proposal.watched);
         let failure = match worker.ask(&ask, self.limit(), self.keeps_waiting) {
             WorkerReply::Response(WorkerResponse::Tried(outcome)) => {
                 // Traces and explanations are about the first cluster. So a drawn target that fails takes this place.
@@ -183,6 +250,7 @@ impl RunExecutor<'_> {
             simulated: Duration::ZERO,
             took: began.elapsed(),
             cpu: Duration::ZERO,
+            start: None,
             digest: String::new(),
             events: BTreeMap::new(),
             coverage: None,

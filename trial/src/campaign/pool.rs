@@ -17,6 +17,8 @@ use crate::shown::ShowPath;
 
 /// How often a waiting thread checks for an interruption.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+/// How long an idle worker may take to exit.
+const EXIT_GRACE: Duration = Duration::from_secs(5);
 /// How many of the last bytes on standard error are kept. They explain why a process died.
 const STDERR_TAIL: usize = 4_096;
 
@@ -61,7 +63,7 @@ pub struct WorkerSlot {
 
 struct Worker {
     child: Child,
-    questions: ChildStdin,
+    questions: Option<ChildStdin>,
     answers: mpsc::Receiver<String>,
     stderr_tail: Arc<Mutex<Vec<u8>>>,
 }
@@ -88,6 +90,16 @@ impl WorkerSlot {
             self.worker = Some(worker);
         }
         reply
+    }
+}
+
+impl Drop for WorkerSlot {
+    /// An idle worker may hold a trunk. At the end of its input it ends those processes, and removes their files.
+    fn drop(&mut self) {
+        if let Some(worker) = &mut self.worker {
+            worker.questions = None;
+            let _ = worker.answers.recv_timeout(EXIT_GRACE);
+        }
     }
 }
 
@@ -126,7 +138,7 @@ impl Worker {
         let stderr_tail = Arc::new(Mutex::new(Vec::new()));
         let kept = stderr_tail.clone();
         thread::spawn(move || keep_stderr_tail(stderr, &kept));
-        Ok(Worker { child, questions, answers, stderr_tail })
+        Ok(Worker { child, questions: Some(questions), answers, stderr_tail })
     }
 
     fn ask(&mut self, ask: &WorkerRequest, limit: Duration, keeps_waiting: &dyn Fn() -> bool) -> WorkerReply {
@@ -135,7 +147,7 @@ impl Worker {
             Err(error) => return WorkerReply::Broken(error.to_string()),
         };
         let began = Instant::now();
-        if self.questions.write_all(question.as_bytes()).and_then(|()| self.questions.flush()).is_err() {
+        if self.questions.as_mut().is_none_or(|it| it.write_all(question.as_bytes()).is_err()) {
             return self.died();
         }
         loop {
@@ -184,6 +196,7 @@ impl Drop for Worker {
         // Killing a process that has ended already fails, which is fine.
         let _ = self.child.kill();
         let _ = self.child.wait();
+        trial_sim::simulate::branches::remove_files_of(self.child.id());
     }
 }
 

@@ -26,6 +26,7 @@ pub fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: D
         shards: vec![plan.campaign.shard.nth],
         scenarios: ran(plan, seen),
         runs: seen.runs,
+        starts: seen.starts.clone(),
         simulated_ms: millis(seen.simulated),
         took_ms: millis(took),
         interrupted: interrupt::interrupted(),

@@ -9,7 +9,9 @@ use trial_sim::judge::client::is_client_requirement;
 
 use super::regressions::PastResults;
 use crate::{
-    report::campaign::{INCONCLUSIVE, NOT_CHECKED, Objection, ScenarioRuns, met::Encounters},
+    report::campaign::{
+        INCONCLUSIVE, NOT_CHECKED, Objection, ScenarioRuns, met::Encounters, starts::RunStarts,
+    },
     scenario::values::Seed,
     search::{
         fuzz::{FinishedRun, InterestingRuns, Landmarks},
@@ -25,6 +27,8 @@ pub struct CampaignTotals {
     pub past: PastResults,
     /// The number of runs.
     pub runs: u64,
+    /// How many were branches.
+    pub starts: RunStarts,
     /// The simulated time of all runs.
     pub simulated: Duration,
     /// How often each kind of event occurred. Kinds that never occurred are missing.
@@ -55,6 +59,7 @@ impl CampaignTotals {
     /// Adds a run.
     pub fn add(&mut self, tried: &FinishedRun) {
         self.runs += 1;
+        tried.start.iter().for_each(|it| self.starts.count(it));
         self.kinds.add(tried);
         self.hidden.add(tried);
         self.simulated += tried.simulated;

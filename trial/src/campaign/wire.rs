@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, ffi::OsString, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use trial_model::{event::EventKind, time::Instant};
+use trial_sim::simulate::branches::RunStart;
 
 use crate::{
     explain::LaterFailure,
@@ -21,6 +22,8 @@ use crate::{
 pub enum WorkerRequest {
     /// Run a scenario of the campaign.
     Try(Box<Scenario>, Seed, Watched),
+    /// The same as a branch of the trunk of its seed, if that is possible.
+    Branch(Box<Scenario>, Seed, Watched),
     /// Run a scenario on the given engine, and return its whole summary.
     Judge(Box<Scenario>, Seed, JudgeEngine),
     /// Run a scenario with programs as `trial run` does, and write their logs into this bucket.
@@ -90,6 +93,10 @@ pub struct RunOutcome {
     simulated: u64,
     took: u64,
     cpu: u64,
+    /// How it began, if a branch was requested.
+    pub start: Option<RunStart>,
+    /// The name of the failure's cause, if it needs no explanation.
+    cause: Option<String>,
     digest: String,
     events: BTreeMap<String, u64>,
     coverage: Option<RunCoverage>,
@@ -150,6 +157,8 @@ impl RunOutcome {
             simulated: nanos(tried.simulated),
             took: nanos(tried.took),
             cpu: nanos(tried.cpu),
+            start: None,
+            cause: findings.cause.clone(),
             digest: tried.digest.clone(),
             events: tried.events.iter().map(|(kind, count)| ((*kind).into(), *count)).collect(),
             coverage: tried.coverage.as_ref().map(RunCoverage::of),
@@ -184,6 +193,7 @@ impl RunOutcome {
             simulated: Duration::from_nanos(self.simulated),
             took: Duration::from_nanos(self.took),
             cpu: Duration::from_nanos(self.cpu),
+            start: self.start,
             digest: self.digest,
             events,
             coverage: self.coverage.map(RunCoverage::coverage),
@@ -191,7 +201,7 @@ impl RunOutcome {
             against: self.against,
             assertions: self.assertions,
             failure: broken,
-            cause: None,
+            cause: self.cause,
             later: None,
         })
     }

@@ -118,6 +118,7 @@ mod tests {
             simulated: Duration::ZERO,
             took: Duration::ZERO,
             cpu: Duration::ZERO,
+            start: None,
             digest: String::new(),
             events: BTreeMap::new(),
             coverage: None,

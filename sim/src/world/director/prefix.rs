@@ -18,6 +18,7 @@ pub(super) enum PlanInput {
     Started(NodeId),
     Stopped(NodeId, Stop),
     Paused(NodeId, bool),
+    Spare(NodeId, bool),
     StackReady,
     /// Something was due at `at`, and the plan has ordered `controls`.
     Due {
@@ -63,6 +64,10 @@ impl Director {
         names: &mut RunNames,
     ) -> Result<(), &'static str> {
         let agrees = trunk.inputs.iter().flatten().all(|(at, input)| self.repeat(*at, input, names));
+        // The views differ if a call that changes them is not recorded.
+        if agrees && self.view != trunk.view {
+            return Err("the trunk's record is incomplete");
+        }
         // What only this plan wanted is still due.
         if !agrees || self.plan.next_due().is_some_and(|due| due <= now) {
             return Err("a fault begins before the branch");
@@ -84,6 +89,7 @@ impl Director {
             PlanInput::Started(node) => self.started(now, *node, names),
             PlanInput::Stopped(node, how) => self.stopped(now, *node, *how, names),
             PlanInput::Paused(node, paused) => self.paused(now, *node, *paused, names),
+            PlanInput::Spare(node, may_run) => self.admit_spare(now, *node, *may_run),
             PlanInput::StackReady => self.count_from(now),
             PlanInput::Due { at, finished, controls } => {
                 let (due, mut own) = (self.plan.next_due(), Vec::new());

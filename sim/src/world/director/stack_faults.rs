@@ -138,7 +138,8 @@ impl Director {
         self
     }
 
-    pub(in crate::world) fn admit_spare(&mut self, node: NodeId, may_run: bool) {
+    pub(in crate::world) fn admit_spare(&mut self, now: Instant, node: NodeId, may_run: bool) {
+        self.record(now, || super::PlanInput::Spare(node, may_run));
         if may_run {
             self.view.absent.remove(node);
         } else {

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 /// The cluster according to the committed metadata and the controllers' events.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClusterView {
     partitions: BTreeMap<TopicPartition, (Offset, PartitionState)>,
     controller: Option<(LeaderEpoch, NodeId)>,

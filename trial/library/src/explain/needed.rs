@@ -12,7 +12,9 @@ use std::{
     time::{Duration, Instant as RealTime},
 };
 
-use trial_sim::{Options, Run, Scenario, nth_seed, run::FaultRecord, simulate, world::director::nemesis};
+use trial_sim::{
+    Options, Scenario, nth_seed, run::FaultRecord, simulate::branches::Branches, world::director::nemesis,
+};
 
 use crate::{
     report::words::counted,
@@ -127,6 +129,7 @@ struct Lab<'a> {
     runs: u64,
     stopped: bool,
     effort: &'a Effort,
+    branches: Branches,
 }
 
 impl Lab<'_> {
@@ -141,12 +144,12 @@ impl Lab<'_> {
             return Outcome::NotRun;
         }
         self.runs += 1;
-        let violations = until_violation(variant, seed, Options::default(), self.effort).violations;
+        let violations = until_violation(&mut self.branches, variant, seed, Options::default(), self.effort);
         self.stopped |= self.effort.is_stopped();
         match violations.first() {
             _ if self.stopped => Outcome::NotRun,
-            _ if violations.iter().any(|it| it.check == self.check) => Outcome::Fails,
-            Some(other) => Outcome::FailsOther(other.check),
+            _ if violations.contains(&self.check) => Outcome::Fails,
+            Some(other) => Outcome::FailsOther(other),
             None => Outcome::NoViolation,
         }
     }
@@ -162,22 +165,29 @@ fn loads(variant: &Scenario) -> bool {
 
 /// Whether a run fails a check. `false` if the search was ended meanwhile.
 pub(super) fn breaks(scenario: &Scenario, seed: u64, check: &str, effort: &Effort) -> bool {
-    violates(scenario, seed, check, Options::default(), effort)
+    violates(&mut Branches::default(), scenario, seed, check, Options::default(), effort)
 }
 
 /// Runs a scenario until its first violation, and says whether `check` reported it.
 pub(super) fn violates(
+    branches: &mut Branches,
     scenario: &Scenario,
     seed: u64,
     check: &str,
     options: Options,
     effort: &Effort,
 ) -> bool {
-    let run = until_violation(scenario, seed, options, effort);
-    !effort.is_stopped() && run.violations.iter().any(|violation| violation.check == check)
+    until_violation(branches, scenario, seed, options, effort).contains(&check) && !effort.is_stopped()
 }
 
-fn until_violation(scenario: &Scenario, seed: u64, options: Options, effort: &Effort) -> Run {
+/// The checks that have failed when the run stops.
+fn until_violation(
+    branches: &mut Branches,
+    scenario: &Scenario,
+    seed: u64,
+    options: Options,
+    effort: &Effort,
+) -> Vec<&'static str> {
     effort.count();
     // The callback borrows nothing, because the run may use a thread of its own.
     let stopped = effort.flag();
@@ -188,7 +198,10 @@ fn until_violation(scenario: &Scenario, seed: u64, options: Options, effort: &Ef
         progress: Some(progress),
         ..options
     };
-    simulate(scenario, seed, options)
+    let failed: Vec<String> = branches.run_confirmed(scenario, seed, options, |run| {
+        run.violations.iter().map(|it| it.check.into()).collect()
+    });
+    failed.iter().filter_map(|it| Some(trial_sim::check::info(it)?.name)).collect()
 }
 
 /// What the failure of `check` needs.
@@ -211,8 +224,11 @@ pub fn needed_with(
     limits: Limits,
     effort: &Effort,
 ) -> Needed {
-    let mut lab = Lab { check, seed, limits, began: RealTime::now(), runs: 0, stopped: false, effort };
+    let branches = Branches::default();
+    let mut lab =
+        Lab { branches, check, seed, limits, began: RealTime::now(), runs: 0, stopped: false, effort };
     let whole = nemesis::written_out(scenario, seed);
+    lab.branches.branch_before_fault(&whole, seed, done.first().map(|it| it.at));
     let name = |id: &str| {
         let what = done.iter().find(|record| record.id == id).map_or(id, |record| record.what.as_str());
         // The duration is searched.
@@ -235,6 +251,7 @@ pub fn needed_with(
         }
     }
     for (id, removed) in necessary {
+        lab.branches.branch_before_fault(&whole, seed, done.iter().find(|it| it.id == id).map(|it| it.at));
         let times = room(&mut lab, &whole, &id, &name(&id));
         if lab.stopped {
             break;

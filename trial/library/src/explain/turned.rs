@@ -7,7 +7,7 @@
 use std::time::{Duration, Instant as RealTime};
 
 use trial_model::{rng::Rng, time::Instant};
-use trial_sim::{Options, Scenario};
+use trial_sim::{Options, Scenario, simulate::branches::Branches};
 
 use super::{
     Line,
@@ -61,7 +61,9 @@ pub fn turned_with(
     moments.dedup();
     let skip = moments.len().saturating_sub(POINTS);
     let mut turned = Turned { forks, ..Turned::default() };
+    let mut branches = Branches::default();
     for at in moments.into_iter().skip(skip) {
+        branches.branch_off(scenario, seed, Some(at));
         let mut failed = 0;
         for nth in 0..forks {
             if time.is_some_and(|time| began.elapsed() >= time) || effort.is_stopped() {
@@ -69,7 +71,7 @@ pub fn turned_with(
                 return turned;
             }
             let options = Options { reseed: Some((at, fork_seed(seed, at, nth))), ..Options::default() };
-            failed += usize::from(violates(scenario, seed, check, options, effort));
+            failed += usize::from(violates(&mut branches, scenario, seed, check, options, effort));
         }
         turned.points.push((at, failed));
     }

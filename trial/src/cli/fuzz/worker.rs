@@ -11,7 +11,11 @@ use std::{
 use clap::Args;
 use trial_library::{conversation::TroublesReader, saved::logs::LogWriter, single_run};
 use trial_model::museum::Museum;
-use trial_sim::run::{Engine, Options, Scheduling};
+use trial_sim::{
+    run::{Engine, Options, Scheduling},
+    simulate::branches::Branches,
+    trunk_seed,
+};
 
 use super::{
     standstill::Watchdog,
@@ -68,11 +72,11 @@ pub fn main(it: &FuzzWorker, output: &mut Output) -> Exit {
         jobs: 1,
         limits: Limits { runs: 0, time: None, kinds: None, run: it.run_timeout.0 },
     };
-    let watchdog = Watchdog::start();
+    let (watchdog, mut branches) = (Watchdog::start(), Branches::default());
     for line in io::stdin().lock().lines() {
         let Ok(line) = line else { break };
         let answer = match serde_json::from_str(&line) {
-            Ok(ask) => watchdog.during(is_drawn_run(&ask), || respond(&campaign, ask)),
+            Ok(ask) => watchdog.during(is_drawn_run(&ask), || respond(&campaign, &mut branches, ask)),
             Err(error) => WorkerResponse::Refused(format!("invalid request: {error}")),
         };
         let response = serde_json::to_string(&answer).map_err(io::Error::other);
@@ -107,13 +111,29 @@ fn is_drawn_run(ask: &WorkerRequest) -> bool {
     matches!(ask, WorkerRequest::Try(it, ..) | WorkerRequest::Judge(it, ..) if it.name == "drawn" && !it.starts_commands() && it.kafka.is_none())
 }
 
-fn respond(campaign: &Campaign, ask: WorkerRequest) -> WorkerResponse {
+fn respond(campaign: &Campaign, branches: &mut Branches, ask: WorkerRequest) -> WorkerResponse {
     match ask {
         WorkerRequest::Try(scenario, seed, watched) => {
             let scenario: Arc<Scenario> = Arc::from(scenario);
             let proposal = Proposal { index: 0, nth: 0, by: "", seed: seed.0, scenario, watched };
             let (tried, findings) = campaign.try_with_findings(&proposal);
             WorkerResponse::Tried(Box::new(RunOutcome::of(&tried, &findings)))
+        }
+        WorkerRequest::Branch(scenario, Seed(seed), watched) => {
+            branches.branch_off(
+                &Scenario { faults: Vec::new(), ..(*scenario).clone() },
+                trunk_seed(seed),
+                None,
+            );
+            let proposal =
+                Proposal { index: 0, nth: 0, by: "", seed, scenario: Arc::from(scenario), watched };
+            let (options, finish) = campaign.prepare_run(&proposal);
+            let (mut outcome, start) = branches.run(&proposal.scenario, seed, options, |run| {
+                let (tried, findings) = finish(run);
+                RunOutcome::of(&tried, &findings)
+            });
+            outcome.start = Some(start);
+            WorkerResponse::Tried(Box::new(outcome))
         }
         WorkerRequest::Judge(scenario, seed, engine) => judge(campaign, &scenario, seed, engine),
         WorkerRequest::Report(scenario, seed, bucket) => report(campaign, &scenario, seed, bucket.as_ref()),

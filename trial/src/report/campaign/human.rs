@@ -22,7 +22,9 @@ pub use text as told;
 /// directory that contains the buckets.
 pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
     let mut text = head(summary);
-    for objection in summary.objections().into_iter().chain(summary.excuses()) {
+    for objection in
+        summary.objections().into_iter().chain(summary.excuses()).chain(summary.starts.sentence())
+    {
         text += &wrapped(&objection, COLUMNS - 2, 20)
             .iter()
             .map(|line| format!("  {line}\n"))

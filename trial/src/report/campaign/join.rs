@@ -36,6 +36,7 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
     whole.shards = places.into_keys().collect();
     (whole.runs, whole.simulated_ms, whole.took_ms) = (0, 0, 0);
     (whole.interrupted, whole.exit) = (false, 0);
+    whole.starts = Default::default();
     whole.events.clear();
     whole.assertions.clear();
     whole.regressions.clear();
@@ -51,6 +52,7 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
         whole.interrupted |= part.interrupted;
         whole.exit = worse(whole.exit, part.exit);
         whole.regressions.extend(part.regressions.iter().cloned());
+        whole.starts.add(&part.starts);
         for (kind, count) in &part.events {
             *whole.events.entry(kind.clone()).or_default() += count;
         }

@@ -3,6 +3,7 @@
 mod join;
 pub mod github;
 pub mod human;
+pub mod starts;
 pub mod junit;
 pub mod markdown;
 pub mod met;
@@ -91,6 +92,9 @@ pub struct CampaignSummary {
     /// How many runs have reached each goal of the programs' assertions.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: BTreeMap<String, u64>,
+    /// How many runs were branches.
+    #[serde(default, skip_serializing_if = "starts::RunStarts::is_empty")]
+    pub starts: starts::RunStarts,
     /// Descriptions of the situations that no run reached.
     pub unreached: Vec<String>,
     /// The kinds of failure, in the order of [`rank`](Self::rank).
@@ -663,6 +667,7 @@ pub(crate) mod tests {
             events: BTreeMap::from([("leader.elected".into(), 51_000)]),
             unreached: vec!["no broker is up".into()],
             assertions: BTreeMap::new(),
+            starts: Default::default(),
             buckets: vec![bucket],
             kinds: KindsSeen::default(),
             exit: 1,

@@ -149,6 +149,17 @@ pub(crate) struct Findings {
     pub all: Vec<(Finding, String)>,
     /// Whether the first violation is in the second cluster.
     pub is_in_second_cluster: bool,
+    /// See [`obvious_cause`].
+    pub cause: Option<String>,
+}
+
+/// The cause, if a program's failure is all that went wrong. An explanation would repeat the run, and give this name.
+fn obvious_cause(violations: &[Violation]) -> Option<String> {
+    let first = violations.first().filter(|it| it.evidence.failure.is_some())?;
+    violations
+        .iter()
+        .all(|it| it.identity() == first.identity())
+        .then(|| crate::explain::name_of_violation(first))
 }
 
 /// How a run failed.
@@ -295,67 +306,86 @@ impl Campaign {
 
     /// Like `try_one`, and also returns what the checks have found.
     pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Findings) {
+        let (options, finish) = self.prepare_run(proposal);
+        finish(simulate(&proposal.scenario, proposal.seed, options))
+    }
+
+    /// The options of a proposed run, and the function that makes its result.
+    pub(crate) fn prepare_run(
+        &self,
+        proposal: &Proposal,
+    ) -> (Options, impl FnOnce(Run) -> (FinishedRun, Findings)) {
         let (seed, scenario) = (proposal.seed, &proposal.scenario);
         let watcher = proposal.watched.then(|| Watcher::of(scenario));
         let began = RealTime::now();
         let met = MetWatcher::of(scenario);
         let options = Options { readers: met.iter().map(MetWatcher::reader).collect(), ..Options::default() };
-        let (run, too_long) = self.observed(scenario, seed, options, watcher.as_ref());
-        let broken = Signature::of(&run).map(|signature| Failure::Broken {
-            signature,
-            headline: run.violations.first().map(|violation| violation.headline.clone()).unwrap_or_default(),
-        });
-        // The signature of a broken requirement does not have its cause.
-        let cause = |it: &Violation| if is_requirement(it.check) { it.detail.clone() } else { it.identity() };
-        let mut findings: Vec<_> = run.violations.iter().map(|it| (it.finding, cause(it))).collect();
-        let mut seen = BTreeSet::new();
-        findings.retain(|finding| seen.insert(finding.clone()));
-        let mut against = objections(&run.against, &run.excused);
-        // A finding is counted whether or not it is required.
-        for it in &run.programs.findings {
-            if against.iter().all(|known| known.0 != it.requirement) {
-                against.push((it.requirement.clone(), it.headline.clone()));
+        let (options, too_long) = self.limited(options, watcher.as_ref());
+        let finish = move |run: Run| {
+            let broken = Signature::of(&run).map(|signature| Failure::Broken {
+                signature,
+                headline: run
+                    .violations
+                    .first()
+                    .map(|violation| violation.headline.clone())
+                    .unwrap_or_default(),
+            });
+            // The signature of a broken requirement does not have its cause.
+            let cause =
+                |it: &Violation| if is_requirement(it.check) { it.detail.clone() } else { it.identity() };
+            let mut findings: Vec<_> = run.violations.iter().map(|it| (it.finding, cause(it))).collect();
+            let mut seen = BTreeSet::new();
+            findings.retain(|finding| seen.insert(finding.clone()));
+            let mut against = objections(&run.against, &run.excused);
+            // A finding is counted whether or not it is required.
+            for it in &run.programs.findings {
+                if against.iter().all(|known| known.0 != it.requirement) {
+                    against.push((it.requirement.clone(), it.headline.clone()));
+                }
             }
-        }
-        match untested(scenario, &run) {
-            Some(why) => against.push((INCONCLUSIVE.into(), why)),
-            None => against.extend(run.programs.is_unchecked.then(|| (NOT_CHECKED.into(), UNCHECKED.into()))),
-        }
-        let finished = FinishedRun {
-            index: proposal.index,
-            seed,
-            by: proposal.by,
-            scenario: scenario.clone(),
-            steps: run.steps,
-            simulated: run.ended.since(Instant::ZERO),
-            took: began.elapsed(),
-            cpu: run.cpu,
-            digest: run.digest.hex(),
-            met: met.map(|it| it.seen(&run)),
-            events: run.events,
-            assertions: run.assertions,
-            against,
-            coverage: watcher.map(Watcher::seen),
-            failure: broken.or(too_long.then_some(Failure::TooLong)),
-            cause: None,
-            later: None,
+            match untested(scenario, &run) {
+                Some(why) => against.push((INCONCLUSIVE.into(), why)),
+                None => {
+                    against.extend(run.programs.is_unchecked.then(|| (NOT_CHECKED.into(), UNCHECKED.into())))
+                }
+            }
+            let finished = FinishedRun {
+                index: proposal.index,
+                seed,
+                by: proposal.by,
+                scenario: scenario.clone(),
+                steps: run.steps,
+                simulated: run.ended.since(Instant::ZERO),
+                took: began.elapsed(),
+                cpu: run.cpu,
+                start: None,
+                digest: run.digest.hex(),
+                met: met.map(|it| it.seen(&run)),
+                events: run.events,
+                assertions: run.assertions,
+                against,
+                coverage: watcher.map(Watcher::seen),
+                failure: broken.or(too_long.load(Ordering::Relaxed).then_some(Failure::TooLong)),
+                cause: None,
+                later: None,
+            };
+            let is_in_second_cluster =
+                run.violations.first().is_some_and(|it| it.said(Label::Cluster).is_some());
+            let cause = obvious_cause(&run.violations).filter(|_| scenario.expect.violated().is_empty());
+            (finished, Findings { all: findings, is_in_second_cluster, cause })
         };
-        let is_in_second_cluster = run.violations.first().is_some_and(|it| it.said(Label::Cluster).is_some());
-        (finished, Findings { all: findings, is_in_second_cluster })
+        (options, finish)
     }
 
     /// Runs a scenario with the campaign's bugs and checks. The flag says whether it took too long.
     pub fn carry_out(&self, scenario: &Scenario, seed: u64, engine: Engine) -> (Run, bool) {
-        self.observed(scenario, seed, Options { engine, timeline: true, ..Options::default() }, None)
+        let (options, too_long) =
+            self.limited(Options { engine, timeline: true, ..Options::default() }, None);
+        (simulate(scenario, seed, options), too_long.load(Ordering::Relaxed))
     }
 
-    fn observed(
-        &self,
-        scenario: &Scenario,
-        seed: u64,
-        options: Options,
-        watcher: Option<&Watcher>,
-    ) -> (Run, bool) {
+    /// The options with the campaign's bugs, checks and time limit, and a flag that is set at that limit.
+    fn limited(&self, options: Options, watcher: Option<&Watcher>) -> (Options, Arc<AtomicBool>) {
         let (began, limit) = (RealTime::now(), self.limits.run);
         let too_long = Arc::new(AtomicBool::new(false));
         let timed_out = too_long.clone();
@@ -371,8 +401,7 @@ impl Campaign {
             })),
             ..options
         };
-        let run = simulate(scenario, seed, options);
-        (run, too_long.load(Ordering::Relaxed))
+        (options, too_long)
     }
 
     /// Runs the campaign in this process. Calls `tried` with every run as it ends, in any order, and with all

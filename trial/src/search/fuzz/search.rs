@@ -5,11 +5,12 @@
 //! threads.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashMap},
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
+    thread::{self, ThreadId},
 };
 
-use trial_sim::{nth_seed, world::director::nemesis};
+use trial_sim::{family, nth_seed, world::director::nemesis};
 
 use super::{
     Shard,
@@ -24,6 +25,17 @@ use crate::{
 /// before `n + 1 - LAG` are known. For example, run 40 is proposed with the results of runs 0 to 8, on one
 /// thread or on eight. This also limits how many runs go on at once.
 pub const LAG: u64 = 32;
+
+/// How many proposed runs may wait for each thread, so that the runs of a family stay with one trunk.
+const UNCLAIMED: usize = 64;
+
+/// The name of a scenario, and a trunk seed.
+type TrunkName = (String, u64);
+
+fn trunk_of(run: &Proposal) -> Option<TrunkName> {
+    family::branch_time(run.seed).filter(|_| run.scenario.has_real_processes())?;
+    Some((run.scenario.name.clone(), family::trunk_seed(run.seed)))
+}
 
 /// The runs of one shard of a campaign.
 #[derive(Clone, Copy, Debug)]
@@ -45,12 +57,24 @@ pub struct Search {
     learned: u64,
     /// The results of later runs, by position; `None` for a run without a result.
     waiting: BTreeMap<u64, Option<RunFeedback>>,
+    /// Runs that are proposed, and wait for the thread with their trunk.
+    unclaimed: Vec<Proposal>,
+    /// The trunk that the worker of each thread holds.
+    trunks: HashMap<ThreadId, TrunkName>,
 }
 
 impl Search {
     /// The runs that `strategy` proposes for `series`.
     pub fn new(series: Series, strategy: Box<dyn Strategy>) -> Search {
-        Search { series, strategy, next: 0, learned: 0, waiting: BTreeMap::new() }
+        Search {
+            series,
+            strategy,
+            next: 0,
+            learned: 0,
+            waiting: BTreeMap::new(),
+            unclaimed: Vec::new(),
+            trunks: HashMap::new(),
+        }
     }
 
     /// The next run. `None` if the series is over, or if the result of an earlier run must come first.
@@ -73,6 +97,25 @@ impl Search {
         let Proposed { by, seed, scenario, watched } =
             self.strategy.propose(nth, nth_seed(self.series.base, index));
         Some(Proposal { index, nth, by, seed, scenario: Arc::new(scenario), watched })
+    }
+
+    /// The next run for this thread: one of its trunk, or else the first whose trunk no thread has, or else the first.
+    fn claim(&mut self) -> Option<Proposal> {
+        while self.unclaimed.len() <= UNCLAIMED * self.trunks.len()
+            && let Some(proposal) = self.propose()
+        {
+            self.unclaimed.push(proposal);
+        }
+        let own = self.trunks.get(&thread::current().id());
+        let rank = |nth: &usize| match trunk_of(&self.unclaimed[*nth]) {
+            Some(trunk) if own == Some(&trunk) => 0,
+            Some(trunk) if self.trunks.values().any(|it| *it == trunk) => 2,
+            _ => 1,
+        };
+        let best = (0..self.unclaimed.len()).min_by_key(rank)?;
+        let proposal = self.unclaimed.remove(best);
+        self.trunks.extend(trunk_of(&proposal).map(|trunk| (thread::current().id(), trunk)));
+        Some(proposal)
     }
 
     /// Takes the result of a proposed run; `None` if the run ended without one.
@@ -114,9 +157,10 @@ impl SharedSearch {
     pub fn next(&self) -> Option<ClaimedRun<'_>> {
         let _wakes = WakesOnPanic(&self.result_arrived);
         let search = self.search.lock().ok()?;
-        let wait = |search: &mut Search| search.must_wait() && !search.is_over();
+        let wait =
+            |search: &mut Search| search.unclaimed.is_empty() && search.must_wait() && !search.is_over();
         let mut search = self.result_arrived.wait_while(search, wait).ok()?;
-        let proposal = search.propose()?;
+        let proposal = search.claim()?;
         Some(ClaimedRun { of: self, proposal, learned: None })
     }
 }
@@ -193,7 +237,7 @@ impl Strategy for GivenScenarios {
         }
         let turns = self.scenarios.len() as u64;
         let scenario = &self.scenarios[(before % turns) as usize];
-        let seed = nth_seed(self.series.base, before / turns);
+        let seed = family::campaign_seed(scenario, self.series.base, before / turns);
         let (seed, scenario) = match scenario.explores() {
             true => self.feedback.entry(scenario.name.clone()).or_default().choose(scenario, seed),
             false => (seed, nemesis::written_out(scenario, seed)),
@@ -252,7 +296,7 @@ mod tests {
     fn counting(runs: u64) -> Search {
         let series = Series { base: 1, shard: Shard::WHOLE, runs };
         let strategy = Box::new(Counting { learned: Vec::new() });
-        Search { series, strategy, next: 0, learned: 0, waiting: BTreeMap::new() }
+        Search::new(series, strategy)
     }
 
     fn result_of(proposal: &Proposal) -> RunFeedback {

@@ -5,8 +5,9 @@ use std::{
     time::{Duration, Instant as RealTime},
 };
 
+use serde::{Deserialize, Serialize};
 use trial_model::time::Instant;
-use trial_sim::{Engine, Options, Run, Scenario, nth_seed, simulate};
+use trial_sim::{Engine, Options, Run, Scenario, nth_seed, simulate, simulate::branches::Branches};
 
 use super::{Limits, Progress, kept::KeptParts, mend, system::System};
 use crate::{
@@ -46,6 +47,15 @@ impl WantedFailure {
     }
 }
 
+/// What the lab needs of a run.
+#[derive(Serialize, Deserialize)]
+struct CandidateResult {
+    /// The kind of its first violation, if that has the wanted identity.
+    wanted: Option<Signature>,
+    /// When its first fault began, in nanoseconds.
+    first_fault: Option<u64>,
+}
+
 /// Runs candidates within the limits, and remembers the results.
 pub struct Lab<'a> {
     wanted: WantedFailure,
@@ -78,6 +88,10 @@ pub struct Lab<'a> {
     others: HashMap<Hash, Vec<bool>>,
     /// Whether the candidates of `adopt` have their second cluster in the place of the first.
     is_swapped: bool,
+    /// Candidates branch off the last adopted scenario, before its first fault.
+    branches: Branches,
+    /// When the first fault of each failing candidate began.
+    first_faults: HashMap<Hash, Option<Instant>>,
     step: &'static str,
     tell: &'a mut dyn FnMut(Progress) -> bool,
 }
@@ -90,6 +104,7 @@ impl<'a> Lab<'a> {
         (kept, system): (KeptParts, Option<System>),
         limits: Limits,
         began: RealTime,
+        branches: Branches,
         tell: &'a mut dyn FnMut(Progress) -> bool,
     ) -> Lab<'a> {
         let base = scenario.seed.unwrap_or(Seed(1)).0;
@@ -112,6 +127,8 @@ impl<'a> Lab<'a> {
             innocent: HashMap::new(),
             others: HashMap::new(),
             is_swapped: false,
+            branches,
+            first_faults: HashMap::new(),
             step: "",
             tell,
         };
@@ -164,6 +181,11 @@ impl<'a> Lab<'a> {
         if candidate == *now || !self.fails(tried) || !self.guarded(tried) {
             return false;
         }
+        if tried.has_real_processes()
+            && let Some(began) = self.admitted(tried).and_then(|hash| self.first_faults.get(&hash).copied())
+        {
+            self.branches.branch_before_fault(tried, seed_of(tried), began);
+        }
         *now = candidate;
         true
     }
@@ -179,8 +201,8 @@ impl<'a> Lab<'a> {
             return *known;
         }
         let Some(run) = self.run(candidate, seed_of(candidate)) else { return false };
-        let same =
-            self.wanted.is_first_in(&run) && Signature::of(&run).is_some_and(|found| self.is_wanted(found));
+        let same = run.wanted.is_some_and(|found| self.is_wanted(found));
+        self.first_faults.extend(same.then_some((hash, run.first_fault.map(Instant))));
         let fails = same && self.innocent_without(candidate);
         if !self.stopped {
             self.failing.insert(hash, fails);
@@ -276,7 +298,7 @@ impl<'a> Lab<'a> {
             return !known;
         }
         let Some(run) = self.run(twin, seed_of(twin)) else { return true };
-        let breaks = self.wanted.is_first_in(&run);
+        let breaks = run.wanted.is_some();
         if !self.stopped {
             self.innocent.insert(hash, !breaks);
         }
@@ -314,12 +336,16 @@ impl<'a> Lab<'a> {
         RunLimits { late: self.deadline(), until: self.wanted.in_chaos.then_some(Instant(chaos)) }
     }
 
-    fn run(&mut self, scenario: &Scenario, seed: u64) -> Option<Run> {
+    fn run(&mut self, scenario: &Scenario, seed: u64) -> Option<CandidateResult> {
         if self.spent(1) {
             return None;
         }
         self.runs += 1;
-        let run = simulate(scenario, seed, self.options(scenario).begin());
+        let options = self.options(scenario).begin();
+        let run = self.branches.run_confirmed(scenario, seed, options, |run| CandidateResult {
+            wanted: Signature::of(run).filter(|_| self.wanted.is_first_in(run)),
+            first_fault: run.faults.first().map(|it| it.at.0),
+        });
         // The time limit may have ended the run early. Its result then means nothing.
         self.stopped |= self.late();
         (!self.stopped).then_some(run)
@@ -343,6 +369,11 @@ impl<'a> Lab<'a> {
         // The time limit may have ended some of the runs early.
         self.stopped |= self.late();
         if self.stopped { Vec::new() } else { found }
+    }
+
+    /// Whether a plain run of the result passes or fails otherwise, although a branch may have chosen it.
+    pub fn was_misled(&self, last: &Run) -> bool {
+        self.branches.has_forked() && last.violations.iter().all(|it| it.identity() != self.wanted.identity)
     }
 
     /// How long it has taken so far.

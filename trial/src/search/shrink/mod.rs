@@ -34,6 +34,7 @@ use trial_sim::{
     check::{CATALOGUE, CheckInfo, Kind},
     run::FaultRecord,
     simulate,
+    simulate::branches::Branches,
     world::director::nemesis,
 };
 
@@ -152,6 +153,16 @@ pub fn shrink(
     wishes: &ShrinkOptions,
     tell: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Shrunk, Refusal> {
+    shrink_with(Branches::default(), scenario, limits, wishes, tell)
+}
+
+fn shrink_with(
+    mut branches: Branches,
+    scenario: &Scenario,
+    limits: Limits,
+    wishes: &ShrinkOptions,
+    tell: &mut dyn FnMut(Progress) -> bool,
+) -> Result<Shrunk, Refusal> {
     let began = RealTime::now();
     let seed = scenario.seed.unwrap_or(Seed(1));
     let mut before = nemesis::written_out(scenario, seed.0);
@@ -169,7 +180,8 @@ pub fn shrink(
         in_chaos: in_chaos(&before, &first),
     };
     let system = (rest == Rest::Keep).then(|| System::of(&before));
-    let mut lab = Lab::new(&before, wanted, (kept, system), limits, began, tell);
+    branches.branch_before_fault(&before, seed.0, first.faults.first().map(|it| it.at));
+    let mut lab = Lab::new(&before, wanted, (kept, system), limits, began, branches, tell);
     let mut now = before.clone();
     stalls::pass(&mut lab, &mut now, Some(&first));
     lab.doing("faults");
@@ -186,6 +198,10 @@ pub fn shrink(
     lab.go_on_until(100);
     let (strength_after, tried_after) = lab.strength(&now);
     let last = simulate(&now, now.seed.unwrap_or(seed).0, options(false));
+    if lab.was_misled(&last) {
+        drop(lab);
+        return shrink_with(Branches::without_forks(), scenario, limits, wishes, tell);
+    }
     now.about = about::shown(&last, now.has_stub_faults()).or(now.about);
     tell_origin(&mut now, seed, &last);
     if let Some(origin) = now.origin.as_mut().filter(|_| tried_after > 0) {
