@@ -49,6 +49,12 @@ themes! {
     Connections "connections",
 
     // Requests.
+    /// Requests get an error that Kafka can give them, before or after they take effect.
+    Errors "errors",
+    /// The requests or responses of one API are late or lost, or their connection closes.
+    Requests "requests",
+    /// A request arrives after its session, transaction, generation or leader epoch has ended.
+    Fencing "fencing",
 
     // Processes.
     /// A program is killed right after a request, a response or a write.

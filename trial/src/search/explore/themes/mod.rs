@@ -12,7 +12,11 @@ mod unreachable_broker;
 mod outages;
 mod connections;
 
-// Requests.
+// Requests. `aim` has what these themes share.
+mod aim;
+mod errors;
+mod requests;
+mod fencing;
 
 // Processes.
 mod kills;
@@ -37,7 +41,9 @@ pub static THEMES: &[Theme] = &[
     outages::THEME,
     connections::THEME,
     // Requests.
-
+    errors::THEME,
+    requests::THEME,
+    fencing::THEME,
     // Processes.
     kills::THEME,
     pauses::THEME,

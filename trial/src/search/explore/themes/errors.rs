@@ -1,0 +1,110 @@
+//! Requests get an error with which a broker says that it is not ready, before or after they take effect.
+
+use std::time::Duration;
+
+use trial_model::protocol::{ApiKey, ErrorCode};
+use trial_sim::scenario::faults::{
+    FailRequest,
+    kafka_errors::{ErrorCause, PossibleError},
+};
+
+use super::{
+    Applies,
+    aim::{Aim, Extent, late},
+    needs, uses_kafka,
+};
+use crate::{
+    scenario::{Scenario, file::Action, values::ErrorName},
+    search::explore::{Dice, ProgramUsage, Schedule, Theme, ThemeName},
+};
+
+pub const THEME: Theme = Theme { weight: 32, applies, ..Theme::new(ThemeName::Errors, draw) };
+
+/// A client without a backoff would fill a long fault with requests, and each costs CPU time.
+const MOST_PER_SECOND: u32 = 50;
+
+fn applies(program: &ProgramUsage, scenario: &Scenario) -> Applies {
+    uses_kafka(program, scenario)?;
+    needs(scenario.kafka.is_none(), "Trial leaves the responses of Kafka's servers as they are")
+}
+
+/// The `count` of a `fail_request`.
+pub(super) fn count(aim: &Aim<'_>, extent: Extent) -> Option<u32> {
+    Some(match extent {
+        Extent::Count(count) => count,
+        Extent::Time(_) => aim.length(extent).as_secs() as u32 * MOST_PER_SECOND,
+    })
+}
+
+/// The least replication factor and `min.insync.replicas` of the topics that a program writes.
+fn replicas(program: &ProgramUsage, scenario: &Scenario) -> (u32, u32) {
+    const KEY: &str = "min.insync.replicas";
+    let topology = &scenario.topology;
+    let default =
+        |key: &str| topology.broker_config.get(key).and_then(|it| it.0.trim().parse().ok()).unwrap_or(1);
+    program.writes.iter().fold((u32::MAX, u32::MAX), |least, written| {
+        let topic = topology.topics.iter().find(|it| it.name == written.topic);
+        let factor: u32 = topic.map_or(default("default.replication.factor"), |it| it.replication);
+        let own = topic.and_then(|it| it.config.get(KEY)?.0.trim().parse().ok());
+        (least.0.min(factor), least.1.min(factor).min(own.unwrap_or(default(KEY))))
+    })
+}
+
+fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+    let (factor, min_insync) = replicas(program, schedule.scenario());
+    let timeout = program.timeouts.get("request.timeout.ms").copied().unwrap_or_default();
+    let longest = schedule.nemesis.longest_fault();
+    let may_inject = |it: &PossibleError| match it.error {
+        ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => min_insync > 1,
+        ErrorCode::RequestTimedOut => factor > 1 && timeout <= longest.min(Duration::from_secs(60)),
+        _ => matches!(it.cause, ErrorCause::BeforeEffect | ErrorCause::AfterEffect | ErrorCause::EitherWay),
+    };
+    let Some(aim) = Aim::draw(program, dice, schedule, |it| it.errors.iter().any(|it| may_inject(it))) else {
+        return;
+    };
+    for request in &aim.requests {
+        let api = request.api;
+        let errors: Vec<&PossibleError> =
+            request.errors.iter().copied().filter(|it| may_inject(it)).collect();
+        // Nothing fails after an append that waits for no follower.
+        let can_fail_after = api != ApiKey::Produce
+            || (factor > 1 && request.errors.iter().any(|it| it.cause == ErrorCause::AfterEffect));
+        // A second error meets the retries of the first, or the other partitions.
+        for nth in 0..dice.one(&[1, 1, 1, 2]) {
+            let row = dice.one(&errors);
+            let after = row.cause == ErrorCause::AfterEffect
+                || (row.cause == ErrorCause::EitherWay && can_fail_after && dice.one_in(2));
+            let mut extent = if nth == 0 { Extent::draw(program, dice, schedule) } else { Extent::Count(3) };
+            // The broker gives up only after the timeout of the request.
+            if row.error == ErrorCode::RequestTimedOut {
+                extent = Extent::Count(1);
+                aim.add(late(&aim.node, api, true, timeout), extent, timeout, schedule);
+            }
+            let fault = FailRequest {
+                error: Some(ErrorName(row.error)),
+                after,
+                count: count(&aim, extent),
+                partition: partition(program, row, dice),
+                ..FailRequest::of(aim.node.clone(), api)
+            };
+            aim.add(Action::FailRequest(fault), extent, Duration::ZERO, schedule);
+        }
+    }
+}
+
+/// A leader's error may concern one partition of a request. A coordinator's concerns all.
+fn partition(program: &ProgramUsage, row: &PossibleError, dice: &mut Dice) -> Option<u32> {
+    let used: Vec<u32> = match row.api {
+        // With KRaft, only a partition can lack a leader.
+        ApiKey::Metadata => return Some(dice.pick(&program.partitions()).map_or(0, |it| it.partition)),
+        _ if matches!(row.error, ErrorCode::FetchSessionIdNotFound | ErrorCode::ConcurrentTransactions) => {
+            return None;
+        }
+        ApiKey::Produce => program.writes.iter().map(|it| it.partition).collect(),
+        ApiKey::Fetch | ApiKey::ListOffsets | ApiKey::OffsetForLeaderEpoch => {
+            program.reads.iter().map(|it| it.partition).collect()
+        }
+        _ => return None,
+    };
+    dice.pick(&used).copied().filter(|_| dice.one_in(3))
+}
