@@ -35,6 +35,8 @@ class Numbers {
             try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
                 consumer.subscribe(List.of("numbers"));
                 readAll(consumer::poll);
+                // close() would release the records of the last poll.
+                consumer.commitSync();
             }
         } else {
             var own = new Properties();
