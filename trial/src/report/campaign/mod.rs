@@ -29,7 +29,10 @@ use super::{
 };
 use crate::{
     json,
-    scenario::values::{BugName, CheckName, Seed},
+    scenario::{
+        file::Requirement,
+        values::{BugName, CheckName, Seed},
+    },
     search::{fuzz::Areas, one_bug::KindsSeen},
     shown::ShowPath,
 };
@@ -405,11 +408,14 @@ impl CampaignSummary {
         let told = given.flat_map(|ran| ran.against.iter().map(move |it| (ran, it)));
         told.map(|(ran, it)| {
             let Objection { requirement, runs, seed, headline } = it;
-            let option = requirement
-                .strip_prefix(OF_EXCUSE)
-                .map_or(format!("--require {requirement}"), |name| format!("--no-excuse {name}"));
+            let needs_limit = serde_json::from_value::<Requirement>(requirement.as_str().into()).is_err();
+            let option = match requirement.strip_prefix(OF_EXCUSE) {
+                Some(name) => format!("`--no-excuse {name}`"),
+                None if needs_limit => format!("a requirement on `{requirement}`"),
+                None => format!("`--require {requirement}`"),
+            };
             format!(
-                "{} of {} runs of {} pass, but not with `{option}`: with seed {seed}, {headline}",
+                "{} of {} runs of {} pass, but not with {option}: with seed {seed}, {headline}",
                 grouped(*runs),
                 grouped(ran.runs),
                 ran.name
