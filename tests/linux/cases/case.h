@@ -20,6 +20,8 @@ static struct { const char *name; void (*run)(void); int is_compared; } cases[25
 static int case_count;
 /* The program, the name of the case, and further arguments. */
 static char **arguments;
+/* With the variable RESTS, each observation ends the turn. The run can branch there. */
+static int rests;
 
 #define DEFINE_CASE(id, compared) \
   static void case_##id(void); \
@@ -37,6 +39,7 @@ static inline long observe(const char *text, long value, int shows_value) {
   if (value == -1) printf("%s = %s\n", text, strerrorname_np(errno));
   else if (shows_value) printf("%s = %ld\n", text, value);
   else printf("%s = ok\n", text);
+  if (rests) clock_nanosleep(CLOCK_MONOTONIC, 0, &(struct timespec){0, 100000}, 0);
   return value;
 }
 
@@ -60,7 +63,7 @@ static void reset(char **words) {
 
 int main(int count, char **words) {
   if (count > 1 && !strcmp(words[1], "--reset")) reset(words);
-  arguments = words;
+  arguments = words, rests = !!getenv("RESTS");
   setvbuf(stdout, 0, _IONBF, 0);
   for (int i = 0; i < case_count; i++) {
     if (count == 1 && cases[i].is_compared) puts(cases[i].name);

@@ -49,9 +49,6 @@ fn tell_reaper(number: i32) {
 
 /// Forks the simulator. `processes` belong to the branch afterwards.
 pub(super) fn fork<'a>(processes: impl Iterator<Item = &'a mut Process>) -> io::Result<Forked> {
-    // The branch of another thread must not inherit the far ends of these lines.
-    static FORKING: Mutex<()> = Mutex::new(());
-    let _alone = FORKING.lock();
     let (trunk, results, ids) = (getpid(), UnixStream::pair()?, UnixStream::pair()?);
     set_child_subreaper(Some(trunk))?;
     // SAFETY: the child never resumes another thread. What such a thread was changing stays behind its lock.

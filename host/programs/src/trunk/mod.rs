@@ -18,7 +18,7 @@ mod backup;
 mod directory;
 mod memory;
 
-use std::{io, os::unix::net::UnixStream, time::Duration};
+use std::{io, os::unix::net::UnixStream, sync::Mutex, time::Duration};
 
 use self::{
     backup::Backup,
@@ -103,6 +103,9 @@ impl Trunk {
     }
 
     fn try_fork(&mut self, stages: &mut [StageMachines<'_>]) -> io::Result<Forked> {
+        // The branch of another thread must not inherit the ends of this one's pipes and lines.
+        static FORKING: Mutex<()> = Mutex::new(());
+        let _alone = FORKING.lock();
         let copies = self.stages.iter_mut().map(|it| it.descriptions.fork(&mut it.guests));
         let mut copies = copies.collect::<io::Result<Vec<_>>>()?;
         let forked = children::fork(copies.iter_mut().flat_map(|it| &mut it.0).map(|it| &mut it.process))?;

@@ -1,29 +1,13 @@
 //! Every `CASE` of `cases/*.c` prints the same on Linux and in the loader. `CASES=a,b` selects those whose `file/case`
 //! begins with one of these.
 
-use std::{collections::BTreeSet, fs, process::Command, sync::mpsc};
+use std::{collections::BTreeSet, sync::mpsc};
 
 use trial_linux::SECOND;
 use trial_loader::abi::nr;
 use trial_programs::{Refusal, Report};
 
-use crate::harness::{bench, differences, inside, lines, natively, program, sources};
-
-/// The files and the names of the selected cases.
-fn selected(wanted: &str) -> Vec<(String, String)> {
-    let names = fs::read_dir(sources()).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
-    let files = names.filter_map(|name| name.strip_suffix(".c").map(str::to_owned));
-    let mut cases = Vec::new();
-    for file in files.filter(|file| wanted.split(',').any(|it| it.starts_with(file) || file.starts_with(it)))
-    {
-        let listed = String::from_utf8(Command::new(program(&file)).output().unwrap().stdout).unwrap();
-        cases.extend(listed.lines().map(|case| (file.clone(), case.to_owned())));
-    }
-    cases.retain(|(file, case)| wanted.split(',').any(|it| format!("{file}/{case}").starts_with(it)));
-    cases.sort();
-    assert!(!cases.is_empty(), "CASES={wanted} selects nothing");
-    cases
-}
+use crate::harness::{bench, differences, inside, lines, natively, selected};
 
 #[test]
 fn each_case_agrees_with_linux() {

@@ -44,6 +44,22 @@ pub fn program(name: &str) -> String {
     built
 }
 
+/// The files and the names of the selected cases.
+pub fn selected(wanted: &str) -> Vec<(String, String)> {
+    let names = fs::read_dir(sources()).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
+    let files = names.filter_map(|name| name.strip_suffix(".c").map(str::to_owned));
+    let mut cases = Vec::new();
+    for file in files.filter(|file| wanted.split(',').any(|it| it.starts_with(file) || file.starts_with(it)))
+    {
+        let listed = String::from_utf8(Command::new(program(&file)).output().unwrap().stdout).unwrap();
+        cases.extend(listed.lines().map(|case| (file.clone(), case.to_owned())));
+    }
+    cases.retain(|(file, case)| wanted.split(',').any(|it| format!("{file}/{case}").starts_with(it)));
+    cases.sort();
+    assert!(!cases.is_empty(), "CASES={wanted} selects nothing");
+    cases
+}
+
 /// A new directory, which is removed afterwards.
 pub struct Scratch(pub PathBuf);
 
