@@ -38,7 +38,7 @@ const START: Duration = Duration::from_secs(1);
 /// The undisturbed part is no longer than this.
 const LONGEST: Duration = Duration::from_secs(120);
 /// The time from the restart of one broker to that of the next.
-const TURN: Duration = Duration::from_secs(3);
+const TURN: Duration = Duration::from_secs(5);
 
 /// What this process has learned, by the scenario of the run.
 static KNOWN: Mutex<Vec<(Scenario, Arc<Usage>)>> = Mutex::new(Vec::new());

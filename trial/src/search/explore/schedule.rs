@@ -197,11 +197,21 @@ impl Schedule<'_> {
         self.add(ambush.when, act, lasts)
     }
 
+    /// How long a broker's session outlives it. Only then can it register again, also after a controlled shutdown.
+    pub fn broker_session(&self) -> Duration {
+        let topology = &self.scenario.topology;
+        let set = [&topology.controller_config, &topology.broker_config]
+            .into_iter()
+            .find_map(|it| it.get("broker.session.timeout.ms")?.0.trim().parse().ok());
+        set.map_or(secs(if topology.has_zookeeper() { 18 } else { 9 }), millis)
+    }
+
     /// Reserves the brokers for a fault that takes one of them down, and returns when it may begin. `None` if `keep` forbids it.
     pub fn claim_broker(&mut self, lasts: Duration) -> Option<Duration> {
         (spare_brokers(self.nemesis, &self.scenario) > 0).then(|| {
             let begins = self.now.max(self.brokers_return);
-            self.brokers_return = begins + lasts.min(self.nemesis.longest_fault()) + RECOVERY;
+            self.brokers_return =
+                begins + lasts.min(self.nemesis.longest_fault()).max(self.broker_session()) + RECOVERY;
             begins
         })
     }
@@ -213,12 +223,8 @@ impl Schedule<'_> {
         lasts: Duration,
         dice: &mut Dice,
     ) -> Option<(String, Duration)> {
-        let topology = &self.scenario.topology;
-        let set = [&topology.controller_config, &topology.broker_config]
-            .into_iter()
-            .find_map(|it| it.get("broker.session.timeout.ms")?.0.trim().parse().ok());
         // Without a controlled shutdown, the election waits for the end of the broker's session.
-        let session = set.map_or(secs(if topology.has_zookeeper() { 18 } else { 9 }), millis) + secs(1);
+        let session = self.broker_session() + secs(1);
         let (act, noticed) = match dice.below(8) {
             0 | 1 => (Action::Crash(Crash { node, lose_unsynced: false }), session),
             2 => {
@@ -235,11 +241,12 @@ impl Schedule<'_> {
     pub fn roll_brokers(&mut self, down: Duration) -> Option<[Duration; 2]> {
         let every = down + RECOVERY;
         let begins = self.claim_broker(down)?;
-        let ends = begins + (every + secs(1)) * self.scenario.topology.brokers;
+        let turn = down.max(self.broker_session()) + RECOVERY;
+        let ends = begins + turn * (self.scenario.topology.brokers - 1) + every;
         let roll =
             Roll { node: Selector::All(NodeKind::Brokers), every: Some(Span(every)), wait_for_isr: true };
         self.at(begins, Action::Roll(roll), down);
-        self.brokers_return = ends + RECOVERY;
+        self.brokers_return = ends + turn - every;
         self.wait_until(ends);
         Some([begins, ends])
     }

@@ -24,13 +24,11 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
         true => schedule.beyond_timeout(program, dice, secs(60)),
         false => dice.duration(secs(1), secs(20)),
     };
-    // A broker can register again only when its former session has ended.
-    let unavailable = lasts.max(secs(10)) + secs(2);
-    let Some(begins) = schedule.claim_broker(unavailable) else { return };
+    let Some(begins) = schedule.claim_broker(lasts) else { return };
     schedule.at(
         begins,
         Action::Crash(Crash { node: Selector::All(NodeKind::Brokers), lose_unsynced: false }),
         lasts,
     );
-    schedule.wait_until(begins + secs(12));
+    schedule.wait_until(schedule.brokers_return);
 }

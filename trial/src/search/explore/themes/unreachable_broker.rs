@@ -15,23 +15,24 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let coordinator = schedule.coordinator(program, dice).filter(|_| dice.one_in(3));
     let broker = coordinator.unwrap_or_else(|| schedule.leader(program, dice));
     let cut = |from: Selector, one_way| Action::Cut(Cut { sides: vec![vec![from], vec![instance]], one_way });
-    let shutdown = Action::Shutdown(OnNode { node: broker.clone() });
-    let can_move = schedule.scenario().topology.brokers > 2;
-    let moves = (can_move && dice.one_in(2)).then(|| schedule.claim_broker(lasts + secs(7))).flatten();
-    let Some(begins) = moves else {
-        schedule.at(schedule.now(), cut(broker, dice.one_in(3)), lasts);
+    let now = schedule.now();
+    if schedule.scenario().topology.brokers < 3 || dice.one_in(2) {
+        schedule.at(now, cut(broker, dice.one_in(3)), lasts);
         return;
-    };
-    // The role moves to a broker that is out of reach, or away from one, or both. So the program misses a leader epoch.
-    let moves_there = match &broker {
-        Selector::Leader(partition) if !dice.one_in(3) => Some(Selector::Follower(partition.clone())),
-        _ => None,
-    };
-    if moves_there.is_some() {
-        schedule.at(begins + millis(10), shutdown.clone(), secs(1));
     }
-    if moves_there.is_none() || !dice.one_in(3) {
-        schedule.at(begins + secs(4) + lasts / 2, shutdown, secs(1));
+    // The role moves away from a broker that is out of reach. Or it moves to one, and perhaps on: the program then misses
+    // a leader epoch.
+    let (unreachable, moves, wait) = match &broker {
+        Selector::Leader(it) if !dice.one_in(3) => {
+            (Selector::Follower(it.clone()), dice.one(&[1, 2, 2]), millis(10))
+        }
+        _ => (broker.clone(), 1, lasts / 2),
+    };
+    let away = wait + schedule.broker_session();
+    let turns: Vec<_> = (0..moves).filter_map(|_| schedule.claim_broker(away)).collect();
+    let [first, last] = [turns.first(), turns.last()].map(|it| it.copied().unwrap_or(now));
+    schedule.at(first, cut(unreachable, false), last - first + lasts);
+    for turn in turns {
+        schedule.at(turn + wait, Action::Shutdown(OnNode { node: broker.clone() }), secs(1));
     }
-    schedule.at(begins, cut(moves_there.unwrap_or(broker), false), lasts + secs(5));
 }
