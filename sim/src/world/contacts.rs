@@ -19,7 +19,7 @@ pub struct Contacts {
     pub names: BTreeSet<String>,
     /// Its requests to each service, by their verb. The verb is empty if it is not known, as under TLS.
     pub requests: BTreeMap<String, BTreeMap<String, RequestTimes>>,
-    /// Whether another node has connected to it.
+    /// Whether it has listened on a TCP port.
     pub is_server: bool,
 }
 

@@ -86,6 +86,11 @@ impl Sockets {
         self.listened.contains(&port)
     }
 
+    /// Whether a process of the machine has ever listened at any port.
+    pub fn has_served(&self) -> bool {
+        !self.listened.is_empty()
+    }
+
     /// Bytes arrive for a socket.
     pub fn receive(&mut self, id: SocketId, bytes: &[u8]) {
         if self.is_in(id, State::Established) {

@@ -47,6 +47,14 @@ themes! {
     Outages "outages",
     /// A program's connections are reset, slow or lossy.
     Connections "connections",
+    /// A program's DNS lookups fail.
+    Dns "dns",
+    /// A broker or a service comes back at another address.
+    Addresses "addresses",
+    /// A program's connections become half-open.
+    HalfOpen "half_open",
+    /// A request to a database or another service is reset, dropped or delayed.
+    Services "services",
 
     // Requests.
     /// Requests get an error that Kafka can give them, before or after they take effect.
@@ -65,6 +73,14 @@ themes! {
     Files "files",
 
     // Load and instances.
+    /// More instances of a consumer join and leave, up to `max_count`.
+    Instances "instances",
+    /// The instances of a program restart in turn.
+    ProgramRolls "program_rolls",
+    /// The input comes in a burst, or stops.
+    Bursts "bursts",
+    /// Records pile up while a program is away.
+    Backlog "backlog",
 }
 
 /// `true`, or the themes to draw from.

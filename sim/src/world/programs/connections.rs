@@ -355,7 +355,6 @@ impl Connections {
                     },
                 );
                 sockets.expect_acks(socket);
-                self.peers.contacts.is_server = true;
                 self.observer.facts.push(WireFact::HasPeer);
                 around.network.send_segment(around.now, self.node, peer, end, Segment::Opened);
             }

@@ -161,6 +161,7 @@ impl World {
                     .notes
                     .push(format!("{name} still waited at {at} on a half-open connection to {node}"));
             }
+            peers.contacts.is_server = guest.machine.sockets.has_served();
             faults.append(&mut peers.faults);
             peers.contacts.names = std::mem::take(&mut guest.machine.sockets.name_server.asked);
             self.of_programs.contacts.insert(name, peers.contacts);

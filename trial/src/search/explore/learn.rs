@@ -93,7 +93,15 @@ fn probe(scenario: &Scenario, rolls: Duration, stops: Duration) -> Scenario {
     probe.phases.chaos = Span(stops + secs(3));
     let roll = Roll { node: Selector::All(NodeKind::Brokers), every: Some(Span(TURN)), wait_for_isr: false };
     let mut faults = vec![(When::at(Span(rolls)), Action::Roll(roll), Some(Span(secs(1))))];
-    for (_, name, _) in instances(scenario) {
+    // A spare instance shows whether it would fence the others. It begins while they still hold their locks.
+    let spares = scenario.spares();
+    for it in spares.iter().filter(|it| it.nth == scenario.workload[it.actor].count()) {
+        let node = Selector::Client(it.name.clone());
+        faults.push((When::at(Span(stops - secs(1))), Action::AddInstance(OnNode { node }), None));
+    }
+    for (_, name, _) in
+        instances(scenario).into_iter().filter(|it| spares.iter().all(|spare| spare.id != it.0))
+    {
         let node = Selector::Client(name);
         faults.push((When::at(Span(stops)), Action::Shutdown(OnNode { node: node.clone() }), None));
         // A program reports its writes only while a fault waits for them.
@@ -166,6 +174,7 @@ impl Occurrences {
 #[derive(Default)]
 struct SeenInstance {
     program: usize,
+    is_spare: bool,
     has_started: bool,
     works_since: Option<Instant>,
     ended: Option<Duration>,
@@ -180,7 +189,8 @@ impl Learner {
                 let usage = ProgramUsage { name, ..ProgramUsage::default() };
                 programs.push(SeenProgram { usage, ..SeenProgram::default() });
             }
-            seen.insert(node, SeenInstance { program, ..SeenInstance::default() });
+            let is_spare = scenario.spares().iter().any(|it| it.id == node);
+            seen.insert(node, SeenInstance { program, is_spare, ..SeenInstance::default() });
         }
         let zero = (!scenario.waits_for_stack()).then_some(Instant::ZERO);
         Learner { programs, instances: seen, zero, rolls, stops }
@@ -201,6 +211,7 @@ impl Learner {
             let lives: Vec<Duration> =
                 started().filter(|it| it.program == nth).map(|it| it.ended.unwrap_or(self.rolls)).collect();
             (usage.writes_files_every, usage.syncs_every) = (writes.every(&lives), syncs.every(&lives));
+            usage.peers.learn(&usage.name, scenario, run);
             let is_member = usage.is_member();
             usage.requests.sort_by_key(|it| it.api);
             for it in &mut usage.requests {
@@ -241,6 +252,10 @@ impl Reader for Learner {
         let is_calm = self.zero.is_some() && time < self.rolls;
         for event in step.events {
             match event {
+                Event::ProgramRequest { request } if instance.is_spare => {
+                    program.usage.peers.spare_identity.note(request)
+                }
+                _ if instance.is_spare => {}
                 Event::ProgramStarted {} => {
                     (instance.has_started, instance.works_since, instance.ended) = (true, None, None);
                 }
@@ -310,6 +325,7 @@ impl SeenProgram {
             ApiKey::Produce => usage.writes.extend(partitions),
             _ => {}
         }
+        usage.peers.identity.note(request);
         usage.groups.extend(fields.group.iter().map(ToString::to_string));
         usage.transactional_ids.extend(fields.transactional_id.iter().map(ToString::to_string));
         let is_transactional = api == ApiKey::InitProducerId && fields.transactional_id.is_some();

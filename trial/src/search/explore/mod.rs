@@ -1,6 +1,7 @@
 //! `nemesis.explore`: faults that are aimed at what the user's programs do.
 //!
 //! - `usage`: what the programs do. `learn` finds it out in one run.
+//! - `peers`: the part about services, host names and a second instance.
 //! - `themes`: the families of faults, one file and one row each.
 //! - `schedule`: the faults of one run, while themes add them.
 //! - `feed`: the keys and partitions of the input.
@@ -9,6 +10,7 @@
 
 pub mod usage;
 pub mod learn;
+pub mod peers;
 pub mod themes;
 pub mod schedule;
 mod feed;

@@ -106,11 +106,12 @@ fn add_episodes(
         }
         let over = millis(schedule.ends.max(now).as_millis() as u64);
         // Many bugs need a second fault while the program deals with the first, or recovers from it.
-        schedule.now = match dice.below(6) {
+        let next = match dice.below(6) {
             0 => now + dice.duration(millis(1), secs(1)),
             1 => over + dice.duration(millis(1), millis(300)),
             _ => over + millis(dice.between(widest_gap / 8, widest_gap) + 1),
         };
+        schedule.now = schedule.now.max(next);
         stretch += (schedule.now - now).saturating_sub(EPISODE);
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use trial_model::{event::EventKind, protocol::ApiKey};
 use trial_sim::scenario::{faults::Roll, node_sets::SetKind};
 
-use super::{Dice, Occasion, ProgramUsage, ThemeName, Usage};
+use super::{Dice, Occasion, ProgramUsage, ThemeName, Usage, themes::instances};
 use crate::scenario::{
     Scenario,
     file::{Action, Crash, Cut, EventPattern, Fault, KeepRule, Length, Nemesis, OnNode, Program, When},
@@ -149,6 +149,13 @@ impl Schedule<'_> {
         self.ends = self.ends.max(time);
     }
 
+    /// Keeps all other episodes away for a time. Returns when that begins.
+    pub fn claim_all(&mut self, lasts: Duration) -> Duration {
+        let begins = self.now.max(self.ends + RECOVERY);
+        self.now = begins + lasts.min(self.nemesis.longest_fault());
+        begins
+    }
+
     /// A moment right after something that `instance` does all the time: a request, a response or a write.
     pub fn ambush(&self, program: &ProgramUsage, instance: &Selector, dice: &mut Dice) -> Ambush {
         let mut all = Vec::new();
@@ -264,6 +271,12 @@ impl Schedule<'_> {
         let [begins, ends] = match occasion {
             Occasion::Steady => return Some([now, now + secs(1)]),
             Occasion::Election => self.roll_brokers(dice.duration(millis(300), secs(2)))?,
+            Occasion::Rebalance
+                if self.allows(ThemeName::Instances)
+                    && instances::add(program, now, secs(8), self).is_some() =>
+            {
+                [now, now + secs(14)]
+            }
             // The group drops a silent member, which then joins again.
             Occasion::Rebalance => {
                 self.at(now, Action::Pause(OnNode { node }), session + secs(1));

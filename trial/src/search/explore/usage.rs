@@ -26,6 +26,8 @@ pub struct ProgramUsage {
     pub name: String,
     /// One entry for each API. Empty if it is no client of Kafka.
     pub requests: Vec<RequestUsage>,
+    /// Its services and host names, and what a second instance does.
+    pub peers: super::peers::PeerUsage,
     /// The partitions that it fetches.
     pub reads: BTreeSet<PartitionName>,
     /// The partitions that it produces to.

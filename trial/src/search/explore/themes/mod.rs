@@ -11,6 +11,10 @@ pub(super) mod added_partitions;
 mod unreachable_broker;
 mod outages;
 mod connections;
+mod dns;
+mod addresses;
+mod half_open;
+mod services;
 
 // Requests. `aim` has what these themes share.
 mod aim;
@@ -24,6 +28,10 @@ mod pauses;
 mod files;
 
 // Load and instances.
+pub(super) mod instances;
+mod program_rolls;
+mod bursts;
+mod backlog;
 
 use super::{Dice, ProgramUsage, Schedule, ThemeName, Usage, schedule::spare_brokers};
 use crate::scenario::Scenario;
@@ -40,6 +48,10 @@ pub static THEMES: &[Theme] = &[
     unreachable_broker::THEME,
     outages::THEME,
     connections::THEME,
+    dns::THEME,
+    addresses::THEME,
+    half_open::THEME,
+    services::THEME,
     // Requests.
     errors::THEME,
     requests::THEME,
@@ -49,6 +61,10 @@ pub static THEMES: &[Theme] = &[
     pauses::THEME,
     files::THEME,
     // Load and instances.
+    instances::THEME,
+    program_rolls::THEME,
+    bursts::THEME,
+    backlog::THEME,
 ];
 
 /// `Err` says why a theme does not apply, for the user: `no program writes files`.
