@@ -113,6 +113,8 @@ pub struct FinishedRun {
     pub took: Duration,
     /// How much processor time it took.
     pub cpu: Duration,
+    /// Whether it was a branch. `None` without real processes.
+    pub start: Option<trial_sim::simulate::branches::RunStart>,
     /// Its trace digest; empty if the run ended its process.
     pub digest: String,
     /// How often each kind of event occurred; kinds that never occurred are left out.

@@ -1,0 +1,64 @@
+"""What a run shows, and the tests of it that signatures are made of."""
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Event:
+    seconds: float
+    node: str
+    kind: str
+    text: str
+
+
+@dataclass(frozen=True)
+class Run:
+    verdict: str
+    violations: list[str]
+    """Each as `check: headline`."""
+    events: list[Event]
+
+    def matching(self, kind: str, pattern: str) -> list[Event]:
+        return [it for it in self.events if it.kind == kind and re.search(pattern, it.text)]
+
+    def lacks_requests(self) -> bool:
+        """Trial 0.1.0 does not trace them."""
+        return not self.matching("program.request", "")
+
+
+Evidence = Callable[[Run], bool]
+
+
+def printed(pattern: str, times: int = 1) -> Evidence:
+    """The output of one instance has the pattern so often. It may span lines."""
+
+    def test(run: Run) -> bool:
+        lines = run.matching("program.print", "")
+        outputs = ("\n".join(it.text for it in lines if it.node == node) for node in {it.node for it in lines})
+        return any(len(re.findall(pattern, output)) >= times for output in outputs)
+
+    return test
+
+
+def happened(kind: str, pattern: str = "", times: int = 1) -> Evidence:
+    return lambda run: len(run.matching(kind, pattern)) >= times
+
+
+def responded(pattern: str, times: int = 1) -> Evidence:
+    return lambda run: run.lacks_requests() or len(run.matching("program.response", pattern)) >= times
+
+
+def never(evidence: Evidence) -> Evidence:
+    return lambda run: not evidence(run)
+
+
+def member_never_fetches(run: Run) -> bool:
+    """An instance has fetched, and after a later rebalance sends only heartbeats: no request for records or offsets."""
+    reads = {it.node: it.seconds for it in run.matching("program.request", r"\b(FETCH|LIST_OFFSETS) ")}
+    syncs = run.matching("program.response", "SYNC_GROUP ")
+    beats = {it.node: it.seconds for it in run.matching("program.request", "HEARTBEAT ")}
+    return run.lacks_requests() or any(
+        it.node in reads and reads[it.node] <= it.seconds < beats.get(it.node, 0) - 30 for it in syncs
+    )
