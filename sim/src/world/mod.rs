@@ -738,6 +738,8 @@ pub struct ProgramOutcome {
     pub hangs: Vec<hang::Hang>,
     /// The stalls of their threads.
     pub stalls: Vec<stall::Stall>,
+    /// How each uses threads.
+    pub threads: Vec<(NodeId, stall::ThreadUsage)>,
     /// The result of `verify.arrives`.
     pub arrivals: crate::judge::journal::ArrivalOutcome,
     /// Their processor time.

@@ -21,3 +21,14 @@ pub struct Stall {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stack: Vec<String>,
 }
+
+/// How a program uses threads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ThreadUsage {
+    /// Whether it has started a thread.
+    pub has_several: bool,
+    /// Whether several threads take turns at the same work.
+    pub has_workers: bool,
+    /// Whether it has Go's runtime.
+    pub has_goroutines: bool,
+}

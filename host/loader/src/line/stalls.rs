@@ -28,6 +28,8 @@ enums! {
         1 Missed { steps_left: u32 },
         /// Its stall begins. The process takes orders until an empty turn comes.
         2 Begins,
+        /// It is one of several workers that run the same code. No reply.
+        3 IsWorker,
     }
 
     /// Why a thread runs.

@@ -5,6 +5,8 @@
 //! A stalled thread may hold a lock, such as Python's GIL, so that no other thread can overtake it. Therefore it also gives
 //! way to the first threads that it wakes afterwards, as with Linux's wakeup preemption.
 
+use alloc::collections::BTreeMap;
+
 use super::{
     Process, Random,
     descriptors::Kind,
@@ -23,6 +25,8 @@ const IDLE: u64 = 500_000;
 const STACK_ALIGNMENT: u64 = 2048;
 /// An interpreter makes all its calls from one place. So many of them since a wait are different sites.
 const TRANSFERS: u64 = 6;
+/// A process has a pool of workers once so many transfers came from another thread than the last one at their site.
+const ALTERNATIONS: u64 = 16;
 
 #[derive(Default)]
 pub struct Stalls {
@@ -33,6 +37,9 @@ pub struct Stalls {
     /// When the last stall ends.
     pub until: u64,
     are_refused: bool,
+    /// The last thread at each site where a task transfers data.
+    last_threads: BTreeMap<u32, i32>,
+    alternations: u64,
 }
 
 #[derive(Default)]
@@ -83,18 +90,37 @@ impl Process {
         } else if (has_waited || transfers || wakes) && stall.steps_left.is_none() {
             let work =
                 if is_output { ThreadWork::Output } else { stall.work.clone().unwrap_or(ThreadWork::Task) };
-            self.offer_stall(number, work);
+            let site = self.site(number, &work);
+            if transfers && matches!(work, ThreadWork::Task | ThreadWork::Output) {
+                self.look_for_workers(site);
+            }
+            self.offer_stall(site, work);
         }
     }
 
-    fn offer_stall(&mut self, number: u64, work: ThreadWork) {
+    fn site(&mut self, number: u64, work: &ThreadWork) -> u32 {
+        let thread = self.thread();
+        let depth = thread.context.stack_pointer() % STACK_ALIGNMENT;
+        let is_timer = u64::from(*work == ThreadWork::Timer);
+        Random(number << 32 | depth << 16 | thread.stall.transfers << 1 | is_timer).next() as u32
+    }
+
+    fn look_for_workers(&mut self, site: u32) {
+        let (thread, it) = (self.thread().id, &mut self.stalls);
+        if it.alternations < ALTERNATIONS
+            && it.last_threads.insert(site, thread).is_some_and(|last| last != thread)
+        {
+            it.alternations += 1;
+            if it.alternations == ALTERNATIONS {
+                self.line.note(Message::OfStalls { thread, message: StallMessage::IsWorker });
+            }
+        }
+    }
+
+    fn offer_stall(&mut self, site: u32, work: ThreadWork) {
         if !self.stalls.are_offered || self.stalls.are_refused {
             return;
         }
-        let thread = self.thread();
-        let depth = thread.context.stack_pointer() % STACK_ALIGNMENT;
-        let is_timer = u64::from(work == ThreadWork::Timer);
-        let site = Random(number << 32 | depth << 16 | thread.stall.transfers << 1 | is_timer).next() as u32;
         let message = self.about_thread(StallMessage::Passes { site, work });
         if let Some(order) =
             self.line.reply_to(message, None).ok().and_then(|it| StallOrder::read(&mut &it.data[..]))

@@ -298,6 +298,7 @@ impl Machine {
                 Message::GoFunctions { address, names } => {
                     let mut data = Vec::new();
                     line::Field::write(&self.process(id).go_functions(address, &names), &mut data);
+                    self.stalls.has_goroutines |= self.process(id).go_text != 0;
                     self.reply(id, Ok(Reply { data, ..Reply::default() }))?;
                 }
                 Message::Refused { name } => {

@@ -73,6 +73,7 @@ impl Machine {
                     .map(number)
             }
             ProcessMessage::NewThread => {
+                self.stalls.has_threads = true;
                 self.last_id += 1;
                 Ok(number(self.last_id))
             }

@@ -11,7 +11,7 @@ use super::{Machine, split_mix};
 use crate::{SnapshotSink, Stage};
 
 /// So many steps cost a site as much as one stall.
-const STEPS_PER_TURN: u64 = 4096;
+const STEPS_PER_TURN: u64 = 1024;
 /// A stall comes at most this many instructions after its site.
 const MOST_STEPS: u64 = 32_768;
 
@@ -58,6 +58,14 @@ pub struct Stalls {
     pub begun: Vec<ThreadStall>,
     /// Gets a snapshot when the only stall of a fault begins.
     pub sink: Option<SnapshotSink>,
+    /// Whether a fault has ended before that stall.
+    pub has_missed: bool,
+    /// Whether a process has started a thread.
+    pub has_threads: bool,
+    /// Whether several threads have taken turns at the same work.
+    pub has_workers: bool,
+    /// Whether a process has Go's runtime.
+    pub has_goroutines: bool,
 }
 
 struct ActiveFault {
@@ -86,7 +94,7 @@ impl Stalls {
 
     /// Ends a fault. A stall that is ordered keeps its length.
     pub fn end(&mut self, id: u64) {
-        self.faults.remove(&id);
+        self.has_missed |= self.faults.remove(&id).is_some_and(|it| it.fault.only.is_some());
     }
 
     pub(super) fn are_offered(&self, now: u64) -> bool {
@@ -101,7 +109,8 @@ impl Stalls {
             };
             let stall = ThreadStall { site, steps, length, is_only: it.fault.only.is_some() };
             it.fault.steps = it.fault.steps.checked_sub(steps.into())?;
-            (it.rests_until, it.rested) = (now + stall.longest_delay(), it.rested + stall.longest_delay());
+            let rest = length + 2 * length.min(HANDOVER);
+            (it.rests_until, it.rested) = (now + rest, it.rested + rest);
             self.ordered.insert(thread, (*id, stall));
             Some(StallOrder { steps, length })
         })
@@ -144,13 +153,14 @@ impl ActiveFault {
             return None;
         }
         let reach = match below(8) {
-            0..2 => 0,
-            3.. if site.reach > 0 => site.reach,
+            0 => 0,
+            drawn if drawn < 4 && period(site.is_shared) > 2 * length => 0,
+            drawn if drawn < 7 && site.reach > 0 => site.reach,
             _ => MOST_STEPS >> below(8),
         };
         let steps = below(reach.min(*budget));
         site.due = clock + below(period(site.is_shared)) * (STEPS_PER_TURN + steps) / STEPS_PER_TURN;
-        Some((steps as u32, length * (1 + below(4)) / 4))
+        Some((steps as u32, length / [1, 2, 2, 2, 2, 8][below(6) as usize]))
     }
 }
 
@@ -171,11 +181,15 @@ impl Machine {
                 self.stalls.miss(turn.now, thread, steps_left);
                 Ok(())
             }
+            StallMessage::IsWorker => {
+                self.stalls.has_workers = true;
+                Ok(())
+            }
             StallMessage::Begins => {
                 let (id, stall) = self.stalls.ordered.remove(&thread).ok_or(io::ErrorKind::InvalidData)?;
                 self.stalls.begun.push(stall);
                 if stall.is_only {
-                    self.stalls.end(id);
+                    self.stalls.faults.remove(&id);
                     if let Some(sink) = self.stalls.sink.clone() {
                         sink(self.snapshot_in_turn_of(stage, turn.process));
                     }

@@ -71,6 +71,10 @@ themes! {
     Pauses "pauses",
     /// A program's disk is slow, or its machine loses power. With `may_fail`, writes and flushes also fail.
     Files "files",
+    /// Threads of a program stall: at work, in an election or a rebalance, or while it restarts.
+    Races "races",
+    /// The workers in a program's pool of threads stall, at many of their instructions.
+    WorkerRaces "worker_races",
 
     // Load and instances.
     /// More instances of a consumer join and leave, up to `max_count`.

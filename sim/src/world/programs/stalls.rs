@@ -3,13 +3,35 @@
 use std::time::Duration;
 
 use trial_model::units::NodeId;
-use trial_programs::{SnapshotSink, StallFault};
+use trial_programs::{SnapshotSink, StallFault, Stalls};
 
 use super::guest::Guest;
 use crate::{
     scenario::faults::preempt::{Preempt, StallPoint},
-    world::{World, network::FaultId, stall::Stall},
+    trace::names::RunNames,
+    world::{
+        World,
+        network::FaultId,
+        stall::{Stall, ThreadUsage},
+    },
 };
+
+impl Guest {
+    pub(super) fn thread_usage(&self) -> ThreadUsage {
+        let Stalls { has_threads, has_workers, has_goroutines, .. } = self.machine.stalls;
+        ThreadUsage { has_several: has_threads, has_workers, has_goroutines }
+    }
+
+    /// A note for the report, if a fault has ended without its only stall.
+    pub(super) fn missed_stall(&self, names: &RunNames) -> Option<String> {
+        self.machine.stalls.has_missed.then(|| {
+            let name = names.node_name(self.node);
+            format!(
+                "no thread of {name} got to `preempt.only`; after a change of the program, remove that key"
+            )
+        })
+    }
+}
 
 impl World {
     /// Begins a fault with its seed, or ends it.

@@ -204,6 +204,13 @@ impl Learner {
                 it.errors.extend(new);
             }
         }
+        for (node, seen) in &run.programs.threads {
+            let Some(instance) = self.instances.get(node) else { continue };
+            let all = &mut self.programs[instance.program].usage.threads;
+            all.has_several |= seen.has_several;
+            all.has_workers |= seen.has_workers;
+            all.has_goroutines |= seen.has_goroutines;
+        }
         let started = || self.instances.values().filter(|it| it.has_started);
         let ends: Option<BTreeSet<Duration>> = started().map(|it| it.ended).collect();
         let mut programs = Vec::new();

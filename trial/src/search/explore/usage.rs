@@ -42,6 +42,8 @@ pub struct ProgramUsage {
     pub writes_files_every: Option<Duration>,
     /// The same for `program.sync`.
     pub syncs_every: Option<Duration>,
+    /// Its threads.
+    pub threads: trial_sim::world::stall::ThreadUsage,
 }
 
 /// How a program uses one API.

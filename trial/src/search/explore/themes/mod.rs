@@ -26,6 +26,7 @@ mod fencing;
 mod kills;
 mod pauses;
 mod files;
+mod races;
 
 // Load and instances.
 pub(super) mod instances;
@@ -60,6 +61,8 @@ pub static THEMES: &[Theme] = &[
     kills::THEME,
     pauses::THEME,
     files::THEME,
+    races::THEME,
+    races::OF_WORKERS,
     // Load and instances.
     instances::THEME,
     program_rolls::THEME,
