@@ -5,6 +5,7 @@ use core::cell::{RefCell, UnsafeCell};
 use super::{
     Process, calls,
     cpuid::Cpu,
+    direct_calls::{self, STUBS},
     kernel::syscall,
     runtime::{self, LOADER, LOADER_SIZE},
     simulator,
@@ -119,14 +120,24 @@ impl Process {
 }
 
 extern "C" fn on_system_call(_: i32, _: &[u64; 16], frame: &mut Frame) {
+    with_process(|process| {
+        process.spins.note_progress(frame);
+        process.count_trap(frame);
+    });
+    on_direct_call(frame);
+}
+
+pub extern "C" fn on_direct_call(frame: &mut Frame) {
     with_process(|process| process.switch(frame, false, Process::carry_out_call));
 }
 
 /// Most faults are the program's own. A JVM has them all the time.
 extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
+    direct_calls::leave_stub(frame);
     let (at, code, address) = (frame.address(), info[1] as i32, info[2]);
-    // A single step passes through the loader's clocks.
-    if (signal, code) == (SIGTRAP, TRAP_TRACE) && (LOADER..LOADER + LOADER_SIZE).contains(&at)
+    // A single step passes through the loader's clocks and stubs.
+    if (signal, code) == (SIGTRAP, TRAP_TRACE)
+        && [LOADER..LOADER + LOADER_SIZE, STUBS].iter().any(|it| it.contains(&at))
         || frame.recover_from_copy()
     {
         return;
@@ -151,7 +162,7 @@ extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
 /// Looks for a loop that waits, and ends a process that takes too much or whose simulator is gone. When it comes differs
 /// between runs, so it changes nothing that the program can see.
 extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
-    if frame.address() >= VDSO {
+    if frame.address() >= VDSO || STUBS.contains(&frame.address()) {
         return;
     }
     with_process(|process| {

@@ -10,7 +10,7 @@
 //! - `user`: typed pointers into the program's memory.
 //! - `x86_64`, `cpuid`: registers, instructions, and the processor that the program sees.
 //! - `runtime`, `kernel`: what a C library would give, and the real kernel.
-//! - `entry`: the ways into the loader.
+//! - `entry`, `direct_calls`: the ways into the loader.
 //! - `simulator`: the line to the simulator.
 //! - `calls`: which function carries out which system call.
 //! - `threads`, `clones`, `futexes`: the scheduler, the start and end of threads, and their locks.
@@ -29,6 +29,7 @@ mod cpuid;
 mod runtime;
 mod kernel;
 mod entry;
+mod direct_calls;
 mod simulator;
 mod calls;
 mod threads;

@@ -151,7 +151,7 @@ pod! {
     }
 }
 
-/// The frame of a real signal. Only the real kernel makes one.
+/// The frame of a real signal. The real kernel makes it, or `direct_calls`.
 #[repr(transparent)]
 pub struct Frame(UContext);
 
@@ -192,6 +192,26 @@ impl Frame {
     /// The address of the next instruction.
     pub fn address(&self) -> u64 {
         self.0.registers[RIP]
+    }
+
+    pub fn call_number(&self) -> u64 {
+        self.0.registers[RAX]
+    }
+
+    /// Goes on with the `syscall` whose end is in `rcx`.
+    pub fn go_to_call(&mut self) {
+        self.0.registers[RIP] = self.0.registers[RCX] - 2;
+    }
+
+    /// The words of the frame, with a new `xsave` area. `None` if it has none.
+    pub fn lasting_copy(&mut self) -> Option<[u64; 38]> {
+        let vectors = Some(self.vectors()).filter(|it| it.len() > 512)?;
+        let fpstate @ 1.. = super::runtime::pages(vectors.len() as u64) else { return None };
+        // SAFETY: the pages are new and large enough. The frame has only numbers.
+        unsafe {
+            (fpstate as *mut u8).copy_from_nonoverlapping(vectors.as_ptr(), vectors.len());
+            Some(core::mem::transmute::<UContext, [u64; 38]>(UContext { fpstate, ..self.0 }))
+        }
     }
 
     /// What `xsave` has written.

@@ -97,10 +97,12 @@ impl Process {
         };
         let mut real: Vec<Pollfd> = list
             .iter()
-            .map(|it| if simulated(it).is_some() { Pollfd { fd: -1, ..*it } } else { *it })
+            .map(|it| Pollfd { fd: if simulated(it).is_some() { -1 } else { it.fd }, revents: 0, ..*it })
             .collect();
         let count = real.len();
-        syscall!(ppoll, &mut real[..], count, &mut Timespec::default(), 0)?;
+        if real.iter().any(|it| it.fd >= 0) {
+            syscall!(ppoll, &mut real[..], count, &mut Timespec::default(), 0)?;
+        }
         list.iter_mut().zip(real).for_each(|(it, real)| it.revents = simulated(it).unwrap_or(real.revents));
         Ok(())
     }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 0 | programs with fixed addresses, and what a program asks for |
 //! | `HEAP` | `brk` |
+//! | `STUBS` | the code of `direct_calls` |
 //! | `MAPS` | `mmap`. The search for room goes on from the last mapping, and wraps around |
 //! | `line::STACK` | the first thread's stack |
 //! | `VDSO` | the vDSO. `execve` keeps everything from here on, and no call of the program changes it |
@@ -21,6 +22,7 @@ use crate::{
     line::STACK,
     program::{
         Process,
+        direct_calls::{DirectCalls, STUBS},
         kernel::{Answer, syscall},
         user::{PAGE, UserPtr},
         vdso::VDSO,
@@ -31,13 +33,14 @@ pub const MMAP_MIN_ADDR: u64 = 1 << 16;
 const LOW_MAPS: Range<u64> = 1 << 30..1 << 31;
 pub const HEAP: u64 = 0x1000_0000_0000;
 const LARGEST_STACK: u64 = 1 << 30;
-const MAPS: Range<u64> = 0x2000_0000_0000..STACK.0 - LARGEST_STACK;
+pub const MAPS: Range<u64> = 0x2000_0000_0000..STACK.0 - LARGEST_STACK;
 /// Where the addresses of a process end on Linux.
 const TASK_SIZE: u64 = (1 << 47) - PAGE;
 
 #[derive(Default)]
 pub struct Memory {
     pub mappings: Mappings,
+    pub direct_calls: DirectCalls,
     /// The System V segments that the simulator knows to be attached.
     pub segments: Vec<i32>,
     /// The size of what `brk` has given out.
@@ -52,6 +55,10 @@ pub struct Memory {
 pub fn pages_of(at: u64, size: u64, error: Stop) -> Result<Range<u64>, Stop> {
     ensure(at.is_multiple_of(PAGE), EINVAL)?;
     Ok(at..size.checked_next_multiple_of(PAGE).and_then(|size| at.checked_add(size)).ok_or(error)?)
+}
+
+fn spares_stubs(at: u64, size: u64) -> bool {
+    at >= STUBS.end || at.saturating_add(size) <= STUBS.start
 }
 
 impl Memory {
@@ -80,6 +87,7 @@ impl Memory {
 
     fn is_free(&self, at: u64, size: u64) -> bool {
         at >= MMAP_MIN_ADDR
+            && spares_stubs(at, size)
             && at.saturating_add(size) <= VDSO
             && self.mappings.gap(at..at + size, size).is_some()
     }
@@ -91,7 +99,7 @@ impl Memory {
         ensure(size < VDSO && flags & MAP_HUGETLB == 0, ENOMEM)?;
         let (size, hint) = (size.next_multiple_of(PAGE), wanted / PAGE * PAGE);
         let at = if flags & (MAP_FIXED | MAP_FIXED_NOREPLACE) != 0 {
-            ensure(pages_of(wanted, size, ENOMEM)?.end <= VDSO, ENOMEM)?;
+            ensure(pages_of(wanted, size, ENOMEM)?.end <= VDSO && spares_stubs(wanted, size), ENOMEM)?;
             ensure(wanted >= MMAP_MIN_ADDR, EPERM)?;
             ensure(flags & MAP_FIXED_NOREPLACE == 0 || self.is_free(wanted, size), EEXIST)?;
             wanted
