@@ -107,6 +107,8 @@ pub fn table(
         .filter_map(in_tmp)
         .filter(|it| it.file_name().is_some_and(|it| it != "tmp") && it.exists());
     table.extend(needed.collect::<BTreeSet<_>>().into_iter().map(|it| Mount(it.clone(), Source::Real(it))));
+    table
+        .extend(stage.files.shown.iter().map(|(seen, real)| Mount(seen.clone(), Source::Real(real.clone()))));
 
     if let Some(server) = &launch.server {
         let mut directories: Vec<Mount> = server.private.iter().map(|seen| private(seen, 0o755)).collect();

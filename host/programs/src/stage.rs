@@ -134,12 +134,27 @@ impl Stage {
             .extend(without_symlinks.filter(|it| it.starts_with(&self.folder) && *it != self.folder));
     }
 
+    /// Whether programs do not see a real path in the folder.
+    pub fn hides(&self, real: &Path) -> bool {
+        self.files.is_hidden(real, real.file_name().unwrap_or_default().as_encoded_bytes(), true)
+    }
+
+    /// Shows a real file at another path to the machines without an image. It is none of the files that they have read.
+    pub fn show(&mut self, seen: PathBuf, real: PathBuf) {
+        self.files.shown.insert(seen, real);
+    }
+
+    /// The real directories in which programs may have looked for a file.
+    pub fn directories_searched(&self) -> BTreeSet<PathBuf> {
+        self.files.lower_directories().filter(|it| !it.starts_with(&self.root)).cloned().collect()
+    }
+
     /// The files that programs have read or executed, and that were there before the run. Those of the folder count from it.
     pub fn files_read(&self) -> BTreeSet<PathBuf> {
         self.files
             .read
             .iter()
-            .filter(|path| !path.starts_with(&self.root))
+            .filter(|path| !path.starts_with(&self.root) && self.files.shown.values().all(|it| it != *path))
             .map(|path| path.strip_prefix(&self.folder).unwrap_or(path).to_owned())
             .collect()
     }

@@ -116,14 +116,16 @@ impl World {
             Control::LookWhetherSettled => {
                 let now = self.now;
                 self.show_batch();
-                let recovery = self
-                    .observing
-                    .ask(move |it| it.judge.as_ref().map_or(Recovery::Settled, |judge| judge.recovery(now)));
+                let recovery = self.recent_recovery().unwrap_or_else(|| {
+                    self.observing.ask(move |it| {
+                        it.judge.as_ref().map_or(Recovery::Settled, |judge| judge.recovery(now))
+                    })
+                });
                 let controls = self.director.looked(now, recovery, &self.names);
                 for control in controls {
                     self.apply(control);
                 }
-                self.look_at_programs();
+                self.look_at_programs(recovery);
             }
             Control::LookAtStack => self.look_at_stack(),
             Control::End => self.ended = true,

@@ -88,6 +88,7 @@ pub use self::{
     credentials::NodeSecurity,
     kafka::prepare_kafka,
     observers::{Observers, Observing},
+    programs::prepare_programs,
     slot::Life,
     tally::Tally,
 };

@@ -7,6 +7,9 @@ use crate::{scenario::Scenario, trace::world_event::Stop};
 
 pub(super) enum Programs {}
 
+/// There is nothing to prepare.
+pub fn prepare_programs(_: &Scenario, _: &mut dyn FnMut(&str)) {}
+
 impl World {
     /// Ends the run before it begins, with the reason.
     pub fn add_programs(&mut self, _: &Scenario, _: u64, _: Option<&Path>) {
@@ -45,7 +48,11 @@ impl World {
 
     pub(super) fn look_at_stack(&mut self) {}
 
-    pub(super) fn look_at_programs(&mut self) {}
+    pub(super) fn recent_recovery(&self) -> Option<crate::judge::Recovery> {
+        None
+    }
+
+    pub(super) fn look_at_programs(&mut self, _: crate::judge::Recovery) {}
 
     pub(super) fn finish_programs(&mut self) {}
 }

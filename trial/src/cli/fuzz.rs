@@ -193,6 +193,9 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         causes: KnownCauses::default(),
         began: std::time::SystemTime::now(),
     };
+    for scenario in &plan.campaign.scenarios {
+        trial_sim::world::prepare_programs(scenario, &mut |step| output.note(&format!("{step}\n")));
+    }
     let past = crate::campaign::regressions::run(&executor, old, &plan.all_kept());
     if common.format == Format::Human && !common.quiet {
         output.say(&head(&plan, &past.fixed));

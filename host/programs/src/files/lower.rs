@@ -60,12 +60,18 @@ impl FileSystem {
         })
     }
 
+    /// The real directories that have got an inode.
+    pub fn lower_directories(&self) -> impl Iterator<Item = &PathBuf> {
+        let directories = self.inodes.values().filter(|it| it.status.kind() == S_IFDIR);
+        directories.filter_map(|it| Some(&it.lower.as_ref()?.real))
+    }
+
     fn leads_to_hidden(&self, real: &Path) -> bool {
         self.hidden.iter().any(|it| as_bytes(it).starts_with(as_bytes(real)) && it.starts_with(real))
     }
 
     /// A directory with nothing but hidden paths is hidden, too: the first run makes `target` for `target/trial`.
-    fn is_hidden(&self, real: &Path, name: &[u8], is_users: bool) -> bool {
+    pub fn is_hidden(&self, real: &Path, name: &[u8], is_users: bool) -> bool {
         let has_only_hidden = |mut entries: fs::ReadDir| {
             entries.all(|it| it.is_ok_and(|it| self.is_hidden(&it.path(), b"", false)))
         };

@@ -103,6 +103,8 @@ pub struct FileSystem {
     pub write_back: u64,
     /// Real paths that do not show.
     pub hidden: Vec<PathBuf>,
+    /// Real files that Trial has made, by the paths at which machines see them.
+    pub shown: BTreeMap<PathBuf, PathBuf>,
     pub relocation: Relocation,
     /// The real files from before the run that were opened.
     pub read: BTreeSet<PathBuf>,

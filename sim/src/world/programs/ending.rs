@@ -10,7 +10,7 @@ use trial_model::time::Instant;
 
 use super::{Programs, activity::Activity, arrivals::Arrivals, guest::Guest};
 use crate::{
-    judge::{Judge, untested::untested, wire::WireFact},
+    judge::{Judge, Recovery, untested::untested, wire::WireFact},
     scenario::Scenario,
     trace::names::VERIFY,
     world::{Life, World, director::Control},
@@ -45,6 +45,10 @@ pub struct Ending {
     /// When `verify` runs at the latest.
     deadline: Instant,
     asks_at: Instant,
+    /// The programs are not idle before this.
+    idle_from: Instant,
+    /// The last look at the cluster.
+    recovery: Option<(Instant, Recovery)>,
     /// Whether `verify` has failed between heartbeats.
     has_failed_early: bool,
 }
@@ -68,15 +72,27 @@ impl Ending {
             chaos_ends,
             deadline: chaos_ends + scenario.phases.settle.0 + OVERTIME + quiet.saturating_sub(QUIET),
             asks_at: Instant::ZERO,
+            idle_from: Instant::ZERO,
+            recovery: None,
             has_failed_early: false,
         }
     }
 }
 
 impl World {
+    /// The last answer of the checks, if it will do. They are asked once a second while the run waits for programs anyway.
+    pub(in crate::world) fn recent_recovery(&self) -> Option<Recovery> {
+        let ending = &self.programs.as_ref()?.ending;
+        let (then, recovery) = ending.recovery?;
+        let second = |at: Instant| at.since(ending.chaos_ends).as_secs();
+        (self.now < ending.idle_from.min(ending.deadline) && second(then) == second(self.now))
+            .then_some(recovery)
+    }
+
     /// Goes on with the end of the run. Called whenever the checks were asked whether the cluster has settled.
-    pub(in crate::world) fn look_at_programs(&mut self) {
+    pub(in crate::world) fn look_at_programs(&mut self, recovery: Recovery) {
         let Some(mut programs) = self.programs.take() else { return };
+        programs.ending.recovery = Some((self.now, recovery));
         let verify = programs.place_of(VERIFY);
         let mut starts_verify = false;
         let step = programs.ending.step;
@@ -165,6 +181,7 @@ impl World {
         let waiting = guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
         let busy = waiting.fold(active.max(services.busy_until()), Instant::max).min(now);
         let (is_quiet, is_late) = (now.since(busy) >= ending.quiet, now >= ending.deadline);
+        ending.idle_from = ending.asks_at.max(busy + ending.quiet);
         let is_running = guests.iter().any(|it| it.machine.is_running());
         // A producer's last record may be sent just after the chaos phase.
         let input_ends = ending.chaos_ends + Duration::from_secs(1);

@@ -54,7 +54,9 @@ pub struct Guest {
     lives: u64,
     pub connections: Connections,
     pub placeholders: Vec<(String, String)>,
-    restart: RestartPolicy,
+    pub restart: RestartPolicy,
+    /// Whether the real machine or the loader has failed.
+    pub has_host_failed: bool,
     /// How far it is, while the stack starts.
     pub readiness: Option<Box<Readiness>>,
     /// Whether its first start waits for other programs.
@@ -142,6 +144,7 @@ impl Guest {
             connections,
             placeholders: [secrets, placeholders.into()].concat(),
             restart: program.restart_policy(),
+            has_host_failed: false,
             readiness: is_in_stack.then(|| Box::new(Readiness::of(program))),
             is_held: is_in_stack && !(program.after.is_empty() && program.from.0.is_zero()),
             starts_at: None,
@@ -286,6 +289,7 @@ impl Guest {
                     if trouble == Trouble::NeverRests {
                         self.note_hang(HangSymptom::EndlessLoop, around);
                     }
+                    self.has_host_failed = matches!(trouble, Trouble::Failed(_));
                     result = Err(self.advice(trouble));
                 }
                 of_socket => {

@@ -5,6 +5,7 @@
 //! - `exec`, `probe`, `readiness`: a command beside it, its readiness probe, and how far its start is.
 //! - `stack`, `diagnosis`: the order in which programs start, and why one never gets ready.
 //! - `root`: its image and its volumes.
+//! - `classes`: the class archive of its JVM.
 //! - `disk`: the faults of its disk.
 //! - `stalls`: the stalls of its threads.
 //! - `connections`, `connection`: its sockets on the simulated network.
@@ -30,6 +31,7 @@ mod readiness;
 mod stack;
 mod diagnosis;
 mod root;
+mod classes;
 mod disk;
 mod stalls;
 mod connections;
@@ -61,6 +63,7 @@ use trial_model::{
 use trial_programs::{Machine, Stage, StageMachines};
 use trial_wire::ClusterBook;
 
+pub use self::classes::prepare_programs;
 use self::{addresses::Addresses, ending::Ending, guest::Guest, services::Services};
 pub(super) use self::{
     addresses::{address_of, server_at},
@@ -190,12 +193,18 @@ impl World {
             if nth >= program.count {
                 (program.from, program.until) = Default::default();
             }
+            if crate::family::branch_time(seed).is_some() {
+                classes::share_classes(&mut program, scenario, &mut stage)?;
+            }
             if scenario.has_https() {
                 services::https::trust_stubs(&mut program);
             }
-            Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses)
+            Ok(Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses))
         });
-        let guests: Vec<Guest> = guests.collect();
+        let guests = match guests.collect::<Result<Vec<Guest>, String>>() {
+            Ok(guests) => guests,
+            Err(why) => return self.give_up_programs(None, why),
+        };
         self.network.programs = guests.iter().map(|guest| guest.node).chain(services.nodes()).collect();
         self.programs = Some(Box::new(Programs {
             guests,
