@@ -25,6 +25,8 @@ const IDLE: u64 = 500_000;
 const STACK_ALIGNMENT: u64 = 2048;
 /// An interpreter makes all its calls from one place. So many of them since a wait are different sites.
 const TRANSFERS: u64 = 6;
+/// A task goes on after this many sleeps and waits for a response.
+const WAITS_IN_TASK: u64 = 3;
 /// A process has a pool of workers once so many transfers came from another thread than the last one at their site.
 const ALTERNATIONS: u64 = 16;
 
@@ -51,6 +53,8 @@ pub struct ThreadStall {
     handovers: u64,
     work: Option<ThreadWork>,
     transfers: u64,
+    /// Its waits since it got its task.
+    waits: u64,
 }
 
 impl Process {
@@ -78,7 +82,12 @@ impl Process {
             self.end_steps();
         }
         let stall = &mut self.thread().stall;
-        if was_idle && !is_output {
+        let keeps_task =
+            stall.work == Some(ThreadWork::Task) && number != futex && stall.waits < WAITS_IN_TASK;
+        if was_idle && keeps_task {
+            stall.waits += 1;
+        } else if was_idle && !is_output {
+            stall.waits = 0;
             let woken = if number == futex { ThreadWork::Task } else { ThreadWork::Input };
             (stall.work, stall.transfers) = (Some(if is_late { ThreadWork::Timer } else { woken }), 0);
         }
@@ -90,8 +99,9 @@ impl Process {
         } else if (has_waited || transfers || wakes) && stall.steps_left.is_none() {
             let work =
                 if is_output { ThreadWork::Output } else { stall.work.clone().unwrap_or(ThreadWork::Task) };
+            let begins_task = stall.work == Some(ThreadWork::Task) && stall.waits == 0;
             let site = self.site(number, &work);
-            if transfers && matches!(work, ThreadWork::Task | ThreadWork::Output) {
+            if is_output || transfers && begins_task {
                 self.look_for_workers(site);
             }
             self.offer_stall(site, work);
