@@ -23,7 +23,7 @@ def write(folder: Path, **more: Any) -> None:
         "topology": {"controllers": 1, "brokers": 1, "topics": [{"name": "orders"}]},
         "workload": [
             {"producer": {"name": "feed", "topic": "orders", "rate": "5/s"}},
-            {"program": {"name": "app", "run": ["sh", "-c", KEEPER], "restart": "never"}},
+            {"program": {"name": "app", "run": ["sh", "-c", KEEPER], "restart": "no"}},
         ],
         "verify": {"run": ["true"], "quiet": "1s"},
         "phases": {"chaos": "6s", "settle": "5s"},

@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use trial_model::{config::Release, museum::Museum, time::Instant};
+use trial_model::{config::Release, museum::Museum};
 use trial_programs::{Branch, Forked};
 
 use super::{branches::Course, build, populated, put_reported_first, report, resolved, variant_seed};

@@ -111,7 +111,7 @@ impl RunExecutor<'_> {
         }
     }
 
-    /// Like `try_one`, as a branch if the seed is of a family. A branch that fails or is the first run is replayed without a
+    /// Like `try_one`, as a branch if the seed is of a family. A failing branch, or the first of programs, is replayed without a
     /// fork, and the replay counts. If the two differ, `forks` becomes false.
     fn try_confirmed(
         &self,
@@ -138,7 +138,7 @@ impl RunExecutor<'_> {
         let needs_replay = match tried.0.failure {
             Some(Failure::TooLong) => false,
             Some(_) => true,
-            None => proposal.nth == 0 || RunStart::is_checked(),
+            None => proposal.nth == 0 && proposal.scenario.starts_commands() || RunStart::is_checked(),
         };
         // After an interruption or a timeout the branch stands. Its bucket is confirmed at the end.
         if start == RunStart::Branch
