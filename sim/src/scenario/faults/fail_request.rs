@@ -64,7 +64,7 @@ impl FailRequest {
         let (requests, effect) = match self.count {
             None => (format!("each {}", self.api), "it takes"),
             Some(1) => (format!("the next {}", self.api), "it takes"),
-            Some(count) => (format!("the next {count} {} requests", self.api), "they take"),
+            Some(count) => (format!("up to {count} {} requests", self.api), "they take"),
         };
         let part = match (&self.topic, self.partition) {
             (Some(topic), Some(partition)) => format!(" in {}-{partition}", printable(topic)),

@@ -214,6 +214,10 @@ impl<'a> FaultBuilder<'a> {
                 let kinds =
                     each_api(it.api.map(|a| a.0), |api| MessageFault::Delay { api, half, chance, by });
                 self.link(&it.from, &it.to, false, kinds);
+                // The reader compares it with the timeouts of the program.
+                if self.nodes.iter().any(|node| self.context.view.programs.contains(*node)) {
+                    self.what += &format!(" by {}", Span(by));
+                }
             }
             Action::FailRequest(it) => {
                 let (verb, rest) = it.words();

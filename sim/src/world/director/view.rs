@@ -19,6 +19,8 @@ pub struct ClusterView {
     /// The spare instances of programs, except those that a fault has added.
     pub(super) absent: NodeSet,
     all: Vec<NodeId>,
+    /// The nodes on which a program has started.
+    pub(super) programs: NodeSet,
     /// The group that each program named last.
     pub(super) groups: BTreeMap<NodeId, GroupId>,
     /// The transactional id that each program named last.
@@ -54,6 +56,9 @@ impl ClusterView {
             }
             Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Leading, epoch, .. } => {
                 self.zookeeper_leader = self.zookeeper_leader.max(Some((*epoch, node)));
+            }
+            Event::ProgramStarted {} => {
+                self.programs.insert(node);
             }
             Event::ProgramRequest { request } => {
                 self.groups.extend(request.fields.group.clone().map(|it| (node, it)));

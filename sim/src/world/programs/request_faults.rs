@@ -216,9 +216,9 @@ pub fn report(guests: &[Guest], director: &mut Director) {
         record.hit = !hits.is_empty();
         record.what += &match hits[..] {
             [] => ": no effect, there was no such request".into(),
-            [only] => format!(": 1 hit, at {}", moment(only.0)),
+            [only] => format!(" (1 hit, at {})", moment(only.0)),
             [first, .., last] => {
-                format!(": {} hits, from {} to {}", hits.len(), moment(first.0), moment(last.0))
+                format!(" ({} hits, from {} to {})", hits.len(), moment(first.0), moment(last.0))
             }
         };
         if own.iter().all(|it| it.is_used_up()) {

@@ -146,9 +146,18 @@ fn mistake(
         let wrong = rest.split('`').nth(1).unwrap_or_default();
         return unknown(rest, "unknown name", variant(location, wrong, source), shown);
     }
-    for what in
-        ["operation", "protocol", "mechanism", "event", "check", "request", "bug", "selector", "preset"]
-    {
+    for what in [
+        "operation",
+        "protocol",
+        "mechanism",
+        "event",
+        "check",
+        "request",
+        "bug",
+        "selector",
+        "preset",
+        "error",
+    ] {
         if let Some(rest) = message.strip_prefix("unknown ").and_then(|rest| rest.strip_prefix(what)) {
             return unknown(rest.trim_start(), &format!("unknown {what}"), location.bytes(), shown);
         }

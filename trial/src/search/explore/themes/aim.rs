@@ -15,7 +15,7 @@ use crate::{
 /// A time in which one instance sends requests of some APIs.
 pub struct Aim<'a> {
     pub node: Selector,
-    pub requests: Vec<&'a RequestUsage>,
+    pub requests: Vec<(&'a RequestUsage, Extent)>,
     when: When,
     begins: Duration,
     /// Within this time it sends the first of them.
@@ -35,10 +35,10 @@ pub enum Extent {
 
 impl Extent {
     /// Libraries often give up after 3, 5 or 10 retries, or at a timeout.
-    pub fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &Schedule<'_>) -> Extent {
+    fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &Schedule<'_>) -> Extent {
         match dice.below(10) {
-            0..4 => Extent::Count(1),
-            4..8 => Extent::Count(dice.one(&[2, 2, 3, 4, 6, 12])),
+            0..3 => Extent::Count(1),
+            3..8 => Extent::Count(dice.one(&[2, 2, 3, 4, 6, 12])),
             8 => Extent::Time(dice.duration(secs(2), secs(13))),
             _ => Extent::Time(schedule.beyond_timeout(program, dice, secs(300))),
         }
@@ -57,8 +57,8 @@ fn weight(api: ApiKey) -> u64 {
 }
 
 impl<'a> Aim<'a> {
-    /// Draws one of the APIs that are `wanted`, and makes the program use it. That takes time, so up to two more APIs of
-    /// the same occasion join.
+    /// Draws one of the APIs that are `wanted`, and makes the program use it. Up to two more APIs of the same occasion
+    /// join, unless a long failure of the first would keep the program from them.
     pub fn draw(
         program: &'a ProgramUsage,
         dice: &mut Dice,
@@ -70,14 +70,18 @@ impl<'a> Aim<'a> {
         let first = *dice.weighted(&all)?;
         let occasion = *if dice.one_in(3) { dice.pick(&first.occasions) } else { first.occasions.first() }?;
         let mut aim = Aim::at(first, occasion, program, dice, schedule)?;
-        if occasion != Occasion::Steady {
+        let extent = Extent::draw(program, dice, schedule);
+        aim.requests.push((first, extent));
+        if matches!(extent, Extent::Count(..=4)) {
             let mut others: Vec<_> = all
                 .iter()
                 .map(|it| it.1)
                 .filter(|it| it.api != first.api && it.occasions.contains(&occasion))
                 .collect();
             for _ in 0..dice.below(3).min(others.len() as u64) {
-                aim.requests.push(others.remove(dice.below(others.len() as u64) as usize));
+                let other = others.remove(dice.below(others.len() as u64) as usize);
+                aim.requests.push((other, Extent::Count(dice.one(&[1, 1, 2]))));
+                aim.window += secs(2);
             }
         }
         Some(aim)
@@ -85,19 +89,28 @@ impl<'a> Aim<'a> {
 
     /// Makes an instance send a request on one of its occasions.
     pub fn at(
-        request: &'a RequestUsage,
+        request: &RequestUsage,
         occasion: Occasion,
         program: &ProgramUsage,
         dice: &mut Dice,
         schedule: &mut Schedule<'_>,
     ) -> Option<Aim<'a>> {
         let node = schedule.instance(program, dice);
-        let [begins, ends] = schedule.provoke(occasion, program, &node, dice)?;
+        // A restart finds committed offsets. Only the first assignment, seconds into the run, looks offsets up.
+        let commits =
+            program.request(ApiKey::OffsetCommit).or(program.request(ApiKey::TxnOffsetCommit)).is_some();
+        let is_first_start = occasion == Occasion::Start && request.api == ApiKey::ListOffsets && commits;
+        let first = schedule.nemesis.between[0].0.min(schedule.now());
+        let [begins, ends] = if is_first_start {
+            [first, first + secs(5)]
+        } else {
+            schedule.provoke(occasion, program, &node, dice)?
+        };
         let every = request.every.filter(|_| occasion == Occasion::Steady).unwrap_or_default();
         let every = millis(every.as_millis() as u64).clamp(millis(500), secs(15));
         let when = match occasion {
             // The old process must not use the fault up.
-            Occasion::Start => When {
+            Occasion::Start if !is_first_start => When {
                 event: Some(EventPattern {
                     node: Some(node.clone()),
                     ..EventPattern::of(EventKind::ProgramStarted)
@@ -106,7 +119,7 @@ impl<'a> Aim<'a> {
             },
             _ => When::at(Span(begins)),
         };
-        Some(Aim { node, requests: vec![request], when, begins, window: (ends - begins).max(every), every })
+        Some(Aim { node, requests: Vec::new(), when, begins, window: (ends - begins).max(every), every })
     }
 
     /// How long a fault of this extent lasts.
@@ -118,16 +131,10 @@ impl<'a> Aim<'a> {
             }
     }
 
-    /// Adds a fault, and returns its id. The episode lasts for `aftermath` beyond it.
-    pub fn add(
-        &self,
-        act: Action,
-        extent: Extent,
-        aftermath: Duration,
-        schedule: &mut Schedule<'_>,
-    ) -> String {
+    /// Adds a fault. The episode lasts for `aftermath` beyond the first request that it hits.
+    pub fn add(&self, act: Action, extent: Extent, aftermath: Duration, schedule: &mut Schedule<'_>) {
         schedule.wait_until(self.begins + self.window + aftermath);
-        schedule.add(self.when.clone(), act, self.length(extent))
+        schedule.add(self.when.clone(), act, self.length(extent));
     }
 }
 

@@ -62,7 +62,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let Some(aim) = Aim::draw(program, dice, schedule, |it| it.errors.iter().any(|it| may_inject(it))) else {
         return;
     };
-    for request in &aim.requests {
+    for &(request, extent) in &aim.requests {
         let api = request.api;
         let errors: Vec<&PossibleError> =
             request.errors.iter().copied().filter(|it| may_inject(it)).collect();
@@ -70,11 +70,14 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
         let can_fail_after = api != ApiKey::Produce
             || (factor > 1 && request.errors.iter().any(|it| it.cause == ErrorCause::AfterEffect));
         // A second error meets the retries of the first, or the other partitions.
-        for nth in 0..dice.one(&[1, 1, 1, 2]) {
+        let second = match extent {
+            Extent::Count(count) if dice.one_in(4) => Some(Extent::Count(count + 2)),
+            _ => None,
+        };
+        for mut extent in [extent].into_iter().chain(second) {
             let row = dice.one(&errors);
             let after = row.cause == ErrorCause::AfterEffect
                 || (row.cause == ErrorCause::EitherWay && can_fail_after && dice.one_in(2));
-            let mut extent = if nth == 0 { Extent::draw(program, dice, schedule) } else { Extent::Count(3) };
             // The broker gives up only after the timeout of the request.
             if row.error == ErrorCode::RequestTimedOut {
                 extent = Extent::Count(1);
