@@ -16,14 +16,14 @@ exec kcat -CquE -b kafka:9092 -t orders -o beginning
 NEMESIS = {"between": ["2s", "5s"], "every": "700ms", "lasts": "300ms", "weights": {"client_restart": 2, "reset": 1}}
 
 
-def write(folder: Path, **more: Any) -> None:
+def write(folder: Path, script: str = KEEPER, is_stack: bool = True, **more: Any) -> None:
     scenario = {
         "version": 1,
         "name": "it",
         "topology": {"controllers": 1, "brokers": 1, "topics": [{"name": "orders"}]},
         "workload": [
             {"producer": {"name": "feed", "topic": "orders", "rate": "5/s"}},
-            {"program": {"name": "app", "run": ["sh", "-c", KEEPER], "restart": "no"}},
+            {"program": {"name": "app", "run": ["sh", "-c", script], **({"restart": "no"} if is_stack else {})}},
         ],
         "verify": {"run": ["true"], "quiet": "1s"},
         "phases": {"chaos": "6s", "settle": "5s"},
@@ -75,18 +75,14 @@ def test_a_power_loss_in_a_branch_loses_what_the_trunk_wrote(tmp_path: Path) -> 
 
 
 def test_the_summary_says_why_no_run_branched(tmp_path: Path) -> None:
-    write(tmp_path, nemesis={**NEMESIS, "between": ["0s", "1s"], "weights": {"reset": 1}})
+    write(tmp_path, is_stack=False, nemesis={**NEMESIS, "between": ["0s", "1s"], "weights": {"reset": 1}})
     assert "2 did not: a fault may begin during the start" in run(tmp_path, "fuzz --base=1 --seeds=2").stdout
 
 
 def test_variants_keep_the_counts_of_their_triggers(tmp_path: Path) -> None:
     script = "[ ! -e started ] || exit 1; touch started; exec kcat -CquE -b kafka:9092 -t orders"
-    workload = [
-        {"producer": {"name": "feed", "topic": "orders", "rate": "5/s"}},
-        {"program": {"name": "app", "run": ["sh", "-c", script]}},
-    ]
     faults = [fault("a", {"at": "2s"}, "pause"), fault("b", {"event": {"kind": "produce.ack", "nth": 18}}, "crash")]
-    write(tmp_path, workload=workload, faults=faults, seed="0x1")
+    write(tmp_path, script, is_stack=False, faults=faults, seed="0x1")
     shrunk = run(tmp_path, "shrink --time=0s --runs=10 --jobs=1 -o small.json")
     assert [it["id"] for it in json.loads((tmp_path / "small.json").read_text())["faults"]] == ["b"]
     explained = run(tmp_path, "explain --time=0s --runs=7 --forks=1")

@@ -1,0 +1,45 @@
+"""Do limits and ctrl-c end a branch that computes for ever, with all its processes and files?"""
+
+import os
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+from test_branches import NEMESIS, fault, run, starts, write
+from test_linux import INTERRUPTED, descendants
+
+READS = "exec kcat -CquE -b kafka:9092 -t orders"
+
+
+def test_a_branch_times_out(tmp_path: Path) -> None:
+    script = f"while [ -e started ]; do while :; do :; done; done; touch started; {READS}"
+    write(tmp_path, script, nemesis=NEMESIS, faults=[fault("a", {"at": "3s"}, "crash")])
+    assert "run_timeout" in run(tmp_path, "fuzz --base=1 --seeds=1 --run-timeout=15s").stdout
+    assert starts(tmp_path)["branches"] == 1
+
+
+@pytest.mark.parametrize("words", ["fuzz --base=1 --jobs=1", "explain --time=0s --forks=0"])
+def test_ctrl_c_ends_a_branch(tmp_path: Path, words: str) -> None:
+    """A restart hangs in the campaign. For `explain` it fails, and the variant without it hangs."""
+    spins = "while :; do :; done"
+    again, later = (spins, READS) if "fuzz" in words else ("exit 1", f"sleep 8; {spins}")
+    script = f"if [ -e started ]; then {again}; fi; touch started; {later}"
+    more = {"nemesis": NEMESIS} if "fuzz" in words else {"seed": "0x1"}
+    write(tmp_path, script, True, faults=[fault("a", {"at": "3s"}, "crash")], **more)
+    (tmp_path / "tmp").mkdir()
+    command = [os.environ["TRIAL"], *words.split(), "it.scenario.json"]
+    environment = {**os.environ, "TMPDIR": str(tmp_path / "tmp")}
+    with subprocess.Popen(command, cwd=tmp_path, env=environment, start_new_session=True) as trial:
+        try:
+            while max((living := descendants(trial.pid)).values(), default=0) < 3:
+                assert trial.poll() is None
+                time.sleep(0.5)
+            os.kill(-trial.pid, signal.SIGINT)
+            assert trial.wait(15) == INTERRUPTED
+        finally:
+            trial.kill()
+    time.sleep(1)
+    assert not [pid for pid in living if Path(f"/proc/{pid}/exe").exists()]
+    assert not list((tmp_path / "tmp").iterdir())
