@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// How often in a second of CPU time the real timer looks at the program.
-const TICKS_PER_SECOND: u64 = 100;
+pub const TICKS_PER_SECOND: u64 = 100;
 
 struct Only(UnsafeCell<RefCell<Option<Process>>>);
 
@@ -173,13 +173,13 @@ extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
         if process.stalls.is_stepping {
             return;
         }
-        process.line.ticks_in_turn += 1;
+        process.line.busy_ticks += 1;
         if process.spins.tick(frame).is_multiple_of(TICKS_PER_SECOND / 10) {
             simulator::end_if_alone();
             process.end_if_too_large();
             process.offer_halt(frame);
         }
-        if process.line.ticks_in_turn > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
+        if process.line.busy_ticks > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
             process.switch(frame, false, |it| {
                 if !it.yields_to_stalled() {
                     it.give_up(Trouble::NeverRests { addresses: it.spins.samples.into() })

@@ -21,8 +21,9 @@ pub struct Line {
     received: Vec<u8>,
     /// Whether another process of the machine may have news from this turn.
     pub touched: bool,
-    /// The ticks of CPU time since the turn began.
-    pub ticks_in_turn: u64,
+    /// The ticks of CPU time since the process last waited or sent a message, less the simulated time.
+    pub busy_ticks: u64,
+    has_sent_in_turn: bool,
     /// Whether the simulator looks at each call of this turn that sends a message.
     is_watched: bool,
     has_sent: bool,
@@ -45,7 +46,7 @@ impl Line {
     /// Sends a message that has no reply.
     pub fn tell(&mut self, message: impl Into<Message>) {
         message.into().write_frame(&mut self.unsent);
-        (self.is_due, self.has_sent) = (true, true);
+        (self.is_due, self.has_sent, self.has_sent_in_turn) = (true, true, true);
         if self.unsent.len() > 1 << 16 {
             self.flush(None);
         }
@@ -73,7 +74,7 @@ impl Line {
         if self.is_mute {
             return Err(ENOSYS);
         }
-        self.has_sent = true;
+        (self.has_sent, self.has_sent_in_turn) = (true, true);
         message.into().write_frame(&mut self.unsent);
         self.flush(descriptor);
         let reply: Reply = self.receive();
@@ -142,11 +143,23 @@ impl Process {
     pub fn rest(&mut self, until: u64) {
         self.end_if_too_large();
         self.tell_of_wait_for_input();
+        self.carry_over_ticks(until);
         let touched = core::mem::take(&mut self.line.touched);
         self.line.tell(Message::Rest { now: self.clock.now, until, touched });
         self.line.flush(None);
         let turn = self.receive_turn();
         self.begin_turn(turn);
+    }
+
+    /// An endless loop also ends its turns, if it reads a clock or collects garbage. But a loop that only waits for the
+    /// clock is faster than real time, and so gathers no ticks.
+    fn carry_over_ticks(&mut self, until: u64) {
+        const TICK: u64 = super::clocks::SECOND / super::entry::TICKS_PER_SECOND;
+        let (line, clock) = (&mut self.line, &self.clock);
+        line.busy_ticks = match until > clock.now || line.has_sent_in_turn || line.touched {
+            true => 0,
+            false => line.busy_ticks.saturating_sub(clock.now / TICK - clock.turn_began / TICK),
+        };
     }
 
     /// In a watched turn, lets the simulator look at the current call.
@@ -175,7 +188,7 @@ impl Process {
     }
 
     fn begin_turn(&mut self, turn: Turn) {
-        self.line.ticks_in_turn = 0;
+        self.line.has_sent_in_turn = false;
         (self.line.is_due, self.line.is_watched) = (false, turn.is_watched);
         self.stalls.are_offered = turn.offers_stalls;
         if turn.serves_debugger {
