@@ -130,6 +130,9 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     if loaded.scenario.explores() {
         interrupt::listen();
         loaded.scenario = crate::search::explore::planner::written_out(&loaded.scenario, seed.0);
+    } else if std::env::var_os("TRIAL_WRITE_FAULTS").is_some() {
+        // `tests/programs/compare.py` gives them to another build.
+        loaded.scenario = trial_sim::world::director::nemesis::written_out(&loaded.scenario, seed.0);
     }
     let (story, reader) = Story::new();
     let reader: Option<Box<dyn Reader>> = it.story.then(|| Box::new(reader) as Box<dyn Reader>);
