@@ -70,7 +70,7 @@ def find(folder: Path, command: str, race: str, seed: str) -> tuple[bool, str]:
     if f"race: {race}" not in campaign.stdout:
         return False, f"not found in {took:.0f} CPU s\n{campaign.stdout}"
     repro = next((folder / "target" / race).rglob("repro.json"))
-    trial(folder, "shrink", repro, "--runs=24", "--time=30m", "-o", f"{race}.repro.json")
+    trial(folder, "shrink", repro, "--runs=16", "--time=30m", "-o", f"{race}.repro.json")
     trial(folder, "run", f"{race}.repro.json", "--out=target/shrunk")
     stalls = json.loads((folder / "target/shrunk/latest/result.json").read_text())["programs"].get("stalls", [])
     text = f"found in {took:.0f} CPU s, stalls after shrinking: {len(stalls)}"
@@ -98,7 +98,9 @@ def main() -> int:
         for race in options.races:
             show(f"{language} {race}", *find(folder, command, race, options.seed))
         if options.fixed:
-            ended = fuzz(folder, "fixed", f"{command} fixed", RACES, f"--seeds={options.fixed}", f"--seed={options.seed}")
+            ended = fuzz(
+                folder, "fixed", f"{command} fixed", RACES, f"--seeds={options.fixed}", f"--seed={options.seed}"
+            )
             passes = ended.returncode == 0
             show(f"{language} fixed", passes, f"{options.fixed} runs pass" if passes else ended.stdout)
     return int(not all(results))
