@@ -325,8 +325,13 @@ impl<'a> FaultBuilder<'a> {
     }
 
     fn preempt(&mut self, it: &Preempt) {
-        self.choose(&it.node, if it.only.is_some() { "stall one thread of" } else { "stall threads of" });
-        self.what += &format!(" ({} {})", if it.only.is_some() { "once," } else { "each up to" }, it.by);
+        self.choose(&it.node, "stall threads of");
+        let names: Vec<String> = self.nodes.iter().map(|node| self.context.names.node_name(*node)).collect();
+        match it.only {
+            _ if names.is_empty() => {}
+            Some(_) => self.what = format!("stall one thread of {} (once, {})", names.join(", "), it.by),
+            None => self.what = format!("stall threads of {} (each up to {})", names.join(", "), it.by),
+        }
         for node in self.nodes.clone() {
             let (id, seed) = (self.id.take(), self.context.rng.next_u64());
             self.begin.push(Control::Preempt(node, id, Some(Box::new((it.clone(), seed)))));

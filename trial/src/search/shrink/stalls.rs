@@ -26,13 +26,17 @@ fn is_random(fault: &Fault) -> bool {
 pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, run: Option<&Run>) {
     let Some(random) = now.faults.iter().find(|it| is_random(it)).cloned() else { return };
     lab.doing("stalls");
-    let others: Vec<Fault> = now.faults.iter().filter(|it| !is_random(it)).cloned().collect();
-    if lab.adopt(now, with(now, others.clone())) {
+    let others =
+        |it: &Scenario| -> Vec<Fault> { it.faults.iter().filter(|it| !is_random(it)).cloned().collect() };
+    if lab.adopt(now, with(now, others(now))) {
         return;
     }
     let watched = if run.is_none() { lab.watch(now, Vec::new()) } else { None };
     let Some(run) = run.or(watched.as_ref()) else { return };
     let stalls: Vec<&Stall> = run.programs.stalls.iter().filter(|it| !it.is_only).collect();
+    if let Some(shorter) = stalls.last().and_then(|last| without_rest(now, run, last)) {
+        lab.adopt(now, shorter);
+    }
     let (mut too_few, mut enough) = (0, stalls.len());
     while enough - too_few > 1 {
         let middle = too_few.midpoint(enough);
@@ -44,8 +48,7 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, run: Option<&Run>) {
     let Some(stall) = stalls[..enough].last() else { return };
     for attempt in 0..ATTEMPTS {
         let only = vec![only(&random.id, run, stall, attempt)];
-        if lab.adopt(now, with(now, only.clone()))
-            || lab.adopt(now, with(now, [others.clone(), only].concat()))
+        if lab.adopt(now, with(now, only.clone())) || lab.adopt(now, with(now, [others(now), only].concat()))
         {
             return;
         }
@@ -56,6 +59,16 @@ fn with(scenario: &Scenario, faults: Vec<Fault>) -> Scenario {
     let mut candidate = Scenario { faults, ..scenario.clone() };
     mend::drop_dangling(&mut candidate);
     candidate
+}
+
+/// The scenario without all that follows `last`, if that makes its runs much cheaper.
+fn without_rest(scenario: &Scenario, run: &Run, last: &Stall) -> Option<Scenario> {
+    let chaos =
+        Duration::from_secs(Instant(last.at).since(run.programs.ready.unwrap_or_default()).as_secs() + 3);
+    let has_begun = |fault: &&Fault| run.faults.iter().any(|it| it.id == fault.id && it.at.0 <= last.at);
+    let mut shorter = with(scenario, scenario.faults.iter().filter(has_begun).cloned().collect());
+    shorter.phases.chaos = Span(chaos);
+    (chaos * 4 < scenario.phases.chaos.0 * 3).then_some(shorter)
 }
 
 /// The scenario without the random stalls after `last`.
