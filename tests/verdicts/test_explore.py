@@ -43,14 +43,14 @@ def met(out: Path) -> dict[str, Any]:
 
 def runs(text: str) -> dict[int, tuple[str, str]]:
     lines = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
-    return {it["index"]: (it["seed"], it["digest"]) for it in lines if "index" in it}
+    return {it["index"]: (it["seed"], it["trace"]) for it in lines if "index" in it}
 
 
 def test_a_campaign_says_what_was_met_and_shards_add_up(tmp_path: Path) -> None:
     write(tmp_path, READER, explore=["elections", "files", "all_brokers_down"])
     for shard in (1, 2):
         trial(tmp_path, f"{FUZZ} --seeds 2 --shard {shard}/2 --out s{shard}")
-    text = trial(tmp_path, "merge s1 s2 --out all")
+    text = trial(tmp_path, "merge s1 s2 -o all")
     has, never = " ".join(text.split()).split("app has never met")
     assert "app has met, in 2 runs faults elections (2)" in has
     for part in ("session.timeout.ms (6s)", "files: no program writes files", 'all_brokers_down: it needs "keep"'):
@@ -77,9 +77,14 @@ def test_an_outage_outlasts_a_timeout_and_records_without_keys_reach_all_partiti
     write(tmp_path, READER, explore=["outages"])
     text = trial(tmp_path, "run app --only program.fetch --out out")
     assert all(f"orders-{it}" in text for it in range(3))
-    assert "UNKNOWN_MEMBER_ID" in trial(tmp_path, "trace show --only program.response --out out") or "SESSTMOUT" in (
-        tmp_path / "out/latest/logs/app.log"
-    ).read_text()
+    assert "UNKNOWN_MEMBER_ID" in trial(tmp_path, "trace show --only program.response --out out")
+
+
+def test_the_records_of_added_partitions_are_read(tmp_path: Path) -> None:
+    write(tmp_path, f"exec {READER}", explore=["added_partitions"])
+    text = trial(tmp_path, 'run app --set workload.0.producer.keys="any" --only program.fetch --out out')
+    assert "orders-3" in text
+    assert "PASS" in text
 
 
 @pytest.mark.parametrize(

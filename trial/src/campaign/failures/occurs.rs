@@ -73,6 +73,9 @@ fn on_present_scenario(repro: &Scenario) -> Result<Scenario, String> {
     let is_new = |it: &&Requirement| present.require.iter().all(|own| own.info().name != it.info().name);
     let more: Vec<Requirement> = repro.require.iter().filter(is_new).cloned().collect();
     present.require.extend(more);
+    if present.explores() {
+        crate::search::explore::planner::adopt_workload(&mut present, repro);
+    }
     present.phases.chaos = present.phases.chaos.max(repro.phases.chaos);
     let Scenario { name, seed, faults, origin, expect, .. } = repro.clone();
     let joined = Scenario { name, seed, faults, origin, expect, nemesis: None, ..present };

@@ -10,6 +10,19 @@ use crate::scenario::{
 /// Each record has a key of its own.
 pub const UNIQUE_KEYS: Keys = Keys::Cycle(KeyCount { count: 1_000_000 });
 
+/// A producer notices added partitions after this time.
+pub const METADATA_AGE: &str = "metadata.max.age.ms";
+
+/// Takes over what was drawn for the same producer.
+pub fn adopt(producer: &mut Producer, drawn: &Producer) {
+    if producer.keys == Some(Keys::Any) {
+        producer.keys = drawn.keys;
+        if let Some(age) = drawn.config.get(METADATA_AGE) {
+            producer.config.entry(METADATA_AGE.into()).or_insert_with(|| age.clone());
+        }
+    }
+}
+
 pub fn producers(scenario: &mut Scenario) -> impl Iterator<Item = &mut Producer> {
     scenario.workload.iter_mut().filter_map(|it| if let Actor::Producer(it) = it { Some(it) } else { None })
 }

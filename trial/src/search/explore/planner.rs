@@ -9,12 +9,16 @@ use super::{
     Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, feed, learn, millis, secs,
     themes::{THEMES, added_partitions},
 };
-use crate::scenario::{Scenario, values::Span};
+use crate::scenario::{Scenario, file::Actor, values::Span};
 
 /// An episode uses up at most this much of `between`. The rest of it stretches the chaos phase.
-const EPISODE: Duration = secs(3);
+const EPISODE: Duration = secs(2);
 /// No further episode begins once the chaos phase has grown by this much. Simulated time costs CPU time.
 const STRETCH: Duration = secs(45);
+/// Episodes that wait for a timeout would take nearly all of that time. So half of the runs draw again if one is longer than this.
+const SHORT: Duration = secs(15);
+/// They do so at most this often, because the user's themes may have only long episodes.
+const REDRAWS: u32 = 24;
 
 /// The scenario with the faults of a seed, and without `nemesis`.
 pub fn written_out(scenario: &Scenario, seed: u64) -> Scenario {
@@ -63,6 +67,19 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     written
 }
 
+/// Gives the user's scenario what was drawn for a run of it besides faults, where it still leaves that open.
+pub fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
+    feed::spread(scenario);
+    for drawn in &written.workload {
+        match (scenario.workload.iter_mut().find(|it| it.name() == drawn.name()), drawn) {
+            (Some(Actor::Producer(it)), Actor::Producer(drawn)) => feed::adopt(it, drawn),
+            (Some(Actor::Program(it)), Actor::Program(drawn)) => it.cpus = it.cpus.or(drawn.cpus),
+            (None, _) if drawn.name() == added_partitions::OPERATOR => scenario.workload.push(drawn.clone()),
+            _ => {}
+        }
+    }
+}
+
 fn add_episodes(
     schedule: &mut Schedule<'_>,
     all: Vec<(&Theme, Vec<&ProgramUsage>)>,
@@ -83,6 +100,7 @@ fn add_episodes(
     let widest_gap = ((ends - begins) / 8).min(secs(2)).as_millis() as u64;
     let most_stretch =
         if stretches && schedule.usage.ended.is_none() { STRETCH.max(ends) } else { Duration::ZERO };
+    let mut redraws = if dice.one_in(2) { REDRAWS } else { 0 };
     let mut stretch = Duration::ZERO;
     schedule.now += millis(dice.below(widest_gap));
     for episode in 0..10_000 {
@@ -92,16 +110,20 @@ fn add_episodes(
         let place = if episode < chosen.len() { episode } else { dice.below(chosen.len() as u64) as usize };
         let ((theme, targets), now) = (chosen[place], schedule.now);
         let mut own = Dice::new(seed, &format!("explore/{episode}"));
-        let (faults, ended) = (schedule.scenario.faults.len(), schedule.ends);
+        let (faults, before) = (schedule.scenario.faults.len(), (schedule.ends, schedule.brokers_return));
         schedule.theme = theme.name;
         (theme.draw)(own.one(targets), &mut own, schedule);
-        if !is_possible(&schedule.scenario, faults, stretches) {
+        let is_too_long = redraws > 0 && schedule.ends > before.0.max(now) + SHORT;
+        redraws -= u32::from(is_too_long);
+        if is_too_long || !is_possible(&schedule.scenario, faults, stretches) {
             schedule.scenario.faults.truncate(faults);
         }
         if schedule.scenario.faults.len() == faults {
-            schedule.ends = ended;
-            chosen[place] = draw_theme(&mut dice).unwrap_or(chosen[place]);
-            schedule.now += millis(100);
+            (schedule.ends, schedule.brokers_return) = before;
+            if !is_too_long || dice.one_in(3) {
+                chosen[place] = draw_theme(&mut dice).unwrap_or(chosen[place]);
+            }
+            schedule.now += millis(if is_too_long { 0 } else { 100 });
             continue;
         }
         let over = millis(schedule.ends.max(now).as_millis() as u64);

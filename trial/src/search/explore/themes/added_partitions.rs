@@ -19,7 +19,7 @@ pub const THEME: Theme =
     Theme { weight: 0, applies, prepare, ..Theme::new(ThemeName::AddedPartitions, |_, _, _| ()) };
 
 /// The name of the admin client.
-const OPERATOR: &str = "adds-partitions";
+pub const OPERATOR: &str = "adds-partitions";
 
 /// The only topic that a program reads. Several may have to keep equal numbers of partitions.
 fn input<'a>(program: &ProgramUsage, scenario: &'a Scenario) -> Option<&'a Topic> {
@@ -59,7 +59,7 @@ fn prepare(program: &ProgramUsage, dice: &mut Dice, scenario: &mut Scenario) {
     let at = Span(begins + millis(dice.below((ends - begins).as_millis() as u64 / 2)));
     for it in feed::producers(scenario).filter(|it| it.topic == topic.name) {
         it.keys = Some(feed::UNIQUE_KEYS);
-        it.config.entry("metadata.max.age.ms".into()).or_insert_with(|| Setting("3000".into()));
+        it.config.entry(feed::METADATA_AGE.into()).or_insert_with(|| Setting("3000".into()));
     }
     let total = topic.partitions + dice.between(1, 3) as u32;
     let steps = vec![AdminStep {
