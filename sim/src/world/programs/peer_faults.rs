@@ -177,6 +177,9 @@ impl World {
                 (_, Some(at)) => format!(" (hit at {})", moment(at.0)),
                 (PeerFault::Dns(_), None) => ": no effect, there was no such lookup".into(),
                 (PeerFault::HalfOpen(_), None) => ": no effect, none was open".into(),
+                (PeerFault::Request(_, it), None) if it.response => {
+                    ": no effect, there was no such response".into()
+                }
                 (PeerFault::Request(..), None) => ": no effect, there was no such request".into(),
             };
         }
