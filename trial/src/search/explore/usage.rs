@@ -91,6 +91,12 @@ impl ProgramUsage {
         self.timeouts.get("session.timeout.ms").copied().unwrap_or_default()
     }
 
+    /// For how long its group waits for it after SIGTERM, as far as the classic protocol shows.
+    pub fn lingers(&self) -> Duration {
+        let stays = self.request(ApiKey::JoinGroup).is_some() && self.request(ApiKey::LeaveGroup).is_none();
+        if stays { self.session_timeout() } else { Duration::ZERO }
+    }
+
     /// The partitions that it reads or writes.
     pub fn partitions(&self) -> Vec<PartitionName> {
         self.reads.union(&self.writes).cloned().collect()

@@ -23,6 +23,6 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
         return;
     };
     let node = OnNode { node: schedule.instances(program) };
-    let restarts = schedule.allows(ThemeName::Kills) && dice.one_in(2);
+    let restarts = schedule.allows(ThemeName::Kills) && program.lingers().is_zero() && dice.one_in(2);
     schedule.at(now, if restarts { Action::Shutdown(node) } else { Action::Pause(node) }, ends - now);
 }

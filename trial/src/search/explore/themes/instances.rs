@@ -72,6 +72,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
         _ => lasts,
     };
     let Some(node) = add(program, now, lasts, schedule) else { return };
+    schedule.wait_until(now + lasts + program.lingers());
     match variant {
         // The next episodes meet two members.
         1 | 2 => {

@@ -26,5 +26,5 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     }
     let roll = Roll { node: schedule.instances(program), every: Some(Span(every)), wait_for_isr: false };
     schedule.at(now + lead, Action::Roll(roll), down);
-    schedule.wait_until(now + lasts + secs(3));
+    schedule.wait_until(now + lasts + secs(3) + program.lingers());
 }
