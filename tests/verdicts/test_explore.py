@@ -85,6 +85,7 @@ def test_the_records_of_added_partitions_are_read(tmp_path: Path) -> None:
     text = trial(tmp_path, 'run app --set workload.0.producer.keys="any" --only program.fetch --out out')
     assert "orders-3" in text
     assert "PASS" in text
+    assert "adds-partitions fails" not in text
 
 
 @pytest.mark.parametrize(

@@ -71,7 +71,11 @@ fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
             let file = plan.files.get(&scenario.name).map(|(file, _)| file.clone());
             let checks = looked_at(scenario, &plan.campaign.without);
             let checks = checks.into_iter().map(str::to_string).collect();
-            given.push(seen.ran(&scenario.name, file, checks));
+            let mut ran = seen.ran(&scenario.name, file, checks);
+            // The outages of `explore` are long on purpose.
+            ran.against
+                .retain(|it| !scenario.explores() || !["lag", "wait"].contains(&it.requirement.as_str()));
+            given.push(ran);
         }
     }
     drawn.into_iter().chain(given).collect()

@@ -8,7 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use trial_sim::family::sibling;
 
-use super::{learn, met::Met, planner::plan};
+use super::{
+    learn,
+    met::{Met, theme_of},
+    planner::plan,
+};
 use crate::scenario::{Scenario, file::Fault};
 
 /// So many seeds compete for a run. A family has eight times as many seeds as runs.
@@ -98,7 +102,9 @@ impl Feedback {
 }
 
 fn kinds(scenario: &Scenario) -> BTreeSet<String> {
-    scenario.faults.iter().map(kind).collect()
+    // A theme with few kinds must not lose to one with many.
+    let themes = scenario.faults.iter().filter_map(|it| theme_of(&it.id)).map(|it| it.name().into());
+    scenario.faults.iter().map(kind).chain(themes).collect()
 }
 
 /// A fault without its numbers: its theme, its trigger, its action with roles, API and error, and whether it is long.

@@ -112,7 +112,7 @@ impl Reader for MetReader {
                     met.errors.extend(errors.map(|it| (response.api, it)));
                 }
                 Event::ProgramPrinted { line } if met.output.len() < TEMPLATES => {
-                    drop(met.output.insert(template(line)))
+                    met.output.insert(template(line));
                 }
                 Event::ProgramAsserted { message, holds, .. } => {
                     met.output.insert(template(message) ^ (1 + u32::from(*holds)));

@@ -16,7 +16,7 @@ const EPISODE: Duration = secs(2);
 /// No further episode begins once the chaos phase has grown by this much. Simulated time costs CPU time.
 const STRETCH: Duration = secs(45);
 /// Episodes that wait for a timeout would take nearly all of that time. So half of the runs draw again if one is longer than this.
-const SHORT: Duration = secs(15);
+const SHORT: Duration = secs(25);
 /// They do so at most this often, because the user's themes may have only long episodes.
 const REDRAWS: u32 = 24;
 
@@ -56,6 +56,7 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     };
     // A program that is ended at a fixed time would miss the later input.
     let stretches = scenario.programs().all(|it| it.until.is_none());
+    added_partitions::await_step(&mut schedule);
     add_episodes(&mut schedule, possible, stretches, seed);
     added_partitions::announce(&mut schedule);
 
@@ -95,7 +96,7 @@ fn add_episodes(
     };
     let mut chosen: Vec<_> = (0..dice.between(2, 5)).filter_map(|_| draw_theme(&mut dice)).collect();
 
-    let (begins, ends) = (schedule.now, schedule.nemesis.between[1].0);
+    let (begins, ends) = (schedule.now, schedule.nemesis.between[1].0.max(schedule.now));
     let ends = schedule.usage.ended.map_or(ends, |it| it.clamp(begins, ends)).max(begins + millis(1));
     let widest_gap = ((ends - begins) / 8).min(secs(2)).as_millis() as u64;
     let most_stretch =

@@ -55,8 +55,7 @@ fn prepare(program: &ProgramUsage, dice: &mut Dice, scenario: &mut Scenario) {
     if !dice.one_in(themes.clamp(1, 8)) || applies(program, scenario).is_err() {
         return;
     }
-    let [begins, ends] = nemesis.between.map(|it| it.0);
-    let at = Span(begins + millis(dice.below((ends - begins).as_millis() as u64 / 2)));
+    let at = Span((nemesis.between[0].0 + secs(2)).min(nemesis.between[1].0 * 9 / 10));
     for it in feed::producers(scenario).filter(|it| it.topic == topic.name) {
         it.keys = Some(feed::UNIQUE_KEYS);
         it.config.entry(feed::METADATA_AGE.into()).or_insert_with(|| Setting("3000".into()));
@@ -75,13 +74,23 @@ fn prepare(program: &ProgramUsage, dice: &mut Dice, scenario: &mut Scenario) {
     }));
 }
 
-/// Restarts the readers of a topic that has grown, after all other faults.
-pub fn announce(schedule: &mut Schedule<'_>) {
-    let step = schedule.scenario().workload.iter().find_map(|it| match it {
+fn step(schedule: &Schedule<'_>) -> Option<AdminStep> {
+    schedule.scenario().workload.iter().find_map(|it| match it {
         Actor::Admin(it) if it.name == OPERATOR => it.steps.first().cloned(),
         _ => None,
-    });
-    let Some(AdminStep { at, act: AdminAction::CreatePartitions(grown) }) = step else { return };
+    })
+}
+
+/// Lets the other faults begin after the admin's request, which they could fail.
+pub fn await_step(schedule: &mut Schedule<'_>) {
+    if let Some(step) = step(schedule) {
+        schedule.now = step.at.0 + millis(200);
+    }
+}
+
+/// Restarts the readers of a topic that has grown, after all other faults.
+pub fn announce(schedule: &mut Schedule<'_>) {
+    let Some(AdminStep { at, act: AdminAction::CreatePartitions(grown) }) = step(schedule) else { return };
     let (usage, at) = (schedule.usage, secs(schedule.ends.max(at.0).as_secs() + 8));
     schedule.theme = ThemeName::AddedPartitions;
     for program in usage.programs.iter().filter(|it| it.reads.iter().any(|it| it.topic == grown.topic)) {

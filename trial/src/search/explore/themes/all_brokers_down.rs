@@ -20,9 +20,11 @@ fn applies(program: &ProgramUsage, scenario: &Scenario) -> Applies {
 }
 
 fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
-    let lasts = match dice.one_in(2) {
-        true => schedule.beyond_timeout(program, dice, secs(60)),
-        false => dice.duration(secs(1), secs(20)),
+    // Some libraries retry a refused connection at once, so each second is dear.
+    let lasts = match dice.below(6) {
+        0 => schedule.beyond_timeout(program, dice, secs(60)),
+        1 | 2 => dice.duration(secs(15), secs(35)),
+        _ => dice.duration(secs(1), secs(15)),
     };
     let Some(begins) = schedule.claim_broker(lasts) else { return };
     schedule.at(
