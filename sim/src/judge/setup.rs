@@ -355,6 +355,8 @@ pub struct JudgeSetup {
     pub lasting: BTreeSet<String>,
     /// The faults that only change the load or add an instance. They keep no client from its work.
     pub harmless: BTreeSet<String>,
+    /// The faults that fail requests of a program, each with its API.
+    pub failed_apis: Vec<(String, trial_model::protocol::ApiKey)>,
     /// The faults that live on in a DNS cache, and for how long.
     pub dns_caches: Vec<(String, Duration)>,
     /// The instances of programs that run only during a fault.

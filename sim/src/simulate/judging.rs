@@ -93,6 +93,14 @@ pub(super) fn judge_setup(
         harmless: faults_that(scenario, |act| {
             matches!(act, Action::AddInstance(_) | Action::Burst(_) | Action::Silence(_))
         }),
+        failed_apis: scenario
+            .faults
+            .iter()
+            .filter_map(|it| match &it.act {
+                Action::FailRequest(fail) => Some((it.id.clone(), fail.api.0)),
+                _ => None,
+            })
+            .collect(),
         dns_caches: scenario
             .faults
             .iter()

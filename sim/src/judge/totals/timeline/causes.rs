@@ -24,6 +24,17 @@ const HANDING_OVER: u64 = 5_000_000_000;
 /// A cause in words, and its kind if settings can do something about it.
 type Cause = (Option<Hindrance>, String);
 
+/// Whether failed requests of an API can cause such a wait.
+fn can_hold_up(api: trial_model::protocol::ApiKey, kind: Hindrance) -> bool {
+    use trial_model::protocol::ApiKey::*;
+    match kind {
+        Hindrance::Sending => matches!(api, Produce | Metadata | ApiVersions | InitProducerId),
+        // The member still has the partition. Its application may wait for any other request.
+        Hindrance::Fetch => !matches!(api, Heartbeat | LeaveGroup),
+        _ => true,
+    }
+}
+
 impl Past<'_> {
     /// The kinds and the causes of a wait that lasts `during` this time.
     pub(super) fn causes(&self, waiting: &Waiting, during: Range<Instant>) -> (Vec<Hindrance>, Vec<String>) {
@@ -34,7 +45,7 @@ impl Past<'_> {
         }
         for it in &waiting.awaited {
             found.extend(self.stopped(it, &during));
-            found.extend(self.faults(it, during.end));
+            found.extend(self.faults(it, waiting.kind, during.end));
             found.extend(self.links(it, &during));
             found.extend(self.disk(it, during.start));
             found.extend(self.queue(it.node, &during));
@@ -148,8 +159,8 @@ impl Past<'_> {
         Some((is_roll.then_some(Hindrance::Roll), format!("{name} {verb} at {time} (fault `{}`)", fault.id)))
     }
 
-    /// The faults of any kind that were active on the node.
-    fn faults(&self, it: &Awaited, until: Instant) -> Vec<Cause> {
+    /// The faults of any kind that were active on the node, and those that failed the requests of a waiting producer.
+    fn faults(&self, it: &Awaited, kind: Hindrance, until: Instant) -> Vec<Cause> {
         let side = |fault: &FaultRecord, node| fault.sides.iter().position(|side| side.contains(node));
         let parts = |fault: &FaultRecord| {
             fault.sides.is_empty()
@@ -163,7 +174,14 @@ impl Past<'_> {
         let told = |fault: &FaultRecord| {
             (None, format!("{} at {} (fault `{}`)", fault.what, moment(fault.at.0), fault.id))
         };
-        self.faults_of(it.node, until).filter(lasts).filter(|it| parts(it)).take(2).map(told).collect()
+        let failed_api = |fault: &FaultRecord| {
+            self.scene.setup.failed_apis.iter().find(|it| it.0 == fault.id).map(|it| it.1)
+        };
+        let producer = it.by.filter(|_| kind == Hindrance::Sending).into_iter();
+        let of_producer =
+            producer.flat_map(|by| self.faults_of(by, until)).filter(|it| failed_api(it).is_some());
+        let all = self.faults_of(it.node, until).chain(of_producer).filter(lasts).filter(|it| parts(it));
+        all.filter(|it| failed_api(it).is_none_or(|api| can_hold_up(api, kind))).take(2).map(told).collect()
     }
 
     /// A reader is behind in a partition that has got more than twice its share.
