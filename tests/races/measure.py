@@ -8,11 +8,14 @@ version fails. TRIAL names the program. Each language needs its tools.
 import argparse
 import json
 import os
-import resource
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "bugs"))
+from processes import ProcessTree
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -33,11 +36,6 @@ LANGUAGES = {
 }
 
 
-def cpu_seconds() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
-
-
 def trial(folder: Path, *words: str | Path) -> subprocess.CompletedProcess[str]:
     ended = subprocess.run([TRIAL, *words, "--no-ci"], cwd=folder, capture_output=True, text=True, check=False)
     if ended.returncode not in (0, 1):
@@ -56,28 +54,31 @@ def build(language: str) -> Path:
     return folder
 
 
-def fuzz(folder: Path, name: str, command: str, races: list[str], *more: str) -> subprocess.CompletedProcess[str]:
+def campaign(folder: Path, name: str, command: str, races: list[str], seed: str) -> list[str]:
+    """Writes the default scenario, and returns the arguments that search it."""
     trial(folder, "new", name, "--program", command, "--input=orders", f"--verify=sh verify.sh {' '.join(races)}")
-    limits = ["--stop-after=1", "--shrink-time=0s", "--run-timeout=10m"]
-    return trial(folder, "fuzz", f"{name}.scenario.json", f"--out=target/{name}", *limits, *more)
+    limits = ["--shrink-time=0s", "--run-timeout=10m"]
+    return ["fuzz", f"{name}.scenario.json", f"--out=target/{name}", f"--seed={seed}", *limits]
 
 
 def find(folder: Path, command: str, race: str, seed: str) -> tuple[bool, str]:
-    """The CPU time includes the runs that confirm and report the failure."""
-    began = cpu_seconds()
-    campaign = fuzz(folder, race, command, [race], "--jobs=1", "--seeds=40", f"--seed={seed}")
-    took = cpu_seconds() - began
-    if f"race: {race}" not in campaign.stdout:
-        return False, f"not found in {took:.0f} CPU s\n{campaign.stdout}"
-    repro = next((folder / "target" / race).rglob("repro.json"))
-    trial(folder, "shrink", repro, "--runs=16", "--time=30m", "-o", f"{race}.repro.json")
+    """As in tests/bugs, the CPU time is that of all processes until the campaign reports the failing run."""
+    words = [TRIAL, *campaign(folder, race, command, [race], seed), "--jobs=1", "--format=jsonl", "--no-ci"]
+    with closing(ProcessTree(words, folder, dict(os.environ), folder.with_suffix(".log"))) as search:
+        runs = map(json.loads, search.lines(CPU_SECONDS))
+        found = next((it for it in runs if it["failure"] and f"race: {race}" in it["headline"]), None)
+        took = search.cpu_seconds
+    if not found:
+        return False, f"not found in {took:.0f} CPU s"
+    limits = ["--runs=20", "--time=30m"]
+    trial(folder, "shrink", f"{race}.scenario.json", f"--seed={found['seed']}", *limits, "-o", f"{race}.repro.json")
     trial(folder, "run", f"{race}.repro.json", "--out=target/shrunk")
     stalls = json.loads((folder / "target/shrunk/latest/result.json").read_text())["programs"].get("stalls", [])
     text = f"found in {took:.0f} CPU s, stalls after shrinking: {len(stalls)}"
     own = [line.strip() for it in stalls for line in it.get("stack", []) if line.lstrip().startswith(">")]
     # Two tasks also change their order if the first worker stalls before the program's own code.
     is_shown = not stalls or (len(stalls) == 1 and bool(stalls[0].get("stack") if race == "order" else own))
-    return took <= CPU_SECONDS and is_shown, " ".join([text, *own])
+    return is_shown, " ".join([text, *own])
 
 
 def main() -> int:
@@ -98,9 +99,8 @@ def main() -> int:
         for race in options.races:
             show(f"{language} {race}", *find(folder, command, race, options.seed))
         if options.fixed:
-            ended = fuzz(
-                folder, "fixed", f"{command} fixed", RACES, f"--seeds={options.fixed}", f"--seed={options.seed}"
-            )
+            words = campaign(folder, "fixed", f"{command} fixed", RACES, options.seed)
+            ended = trial(folder, *words, f"--seeds={options.fixed}")
             passes = ended.returncode == 0
             show(f"{language} fixed", passes, f"{options.fixed} runs pass" if passes else ended.stdout)
     return int(not all(results))

@@ -27,7 +27,7 @@ const STACK_ALIGNMENT: u64 = 2048;
 const TRANSFERS: u64 = 6;
 /// A task goes on after this many sleeps and waits for a response.
 const WAITS_IN_TASK: u64 = 3;
-/// A process has a pool of workers once so many transfers came from another thread than the last one at their site.
+/// A process has a pool of workers once so many transfers came from another worker than the last one at their site.
 const ALTERNATIONS: u64 = 16;
 
 #[derive(Default)]
@@ -39,8 +39,8 @@ pub struct Stalls {
     /// When the last stall ends.
     pub until: u64,
     are_refused: bool,
-    /// The last thread at each site where a task transfers data.
-    last_threads: BTreeMap<u32, i32>,
+    /// The last worker at each site where a task transfers data.
+    last_workers: BTreeMap<u32, u64>,
     alternations: u64,
 }
 
@@ -102,7 +102,7 @@ impl Process {
             let begins_task = stall.work == Some(ThreadWork::Task) && stall.waits == 0;
             let site = self.site(number, &work);
             if is_output || transfers && begins_task {
-                self.look_for_workers(site);
+                self.look_for_workers(site, is_output);
             }
             self.offer_stall(site, work);
         }
@@ -115,10 +115,12 @@ impl Process {
         Random(number << 32 | depth << 16 | thread.stall.transfers << 1 | is_timer).next() as u32
     }
 
-    fn look_for_workers(&mut self, site: u32) {
+    fn look_for_workers(&mut self, site: u32, is_output: bool) {
+        // Goroutines share a thread, and differ in their stacks. Libraries start one for each request to a socket.
+        let worker = if is_output { self.thread().context.stack_pointer() } else { self.thread().id as u64 };
         let (thread, it) = (self.thread().id, &mut self.stalls);
         if it.alternations < ALTERNATIONS
-            && it.last_threads.insert(site, thread).is_some_and(|last| last != thread)
+            && it.last_workers.insert(site, worker).is_some_and(|last| last != worker)
         {
             it.alternations += 1;
             if it.alternations == ALTERNATIONS {
