@@ -168,6 +168,13 @@ impl Past<'_> {
                     .by
                     .is_none_or(|by| side(fault, by).is_some_and(|other| side(fault, it.node) != Some(other)))
         };
+        // A fault of a program's links holds up no other client of the same broker.
+        let is_of_others = |fault: &FaultRecord| {
+            let is_other =
+                |node| self.scene.setup.programs.contains(&node) && node != it.node && Some(node) != it.by;
+            it.node.role() != trial_model::units::NodeRole::Client
+                && fault.ends.iter().any(|end| end.iter().all(is_other))
+        };
         let lasts = |fault: &&FaultRecord| {
             !self.scene.setup.stops.contains(&fault.id) && fault.ended.is_some_and(|ended| ended >= it.since)
         };
@@ -180,7 +187,11 @@ impl Past<'_> {
         let producer = it.by.filter(|_| kind == Hindrance::Sending).into_iter();
         let of_producer =
             producer.flat_map(|by| self.faults_of(by, until)).filter(|it| failed_api(it).is_some());
-        let all = self.faults_of(it.node, until).chain(of_producer).filter(lasts).filter(|it| parts(it));
+        let all = self
+            .faults_of(it.node, until)
+            .chain(of_producer)
+            .filter(lasts)
+            .filter(|it| parts(it) && !is_of_others(it));
         all.filter(|it| failed_api(it).is_none_or(|api| can_hold_up(api, kind))).take(2).map(told).collect()
     }
 
