@@ -110,7 +110,7 @@ pub struct Fuzz {
     #[arg(long)]
     #[arg(hide = true)]
     wire: bool,
-    /// Real time limit of a run. A run that exceeds it counts as a failure. Default: 60s, 10m for a stack, 30m on Kafka.
+    /// Real time limit of a run. A run that exceeds it counts as a failure. Default: 60s, 10m for a stack or `explore`, 30m on Kafka.
     #[arg(long, value_name = "T")]
     #[arg(default_value_ifs([("on", "kafka".into(), "30m"), ("kafka", clap::builder::ArgPredicate::IsPresent, "30m")]))]
     #[arg(help_heading = "What counts as a failure")]

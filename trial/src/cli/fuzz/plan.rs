@@ -66,8 +66,8 @@ impl Plan {
             (false, true) => FailureList::readable_here(output)?,
             (false, false) => FailureList::here(output)?,
         };
-        // Each run of a stack initialises its databases and starts its JVMs.
-        let usual = if scenarios.iter().any(Scenario::waits_for_stack) { 600 } else { 60 };
+        // Each run of a stack initialises its databases and starts its JVMs. An explored run may last for minutes.
+        let usual = if scenarios.iter().any(|it| it.waits_for_stack() || it.explores()) { 600 } else { 60 };
         let run = it.run_timeout.map_or(Duration::from_secs(usual), |it| it.0);
         let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
