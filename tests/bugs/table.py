@@ -103,7 +103,6 @@ BUGS = [
         evidence=[
             responded("PRODUCE .*(REQUEST_TIMED_OUT|NOT_ENOUGH_REPLICAS_AFTER_APPEND)"),
             printed("not sent: context deadline"),
-            happened("produce.duplicate"),
         ],
     ),
     Bug(
