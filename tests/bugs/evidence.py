@@ -18,6 +18,8 @@ class Run:
     verdict: str
     violations: list[str]
     """Each as `check: headline`."""
+    findings: list[str]
+    """Trial's findings about clients, each as JSON."""
     events: list[Event]
 
     def matching(self, kind: str, pattern: str) -> list[Event]:
@@ -48,6 +50,10 @@ def happened(kind: str, pattern: str = "", times: int = 1) -> Evidence:
 
 def responded(pattern: str, times: int = 1) -> Evidence:
     return lambda run: run.lacks_requests() or len(run.matching("program.response", pattern)) >= times
+
+
+def noticed(requirement: str, pattern: str) -> Evidence:
+    return lambda run: run.lacks_requests() or any(requirement in it and re.search(pattern, it) for it in run.findings)
 
 
 def never(evidence: Evidence) -> Evidence:

@@ -76,7 +76,8 @@ class Experiment:
             only = [f"--only={it}" for it in KINDS]
             trace = call(app.folder, self.trial, "trace", "show", out / "latest", "-vv", "--color=never", *only)
             events = [Event(float(it[1]), it[2], it[3], it[4]) for it in EVENT.finditer(trace)]
-        return Run(result["verdict"], violations, events)
+        findings = [json.dumps(it) for it in result.get("client_findings", [])]
+        return Run(result["verdict"], violations, findings, events)
 
     def attribute(self, version: str, repro: Json, name: str) -> Failure | None:
         """The failure, if the repro shows the bug. With the bad version, the fixed one must be free of it."""
@@ -102,7 +103,7 @@ class Experiment:
         """Runs a campaign until it shows the bug, or has used the budget."""
         app, log, outcome = self.app(version), self.folder / "fuzz.log", Outcome()
         words = [self.trial, "fuzz", SCENARIO, f"--base={base}", f"--jobs={jobs}", f"--out={self.folder}"]
-        words += ["--seeds=1000000", "--run-timeout=30m", "--shrink-time=0s", "--no-regressions"]
+        words += ["--seeds=1000000", "--run-timeout=10m", "--shrink-time=0s", "--no-regressions"]
         words += ["--format=jsonl", "--no-ci"]
         with closing(ProcessTree(words, app.folder, app.env, log)) as campaign:
             for line in map(json.loads, campaign.lines(budget)):

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from evidence import Evidence, Run, happened, member_never_fetches, never, printed, responded
+from evidence import Evidence, Run, happened, member_never_fetches, never, noticed, printed, responded
 from install import Program
 
 BugSet = Literal["tuning", "held-out"]
@@ -101,7 +101,7 @@ BUGS = [
         program=FRANZ_WRITER,
         failure="payments are lost|no_loss|no_sequence_reuse",
         evidence=[
-            responded("PRODUCE .*(REQUEST_TIMED_OUT|NOT_ENOUGH_REPLICAS_AFTER_APPEND)"),
+            noticed("no_sequence_reuse", "got (REQUEST_TIMED_OUT|NOT_ENOUGH_REPLICAS_AFTER_APPEND)"),
             printed("not sent: context deadline"),
         ],
     ),
@@ -258,7 +258,7 @@ BUGS = [
         bad="2.0.2",
         fixed="2.2.4",
         program=KAFKAJS_READER,
-        failure="programs_can_run.*has computed",
+        failure="has computed for",
         evidence=[printed("Connection error|Closed connection")],
     ),
     Bug(
