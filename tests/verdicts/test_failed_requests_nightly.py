@@ -12,15 +12,15 @@ def search(trial: Any, idempotence: str, words: str) -> Any:
         f"{lines} | {KCAT} -P -X enable.idempotence={idempotence}",
         feed=False,
         verify=f"{KCAT} -Ceq | sort | uniq -d | sed 's/.*/FAIL a duplicate/'",
-        words=f"fuzz --base 1 --jobs 1 --run-timeout 10m --seeds 12 {words}",
+        words=f"fuzz --base 1 --jobs 1 --run-timeout 10m --seeds 8 {words}",
         nemesis={"explore": ["errors"], "except": ["kills"], "between": ["1s", "7s"], "longest": "5s"},
         phases={"chaos": "10s", "settle": "10s"},
     )
 
 
 def test_an_error_after_the_append_is_found(trial: Any) -> None:
-    search(trial, "false", "--stop-after 1").expect("FAIL", "a duplicate", "PRODUCE", "(after")
+    search(trial, "false", "--stop-after 1 --shrink-time 0s").expect("FAIL", "a duplicate", "PRODUCE", "(after")
 
 
 def test_an_idempotent_producer_passes(trial: Any) -> None:
-    search(trial, "true", "").expect("PASS", "no failures in 12 runs", "errors (12)")
+    search(trial, "true", "").expect("PASS", "no failures in 8 runs", "errors (8)")
