@@ -372,6 +372,10 @@ fn scenario_of(it: &Serve, output: &mut Output) -> Result<Scenario, Exit> {
     if let Some(name) = &it.nemesis {
         nemesis::put(&mut scenario, name).map_err(|why| output.fail(Exit::Usage, &why))?;
     }
+    if scenario.explores() {
+        output.note("the nemesis is left out: `explore` aims at programs, and `serve` runs none\n");
+        scenario.nemesis = None;
+    }
     let seed = it.seed.map(|seed| seed.0).or(scenario.seed).unwrap_or(Seed(1));
     scenario.seed = Some(seed);
     Ok(written_out(&scenario, seed.0))

@@ -324,6 +324,10 @@ impl Guest {
             self.note_hang_at_end(around);
             self.terminate(local);
         }
+        // Only a pause makes this step so late. The program has not had its grace.
+        if self.killed_at.is_some_and(|at| local > at + Duration::from_secs(1)) {
+            self.killed_at = Some(local + GRACE);
+        }
         if self.killed_at.is_some_and(|at| local >= at) {
             self.note_hang(HangSymptom::IgnoresSigterm, around);
             self.machine.stop(around.stage);

@@ -124,7 +124,7 @@ fn add_episodes(
             if !is_too_long || dice.one_in(3) {
                 chosen[place] = draw_theme(&mut dice).unwrap_or(chosen[place]);
             }
-            schedule.now += millis(if is_too_long { 0 } else { 100 });
+            schedule.now = now + millis(if is_too_long { 0 } else { 100 });
             continue;
         }
         let over = millis(schedule.ends.max(now).as_millis() as u64);

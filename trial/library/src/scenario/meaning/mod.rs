@@ -195,9 +195,9 @@ impl<'a> Checker<'a> {
             let problem =
                 Problem::new(format!("{title}there is no topic `{}`", it.topic), at.bytes(), "unknown topic");
             let nearest = self.suggest(&it.topic, self.index.topics());
-            // A program may create the topic. A saved run has no typing errors.
+            // `explore` also aims at topics that a program creates, and a saved run has its faults.
             if self.scenario.programs().next().is_some()
-                && (nearest.is_none() || self.scenario.origin.is_some())
+                && (self.scenario.seed.is_some() || self.scenario.origin.is_some())
             {
                 return;
             }
