@@ -21,12 +21,13 @@ class Run:
     findings: list[str]
     """Trial's findings about clients, each as JSON."""
     events: list[Event]
+    stacks: str
 
     def matching(self, kind: str, pattern: str) -> list[Event]:
         return [it for it in self.events if it.kind == kind and re.search(pattern, it.text)]
 
     def lacks_requests(self) -> bool:
-        """Trial 0.1.0 does not trace them."""
+        """Trial 0.1.0 does not trace them. It has no findings or stacks either."""
         return not self.matching("program.request", "")
 
 
@@ -54,6 +55,10 @@ def responded(pattern: str, times: int = 1) -> Evidence:
 
 def noticed(requirement: str, pattern: str) -> Evidence:
     return lambda run: run.lacks_requests() or any(requirement in it and re.search(pattern, it) for it in run.findings)
+
+
+def stuck_in(pattern: str) -> Evidence:
+    return lambda run: run.lacks_requests() or bool(re.search(pattern, run.stacks))
 
 
 def never(evidence: Evidence) -> Evidence:

@@ -77,7 +77,8 @@ class Experiment:
             trace = call(app.folder, self.trial, "trace", "show", out / "latest", "-vv", "--color=never", *only)
             events = [Event(float(it[1]), it[2], it[3], it[4]) for it in EVENT.finditer(trace)]
         findings = [json.dumps(it) for it in result.get("client_findings", [])]
-        return Run(result["verdict"], violations, findings, events)
+        stacks = "".join(it.read_text() for it in out.glob("latest/stacks.txt"))
+        return Run(result["verdict"], violations, findings, events, stacks)
 
     def attribute(self, version: str, repro: Json, name: str) -> Failure | None:
         """The failure, if the repro shows the bug. With the bad version, the fixed one must be free of it."""

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from evidence import Evidence, Run, happened, member_never_fetches, never, noticed, printed, responded
+from evidence import Evidence, Run, happened, member_never_fetches, never, noticed, printed, responded, stuck_in
 from install import Program
 
 BugSet = Literal["tuning", "held-out"]
@@ -259,7 +259,7 @@ BUGS = [
         fixed="2.2.4",
         program=KAFKAJS_READER,
         failure="has computed for",
-        evidence=[printed("Connection error|Closed connection")],
+        evidence=[stuck_in("kafkajs/src/")],
     ),
     Bug(
         name="kafkajs-1466",
