@@ -23,8 +23,8 @@ pub struct Search<'a> {
     pub containing: Option<&'a str>,
     /// Whether the server assigns the ids.
     pub has_assigned_ids: bool,
-    /// The ids that were at the pointer before the load.
-    pub seeded: &'a BTreeSet<String>,
+    /// The rows that were there before the load.
+    pub seeded: &'a [Row],
 }
 
 /// Which input is in which row. Numbers are indexes of `rows`.
@@ -50,6 +50,8 @@ impl<'a> Search<'a> {
         }
         let sender = |id: u64| ids::split(id).map(|it| it.0);
         let senders: BTreeSet<_> = self.inputs.iter().map(|it| sender(it.id)).collect();
+        let seeded: BTreeSet<_> =
+            self.seeded.iter().filter_map(|it| Some(self.searched_part(it)?.0)).collect();
         let arrivals = vec![Vec::new(); self.inputs.len()];
         let mut result = Comparison { search: self, rows, arrivals, unsent: Vec::new(), anonymous: 0 };
         for (nth, row) in rows.iter().enumerate().filter(|it| self.counts(it.1)) {
@@ -66,7 +68,7 @@ impl<'a> Search<'a> {
             if found.is_empty() {
                 match ids.iter().find(|id| !row.is_guessed && senders.contains(&sender(**id))) {
                     Some(id) => result.unsent.push((nth, id.to_string())),
-                    None if self.pointer.is_some() && !self.seeded.contains(&text) => {
+                    None if self.pointer.is_some() && !seeded.contains(&text) => {
                         result.unsent.push((nth, text))
                     }
                     None => result.anonymous += 1,
@@ -97,11 +99,6 @@ impl Comparison<'_> {
     pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = (&SentInput, &[usize])> {
         let all = self.search.inputs.iter().zip(self.arrivals.iter().map(Vec::as_slice));
         all.filter(move |it| it.0.outcome == outcome)
-    }
-
-    /// The ids that no client has sent.
-    pub fn unsent_ids(self) -> BTreeSet<String> {
-        self.unsent.into_iter().map(|it| it.1).collect()
     }
 
     /// The accepted inputs that are in no row.

@@ -15,7 +15,7 @@ use crate::{
         node_sets::{NodeSets, SetKind},
         values::{NodeKind, PartitionName, Selector},
     },
-    trace::names::RunNames,
+    trace::names::{RunNames, VERIFY},
 };
 
 /// Everything that `resolve` needs besides the selector.
@@ -143,7 +143,7 @@ fn followers(partition: &PartitionName, context: &SelectorContext<'_>) -> Vec<No
 
 /// Draws one of the nodes that are not in `taken`, if possible one whose process exists.
 fn draw(mut from: Vec<NodeId>, context: &mut SelectorContext<'_>, taken: &[NodeId]) -> Vec<NodeId> {
-    from.retain(|node| !taken.contains(node));
+    from.retain(|node| !taken.contains(node) && *node != VERIFY);
     if from.iter().any(|node| context.view.is_alive(*node)) {
         from.retain(|node| context.view.is_alive(*node));
     }

@@ -54,6 +54,14 @@ pub struct Ending {
 }
 
 impl Ending {
+    /// Keeps what the trunk of a branch has seen.
+    pub fn inherit(&mut self, former: Ending) {
+        self.activity = former.activity;
+        if let Some((own, former)) = self.arrivals.as_mut().zip(former.arrivals) {
+            own.before_load = former.before_load;
+        }
+    }
+
     /// The chaos phase begins so late.
     pub fn postpone(&mut self, delay: Duration) {
         (self.chaos_ends, self.deadline) = (self.chaos_ends + delay, self.deadline + delay);
@@ -99,8 +107,7 @@ impl World {
         match step {
             Step::Waiting if self.begins_to_verify(&mut programs) => {
                 let ending = &mut programs.ending;
-                starts_verify =
-                    verify.is_some() && !ending.has_failed_early && !ending.scenario.reads_before_load();
+                starts_verify = verify.is_some() && !ending.has_failed_early;
                 ending.step = Step::Reading;
                 // Without `arrives`, the step lasts no time.
                 if ending.scenario.arrives().is_empty() {

@@ -145,7 +145,7 @@ impl Programs {
     /// Goes on with the faults and phases of `scenario`. The chaos phase has begun after `delay`, and is not over.
     pub(super) fn take_future(&mut self, scenario: &Scenario, seed: u64, delay: std::time::Duration) {
         let former = std::mem::replace(&mut self.ending, Ending::of(scenario, seed));
-        self.ending.activity = former.activity;
+        self.ending.inherit(former);
         self.ending.postpone(delay);
         self.services.chaos = scenario.phases.chaos;
     }

@@ -38,6 +38,8 @@ pub struct StubCall {
 pub struct Facts {
     pub scenario: Arc<Scenario>,
     pub now: Instant,
+    /// When the stack was ready.
+    pub ready: Instant,
     pub inputs: SentInputs,
     pub calls: Vec<StubCall>,
     pub registry: Registry,
@@ -75,6 +77,7 @@ impl World {
         Facts {
             scenario: scenario.clone(),
             now: self.now,
+            ready: self.of_programs.ready.unwrap_or_default(),
             inputs: self.sent_inputs(programs, scenario, seed),
             calls: calls.collect(),
             faults: self.director.faults().to_vec(),

@@ -13,7 +13,11 @@ mod verdict;
 mod trail;
 mod circumstances;
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use trial_model::time::Instant;
 use trial_services::client::Outcome;
@@ -25,10 +29,7 @@ use self::{
     verdict::{Content, Examination},
 };
 use super::Programs;
-use crate::{
-    scenario::{Scenario, arrival::Arrives},
-    world::World,
-};
+use crate::{scenario::Scenario, world::World};
 
 /// The default of `within`.
 const WITHIN: Duration = Duration::from_secs(60);
@@ -47,8 +48,8 @@ pub struct Arrivals {
     round: Option<Round>,
     /// For each destination, the fewest inputs that it has lacked, and since when.
     fewest: Vec<(usize, Instant)>,
-    /// The ids that each destination held before the load. `None` until that is known.
-    seeded: Option<Vec<BTreeSet<String>>>,
+    /// The look before the load, by the number of the entry. Topics and stubs know the time of each row.
+    pub(super) before_load: BTreeMap<usize, Reading>,
 }
 
 /// One look at all destinations.
@@ -61,6 +62,7 @@ struct Round {
 impl Arrivals {
     /// `None` if no input has an id.
     pub fn of(scenario: &Arc<Scenario>, seed: u64, quiet: Duration) -> Option<Arrivals> {
+        let with_id = scenario.arrives().iter().enumerate().filter(|it| it.1.id.is_some());
         scenario.senders().next().map(|_| Arrivals {
             scenario: scenario.clone(),
             seed,
@@ -70,18 +72,13 @@ impl Arrivals {
             pause: PAUSES[0],
             round: None,
             fewest: Vec::new(),
-            seeded: (!scenario.reads_before_load()).then(Vec::new),
+            before_load: with_id.map(|(nth, it)| (nth, Reading::of(it, &[]))).collect(),
         })
     }
 
     /// Goes on with the look before the load. Returns whether it is over.
     pub fn read_seeded_rows(&mut self, world: &mut World, programs: &mut Programs) -> bool {
-        if self.seeded.is_none()
-            && let Some(seen) = self.read(world, programs)
-        {
-            self.seeded = Some(examine(world, &Arc::new(seen), |it| it.unsent_ids()).unwrap_or_default());
-        }
-        self.seeded.is_some()
+        self.before_load.values_mut().all(|it| it.advance(world, programs))
     }
 
     /// Goes on. Returns whether the verdict is made.
@@ -112,13 +109,9 @@ impl Arrivals {
     fn read(&mut self, world: &mut World, programs: &mut Programs) -> Option<(Facts, Vec<Content>)> {
         if self.round.is_none() && world.now >= self.next_round {
             let inputs = world.sent_inputs(programs, &self.scenario, self.seed);
-            let reading = |it: &Arrives| match self.seeded.is_none() && it.id.is_none() {
-                true => Reading::of(&Arrives::default(), &[]),
-                false => Reading::of(it, inputs.of(it).1),
-            };
             self.round = Some(Round {
                 due: inputs.all().filter(|it| it.outcome == Outcome::Accepted).map(|it| it.id).collect(),
-                readings: self.scenario.arrives().iter().map(reading).collect(),
+                readings: self.scenario.arrives().iter().map(|it| Reading::of(it, inputs.of(it).1)).collect(),
             });
         }
         let is_complete = |round: &mut Round| round.readings.iter_mut().all(|it| it.advance(world, programs));
@@ -127,8 +120,8 @@ impl Arrivals {
         let accepted = facts.inputs.0.values_mut().flatten().filter(|it| it.outcome == Outcome::Accepted);
         accepted.filter(|it| !due.contains(&it.id)).for_each(|it| it.outcome = Outcome::Open);
         let mut contents: Vec<Content> = readings.into_iter().map(|it| it.content).collect();
-        for (content, seeded) in contents.iter_mut().zip(self.seeded.iter().flatten()) {
-            content.seeded.clone_from(seeded);
+        for (nth, reading) in &self.before_load {
+            contents[*nth].seeded.clone_from(&reading.content.rows);
         }
         Some((facts, contents))
     }

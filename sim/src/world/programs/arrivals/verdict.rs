@@ -1,6 +1,6 @@
 //! Judges what the destinations hold, and words the violations.
 
-use std::{cell::OnceCell, collections::BTreeSet};
+use std::cell::OnceCell;
 
 use trial_model::{printable::printable, time::Instant, units::NodeId};
 use trial_services::{
@@ -46,8 +46,8 @@ pub struct Content {
     pub doubt: Option<String>,
     /// Whether a response about one id was no list.
     pub hides_duplicates: bool,
-    /// The ids that it held before the load.
-    pub seeded: BTreeSet<String>,
+    /// The rows that it held before the load.
+    pub seeded: Vec<Row>,
 }
 
 pub struct Examination<'a> {
@@ -94,15 +94,16 @@ impl<'a> Examination<'a> {
         let mut it = Examination { scene, journal, facts, checks: Vec::new(), records: OnceCell::new() };
         for (entry, content) in facts.scenario.arrives().iter().zip(read) {
             let (destination, (name, inputs)) = (entry.destination()?, facts.inputs.of(entry));
-            let held = match destination {
+            let content = match destination {
                 Destination::Topic(topic) => it.topic(topic),
                 Destination::Stub(stub) => {
                     let calls = facts.calls.iter().filter(|call| it.name(call.stub) == stub);
-                    Content { rows: calls.map(|it| it.row.clone()).collect(), ..Content::default() }
+                    let seeded =
+                        calls.clone().filter(|it| it.at < facts.ready).map(|it| it.row.clone()).collect();
+                    Content { rows: calls.map(|it| it.row.clone()).collect(), seeded, ..Content::default() }
                 }
                 _ => content.clone(),
             };
-            let content = Content { seeded: content.seeded.clone(), ..held };
             let sender = facts.scenario.workload.iter().find(|it| it.name() == name)?;
             let others =
                 facts.inputs.0.iter().filter(|it| it.0 != name).flat_map(|it| it.1.clone()).collect();
@@ -123,6 +124,12 @@ impl<'a> Examination<'a> {
         });
         let doubt = "has a batch whose content or fate Trial does not know. Read it with a command";
         Content {
+            seeded: records
+                .all
+                .iter()
+                .filter(|it| it.sent < self.facts.ready)
+                .map(|it| it.row.clone())
+                .collect(),
             rows: records
                 .all
                 .into_iter()
@@ -133,11 +140,6 @@ impl<'a> Examination<'a> {
             doubt: records.has_gaps.then(|| format!("topic {topic} {doubt}")),
             ..Content::default()
         }
-    }
-
-    /// The ids in each destination that no client has sent.
-    pub fn unsent_ids(&self) -> Vec<BTreeSet<String>> {
-        self.checks.iter().map(|it| it.compare().unsent_ids()).collect()
     }
 
     /// How many accepted inputs each destination lacks. `usize::MAX` if it cannot be read.
