@@ -27,8 +27,10 @@ pub struct Stall {
 pub struct ThreadUsage {
     /// Whether it has started a thread.
     pub has_several: bool,
-    /// Whether several threads take turns at the same work.
+    /// Whether several threads take turns at the same output.
     pub has_workers: bool,
+    /// Whether several threads take turns at the same socket call. Those of a Kafka client do so, too.
+    pub has_socket_workers: bool,
     /// Whether it has Go's runtime.
     pub has_goroutines: bool,
 }

@@ -150,7 +150,13 @@ impl RunExecutor<'_> {
             if (&plain.0.digest, &plain.1, &plain.0.against) != (&digest, &tried.1, &tried.0.against) {
                 (start, *forks) = (RunStart::Fresh(BRANCH_DIFFERED.into()), false);
             }
+            // A program that escapes its seed may fail only once.
+            let is_lost = tried.0.failure.as_ref().is_some_and(|it| matches!(it, Failure::Broken { .. }))
+                && plain.0.failure.is_none();
             tried = plain;
+            if is_lost {
+                tried.0.failure = Some(Failure::Differs(digest));
+            }
         } else if start != RunStart::Branch {
             start.print_check(proposal.seed, &digest, &digest);
         }

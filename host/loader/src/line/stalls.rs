@@ -29,7 +29,7 @@ enums! {
         /// Its stall begins. The process takes orders until an empty turn comes.
         2 Begins,
         /// It is one of several workers that run the same code. No reply.
-        3 IsWorker,
+        3 IsWorker { is_output: bool },
     }
 
     /// Why a thread runs.

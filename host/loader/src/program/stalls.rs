@@ -41,7 +41,8 @@ pub struct Stalls {
     are_refused: bool,
     /// The last worker at each site where a task transfers data.
     last_workers: BTreeMap<u32, u64>,
-    alternations: u64,
+    /// Of calls on sockets, and of output.
+    alternations: [u64; 2],
 }
 
 #[derive(Default)]
@@ -119,12 +120,13 @@ impl Process {
         // Goroutines share a thread, and differ in their stacks. Libraries start one for each request to a socket.
         let worker = if is_output { self.thread().context.stack_pointer() } else { self.thread().id as u64 };
         let (thread, it) = (self.thread().id, &mut self.stalls);
-        if it.alternations < ALTERNATIONS
+        let alternations = &mut it.alternations[usize::from(is_output)];
+        if *alternations < ALTERNATIONS
             && it.last_workers.insert(site, worker).is_some_and(|last| last != worker)
         {
-            it.alternations += 1;
-            if it.alternations == ALTERNATIONS {
-                self.line.note(Message::OfStalls { thread, message: StallMessage::IsWorker });
+            *alternations += 1;
+            if *alternations == ALTERNATIONS {
+                self.line.note(Message::OfStalls { thread, message: StallMessage::IsWorker { is_output } });
             }
         }
     }

@@ -62,8 +62,10 @@ pub struct Stalls {
     pub has_missed: bool,
     /// Whether a process has started a thread.
     pub has_threads: bool,
-    /// Whether several threads have taken turns at the same work.
+    /// Whether several threads have taken turns at the same output.
     pub has_workers: bool,
+    /// Whether several threads have taken turns at the same socket call. Those of a Kafka client do so, too.
+    pub has_socket_workers: bool,
     /// Whether a process has Go's runtime.
     pub has_goroutines: bool,
 }
@@ -181,8 +183,9 @@ impl Machine {
                 self.stalls.miss(turn.now, thread, steps_left);
                 Ok(())
             }
-            StallMessage::IsWorker => {
-                self.stalls.has_workers = true;
+            StallMessage::IsWorker { is_output } => {
+                self.stalls.has_workers |= is_output;
+                self.stalls.has_socket_workers |= !is_output;
                 Ok(())
             }
             StallMessage::Begins => {

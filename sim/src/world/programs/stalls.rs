@@ -18,8 +18,8 @@ use crate::{
 
 impl Guest {
     pub(super) fn thread_usage(&self) -> ThreadUsage {
-        let Stalls { has_threads, has_workers, has_goroutines, .. } = self.machine.stalls;
-        ThreadUsage { has_several: has_threads, has_workers, has_goroutines }
+        let Stalls { has_threads, has_workers, has_socket_workers, has_goroutines, .. } = self.machine.stalls;
+        ThreadUsage { has_several: has_threads, has_workers, has_socket_workers, has_goroutines }
     }
 
     /// A note for the report, if a fault has ended without its only stall.

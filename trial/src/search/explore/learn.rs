@@ -209,6 +209,7 @@ impl Learner {
             let all = &mut self.programs[instance.program].usage.threads;
             all.has_several |= seen.has_several;
             all.has_workers |= seen.has_workers;
+            all.has_socket_workers |= seen.has_socket_workers;
             all.has_goroutines |= seen.has_goroutines;
         }
         let started = || self.instances.values().filter(|it| it.has_started);

@@ -66,6 +66,11 @@ impl Schedule<'_> {
         self.nemesis.has_theme(theme)
     }
 
+    /// Whether a theme may kill a program or a service on its way.
+    pub fn may_kill(&self) -> bool {
+        !self.nemesis.except.contains(&ThemeName::Kills)
+    }
+
     /// A program's entry in the workload.
     pub fn entry(&self, program: &ProgramUsage) -> Option<&Program> {
         self.scenario.programs().find(|it| it.name == program.name)
@@ -283,7 +288,7 @@ impl Schedule<'_> {
                 [now + session, now + session + secs(9)]
             }
             Occasion::Start | Occasion::Stop => {
-                if self.nemesis.except.contains(&ThemeName::Kills) {
+                if !self.may_kill() {
                     return None;
                 }
                 self.at(now + millis(1), Action::Shutdown(OnNode { node }), millis(500));

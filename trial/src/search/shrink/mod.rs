@@ -200,6 +200,7 @@ fn shrink_with(
     let last = simulate(&now, now.seed.unwrap_or(seed).0, options(false));
     if lab.was_misled(&last) {
         drop(lab);
+        let limits = Limits { time: limits.time.map(|it| it.saturating_sub(began.elapsed())), ..limits };
         return shrink_with(Branches::without_forks(), scenario, limits, wishes, tell);
     }
     now.about = about::shown(&last, now.has_stub_faults()).or(now.about);

@@ -63,15 +63,20 @@ pub fn scenario(request: &StackRequest<'_>, stack: &Stack<'_>, topology: &Descri
         entry(out, 2, &verify.entry());
         line(out, 1, "},\n");
     }
-    without_last_commas(&(text + FAULTS))
+    // Only jobs leave nothing to aim at.
+    let mut programs = stack.members.iter().filter(|it| it.kind == MemberKind::Program);
+    let has_service = programs.any(|it| it.entry().get("job") != Some(&json!(true)));
+    without_last_commas(&(text + if has_service { NEMESIS } else { "" } + ENDING))
 }
 
-const FAULTS: &str = r#"  // Times count from the moment when all programs are ready.
+const NEMESIS: &str = r#"  // Times count from the moment when all programs are ready.
   // Each seed draws faults that are aimed at what the programs do. Long ones stretch the chaos phase.
   // "except": ["kills"] leaves a theme out, and "longest": "20s" limits outages. Without "keep", most brokers stay up.
   "nemesis": { "explore": true, "between": ["8s", "34s"], "keep": { "brokers": "nothing" } },
 
-  "phases": { "chaos": "40s", "settle": "20s" },
+"#;
+
+const ENDING: &str = r#"  "phases": { "chaos": "40s", "settle": "20s" },
   // The last two fail a program that stands still although the cluster could serve it.
   "require": ["no_loss", "no_stalls", "no_stale_brokers"]
 }

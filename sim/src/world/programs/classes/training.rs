@@ -41,6 +41,8 @@ pub fn scenario(java: &JavaCommand, users: &Scenario) -> Value {
         "env": java.environment,
         "workdir": java.program.workdir,
         "cpus": java.program.cpus,
+        "memory": java.program.memory,
+        "computes": "10m",
     } }));
     let config = json!({
         "offsets.topic.num.partitions": 1,

@@ -18,7 +18,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let begins = if matches!(node, Selector::Broker(_)) {
         schedule.claim_broker(secs(11))
     } else {
-        Some(schedule.now())
+        schedule.may_kill().then(|| schedule.now())
     };
     let Some(begins) = begins else { return };
     schedule.at(begins, Action::ChangeAddress(OnNode { node: node.clone() }), down);

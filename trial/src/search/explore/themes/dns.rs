@@ -41,7 +41,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
         dice.pick(&hosts(program, schedule.scenario())).cloned().filter(|_| !dice.one_in(3)).unzip();
     let error = dice.one(&[DnsError::Nxdomain, DnsError::Nxdomain, DnsError::Servfail, DnsError::Timeout]);
     // Some libraries keep an address for a second, and a JVM does for 30 s.
-    let cached = secs(if dice.one_in(3) { 31 } else { 1 });
+    let cached = secs(if dice.one_in(3) && schedule.nemesis.longest_fault() > secs(33) { 31 } else { 1 });
     let lasts = cached + schedule.length(program, dice).max(secs(2));
     // A program may well exit if a name fails at its start.
     let (begins, node) = (schedule.claim_all(lasts), schedule.instance(program, dice));

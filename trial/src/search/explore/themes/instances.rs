@@ -79,7 +79,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
             schedule.ends = before.max(now + dice.duration(millis(500), secs(6)));
         }
         3 => drop(add(program, now + dice.duration(millis(50), secs(4)), lasts, schedule)),
-        4 => {
+        4 if schedule.may_kill() => {
             let left = dice.duration(millis(100), lasts - millis(500));
             schedule.at(
                 now + lasts - left,

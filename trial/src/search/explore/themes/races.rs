@@ -25,7 +25,10 @@ pub const THEME: Theme = Theme {
 /// Workers run the user's own code side by side. Each of its instructions is a case, so most runs have this theme.
 pub const OF_WORKERS: Theme = Theme {
     weight: 150,
-    applies: |it, _| needs(it.threads.has_workers, "no program has a pool of threads"),
+    applies: |it, _| {
+        let calls_services = it.threads.has_socket_workers && !it.peers.requests.is_empty();
+        needs(it.threads.has_workers || calls_services, "no program has a pool of threads")
+    },
     ..Theme::new(ThemeName::WorkerRaces, draw_for_workers)
 };
 

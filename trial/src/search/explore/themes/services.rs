@@ -32,7 +32,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let Some(&it) = dice.weighted(&all) else { return };
     // Without a verb, only the number tells the steps of a transaction apart.
     let nth = dice.between(1, (2_000 / it.every.as_millis().max(1)).clamp(1, 8) as u64) as u32;
-    let length = schedule.length(program, dice);
+    let length = schedule.length(program, dice).min(schedule.nemesis.longest_fault());
     let (how, length) = match dice.below(4) {
         0 => (Breakage::Drop, length),
         1 => (Breakage::Delay(Span(length)), length),
