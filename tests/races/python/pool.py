@@ -56,3 +56,7 @@ while True:
     record = consumer.poll(1)
     if record is not None and not record.error():
         workers.submit(handle, next(orders))
+    elif record is not None:
+        # librdkafka does not retry a failed OffsetFetch.
+        consumer.unsubscribe()
+        consumer.subscribe(["orders"])
