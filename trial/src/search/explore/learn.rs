@@ -69,7 +69,13 @@ pub fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> 
         progress: Some(Box::new(move |it| it.phase <= Phase::Chaos && goes_on())),
         ..Options::default()
     };
-    let run = simulate(&probe, 1, options);
+    let mut run = simulate(&probe, 1, options);
+    // The threads of a library also take turns when they log the restarts. Only undisturbed work shows a pool.
+    if run.programs.threads.iter().any(|it| it.1.has_workers) {
+        let until = Some(run.programs.ready.unwrap_or_default() + rolls);
+        let options = Options { until, progress: Some(Box::new(move |_| goes_on())), ..Options::default() };
+        run.programs.threads = simulate(&probe, 1, options).programs.threads;
+    }
     let usage = lock(&learner).finish(&probe, &run);
     let usage = goes_on().then(|| Arc::new(usage))?;
     known.push((probe, usage.clone()));
