@@ -102,6 +102,7 @@ fn add_episodes(
     let most_stretch =
         if stretches && schedule.usage.ended.is_none() { STRETCH.max(ends) } else { Duration::ZERO };
     let mut redraws = if dice.one_in(2) { REDRAWS } else { 0 };
+    let mut overlaps = dice.one(&[0, 3, 6]);
     let mut stretch = Duration::ZERO;
     schedule.now += millis(dice.below(widest_gap));
     for episode in 0..10_000 {
@@ -131,6 +132,10 @@ fn add_episodes(
         // Many bugs need a second fault while the program deals with the first, or recovers from it.
         let next = match dice.below(6) {
             0 => now + dice.duration(millis(1), secs(1)),
+            2..5 if overlaps > 0 && over < ends + most_stretch => {
+                overlaps -= 1;
+                over.min(now + dice.duration(millis(200), secs(12)))
+            }
             1 => over + dice.duration(millis(1), millis(300)),
             _ => over + millis(dice.between(widest_gap / 8, widest_gap) + 1),
         };

@@ -48,4 +48,10 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let reset = BetweenNodes { from: node.clone(), to: to.unwrap_or(Selector::All(NodeKind::Nodes)) };
     schedule.at(begins, Action::DnsFailure(DnsFailure { node, host, error }), lasts);
     schedule.at(begins + cached, Action::Reset(reset), millis(0));
+    // A new leader makes the program use another name.
+    if schedule.allows(ThemeName::Elections) && dice.one_in(2) {
+        let ends = std::mem::replace(&mut schedule.now, begins + cached + dice.duration(millis(1), secs(1)));
+        schedule.fail_over(schedule.leader(program, dice), secs(1), dice);
+        schedule.now = ends;
+    }
 }
