@@ -84,9 +84,16 @@ def test_a_duplicate_after_the_quiet_time_fails(folder: Path) -> None:
     run(folder, [*shop(), repeater], {**FILE, **STRICT, "within": "50s"}).expect("FAIL", "arrived more than once")
 
 
+def test_a_fault_without_effect_is_not_blamed(folder: Path) -> None:
+    acts = {"dns_failure": {"node": "api"}, "fail_request": {"node": "api", "api": "PRODUCE"}}
+    faults = [{"id": kind, "when": {"at": "100ms"}, "do": {kind: it}, "for": "5s"} for kind, it in acts.items()]
+    run(folder, shop("loses"), FILE, faults=faults).expect("FAIL", "never arrived", without=["fault from", "fault at"])
+
+
 def test_seeded_rows_are_not_invented(folder: Path) -> None:
     entries = [{**it, "id": "/id"} for it in (FILE, LIST)]
     run(folder, shop("seeds"), *entries).expect("PASS", "not checked: 5 rows")
+    run(folder, shop("seeds"), *entries, words="fuzz --seeds=6").expect("PASS", "runs branched off")
     run(folder, shop("seeds invents"), *entries).expect("FAIL", "2 ids arrived that were never sent")
 
 

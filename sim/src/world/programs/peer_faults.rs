@@ -185,3 +185,14 @@ impl World {
         }
     }
 }
+
+impl Programs {
+    /// Whether a fault has waited for a request, a lookup or a connection, and has met none so far.
+    pub(super) fn has_missed(&self, id: &str, since: Instant) -> bool {
+        let hits = self.guests.iter().map(|it| &it.connections).flat_map(|of| {
+            let own = of.peers.faults.iter().filter(|it| it.name == id && it.began == since);
+            own.map(|it| it.hit.is_some()).chain(of.observer.exchanges.faults.has_hit(id, since))
+        });
+        hits.max() == Some(false)
+    }
+}

@@ -80,6 +80,11 @@ impl Begun {
 }
 
 impl RequestFaults {
+    /// Whether a fault has hit a request. `None` if it is none of these.
+    pub fn has_hit(&self, id: &str, since: Instant) -> Option<bool> {
+        self.all.iter().find(|it| it.fault.id == id && it.fault.since == since).map(|it| !it.hits.is_empty())
+    }
+
     /// The effect of the first fault that hits a request.
     pub fn hit(
         &mut self,

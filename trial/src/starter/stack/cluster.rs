@@ -83,8 +83,7 @@ impl<'a> Stack<'a> {
             && cluster.nodes.iter().filter(|it| it.is_broker).map(|it| it.count).sum::<u32>() < 3
         {
             self.notes.push(
-                "with fewer than three brokers, none crashes. Network partitions still cut your services off"
-                    .into(),
+                "with fewer than three brokers, the search only takes all of them down together".into(),
             );
         }
         Ok(described)

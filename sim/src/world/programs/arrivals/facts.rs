@@ -74,13 +74,15 @@ impl World {
                     ..Row::of_request(&it.request, &registry)
                 },
             });
+        let inputs = self.sent_inputs(programs, scenario, seed);
+        let faults = self.director.faults().iter().filter(|it| !programs.has_missed(&it.id, it.at));
         Facts {
             scenario: scenario.clone(),
             now: self.now,
             ready: self.of_programs.ready.unwrap_or_default(),
-            inputs: self.sent_inputs(programs, scenario, seed),
+            inputs,
             calls: calls.collect(),
-            faults: self.director.faults().to_vec(),
+            faults: faults.cloned().collect(),
             names: RunNames::clone(&self.names),
             registry,
         }
