@@ -16,6 +16,12 @@ REAPER = 'trap : INT; "$@" </dev/null; exec >&-; read -r _'
 GRACE_SECONDS = 15
 
 
+def become_reaper() -> None:
+    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    # A shell's background job inherits an ignored SIGINT.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
 class ProcessTree:
     def __init__(self, words: list[str], folder: Path, env: dict[str, str], log: Path) -> None:
         with log.open("w") as errors:
@@ -27,7 +33,7 @@ class ProcessTree:
                 stdout=subprocess.PIPE,
                 stderr=errors,
                 process_group=0,
-                preexec_fn=lambda: ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0),
+                preexec_fn=become_reaper,
             )
         self.cpu_seconds = 0.0
 
@@ -79,7 +85,7 @@ class ProcessTree:
         deadline = time.monotonic() + GRACE_SECONDS
         while time.monotonic() < deadline and self.read() is not None:
             pass
-        for pid in self.ticks():
+        for pid in self.ticks().keys() - {self.root.pid}:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
         self.root.communicate()
