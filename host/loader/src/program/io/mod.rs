@@ -25,12 +25,7 @@ use self::{
     sockets::Output,
     transfer::Transfer,
 };
-use super::{
-    Process,
-    clocks::timeout,
-    kernel::Answer,
-    user::UserPtr,
-};
+use super::{Process, clocks::timeout, kernel::Answer, user::UserPtr};
 use crate::{
     abi::{errno::*, nr::*},
     line::SocketCall,
