@@ -184,7 +184,7 @@ structs! {
         has_busy_threads: bool,
         /// The most memory that a process may use, in bytes.
         memory_limit: u64,
-        /// How many processor seconds a process may use without a wait.
+        /// How many CPU seconds a process may use without a wait.
         patience: u64,
         /// How many CPUs the machine shows.
         cpus: u32,

@@ -1,4 +1,4 @@
-//! The real processes of a branch: the fork of the simulator, and who reaps whom.
+//! The real processes of a branch: the fork of the simulator, and the reaping of its children.
 //!
 //! The copies of the trunk's programs, and all that they fork, are children of the trunk. So the branch tells a thread of
 //! the trunk of each process that starts or ends. That thread also ends those which outlive the branch.
