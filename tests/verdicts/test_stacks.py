@@ -61,6 +61,21 @@ def test_an_event_has_the_stack_of_its_call(folder: Path) -> None:
     assert run.marked("../out/runs/it.repro.json", "--at", requests[1])[0] == lines[1]
 
 
+def test_a_repro_gives_the_stacks_of_its_run_directory_in_one_replay(folder: Path) -> None:
+    crash = {"id": "it", "when": {"at": "3s"}, "do": {"crash": {"node": "app"}}}
+    for command, faults, kinds in [
+        ("calls", [], ["program.print", "program.request", "program.end"]),
+        ("waits", [crash], ["node.crash", ""]),
+    ]:
+        run = Run(folder, f"python stuck.py {command}", faults=faults, verify={"run": ["false"]})
+        for kind in kinds:
+            words = ["--stacks=app", "--format=json", *(["--at", run.events(kind)[0]] if kind else [])]
+            paths = (run.saved, run.saved / "scenario.json")
+            saved, repro = (json.loads(run.trial("replay", str(it), *words)) for it in paths)
+            assert repro["processes"] and repro["processes"] == saved["processes"], kind
+            assert (repro["replays"], repro["identical"]) == (1, True), kind
+
+
 def test_threads_tasks_and_processes_are_shown_and_folded(folder: Path) -> None:
     run = Run(folder, "python stuck.py waits")
     text = run.trial("replay", "--stacks=app", "--at=2s")

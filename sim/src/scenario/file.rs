@@ -446,6 +446,9 @@ pub struct Origin {
     /// The failure to report first, if the run shows other failures before it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub report_first: Option<String>,
+    /// The program and the moment that the report names for `replay --stacks`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub focus: Option<[String; 2]>,
     /// For a broken requirement: the file of its scenario, from the root of the repository. As a kept failure, the repro runs
     /// its faults with the cluster and the clients that this file has now.
     #[serde(skip_serializing_if = "Option::is_none")]

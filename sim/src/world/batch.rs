@@ -24,7 +24,9 @@ const FULL: usize = 1_024;
 pub struct Batch {
     steps: Vec<BatchedStep>,
     /// The events of all steps. Each step has a range of them.
-    events: Vec<Event>,
+    pub(super) events: Vec<Event>,
+    /// How many events of the trace come before these.
+    pub(super) earlier: usize,
     /// How many of the steps belong to closed instants.
     closed: usize,
     /// Violations that the checks of the nodes' internal state have found.
@@ -119,6 +121,7 @@ impl Batch {
                 step.events = step.events.start - first..step.events.end - first;
             }
         }
+        self.earlier = taken.earlier + taken.events.len();
         taken
     }
 

@@ -167,6 +167,7 @@ impl World {
         if let Some(watch) = &mut self.setting_watch {
             watch.world(self.now, &event);
         }
+        self.batch.earlier += 1;
         self.observing.world(self.now, event);
     }
 

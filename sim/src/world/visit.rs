@@ -31,6 +31,8 @@ pub struct Visit<'a> {
     pub now: Instant,
     /// Where the world stands.
     pub point: Point,
+    /// How many events the trace has so far, with those of the current instant.
+    pub events: usize,
     /// The machine. Its command need not be running.
     pub machine: &'a mut Machine,
     /// Its stage.
@@ -100,7 +102,9 @@ impl World {
         let of_program = programs.and_then(|it| it.machine_of(slot.id));
         let of_server = self.kafka.as_mut().and_then(|it| it.machine_of(index));
         let Some((machine, stage, shift)) = of_program.or(of_server) else { return };
-        match callback(&mut Visit { now: self.now, point, machine, stage, clock: &slot.clock, shift }) {
+        let events = self.batch.earlier + self.batch.events.len();
+        match callback(&mut Visit { now: self.now, point, events, machine, stage, clock: &slot.clock, shift })
+        {
             AfterVisit::Continue => {}
             AfterVisit::Wake => self.look_at(index, self.now),
             AfterVisit::End => self.ended = true,

@@ -403,6 +403,8 @@ impl RunExecutor<'_> {
                 }
                 if let Some(summary) = shown {
                     self.report(&mut worker, &mut bucket, summary, &repro, findings);
+                    repro.origin.get_or_insert_default().focus =
+                        bucket.focus.as_ref().and_then(|it| it.for_origin());
                 }
             }
             Failure::Differs(second) => {

@@ -83,6 +83,11 @@ impl Machine {
             Some(Watch { event, may_cause: Box::new(may_cause), sink, step: WatchedStep::default() });
     }
 
+    /// Ends [`Machine::watch_for_event`].
+    pub fn stop_watching(&mut self) {
+        self.watch = None;
+    }
+
     /// A report of this call has given these events of the current step.
     pub fn note_events(&mut self, call: Option<usize>, events: Range<usize>) {
         if let Some(call) = call

@@ -69,8 +69,16 @@ pub struct ProgramFocus {
     pub at: Option<String>,
 }
 
+impl ProgramFocus {
+    /// The value of `origin.focus` in a repro.
+    pub fn for_origin(&self) -> Option<[String; 2]> {
+        Some([self.program.clone(), self.at.clone()?])
+    }
+}
+
 impl ProgramsSummary {
-    pub(super) fn of(scenario: &Scenario, run: &Run) -> ProgramsSummary {
+    /// What the programs of a run have done.
+    pub fn of(scenario: &Scenario, run: &Run) -> ProgramsSummary {
         let ready = run.programs.ready;
         let startup = scenario
             .waits_for_stack()

@@ -173,6 +173,12 @@ fn repeatable(scenario: &Scenario, summary: &Summary, command: &str) -> Scenario
         // A repro without its run directory is repeated to its end, with all checks. The hash fits only such a run.
         trace_hash: summary.is_complete().then(|| format!("blake3:{}", summary.digest)),
         bucket,
+        focus: summary
+            .programs
+            .focus
+            .as_ref()
+            .filter(|_| summary.is_complete())
+            .and_then(|it| it.for_origin()),
         files: crate::report::files::hashes(scenario, &summary.files_read),
         ..Origin::default()
     });

@@ -13,14 +13,17 @@ use trial_model::{event::EventKind, time::Instant};
 use trial_sim::world::visit::{AfterVisit, Point};
 
 use super::{
-    Exit, Format, Moment, Output, TRACE, same_digest,
+    Exit, Format, Moment, Output, Summary, TRACE, event_snapshot, same_digest,
     stop::{Lives, Stop, Target},
     trace_file,
 };
 use crate::{report::commands::quoted, shown::ShowPath};
 
 /// Makes the text and the JSON for a snapshot.
-type Work = Arc<dyn Fn(&mut Snapshot) -> Result<(String, Value), String> + Send + Sync>;
+pub(super) type Work = Arc<dyn Fn(&mut Snapshot) -> Result<(String, Value), String> + Send + Sync>;
+
+/// The result of [`Work`], and whether a thread stood in a system call.
+pub(super) type Examined = Result<((String, Value), bool), String>;
 
 /// Where the snapshot is taken.
 #[derive(Clone)]
@@ -68,15 +71,45 @@ pub(super) fn core(target: &Target<'_>, at: Option<Moment>, output: &mut Output)
     show(target, at, Arc::new(work), output)
 }
 
-fn show(target: &Target<'_>, at: Option<Moment>, work: Work, output: &mut Output) -> Result<Exit, String> {
-    let plan = match Plan::of_recording(target, at) {
-        Some(plan) => plan,
-        None => {
-            let stop = target.stop(at)?;
-            let kinds =
-                stop.event.iter().flat_map(|it| &it.events).map(|it| it.kind().name().into()).collect();
-            Plan { stop, kinds, prefers_hang: at.is_none() }
+pub(super) fn examine(work: &Work, snapshot: io::Result<Snapshot>) -> Examined {
+    let mut snapshot = snapshot.map_err(|error| format!("the processes cannot be copied: {error}"))?;
+    Ok((work(&mut snapshot)?, snapshot.running.is_some()))
+}
+
+/// The moment that the report of a repro names for this node.
+fn moment_of_repro(target: &Target<'_>) -> Option<Moment> {
+    let recording = target.recording;
+    let [program, at] = recording.scenario.origin.as_ref()?.focus.as_ref()?;
+    at.parse().ok().filter(|_| *program == target.name && recording.is_of_this_code() && !recording.changed)
+}
+
+/// Replays the run and examines the snapshot. The flag is true if that is of a hang.
+fn take(
+    target: &Target<'_>,
+    at: Option<Moment>,
+    work: &Work,
+) -> Result<(Plan, Summary, bool, Examined), String> {
+    let plan_of = |stop: Stop| {
+        let kinds = stop.event.iter().flat_map(|it| &it.events).map(|it| it.kind().name().into()).collect();
+        Plan { stop, kinds, prefers_hang: at.is_none() }
+    };
+    let plan = match (Plan::of_recording(target, at), at.or_else(|| moment_of_repro(target))) {
+        (Some(plan), _) => plan,
+        (None, Some(Moment::Event(number))) => {
+            let (stop, summary, examined) = event_snapshot::take(target, number, work.clone())?;
+            let plan = plan_of(stop);
+            let is_then = |at: u64| plan.kinds.is_empty() && at == plan.stop.at.0;
+            let hangs = summary
+                .hangs
+                .iter()
+                .any(|it| it.node == target.node && (plan.prefers_hang || is_then(it.at)));
+            let stalls = summary.programs.stalls.iter().any(|it| is_then(it.at));
+            match examined {
+                Some(examined) if !hangs && !stalls => return Ok((plan, summary, false, examined)),
+                _ => plan,
+            }
         }
+        (None, at) => plan_of(target.stop(at)?),
     };
     let taken = Arc::new(Mutex::new(None));
     let sink = |is_hang: bool| -> SnapshotSink {
@@ -84,15 +117,18 @@ fn show(target: &Target<'_>, at: Option<Moment>, work: Work, output: &mut Output
         Arc::new(move |snapshot| {
             let mut taken = taken.lock().unwrap_or_else(PoisonError::into_inner);
             if is_hang || taken.is_none() {
-                let snapshot = snapshot.map_err(|error| format!("the processes cannot be copied: {error}"));
-                *taken =
-                    Some((is_hang, snapshot.and_then(|mut it| Ok((work(&mut it)?, it.running.is_some())))));
+                *taken = Some((is_hang, examine(&work, snapshot)));
             }
         })
     };
     let (lives, summary, run) = plan.clone().replay(target, sink(false), sink(true));
     let taken = taken.lock().unwrap_or_else(PoisonError::into_inner).take();
     let (is_hang, result) = taken.ok_or_else(|| target.missed(&plan.stop, &lives, &run))?;
+    Ok((plan, summary, is_hang, result))
+}
+
+fn show(target: &Target<'_>, at: Option<Moment>, work: Work, output: &mut Output) -> Result<Exit, String> {
+    let (plan, summary, is_hang, result) = take(target, at, &work)?;
     let ((mut text, processes), is_in_call) = result?;
     let hang = summary
         .hangs
@@ -113,7 +149,7 @@ fn show(target: &Target<'_>, at: Option<Moment>, work: Work, output: &mut Output
                 (hang.map_or(plan.stop.at.0, |it| it.at), same_digest(target.recording, &summary, false));
             output.document(
                 format,
-                &json!({ "node": target.name, "at": at, "processes": processes, "identical": identical }),
+                &json!({ "node": target.name, "at": at, "processes": processes, "identical": identical, "replays": target.replays.get() }),
             );
         }
     }
@@ -181,7 +217,7 @@ impl Plan {
         target: &Target<'_>,
         sink: SnapshotSink,
         on_hang: SnapshotSink,
-    ) -> (Lives, super::Summary, trial_sim::Run) {
+    ) -> (Lives, Summary, trial_sim::Run) {
         let (mut before, mut is_watched, mut is_over) =
             (None::<io::Result<Snapshot>>, self.kinds.is_empty(), false);
         target.visit(&target.launch(), Vec::new(), Lives::default(), move |lives, visit| {

@@ -1,6 +1,7 @@
 //! Finds the node and the moment that the user means, and stops a replay there.
 
 use std::{
+    cell::Cell,
     fmt,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
@@ -20,12 +21,16 @@ use trial_sim::{
 
 use super::{Common, EngineName, Launch, Moment, Recording, Summary, comparison_text, same_digest, seconds};
 
+pub(super) type Visitor = Box<dyn FnMut(&mut Visit<'_>) + Send>;
+
 /// A node that has a machine, in a recorded run.
 pub(super) struct Target<'a> {
     pub recording: &'a Recording,
     pub common: &'a Common,
     pub node: NodeId,
     pub name: String,
+    /// How often the run was repeated so far.
+    pub replays: Cell<u32>,
     /// The flag that names it.
     flag: &'static str,
 }
@@ -68,11 +73,11 @@ impl Stop {
     }
 }
 
-fn just_before(at: Instant) -> Instant {
+pub(super) fn just_before(at: Instant) -> Instant {
     Instant(at.0.saturating_sub(1_000))
 }
 
-fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -98,7 +103,7 @@ impl<'a> Target<'a> {
         };
         match nodes.iter().find(|it| it.1 == name) {
             Some(&(node, _)) if has_machine(node) => {
-                Ok(Target { recording, common, node, name: name.into(), flag })
+                Ok(Target { recording, common, node, name: name.into(), replays: Cell::new(0), flag })
             }
             Some(_) => Err(format!(
                 "{flag}: {name} is part of Trial's model and has no process, but `--show {name}` prints its state; {choice}"
@@ -129,6 +134,7 @@ impl<'a> Target<'a> {
         state: S,
         mut visitor: impl FnMut(&mut S, &mut Visit<'_>) -> AfterVisit + Send + 'static,
     ) -> (S, Summary, Run) {
+        self.replays.set(self.replays.get() + 1);
         let state = Arc::new(Mutex::new(Some(state)));
         let (node, shared) = (self.node, state.clone());
         let callback = move |visit: &mut Visit<'_>| {
@@ -177,13 +183,27 @@ impl<'a> Target<'a> {
             Some(Moment::Event(number)) => Some(number),
             None => None,
         };
+        Ok(self.search(wanted, None)?.0)
+    }
+
+    /// Finds an event, or the default moment, by a replay. That ends at the event unless there is a `visitor`.
+    pub fn search(
+        &self,
+        wanted: Option<usize>,
+        mut visitor: Option<Visitor>,
+    ) -> Result<(Stop, Summary), String> {
         let seen = Arc::new(Mutex::new(SeenEvents::default()));
         let (reader, shared) = (EventFinder { node: self.node, wanted, seen: seen.clone() }, seen.clone());
         let launch = Launch { bar: super::progress::shown(self.common), ..self.launch() };
-        let (lives, _, run) =
+        let (lives, summary, run) =
             self.visit(&launch, vec![Box::new(reader)], Lives::default(), move |lives, visit| {
                 lives.note(visit);
-                if locked(&shared).found.is_some() { AfterVisit::End } else { AfterVisit::Continue }
+                match &mut visitor {
+                    Some(visitor) => visitor(visit),
+                    None if locked(&shared).found.is_some() => return AfterVisit::End,
+                    None => {}
+                }
+                AfterVisit::Continue
             });
         let SeenEvents { count, found, exits } = std::mem::take(&mut *locked(&seen));
         if let Some(number) = wanted {
@@ -191,11 +211,8 @@ impl<'a> Target<'a> {
             let stop = found.ok_or(format!("--at: there is no event #{number}; the last one is #{last}"))?;
             // The instant of the event may end the process.
             let before = just_before(stop.at);
-            return Ok(if lives.last_up_to(stop.at) == Some(before) {
-                Stop { at: before, ..stop }
-            } else {
-                stop
-            });
+            let at = if lives.last_up_to(stop.at) == Some(before) { before } else { stop.at };
+            return Ok((Stop { at, ..stop }, summary));
         }
         let (wanted, why) = match run.violations.first() {
             Some(first) => (just_before(first.at), format!("just before {} fails", first.check)),
@@ -209,7 +226,8 @@ impl<'a> Target<'a> {
             .or(lives.0.first().map(|it| it.1))
             .ok_or_else(|| self.never_runs(&run))?;
         let event = exits.into_iter().find(|it| just_before(it.at) == at).and_then(|it| it.event);
-        Ok(Stop { at, event, why: Some(if at == wanted { why } else { "just before it ends".into() }) })
+        let why = Some(if at == wanted { why } else { "just before it ends".into() });
+        Ok((Stop { at, event, why }, summary))
     }
 }
 

@@ -324,6 +324,9 @@ fn tell_origin(scenario: &mut Scenario, seed: Seed, run: &Run) {
     if let Some(first) = run.violations.first().filter(|it| it.evidence.failure.is_some()) {
         origin.cause = Some(crate::explain::name_of_violation(first));
     }
+    origin.focus = trial_library::report::processes::ProgramsSummary::of(scenario, run)
+        .focus
+        .and_then(|it| it.for_origin());
     origin.files = crate::report::files::hashes(scenario, &run.programs.files_read);
     scenario.origin = Some(origin);
 }
