@@ -2,8 +2,10 @@
 
 import json
 import re
+from collections.abc import Callable
 
 import pytest
+from conftest import Result
 from kafka_trial import Simulation, SimulationFailed
 
 BOOKS, BOOKED = "services.py books", "parts.py all_booked"
@@ -60,6 +62,11 @@ def test_a_producer_that_stops_asking_is_no_bug_of_the_cluster(trial):
 def test_lag_fails_for_a_hung_consumer(trial):
     result = trial("services.py hangs", require=[{"lag": {"longest": "10s"}}])
     result.expect("FAIL", "FAIL lag", "had fetched the record, and did not commit it")
+
+
+def test_a_dead_consumer_does_not_process_its_records(trial: Callable[..., Result]) -> None:
+    result = trial("services.py quits", require=[{"lag": {"max": "10s"}}])
+    result.expect("FAIL", "to be redelivered", "no member of ledger ran", without=["to be processed", "had fetched"])
 
 
 @pytest.mark.parametrize(

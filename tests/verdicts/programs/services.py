@@ -30,6 +30,12 @@ def hangs():
     time.sleep(1e6)
 
 
+def quits() -> None:
+    """Exits with a record that it has not committed."""
+    consumer(enable_auto_commit=False).poll(60)
+    os._exit(0)
+
+
 def stalls(seconds: str) -> None:
     """Hangs once, while its library goes on fetching."""
     for nth, order in enumerate(records(consumer())):

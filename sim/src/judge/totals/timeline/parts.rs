@@ -1,9 +1,10 @@
 //! Splits the wait of a record into the parts of its way, and finds what it waited for in each.
 
-use trial_model::time::Instant;
+use trial_model::{time::Instant, units::NodeId};
 
 use super::{
     ClientRecords, Hindrance, Hold, LongWait, Past, WaitedRecord,
+    chronicle::Life,
     waiting::{Record, Waiting},
 };
 
@@ -19,6 +20,8 @@ enum Part {
     Answering,
     Reading,
     Processing,
+    /// The process that had fetched the record has ended without a commit.
+    Rereading,
 }
 
 impl Part {
@@ -29,6 +32,7 @@ impl Part {
             Part::Answering => "for the response",
             Part::Reading => "to be read",
             Part::Processing => "to be processed",
+            Part::Rereading => "to be redelivered",
         }
     }
 }
@@ -52,7 +56,7 @@ impl Past<'_> {
                 Part::Replicating => {
                     self.replicating(partition, at).unwrap_or_else(|| self.sending(record, at))
                 }
-                Part::Reading => self.reading(client, record, at),
+                Part::Reading | Part::Rereading => self.reading(client, record, at),
                 Part::Processing if self.is_program(client) => Waiting::uncommitted(&client.name),
                 Part::Processing => self.processing(client, partition, at),
             };
@@ -99,6 +103,14 @@ impl Past<'_> {
         client.readers.iter().flat_map(|it| &it.0).any(|node| self.scene.history.programs.has(*node))
     }
 
+    /// When the process of a program that ran at `at` exited or was killed.
+    fn end_of_program(&self, node: NodeId, at: Instant) -> Option<Instant> {
+        let exited = self.scene.history.wire.nodes.get(&node)?.end_of_process(at);
+        let mut lives = self.chronicle.nodes.get(&node).into_iter().flat_map(|it| it.life.since(at));
+        let killed = lives.find(|it| matches!(it.1, Life::Down(_))).map(|it| it.0);
+        exited.into_iter().chain(killed).min().filter(|_| self.scene.history.programs.has(node))
+    }
+
     /// When each part of the way ended. A part that the record did not get through ends with the wait.
     fn ends_of_parts(
         &self,
@@ -125,15 +137,16 @@ impl Past<'_> {
         match &client.readers {
             None => ends.push((Part::Answering, waited.until)),
             Some((nodes, _)) => {
-                let reads = nodes.iter().filter_map(|node| known?.0.read.get(node));
-                let read = reads.filter_map(|it| {
-                    it.until(waited.until).iter().rev().take_while(|it| it.0 >= sent).find(has)
+                let reads = nodes.iter().filter_map(|node| {
+                    let all = known?.0.read.get(node)?.until(waited.until);
+                    Some((all.iter().rev().take_while(|it| it.0 >= sent).find(has)?.0, *node))
                 });
-                let read =
-                    read.map(|it| it.0).max().filter(|_| waited.has_arrived || self.is_program(client));
+                let read = reads.max().filter(|_| waited.has_arrived || self.is_program(client));
+                let ended = read.and_then(|(at, node)| self.end_of_program(node, at));
                 ends.extend([
-                    (Part::Reading, read.unwrap_or(waited.until)),
-                    (Part::Processing, waited.until),
+                    (Part::Reading, read.map_or(waited.until, |it| it.0)),
+                    (Part::Processing, ended.unwrap_or(waited.until)),
+                    (Part::Rereading, waited.until),
                 ]);
             }
         }
