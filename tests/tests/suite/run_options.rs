@@ -63,6 +63,19 @@ fn every_command_applies_every_option() {
 }
 
 #[test]
+fn a_change_is_validated_like_the_file() {
+    let project = with_scenario(project!("options-validated"));
+    for (change, exit, why) in [
+        ("workload.0.producer.config[acks]=1", 2, "with the field `acks`"),
+        ("workload.0.producer.config[transactional.id]=a", 2, "and no transactions"),
+        (r#"workload.0={"consumer":{"name":"c","topic":"t","per_record":"1ms"}}"#, 2, "only group members"),
+        ("nemesis.every=1s --set nemesis.weights.crash=1", 0, ""),
+    ] {
+        expect(&project, &format!("check s --set {change}"), exit, why);
+    }
+}
+
+#[test]
 fn options_name_the_same_run_in_all_commands() {
     let project = with_scenario(project!("options-same-run"));
     let export = |run: &str| {

@@ -114,6 +114,8 @@ fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
     if !problems.is_empty() {
         return Err(problems);
     }
+    let given = (!changes.is_empty()).then(|| value.clone());
+    let location = location.changed_to(given.as_ref());
     whole_numbers(&mut value, false);
     start_of_old_repro(&mut value);
     count_assigned_partitions(&mut value);

@@ -170,39 +170,53 @@ pub struct JsonLocation<'a> {
     value: Option<&'a ast::Value<'a>>,
     nearest: &'a ast::Value<'a>,
     name: Option<&'a ast::ObjectPropName<'a>>,
+    /// The value here after `--set`, which is null if there is none. `None` without changes.
+    changed: Option<&'a Value>,
 }
 
 impl<'a> JsonLocation<'a> {
     /// The whole file.
     pub fn root(value: &'a ast::Value<'a>) -> JsonLocation<'a> {
-        JsonLocation { value: Some(value), nearest: value, name: None }
+        JsonLocation { value: Some(value), nearest: value, name: None, changed: None }
+    }
+
+    /// The same location in a file that options have changed to this value.
+    #[must_use]
+    pub fn changed_to(self, changed: Option<&'a Value>) -> JsonLocation<'a> {
+        JsonLocation { changed, ..self }
     }
 
     /// The value of `key`, which the file may have under its standard name.
-    pub fn key(self, key: &str) -> JsonLocation<'a> {
+    pub fn key(mut self, key: &str) -> JsonLocation<'a> {
+        self.changed = self.changed.map(|it| it.get(key).unwrap_or(&it[standard_name(key)]));
         let Some(ast::Value::Object(object)) = self.value else { return self.missing() };
         let position = |name: &str| object.properties.iter().position(|it| it.name.as_str() == name);
         match position(key).or_else(|| position(standard_name(key))).map(|nth| &object.properties[nth]) {
-            Some(it) => JsonLocation { value: Some(&it.value), nearest: &it.value, name: Some(&it.name) },
+            Some(it) => {
+                JsonLocation { value: Some(&it.value), nearest: &it.value, name: Some(&it.name), ..self }
+            }
             None => self.missing(),
         }
     }
 
     /// The list element at a position.
-    pub fn nth(self, at: usize) -> JsonLocation<'a> {
+    pub fn nth(mut self, at: usize) -> JsonLocation<'a> {
+        self.changed = self.changed.map(|it| &it[at]);
         let Some(ast::Value::Array(array)) = self.value else { return self.missing() };
         match array.elements.get(at) {
-            Some(it) => JsonLocation { value: Some(it), nearest: it, name: None },
+            Some(it) => JsonLocation { value: Some(it), nearest: it, name: None, ..self },
             None => self.missing(),
         }
     }
 
     /// The value of the only key of an object, which is how an enum variant with data is written.
-    pub fn variant(self) -> JsonLocation<'a> {
+    pub fn variant(mut self) -> JsonLocation<'a> {
+        let only = self.changed.and_then(Value::as_object).filter(|it| it.len() == 1);
+        self.changed = only.and_then(|it| it.values().next()).or(self.changed);
         match self.value {
             Some(ast::Value::Object(object)) if object.properties.len() == 1 => {
                 let it = &object.properties[0];
-                JsonLocation { value: Some(&it.value), nearest: &it.value, name: Some(&it.name) }
+                JsonLocation { value: Some(&it.value), nearest: &it.value, name: Some(&it.name), ..self }
             }
             _ => self,
         }
@@ -212,9 +226,9 @@ impl<'a> JsonLocation<'a> {
         JsonLocation { value: None, ..self }
     }
 
-    /// Whether the file has a value here.
+    /// Whether the file, with its changes, has a value here.
     pub fn exists(self) -> bool {
-        self.value.is_some()
+        self.changed.map_or(self.value.is_some(), |it| !it.is_null())
     }
 
     /// The bytes that a message marks: the value. If the value is missing, the key or the opening bracket of the
