@@ -7,7 +7,7 @@ const SMALL: &str = r#"{ "version": 1, "name": "s", "phases": { "start": "under_
   "topology": { "controllers": 1, "brokers": 1, "topics": [{ "name": "t", "partitions": 1, "replication": 1 }] },
   "workload": [{ "producer": { "name": "p", "topic": "t", "rate": "50/s", "records": 20 } }] }"#;
 
-const COMMANDS: [&str; 16] = [
+const COMMANDS: [&str; 17] = [
     "run",
     "replay",
     "story",
@@ -19,6 +19,7 @@ const COMMANDS: [&str; 16] = [
     "plot",
     "view --no-open",
     "diff s",
+    "trace show",
     "trace export --as csv -o -",
     "fuzz",
     "check",
@@ -89,6 +90,7 @@ fn options_name_the_same_run_in_all_commands() {
         expect(&project, &format!("replay {run} --format json"), exit, digest);
         expect(&project, &format!("diff latest {run}"), 0, "the same run");
         expect(&project, &format!("check-determinism {run} --seeds 1"), 0, "✓");
+        assert!(project.trial(&format!("trace show {run}")) == project.trial("trace show latest"), "{run}");
         assert!(export(run) == export("latest") && export(run) != export("s"), "{run}");
     }
     // Another seed gives another trace, which is no sign of nondeterminism.

@@ -156,7 +156,6 @@ fn a_wrong_name_of_an_event_filter_gets_the_nearest_right_one() {
     assert!(refused(&["run", ZOMBIE, "--from", "9s", "--to", "3s"]).contains("--from 9s is after --to 3s"));
     assert!(refused(&["run", ZOMBIE, "--only", "billing", "--format", "json"]).contains("trace show"));
     assert!(refused(&["trace", "show"]).contains("there is no run in"));
-    assert!(refused(&["trace", "show", ZOMBIE]).contains("expected a run directory"));
     let out = scratch("no-trace");
     printed(&out, &["run", CLEAN, "--trace", "none"]);
     let output = trial(&out, &["trace", "show"]);

@@ -105,7 +105,7 @@ enum Command {
     Run(run::Run),
     /// Repeat an earlier run or a repro file, and tell whether the trace is identical.
     Replay(replay::Replay),
-    /// Print the events of an earlier run, without running it again.
+    /// Print the events of a run, or export them for another tool.
     Trace(trace::Trace),
     /// Reduce a failure to the fewest faults, nodes, clients and settings.
     Shrink(shrink::Shrink),

@@ -12,14 +12,21 @@ use self::recorded::{RecordedTrace, TraceEntry, TraceLine};
 use super::{
     Common, Exit, Format, Output,
     event_filter::{EventFilterArgs, KnownNames},
-    rundir::{self, Unreadable},
+    input::SeededScenario,
+    interrupt,
+    launch::{EngineName, Launch},
+    progress,
+    run_options::RunOptions,
+    rundir::{UnfinishedRunDir, Unreadable},
+    subject,
+    trace_file::Zstd,
+    variables,
     verbose::{ChosenEvents, Verbose},
     world_line::WorldLine,
 };
 use crate::{
     live::recording,
     scenario::{self, Scenario, Source},
-    shown::ShowPath,
 };
 
 /// Work with the recorded traces of runs.
@@ -31,7 +38,7 @@ pub struct Trace {
 
 #[derive(Subcommand)]
 enum TraceCommand {
-    /// Print the events of a run that was recorded, without running it again.
+    /// Print the events of a run. A recorded run is not run again, unless options change it.
     ///
     /// Prints what `trial run -v` prints; -vv adds frequent events. With --format jsonl, prints the lines of the trace
     /// itself, frequent events included. Programs' requests are folded: without a filter, only those that failed.
@@ -43,10 +50,12 @@ enum TraceCommand {
 /// The run and the events to print.
 #[derive(Args)]
 pub struct Show {
-    /// A run directory, or the recording of a real cluster. Default: the latest run.
+    /// A run directory, a repro, a scenario, or the recording of a real cluster. Default: the latest run.
     run: Option<PathBuf>,
     #[command(flatten)]
     filter: EventFilterArgs,
+    #[command(flatten)]
+    options: RunOptions,
 }
 
 pub fn main(it: &Trace, common: &Common, output: &mut Output) -> Exit {
@@ -58,25 +67,77 @@ pub fn main(it: &Trace, common: &Common, output: &mut Output) -> Exit {
     }
 }
 
-fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let dir = directory(it, common).map_err(|why| output.fail(Exit::Usage, &why))?;
-    let failed = |why: Unreadable, output: &mut Output| match why {
+fn failed(why: Unreadable, output: &mut Output) -> Exit {
+    match why {
         Unreadable::Damaged(why) => output.fail(Exit::Usage, &why),
         Unreadable::OtherFormat(why) => output.fail(Exit::OtherFormat, &why),
-    };
-    let is_recording = recording::is_one(&dir) && !dir.join("result.json").exists();
-    if !is_recording && rundir::read(&dir).map_err(|why| failed(why, output))?.summary.trace.is_none() {
-        let dir = crate::report::commands::path(&dir);
-        let why =
-            format!("{dir} has no trace, because of --trace none: `trial replay {dir} -v` runs it again");
-        return Err(output.fail(Exit::Usage, &why));
     }
+}
+
+fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
+    let (what, options) = it.options.of_side(it.run.as_deref(), true, output)?;
+    let path = what.clone().unwrap_or_else(|| common.out.join(subject::LATEST));
+    let is_recording = path.is_dir() && recording::is_one(&path) && !path.join("result.json").exists();
+    let dir = if is_recording && !options.changes_run() {
+        path
+    } else {
+        let subject = subject::find(what.as_deref(), common, output)?;
+        let Some(saved) = subject.saved.as_ref().filter(|_| !options.changes_run()) else {
+            let seeded = subject.seeded(&options, output)?;
+            variables::require(&seeded.scenario, output)?;
+            let run = record(&seeded, common).map_err(|why| output.fail(Exit::Usage, &why))?;
+            if interrupt::interrupted() {
+                return Err(Exit::Interrupted);
+            }
+            return show_trace(it, run.path(), &seeded.scenario, common, output);
+        };
+        if saved.summary.trace.is_none() {
+            let dir = crate::report::commands::path(&saved.dir);
+            let why =
+                format!("{dir} has no trace, because of --trace none: `trial replay {dir} -v` runs it again");
+            return Err(output.fail(Exit::Usage, &why));
+        }
+        saved.dir.clone()
+    };
     let scenario = scenario_of(&dir).map_err(|why| output.fail(Exit::Usage, &why))?;
-    let declared = KnownNames::of(&scenario);
+    show_trace(it, &dir, &scenario, common, output)
+}
+
+/// Makes a run, and writes its trace to a temporary directory.
+fn record(run: &SeededScenario, common: &Common) -> Result<UnfinishedRunDir, String> {
+    interrupt::listen();
+    let (mut scenario, seed) = (run.scenario.clone(), run.seed);
+    if scenario.explores() {
+        scenario = crate::search::explore::planner::written_out(&scenario, seed.0);
+    }
+    let dir = UnfinishedRunDir::begin(&common.out, &scenario, seed)?;
+    let (reader, outcome) = dir.trace::<Zstd>(&scenario, seed)?;
+    let launch = Launch {
+        scenario: &scenario,
+        seed,
+        engine: EngineName::Direct,
+        until: None,
+        stop_at_first: false,
+        without: Vec::new(),
+        bar: progress::shown(common),
+    };
+    launch.run(vec![reader])?;
+    outcome.take().map_err(|error| format!("the trace cannot be written: {error}"))?;
+    Ok(dir)
+}
+
+fn show_trace(
+    it: &Show,
+    dir: &Path,
+    scenario: &Scenario,
+    common: &Common,
+    output: &mut Output,
+) -> Result<Exit, Exit> {
+    let declared = KnownNames::of(scenario);
     let mut names = declared.clone();
     if it.filter.has_names() && it.filter.filter(&declared).is_err() {
         // Programs and real clients use topics and groups that the scenario does not declare.
-        for line in RecordedTrace::open(&dir, &scenario).map_err(|why| failed(why, output))? {
+        for line in RecordedTrace::open(dir, scenario).map_err(|why| failed(why, output))? {
             if let TraceEntry::Event(_, event) = line.map_err(|why| failed(why, output))?.entry {
                 names.learn(&event);
             }
@@ -85,12 +146,12 @@ fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     // Declared names come first: a program's group often has the name of the program.
     let filter = it.filter.filter_by(|name| declared.find(name).or_else(|_| names.find(name)));
     let filter = filter.map_err(|why| output.fail(Exit::Usage, &why))?;
-    let mut trace = RecordedTrace::open(&dir, &scenario).map_err(|why| failed(why, output))?;
+    let mut trace = RecordedTrace::open(dir, scenario).map_err(|why| failed(why, output))?;
     let shown = match common.format {
         Format::Human => {
             let mut verbose = Verbose::new(Some(&scenario.topology), common.verbose > 1);
             if scenario.starts_commands() && common.verbose < 2 {
-                let rows = RecordedTrace::open(&dir, &scenario).and_then(|it| folded::rows(it, &filter));
+                let rows = RecordedTrace::open(dir, scenario).and_then(|it| folded::rows(it, &filter));
                 verbose.rows = rows.map_err(|why| failed(why, output))?;
             }
             print(&mut trace, verbose.choosing(filter))
@@ -104,19 +165,6 @@ fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         output.note("note: the recording is incomplete, because its process was killed\n");
     }
     Ok(Exit::Ok)
-}
-
-/// The directory of the run to print: the given one, or the latest.
-fn directory(it: &Show, common: &Common) -> Result<PathBuf, String> {
-    let latest = common.out.join("latest");
-    match &it.run {
-        Some(run) if run.is_file() => {
-            Err(format!("{} is a file; expected a run directory, such as {}", run.shown(), latest.shown()))
-        }
-        Some(run) => Ok(run.clone()),
-        None if latest.exists() => Ok(latest),
-        None => Err(format!("there is no run in {} yet: `trial run FILE` makes one", common.out.shown())),
-    }
 }
 
 fn scenario_of(dir: &Path) -> Result<Scenario, String> {

@@ -54,6 +54,11 @@ impl UnfinishedRunDir {
         Ok(UnfinishedRunDir { out: out.into(), dir, id, finished: false })
     }
 
+    /// The temporary directory.
+    pub fn path(&self) -> &Path {
+        &self.dir
+    }
+
     /// The directory for the files that programs have written.
     pub fn files(&self) -> PathBuf {
         self.dir.join("files")
