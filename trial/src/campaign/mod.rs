@@ -1,6 +1,7 @@
 //! Runs a fuzzing campaign in worker processes, examines its failures, and compares them with the known ones.
 
 pub mod plan;
+pub mod stages;
 pub mod pool;
 pub mod wire;
 pub mod standstill;

@@ -32,6 +32,10 @@ const DRAFT_EVERY: Duration = Duration::from_secs(30);
 
 /// What a campaign reports while it runs.
 pub enum CampaignEvent<'a> {
+    /// A text about the first run of a scenario with programs.
+    FirstRun(&'a str),
+    /// What the corpus has kept, or why it could not be saved.
+    Corpus(Result<String, String>),
     /// The first failure of a kind. `is_new` is `None` without known failures to compare with.
     Found { kind: &'a str, run: &'a FinishedRun, is_new: Option<bool> },
     /// The repro of a failure could not be saved.

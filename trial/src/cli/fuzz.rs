@@ -7,12 +7,7 @@ pub mod regressions;
 mod watch;
 pub mod worker;
 
-use std::{
-    collections::BTreeMap,
-    path::PathBuf,
-    sync::OnceLock,
-    time::{Duration, Instant},
-};
+use std::path::PathBuf;
 
 use clap::Args;
 use trial_model::printable::printable;
@@ -29,13 +24,15 @@ use super::{
 };
 use crate::{
     campaign::{
-        bugs, causes, corpus_dir, desk, first_run, known,
+        corpus_dir,
+        desk::ExaminedFailure,
+        known,
         plan::Plan,
         pool,
-        runs::{self, CampaignEvent, save_draft},
+        runs::{self, CampaignEvent},
+        stages::Stages,
         standstill,
         summary::{exit_code, summary},
-        totals::CampaignTotals,
         wire,
     },
     report::{
@@ -43,11 +40,9 @@ use crate::{
         words::counted,
     },
     scenario::values::{BugName, CheckName, Seed, Size, Span},
-    search::fuzz::{FinishedRun, InterestingRuns, Shard, StrategyKind},
+    search::fuzz::{FinishedRun, Shard, StrategyKind},
     shown::ShowPath,
 };
-use causes::KnownCauses;
-use desk::{ExaminedFailure, RunExecutor};
 use plan::{CANARY, Profile};
 use watch::CampaignProgress;
 
@@ -163,9 +158,6 @@ pub struct Fuzz {
     canary: bool,
 }
 
-/// After ctrl-c, the time that remains to confirm and save the failures found so far.
-const GRACE: Duration = Duration::from_secs(5);
-
 pub fn main(it: &Fuzz, common: &Common, output: &mut Output) -> Exit {
     match fuzz(it, common, output) {
         Ok(exit) | Err(exit) => exit,
@@ -184,73 +176,31 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let findings =
         CampaignDir::begin(&common.out, &plan.campaign).map_err(|why| output.fail(Exit::Usage, &why))?;
     variables::save(&it.options.env, findings.place()).map_err(|why| output.fail(Exit::Usage, &why))?;
-    interrupt::listen();
-    let examining = OnceLock::<Instant>::new();
-    let keeps_waiting =
-        || !interrupt::interrupted() || examining.get().is_some_and(|since| since.elapsed() < GRACE);
-    let executor = RunExecutor {
-        campaign: &plan.campaign,
-        worker_command: plan.worker_command.clone(),
-        worker_without_canary: plan.worker_without_canary.clone(),
-        shrink: plan.shrink,
-        keeps_waiting: &keeps_waiting,
-        files: plan.files.clone(),
-        causes: KnownCauses::default(),
-        began: std::time::SystemTime::now(),
-    };
-    for scenario in &plan.campaign.scenarios {
-        trial_sim::world::prepare_programs(scenario, &mut |step| output.note(&format!("{step}\n")));
-    }
-    let past = crate::campaign::regressions::run(&executor, old, &plan.all_kept());
+    let mut stages = Stages::begin(&plan, &findings, old, &mut |text| output.note(text));
     if common.format == Format::Human && !common.quiet {
-        output.say(&head(&plan, &past.fixed));
+        output.say(&head(&plan, &stages.seen.past.fixed));
     }
     if plan.canary_first && !interrupt::interrupted() {
-        canary(it, &plan, common, &keeps_waiting, output)?;
+        canary(it, &plan, common, output)?;
     }
     let mut watch = CampaignProgress::new(common, plan.runs_here(), plan.campaign.limits.time);
-    let interesting = plan.corpus_dir.as_ref().map(|_| InterestingRuns::default());
-    let mut seen = CampaignTotals { interesting, past, ..CampaignTotals::default() };
-    // Without a failure, too, a campaign that is killed leaves what it has done.
-    save_draft(&plan, &executor, &findings, &seen, &BTreeMap::new(), Duration::ZERO);
-    let broken = first_run::check(&plan, &executor, &mut |text| {
+    let searched = stages.search(watch.began, &mut |event| match event {
+        CampaignEvent::FirstRun(text) if common.format == Format::Human => output.say(text),
         // Standard error keeps it out of JSON output.
-        if common.format == Format::Human { output.say(text) } else { output.note(text) }
-    });
-    let broken = broken.map_err(|why| output.fail(Exit::Internal, &why))?;
-    if broken.is_empty() {
-        seen.met = first_run::learn(&plan).map_err(|why| output.fail(Exit::Inconclusive, &why))?;
-    }
-    let executor = RunExecutor { causes: KnownCauses::default(), ..executor };
-    let found =
-        runs::run(&plan, &executor, &findings, watch.began, &broken, &mut seen, &mut |event| match event {
-            CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new, output),
-            CampaignEvent::Unsaved { kind, why, repro } => print_unsaved(kind, why, repro, common, output),
-            CampaignEvent::Finished { run, seen, found } => {
-                if common.format == Format::Jsonl {
-                    output.say(&line(run));
-                }
-                watch.tried(seen, found, output);
+        CampaignEvent::FirstRun(text) => output.note(text),
+        CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new, output),
+        CampaignEvent::Unsaved { kind, why, repro } => print_unsaved(kind, why, repro, common, output),
+        CampaignEvent::Finished { run, seen, found } => {
+            if common.format == Format::Jsonl {
+                output.say(&line(run));
             }
-        });
-    let mut found = found.map_err(|why| output.fail(Exit::Internal, &why))?;
-    bugs::uncover(&mut found, &mut seen, &executor, &plan, &findings, watch.took());
-    save_draft(&plan, &executor, &findings, &seen, &found, watch.took());
-    if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
-        match dir.save(&interesting) {
-            Ok(kept) => watch.line(&kept, output),
-            // The campaign continues, because its failures must still be saved.
-            Err(why) => output.note(&format!("note: {why}\n")),
+            watch.tried(seen, found, output);
         }
-    }
-    // After ctrl-c, `GRACE` remains to save the failures.
-    let interrupted = interrupt::interrupted();
-    let _ = examining.set(Instant::now());
-    let executor = RunExecutor {
-        shrink: if interrupted || !broken.is_empty() { Duration::ZERO } else { plan.shrink },
-        ..executor
-    };
-    let examined = executor.examine(&findings, &found, &seen, &plan, &|bucket| watch.examining(bucket));
+        CampaignEvent::Corpus(Ok(kept)) => watch.line(&kept, output),
+        CampaignEvent::Corpus(Err(why)) => output.note(&format!("note: {why}\n")),
+    });
+    searched.map_err(|(exit, why)| output.fail(exit, &why))?;
+    let (seen, examined) = stages.examine(&|bucket| watch.examining(bucket));
     watch.over();
     let buckets = examined.iter().map(|it| it.bucket.clone()).collect();
     let summary = summary(&plan, &seen, buckets, watch.took());
@@ -268,15 +218,10 @@ fn print_unsaved(kind: &str, why: &str, repro: &str, common: &Common, output: &m
 }
 
 /// Checks before a nightly campaign that the fuzzer finds a planted bug. Fails if it does not.
-fn canary(
-    it: &Fuzz,
-    plan: &Plan,
-    common: &Common,
-    keeps_waiting: &(dyn Fn() -> bool + Sync),
-    output: &mut Output,
-) -> Result<(), Exit> {
+fn canary(it: &Fuzz, plan: &Plan, common: &Common, output: &mut Output) -> Result<(), Exit> {
     let (campaign, worker_command) = plan.canary(it).map_err(|why| output.fail(Exit::Internal, &why))?;
-    let (is_found, tried) = runs::search_canary(plan, &campaign, worker_command, keeps_waiting);
+    let (is_found, tried) =
+        runs::search_canary(plan, &campaign, worker_command, &|| !interrupt::interrupted());
     if !is_found && !interrupt::interrupted() {
         return Err(output.fail(Exit::Failed, &canary_missed(tried)));
     }

@@ -1,0 +1,109 @@
+//! The stages of a campaign: past failures, then the search, then the examination of what it has found.
+
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant, SystemTime},
+};
+
+use trial_library::exit::Exit;
+
+use super::{
+    bugs,
+    causes::KnownCauses,
+    desk::{ExaminedFailure, RunExecutor},
+    first_run,
+    plan::Plan,
+    regressions::{self, PastFailure},
+    runs::{self, CampaignEvent, save_draft},
+    totals::CampaignTotals,
+};
+use crate::{
+    interrupt,
+    report::campaign::Bucket,
+    saved::findings::CampaignDir,
+    search::fuzz::{FoundFailure, InterestingRuns},
+};
+
+/// After ctrl-c, the time that remains to confirm and save the failures found so far.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// A campaign between its stages.
+pub struct Stages<'a> {
+    plan: &'a Plan,
+    findings: &'a CampaignDir,
+    executor: RunExecutor<'a>,
+    found: BTreeMap<String, FoundFailure>,
+    /// What the runs so far have shown.
+    pub seen: CampaignTotals,
+}
+
+impl<'a> Stages<'a> {
+    /// Prepares the programs, with a `note` for each step, and runs the past failures.
+    pub fn begin(
+        plan: &'a Plan,
+        findings: &'a CampaignDir,
+        past: Vec<PastFailure>,
+        note: &mut dyn FnMut(&str),
+    ) -> Stages<'a> {
+        interrupt::listen();
+        let executor = RunExecutor {
+            campaign: &plan.campaign,
+            worker_command: plan.worker_command.clone(),
+            worker_without_canary: plan.worker_without_canary.clone(),
+            shrink: plan.shrink,
+            keeps_waiting: &goes_on,
+            files: plan.files.clone(),
+            causes: KnownCauses::default(),
+            began: SystemTime::now(),
+        };
+        for scenario in &plan.campaign.scenarios {
+            trial_sim::world::prepare_programs(scenario, &mut |step| note(&format!("{step}\n")));
+        }
+        let past = regressions::run(&executor, past, &plan.all_kept());
+        let interesting = plan.corpus_dir.as_ref().map(|_| InterestingRuns::default());
+        let seen = CampaignTotals { interesting, past, ..CampaignTotals::default() };
+        Stages { plan, findings, executor, found: BTreeMap::new(), seen }
+    }
+
+    /// Makes the first run and the search, and saves the corpus.
+    pub fn search(
+        &mut self,
+        began: Instant,
+        report: &mut dyn FnMut(CampaignEvent<'_>),
+    ) -> Result<(), (Exit, String)> {
+        let (plan, findings, executor, seen) = (self.plan, self.findings, &mut self.executor, &mut self.seen);
+        // Without a failure, too, a campaign that is killed leaves what it has done.
+        save_draft(plan, executor, findings, seen, &self.found, Duration::ZERO);
+        let broken = first_run::check(plan, executor, &mut |text| report(CampaignEvent::FirstRun(text)));
+        let broken = broken.map_err(|why| (Exit::Internal, why))?;
+        if broken.is_empty() {
+            seen.met = first_run::learn(plan).map_err(|why| (Exit::Inconclusive, why))?;
+        }
+        executor.causes = KnownCauses::default();
+        self.found = runs::run(plan, executor, findings, began, &broken, seen, report)
+            .map_err(|why| (Exit::Internal, why))?;
+        bugs::uncover(&mut self.found, seen, executor, plan, findings, began.elapsed());
+        save_draft(plan, executor, findings, seen, &self.found, began.elapsed());
+        if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
+            // After an error the campaign continues, because its failures must still be saved.
+            report(CampaignEvent::Corpus(dir.save(&interesting)));
+        }
+        if interrupt::interrupted() || !broken.is_empty() {
+            executor.shrink = Duration::ZERO;
+        }
+        Ok(())
+    }
+
+    /// Confirms, shrinks and saves the failures.
+    pub fn examine(self, on_examined: &(dyn Fn(&Bucket) + Sync)) -> (CampaignTotals, Vec<ExaminedFailure>) {
+        let since = Instant::now();
+        let keeps_waiting = || goes_on() || since.elapsed() < GRACE;
+        let executor = RunExecutor { keeps_waiting: &keeps_waiting, ..self.executor };
+        let examined = executor.examine(self.findings, &self.found, &self.seen, self.plan, on_examined);
+        (self.seen, examined)
+    }
+}
+
+fn goes_on() -> bool {
+    !interrupt::interrupted()
+}
