@@ -222,7 +222,7 @@ config! {
         producer_id_expiration_check_interval_ms: Duration, "producer.id.expiration.check.interval.ms", ms(600_000), 1, INT, "how often the broker looks for inactive producers to forget";
         broker_heartbeat_interval_ms: Duration, "broker.heartbeat.interval.ms", ms(2_000), 1, INT, "how often a broker sends a heartbeat";
         broker_session_timeout_ms: Duration, "broker.session.timeout.ms", ms(9_000), 1, INT, "how long a broker without heartbeats counts as alive (only the controller's value has an effect)";
-        initial_broker_registration_timeout_ms: Duration, "initial.broker.registration.timeout.ms", ms(60_000), 1, INT, "how long a broker tries to register before it gives up";
+        initial_broker_registration_timeout_ms: Duration, "initial.broker.registration.timeout.ms", ms(60_000), 1, INT, "how long a broker tries to register before it exits";
         listeners_open_at_start: bool, "listeners.open.at.start", false, 0, 0, "whether a simulated broker that starts again accepts connections at once, as behind a proxy. Requests then wait until it serves them (Trial's own)";
         controlled_shutdown_enable: bool, "controlled.shutdown.enable", true, 0, 0, "whether a broker moves its leaderships away before it stops";
         zookeeper_session_timeout_ms: Duration, "zookeeper.session.timeout.ms", ms(18_000), 1, INT, "on ZooKeeper: how long a silent broker stays registered";

@@ -1375,7 +1375,7 @@ pub enum Event {
         /// The offsets, their new state and their count of deliveries.
         records: StateBatch,
     } = 211,
-    /// `share.write`: The share coordinator has written such a change, or the leader gives up on it.
+    /// `share.write`: The share coordinator has written such a change, or the write has failed for good.
     ShareWritten {
         /// The share group.
         group: GroupId,
@@ -1822,7 +1822,7 @@ pub enum Event {
         /// Its method and URL.
         request: String,
     } = 230,
-    /// `http.response`: A built-in HTTP client gets a response, or gives up.
+    /// `http.response`: A built-in HTTP client gets a response, or its request fails.
     HttpResponse {
         /// The id of the request's input.
         id: u64,

@@ -215,7 +215,7 @@ museum! {
         "a node that starts from the snapshot gets different metadata than the others";
     /// KAFKA-12686: a metadata update clears the mark of an ISR proposal that has not been answered yet.
     AlterpartitionInflightCleared = "alterpartition-inflight-cleared", "KAFKA-12686", "one_isr_proposal_in_flight",
-        "a leader sends a second ISR proposal before the first is answered";
+        "a leader sends a second ISR proposal while the first is in flight";
     /// KAFKA-7866: if writing an index fails after the batch was written, the log end does not move.
     DuplicateOffsetAfterIndexFailure = "duplicate-offset-after-index-failure", "KAFKA-7866", "log_offsets_increase",
         "two batches have the same offset";
@@ -432,7 +432,7 @@ museum! {
         "the coordinator forgets the partitions of the next transaction";
     /// Redpanda #9571: the abort of a transaction that has timed out ignores a commit that is being written.
     ExpiryAbortRacesCommit = "expiry-abort-races-commit", "Redpanda #9571", "transactions_end_one_way",
-        "records are aborted although the application was told of the commit";
+        "records are aborted although the application's commit succeeded";
     /// KAFKA-9777: the coordinator does not complete a transaction while it writes another state, and never tries
     /// again.
     TxnCompletionNeverTried = "txn-completion-never-tried", "KAFKA-9777", "clients_make_progress",
@@ -631,7 +631,7 @@ museum! {
         "a broker goes back to the metadata of an old controller";
     /// KAFKA-7235: the controller does not notice that a broker has left and registered again between two looks.
     BouncedBrokerUnnoticed = "bounced-broker-unnoticed", "KAFKA-7235", "brokers_are_unfenced",
-        "a restarted broker is never told its partitions";
+        "a restarted broker never receives its partitions";
     /// KAFKA-9839: a broker refuses a request with a broker epoch that it has not learnt yet.
     NewerBrokerEpochRefused = "newer-broker-epoch-refused", "KAFKA-9839", "brokers_obey_newest_controller",
         "a broker that has registered again misses its roles or its metadata";
@@ -904,7 +904,7 @@ museum! {
         "the operator relies on a change that has not happened";
     /// A mutant: a leader does not wake waiting fetches when its high watermark moves.
     ConsumersNotWoken = "consumers-not-woken", "none: a mutant", "fetches_are_served",
-        "records reach consumers only after the longest wait of a fetch";
+        "records reach consumers only after the max wait of a fetch";
     /// A mutant: a leader acknowledges writes without an event.
     AcknowledgementNotReported = "acknowledgement-not-reported", "none: a mutant", "events_match_messages",
         "the checks of acknowledgements see nothing";

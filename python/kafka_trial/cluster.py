@@ -288,7 +288,7 @@ class Cluster:
         except queue.Empty:
             # A late result would be taken for that of the next command.
             self._process.kill()
-            raise ClusterError(f"{line}: no answer within {PATIENCE_S} s") from None
+            raise ClusterError(f"{line}: no response within {PATIENCE_S} s") from None
         if result is None:
             self._results.put(None)
             ended = f"{line}: the cluster has ended with exit code {self._process.wait()}"

@@ -91,7 +91,7 @@ def test_the_records_of_added_partitions_are_read(tmp_path: Path) -> None:
     [
         ({"explore": ["electons"]}, "did you mean `elections`"),
         ({"explore": True, "weights": {"crash": 1}}, "`weights` has no effect with `explore`"),
-        ({"explore": ["kills"], "except": ["kills"]}, "no theme to draw"),
+        ({"explore": ["kills"], "except": ["kills"]}, "no theme to choose from"),
         ({"weights": {"crash": 1}}, "the nemesis has no `every`"),
     ],
 )

@@ -176,16 +176,16 @@ impl Connection {
         })?;
         let answer = exchange(&mut *self.stream, &question.frame).map_err(|error| match error.kind() {
             io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock => {
-                format!("{address} does not answer within {} s", PATIENCE.as_secs())
+                format!("{address} does not respond within {} s", PATIENCE.as_secs())
             }
             io::ErrorKind::InvalidData => format!("{address}: TLS fails: {error}"),
             _ => format!("{address} closes the connection: {NEEDS_SETTINGS}"),
         })?;
         let answer = answer
-            .ok_or_else(|| format!("{address} does not answer as Kafka does: {NEEDS_SETTINGS}"))?
+            .ok_or_else(|| format!("{address} does not respond as Kafka does: {NEEDS_SETTINGS}"))?
             .into();
         read(&question, answer)
-            .map_err(|error| format!("{address} gives an answer that cannot be read: {error}"))
+            .map_err(|error| format!("{address} sends a response that cannot be read: {error}"))
     }
 
     fn settings(

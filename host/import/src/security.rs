@@ -226,7 +226,7 @@ impl ExistingCluster {
                     notes.push(format!("{key} is left out: an import resolves no config provider"))
                 }
                 Some(value) if SecurityConfig::default().set(key, value).is_err() => {
-                    notes.push(format!("{key}={} is left out: Kafka would refuse it", shown(value)))
+                    notes.push(format!("{key}={} is left out: Kafka would reject it", shown(value)))
                 }
                 Some(value) => drop(security.config.insert(key.into(), value.into())),
                 None => {}

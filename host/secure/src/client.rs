@@ -157,7 +157,7 @@ pub(crate) fn authenticate(
         Mechanism::Plain => say(&format!("\0{user}\0{secret}")).map(drop),
         Mechanism::OAuthBearer => match say(&format!("n,,\u{1}auth=Bearer {secret}\u{1}\u{1}"))?.is_empty() {
             true => Ok(()),
-            false => say("\u{1}").and(Err("the token is refused".into())),
+            false => say("\u{1}").and(Err("the token is rejected".into())),
         },
         Mechanism::Scram(hash) => {
             let first = scram::client_first(user, &random_text()?);
@@ -179,7 +179,7 @@ fn exchange(stream: &mut dyn Stream, step: ClientStep<'_>, client_id: &str) -> R
         .map_err(lost)?;
     stream.read_exact(&mut size).map_err(lost)?;
     let size = Some(u32::from_be_bytes(size) as usize).filter(|it| *it <= LARGEST);
-    let mut frame = vec![0; size.ok_or("the answer is not one of SASL. The listener may want TLS")?];
+    let mut frame = vec![0; size.ok_or("the response is not SASL. The listener may want TLS")?];
     stream.read_exact(&mut frame).map_err(lost)?;
     step.read_response(frame.into()).map_err(|it| it.to_string())?
 }

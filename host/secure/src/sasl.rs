@@ -181,7 +181,7 @@ impl SaslServer {
                 Ok(claim)
             }
             Stage::Failing(why) => Err(why),
-            _ => Err("it does not wait for the answer".into()),
+            _ => Err("it does not wait for the response".into()),
         };
         claim.map_or_else(|why| self.decided(Decision::Refused(why)), Received::Claim)
     }

@@ -229,7 +229,7 @@ kinds! {
     SharePartitionLoaded(group partition) = "share.load" by Server, "A leader has read the state of a share group. It knows no locks.";
     ShareAcquired(group partition) = "share.acquire" by Server, "A leader locks records for a member of a share group.";
     ShareChanged(group partition) = "share.change" by Server, "Records of a share group are acknowledged or released. The leader begins to persist that.";
-    ShareWritten(group partition) = "share.write" by Server, "The share coordinator has written such a change, or the leader gives up on it.";
+    ShareWritten(group partition) = "share.write" by Server, "The share coordinator has written such a change, or the write has failed for good.";
     ShareLockExpired(group partition) = "share.expire" by Server, "The lock of records in a share group has ended without an acknowledgement.";
     ShareRenewed(group partition) = "share.renew" by Server, "A member of a share group gets a new lock for records that it still works on.";
     SharePartitionDropped(group partition) = "share.drop" by Server, "A broker forgets what it knows of a share group in a partition, with all locks.";
@@ -275,7 +275,7 @@ kinds! {
     ProgramDisconnected = "program.disconnect" by Client, "A program cannot connect, or loses a connection.";
     ProgramReady = "program.ready" by Client, "A program passes its readiness check, or a job has completed.";
     HttpRequest = "http.request" by Client, "A built-in HTTP client sends a request.";
-    HttpResponse = "http.response" by Client, "A built-in HTTP client gets a response, or gives up.";
+    HttpResponse = "http.response" by Client, "A built-in HTTP client gets a response, or its request fails.";
     HttpServed = "http.serve" by Client, "A built-in HTTP server handles a request.";
     LogsLoading = "logs.load" by Server, "A broker begins to load the data that `log_recovery` states.";
     LogsClosing = "logs.close" by Server, "A broker begins to close the data that `log_recovery` states.";

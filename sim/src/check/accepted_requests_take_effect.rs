@@ -19,7 +19,7 @@ use super::{Answer, Callers, Finding, Found, Inside, Inspect, Name, Outside, Vio
 
 declare! {
     safety(accepted_requests_take_effect, "WB-Effect").early();
-    about "When a server answers that it has changed a topic, a setting, a quota, a feature, the replicas, the voters, a registration, the directory of a log or a group, its state has that change.";
+    about "When a server responds that it has changed a topic, a setting, a quota, a feature, the replicas, the voters, a registration, the directory of a log or a group, its state has that change.";
     judged_by Inspect: AcceptedRequestsTakeEffect::default();
     leads_to [];
     finds RequestWithoutEffect "{node} accepts {detail} without its effect";

@@ -118,7 +118,7 @@ fn tell(
         .decided(Cited::last(&[EventKind::RecordAcked]).by(sent.node).of(id).at(acked).until(sent.told))
         .answered()
         .told(
-            format!("told {} that {value} is at @{acked}", Name(n, sent.node)),
+            format!("acknowledged {value} to {} at @{acked}", Name(n, sent.node)),
             format!("the record is at @{read}"),
         )
         .line(Label::Record, format!("{value} of {}, sent {}s", Name(n, sent.node), sent.at))

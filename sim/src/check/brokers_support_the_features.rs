@@ -8,7 +8,7 @@ declare! {
     judged_by Check: BrokersSupportTheFeatures;
     leads_to [];
     finds BrokerTooOld "{node} serves and does not support a feature"
-        as RegisteredOldBroker at [BrokerEpochReceived] but "the controller must refuse it";
+        as RegisteredOldBroker at [BrokerEpochReceived] but "the controller must reject it";
 }
 
 struct BrokersSupportTheFeatures;

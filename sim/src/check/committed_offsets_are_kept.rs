@@ -52,7 +52,11 @@ impl Check for CommittedOffsetsAreKept {
             });
             Violation::new(
                 finding,
-                format!("{} is told that group {id} {told} {}", Name(n, node), Name(n, *partition)),
+                format!(
+                    "an OffsetFetch of {} says that group {id} {told} {}",
+                    Name(n, node),
+                    Name(n, *partition)
+                ),
             )
             .in_partition(*partition)
             .by(node)

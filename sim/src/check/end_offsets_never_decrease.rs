@@ -10,7 +10,7 @@ use crate::judge::state::Lookup;
 
 declare! {
     safety(end_offsets_never_decrease, "BB-endoffset");
-    about "A client is never told a lower end offset of a partition than it knew when it asked (KIP-207).";
+    about "A client never receives a lower end offset of a partition than it knew when it asked (KIP-207).";
     judged_by Check: EndOffsetsNeverDecrease::default();
     leads_to [];
     finds EndOffsetDecreases "{node} is told that {partition} ends earlier than before" ["before" "then"]
@@ -86,7 +86,7 @@ impl Check for EndOffsetsNeverDecrease {
             .by(node)
             .answered()
             .told(
-                format!("told {} that {} ends at {offset}", Name(n, node), Name(n, id)),
+                format!("responded to {} that {} ends at {offset}", Name(n, node), Name(n, id)),
                 format!("the client already knew {before}"),
             )
             .line(Label::Before, before.to_string())

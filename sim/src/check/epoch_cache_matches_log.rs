@@ -433,7 +433,7 @@ mod tests {
         assert_eq!(
             judged(&[(0, 0), (1, 9)], &[(0, 0)], None),
             None,
-            "until the leader has answered where to truncate"
+            "until the leader's response says where to truncate"
         );
     }
 

@@ -14,7 +14,7 @@ use crate::judge::monitor::{Breach, InFlight, Monitor, Process, Step};
 
 declare! {
     safety(events_match_messages, "WB-Reported").early();
-    about "A broker reports each write that it acknowledges, each read and divergence that it answers, and each ISR that it proposes. With simulated threads it reports each response.";
+    about "A broker reports each write that it acknowledges, each read and divergence that it returns, and each ISR that it proposes. With simulated threads it reports each response.";
     judged_by Inspect: EventsMatchMessages;
     leads_to [];
     finds EventMissing "{node} does not report {detail}";

@@ -143,7 +143,8 @@ impl Session {
             }
             position.caught_up = Some(self.arrived);
             if remote.announced.is_some_and(|it| it.high_watermark < replica.high_watermark()) {
-                let but = format!("{follower} has not been told @{}", replica.high_watermark());
+                let but =
+                    format!("{follower} has not received the high watermark @{}", replica.high_watermark());
                 return Err(wrong("without the high watermark", but).in_partition(*id));
             }
         }
@@ -152,7 +153,7 @@ impl Session {
 }
 
 fn wrong(how: &'static str, but: String) -> Breach {
-    Breach::new(Finding::FetchAnsweredWrongly, "answers a Fetch", how, but)
+    Breach::new(Finding::FetchAnsweredWrongly, "responds to a Fetch", how, but)
 }
 
 impl Fetches {
@@ -263,7 +264,7 @@ impl Monitor for Fetches {
                 })
             });
         let Some((id, offset, news)) = waiting.min() else { return Ok(()) };
-        let but = format!("the Fetch from @{offset} could be answered at once");
+        let but = format!("the Fetch from @{offset} could complete at once");
         Err(Breach::new(Finding::FetchNotWoken, "lets a Fetch wait despite", news, but).in_partition(id))
     }
 }

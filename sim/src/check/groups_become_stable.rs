@@ -153,7 +153,7 @@ fn in_zookeeper(scene: Scene<'_>, id: &GroupId, running: &[&ClientInfo]) -> Opti
         .filter(|it| cluster.groups.left.contains(&it.node))
         .map(|it| it.name.as_str());
     let members = format!(
-        "{} running; left or gave up: {}",
+        "{} running; left or failed: {}",
         running.len(),
         left.reduce(|_, last| last).unwrap_or("none")
     );

@@ -53,7 +53,7 @@ impl Check for LeadersFenceFollowers {
             .by(scene.node)
             .against(Cited::state_of(id))
             .told(
-                format!("answered a fetch of {follower} as leader of epoch {epoch}"),
+                format!("served a fetch of {follower} as leader of epoch {epoch}"),
                 format!("{follower} follows in epoch {last}"),
             )
             .line(Label::Leader, format!("{leader} in epoch {epoch}"))

@@ -1,4 +1,4 @@
-//! Does a broker do the chores of its logs in the time that its settings give it? (`WB-Chores`)
+//! Does a broker maintain its logs in the time that its settings give it? (`WB-Chores`)
 //!
 //! Other checks ask that retention, compaction and expiry take nothing too early. This one asks that they happen.
 

@@ -7,7 +7,7 @@ use crate::judge::history::SendOutcome;
 
 declare! {
     safety(no_phantom_records, "BB-phantom");
-    about "Every record that is read was sent to this partition, and its producer was not told that it had failed.";
+    about "Every record that is read was sent to this partition, and its send did not definitely fail.";
     judged_by Check: NoPhantomRecords;
     leads_to [acked_records_are_readable];
     finds ReadsRecordNeverSent "{node} reads a record of {partition} that nobody sent" ["read" "wrong"];

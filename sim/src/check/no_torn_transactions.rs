@@ -73,7 +73,7 @@ fn tell(
         let at = offset.map_or("never written".into(), |offset| format!("@{offset}"));
         let missing_text =
             format!("{} {at} = {}", Name(n, place(missing)), scene.history.show(missing.value));
-        let seen = seen.map_or("the application was told of the commit".into(), |sent| {
+        let seen = seen.map_or("the application's commit succeeded".into(), |sent| {
             let at = sent.read_at.unwrap_or_default();
             format!("{} @{at} = {}", Name(n, place(sent)), scene.history.show(sent.value))
         });

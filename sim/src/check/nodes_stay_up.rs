@@ -60,7 +60,8 @@ impl Check for NodesStayUp {
         if *error == DiskError::Damaged && file.contains("-checkpoint") {
             found.report_unless(scene.excuse(|it| self.damaged.excuses(it)), INFO.name, |_| {
                 let name = file.rsplit('/').next().unwrap_or_default();
-                let headline = format!("{} cannot read {name}, and gives up its log directory", scene.node);
+                let headline =
+                    format!("{} cannot read {name}, and takes its log directory offline", scene.node);
                 Violation::new(Finding::CheckpointUnreadable, headline).by(scene.node)
             });
         }

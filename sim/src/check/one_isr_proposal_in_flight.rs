@@ -56,7 +56,7 @@ impl Check for OneIsrProposalInFlight {
             Violation::new(
                 Finding::TwoIsrProposals,
                 format!(
-                    "{} proposes another ISR of {} before the first is answered",
+                    "{} proposes another ISR of {} while the first is in flight",
                     Name(n, node),
                     Name(n, id)
                 ),

@@ -6,7 +6,7 @@ use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare
 
 declare! {
     safety(one_value_per_offset, "BB-inconsistent");
-    about "All reads of an offset return the same record, whoever reads and whenever.";
+    about "All reads of an offset return the same record, for every reader and at any time.";
     judged_by Check: OneValuePerOffset;
     leads_to [];
     finds TwoRecordsRead "two records were read at {partition}" ["first" "then" "losses"];

@@ -18,7 +18,7 @@ use crate::judge::state::Lookup;
 
 declare! {
     safety(only_retries_are_duplicates, "WB-Dedup").early();
-    about "A leader answers a batch as a duplicate only if it has appended these records in the same producer epoch. An idempotent producer numbers every batch, and never uses a number for other records (KIP-98).";
+    about "A leader acknowledges a batch as a duplicate only if it has appended these records in the same producer epoch. An idempotent producer numbers every batch, and never uses a number for other records (KIP-98).";
     judged_by Check: OnlyRetriesAreDuplicates::default();
     leads_to [acked_records_are_readable producers_fail_for_a_reason no_torn_transactions transactions_end_one_way
         no_duplicates clients_make_progress];
@@ -80,7 +80,7 @@ impl Check for OnlyRetriesAreDuplicates {
                 let Some((_, first)) = there.next().filter(|_| !is_retry) else { return };
                 found.report_unless(excuse(id), INFO.name, |n| {
                     let what = format!(
-                        "answered a batch of producer epoch {} as a duplicate of {} @{base}",
+                        "acknowledged a batch of producer epoch {} as a duplicate of {} @{base}",
                         producer.epoch,
                         Name(n, id)
                     );

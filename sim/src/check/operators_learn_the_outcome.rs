@@ -24,7 +24,7 @@ use crate::judge::monitor::{Breach, InFlight, Monitor, Process, Sent, Step};
 
 declare! {
     safety(operators_learn_the_outcome, "WB-Operator").early();
-    about "An operator's call ends as the cluster has answered it. A move of replicas that succeeds has asked for its goal, under its throttle, and has taken that throttle off its topics.";
+    about "An operator's call ends as the cluster's response says. A move of replicas that succeeds has asked for its goal, under its throttle, and has taken that throttle off its topics.";
     judged_by Inspect: OperatorsLearnTheOutcome;
     leads_to [];
     finds OperatorMisled "{node} reports a wrong outcome of {detail}";

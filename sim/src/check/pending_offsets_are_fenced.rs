@@ -105,7 +105,7 @@ impl Check for PendingOffsetsAreFenced {
                         Name(n, *id)
                     );
                     let what =
-                        format!("told {} the committed offset of {group} in {}", Name(n, node), Name(n, *id));
+                        format!("sent {} the committed offset of {group} in {}", Name(n, node), Name(n, *id));
                     Violation::new(Finding::ToldUnstableOffset, headline)
                         .by(node)
                         .in_partition(*id)

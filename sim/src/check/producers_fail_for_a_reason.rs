@@ -21,7 +21,7 @@ use crate::{
 
 declare! {
     safety(producers_fail_for_a_reason, "WB-ProducerFails");
-    about "A producer is told that it is fenced, or that its id, epoch or sequence is wrong, only if another producer has taken over its transactional.id, if its transaction has timed out, or if the cluster has lost what it knew of the producer (KIP-98, KIP-360, KIP-890).";
+    about "A producer receives an error that it is fenced, or that its id, epoch or sequence is wrong, only if another producer has taken over its transactional.id, if its transaction has timed out, or if the cluster has lost what it knew of the producer (KIP-98, KIP-360, KIP-890).";
     judged_by Check: ProducersFailForAReason::default();
     leads_to [];
     finds TransactionFailsWithoutReason "{node} gets a fatal error without a reason"
@@ -83,7 +83,7 @@ impl Check for ProducersFailForAReason {
                         .naming(known.map(|known| known.node))
                         .answered()
                         .told(
-                            format!("told {} {error} about {transactional_id}", Name(n, node)),
+                            format!("responded to {} with {error} for {transactional_id}", Name(n, node)),
                             "no other producer had taken its place, and its transaction had not timed out",
                         );
                     with_identities(wrong, held, known)

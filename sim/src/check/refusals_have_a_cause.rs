@@ -17,7 +17,7 @@ use super::{
 
 declare! {
     safety(refusals_have_a_cause, "WB-Refusal").early();
-    about "A controller rejects an operator only for a reason that its metadata shows. A coordinator refuses to delete an offset exactly if its stable group reads the topic. No server calls a request of Trial's own servers, members or producers invalid.";
+    about "A controller rejects an operator only for a reason that its metadata shows. A coordinator rejects the deletion of an offset exactly if its stable group reads the topic. No server calls a request of Trial's own servers, members or producers invalid.";
     judged_by Inspect: RefusalsHaveACause;
     leads_to [];
     finds RefusalWithoutCause "{node} answers {detail} without a cause";
@@ -198,7 +198,7 @@ fn untrue(image: &Image, answer: Answer<'_>) -> Option<(ErrorCode, &'static str)
 fn tell(node: NodeId, answer: Answer<'_>, error: ErrorCode, but: &str, found: &mut Found) {
     found.report(INFO.name, |n| {
         let api = answer.request.api().name();
-        let what = format!("answers the {api} request of {} with {error}", Name(n, answer.to));
+        let what = format!("responds to the {api} request of {} with {error}", Name(n, answer.to));
         Violation::of(Finding::RefusalWithoutCause, n, node, what, but.into()).detailed(error)
     });
 }

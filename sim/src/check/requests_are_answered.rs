@@ -32,7 +32,7 @@ use crate::{
 
 declare! {
     safety(requests_are_answered, "WB-Answer").early();
-    about "A server answers a request once it has nothing left to wait for: the replicas have its records, its group has got on, or its timeout is over.";
+    about "A server responds to a request once it has nothing left to wait for: the replicas have its records, its group has got on, or its timeout is over.";
     judged_by Inspect: RequestsAreAnswered::default();
     leads_to [];
     finds RequestUnanswered "{node} does not answer {detail}";
@@ -208,7 +208,7 @@ fn at_controller(node: &Node, open: &OpenRequest) -> Option<(Duration, &'static 
 
 fn tell(node: NodeId, (api, from): (ApiKey, NodeId), why: &str, waited: Duration, found: &mut Found) {
     found.report(INFO.name, |n| {
-        let what = format!("does not answer the {} request of {}", api.name(), Name(n, from));
+        let what = format!("does not respond to the {} request of {}", api.name(), Name(n, from));
         Violation::of(Finding::RequestUnanswered, n, node, what, why.into())
             .detailed(api.name())
             .line(Label::Waited, format!("at least {} ms", waited.as_millis()))

@@ -70,7 +70,7 @@ impl Monitor for Calls {
                 Event::TransactionOpened { .. } => self.commits = false,
                 Event::TransactionEnding { result: TransactionResult::Commit, .. } => self.commits = true,
                 Event::TransactionFailed { maybe_committed: true, .. } if !self.commits => {
-                    return wrong("a commit", "it is in doubt, and nobody has asked for it".into());
+                    return wrong("a commit", "it is in doubt, although no commit was requested".into());
                 }
                 // After a call that has timed out, the application itself closes the producer.
                 Event::TransactionFailed { error, fatal: true, .. }

@@ -130,8 +130,7 @@ fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: 
     let known = scene.cluster.partition(partition);
     let offset = sent.acked_at.unwrap_or_default();
     if is_aborted_after_commit(scene, sent) {
-        return "an abort of their transaction, although the application was told that it is committed"
-            .into();
+        return "an abort of their transaction, although the application's commit succeeded".into();
     }
     if let Some(sequence) = reused_sequence(scene, sent) {
         return format!(

@@ -106,7 +106,7 @@ pub struct Scenario {
     /// Faults that begin at a given time or event: crashes, network partitions, slow disks and others.
     #[serde(default)]
     pub faults: Vec<Fault>,
-    /// More faults, drawn at random from the seed.
+    /// More faults, chosen at random by the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemesis: Option<Nemesis>,
     /// A second cluster in another region, with MirrorMaker 2 between the two, and a failover.
@@ -123,11 +123,11 @@ pub struct Scenario {
     /// The expected result: `"pass"`, or a violation of a named check. Default: `"pass"`.
     #[serde(default)]
     pub expect: Expect,
-    /// If true, every message is encoded as a frame of Kafka's protocol and decoded again, in randomly drawn API
+    /// If true, every message is encoded as a frame of Kafka's protocol and decoded again, in random API
     /// versions. The run stays the same; it fails if a message changes on the way. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wire: Option<bool>,
-    /// The times that each seed draws anew. Trial writes this list for ranges such as `"20s..40s"`.
+    /// The times that each seed chooses anew. Trial writes this list for ranges such as `"20s..40s"`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ranges: Vec<super::ranges::TimeRange>,
     /// Where a repro file came from. Written by `trial`.

@@ -20,13 +20,13 @@ pub struct Kafka {
     /// The release with which all servers start, such as `"3.7.2"`. An `upgrade` to `"4.3"` installs `version`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade_from: Option<String>,
-    /// Draws other delays and another order of threads. The workload and the faults stay those of the seed. Default: 0.
+    /// Chooses other delays and another order of threads. The workload and the faults stay those of the seed. Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<u32>,
-    /// Which controller wins the first election, and when. Written by `trial confirm`. Default: as Kafka draws it.
+    /// Which controller wins the first election, and when. Written by `trial confirm`. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_election: Option<FirstElection>,
-    /// The times and the placement of the cluster's start. Written by `trial confirm`. Default: as Kafka draws them.
+    /// The times and the placement of the cluster's start. Written by `trial confirm`. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<PlannedStart>,
 }
@@ -41,7 +41,7 @@ pub struct PlannedStart {
     /// When each topic is first requested in a start under load. Default: at once.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub topics: BTreeMap<String, Span>,
-    /// The replicas of each partition of the internal topics that brokers create. Default: as Kafka draws them.
+    /// The replicas of each partition of the internal topics that brokers create. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assignments: BTreeMap<String, Vec<Vec<u32>>>,
     /// The earliest time for clients that wait for the cluster. Default: when it runs.

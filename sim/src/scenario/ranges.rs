@@ -8,7 +8,7 @@ use trial_model::rng::Rng;
 
 use super::{file::Scenario, values::Span};
 
-/// A time of the scenario that each seed draws anew. Write `"20s..40s"` in its place, and Trial makes this entry.
+/// A time of the scenario that each seed chooses anew. Write `"20s..40s"` in its place, and Trial makes this entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TimeRange {

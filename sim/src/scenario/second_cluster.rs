@@ -23,7 +23,7 @@ pub struct SecondCluster {
     /// Its faults. Their selectors mean its own nodes, and `mirror`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<Fault>,
-    /// More faults of this cluster, drawn at random from the seed.
+    /// More faults of this cluster, chosen at random by the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nemesis: Option<Nemesis>,
     /// The settings of MirrorMaker 2. Default: Kafka's.

@@ -111,7 +111,7 @@ pub struct StubRoute {
     pub effect: Option<bool>,
 }
 
-/// Slow requests of a stub. They take effect even if their client has given up.
+/// Slow requests of a stub. They take effect even if their client has timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StubDelay {

@@ -603,7 +603,7 @@ impl JsonSchema for Spread {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let (one, three) = (generator.subschema_for::<Span>(), generator.subschema_for::<SpreadFields>());
         json_schema!({
-            "description": "a duration: always the same (\"2ms\"), or drawn each time between min and max with this mean",
+            "description": "a duration: always the same (\"2ms\"), or random between min and max with this mean",
             "anyOf": [one, three]
         })
     }

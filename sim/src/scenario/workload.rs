@@ -245,7 +245,7 @@ pub enum Keys {
     Zipf(KeyCount),
     /// All keys in turn: `k-0`, `k-1` … and again from `k-0`.
     Cycle(KeyCount),
-    /// `nemesis.explore` draws few, many, hot or unique keys. Without it, 100 keys are equally frequent.
+    /// `nemesis.explore` chooses few, many, hot or unique keys. Without it, 100 keys are equally frequent.
     Any,
 }
 
@@ -468,7 +468,7 @@ pub struct Admin {
     /// Interval, such as `"2s"`, at which the client performs one of `ops`, until the chaos phase ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
-    /// Operations to draw from at random. Needs `every`.
+    /// Operations to choose from at random. Needs `every`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ops: Vec<AdminAction>,
 }

@@ -169,7 +169,7 @@ fn a_mistake_in_any_file_has_its_line() {
         ),
         (
             &["run", "it.scenario.json", "--nemesis", "idle.json"],
-            "line 2: the nemesis has no kind of fault to draw",
+            "line 2: the nemesis has no kind of fault to choose from",
         ),
         (&["run", "it.scenario.json", "--nemesis", "havy"], "unknown nemesis `havy`"),
         (&["museum", "page", "--results", "resutls.json"], "there is no file resutls.json"),

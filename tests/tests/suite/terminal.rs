@@ -86,7 +86,10 @@ fn events_are_chosen_by_what_they_are_about() {
         let mut args = vec!["trace", "show"];
         args.extend(only.iter().flat_map(|name| ["--only", name]));
         let text = printed(&out, &args);
-        text.lines().filter(|line| !line.contains(" columns: ")).map(str::to_string).collect::<Vec<_>>()
+        text.lines()
+            .filter(|line| !line.contains(" columns: ") && !line.contains(" terms: "))
+            .map(str::to_string)
+            .collect::<Vec<_>>()
     };
     // A kind that is named is printed each time, however frequent it is.
     let commits = shown(&["group.commit"]);

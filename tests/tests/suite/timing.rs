@@ -151,7 +151,7 @@ fn a_group_that_waits_for_a_dead_member_is_explained() {
     let run = run(&scenario(&json!({ "workload": [shop(json!({})), billing(1)], "faults": [crash] })), 1);
     let wait = run.timeline.waits.iter().find(|it| it.is_reader).expect("the group waits");
     assert_eq!(wait.parts.iter().map(|it| it.1).sum::<u64>(), wait.took);
-    assert_eq!(wait.holds[0].what, "nobody read: the coordinator waited for billing, which had left");
+    assert_eq!(wait.holds[0].what, "no consumer read: the coordinator waited for billing, which had left");
     assert_eq!(wait.holds[0].causes, ["billing crashed at 10.0 s (fault `kill`)"]);
     let [shop, billing] = &run.timeline.clients[..] else { panic!("there are two clients") };
     assert_eq!(shop.done.iter().sum::<u64>(), run.clients.producers[0].acknowledged);

@@ -19,7 +19,7 @@ pub fn notes(source: &Source, scenario: &Scenario) -> String {
 
 /// A line for each time range of the scenario, with the value that the seed picks.
 pub fn drawn_times(scenario: &Scenario, seed: Seed) -> String {
-    scenario.ranges.iter().map(|it| format!("drawn  {}={}\n", it.path, it.drawn(seed.0))).collect()
+    scenario.ranges.iter().map(|it| format!("random  {}={}\n", it.path, it.drawn(seed.0))).collect()
 }
 
 /// The options with which a run collects all that its report needs.

@@ -26,6 +26,8 @@ use crate::{
     scenario::file::{Coordination, Topology},
 };
 
+/// Explains the short forms in the lines of events.
+const TERMS: &str = "terms: hw is the high watermark; 5..8 are offsets 5 to 7; {1,2} are broker ids";
 /// Clusters with more servers than this have no columns: each line has the name of its node.
 const COLUMNS: u32 = 15;
 
@@ -204,6 +206,7 @@ impl Verbose {
     fn print(&mut self, line: &str) {
         if !std::mem::replace(&mut self.has_printed, true) && self.has_columns() {
             self.write(&self.servers.legend());
+            self.write(&format!("{:>8}  {TERMS}", ""));
         }
         self.print_counts();
         self.write(line);

@@ -105,9 +105,9 @@ impl Facts {
         let has_question = !scenario.require.is_empty() || scenario.expect != Expect::Pass || !run.kept();
         let usual = if has_question { Severity::Incidental } else { Severity::Subject };
         for it in run.clients.groups.iter().filter(|it| it.given_up > 0) {
-            self.finding(&format!("a record that {} gives up", it.group), "is there", usual);
+            self.finding(&format!("a record that {} fails to send", it.group), "is there", usual);
             self.state(
-                &format!("the number of records that {} gives up", it.group),
+                &format!("the number of records that {} fails to send", it.group),
                 &it.given_up.to_string(),
             );
         }
@@ -235,7 +235,7 @@ impl Watched {
         facts.add_findings(scenario, run, &heard.halts);
         facts.add_partitions(scenario, &run.names, &heard.view);
         for (call, result) in &heard.calls {
-            facts.state(&format!("the answer to `{call}`"), result);
+            facts.state(&format!("the response to `{call}`"), result);
         }
         for error in &heard.refused {
             facts.state(&format!("an acknowledgement that fails with {error}"), "is there");
@@ -247,7 +247,7 @@ impl Watched {
             facts.state(&format!("a record that fails with {}", error.name()), "is there");
         }
         if run.clients.producers.iter().any(|it| it.unanswered > 0) {
-            facts.state("a record without an answer", "is there");
+            facts.state("a record without a response", "is there");
         }
         if run.acknowledged() > 0 {
             facts.state("an acknowledged record", "is there");

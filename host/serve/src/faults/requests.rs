@@ -178,7 +178,7 @@ impl RequestFault {
             return impossible(format!("a {api} request names no {what}"));
         }
         if self.broker.is_some_and(|broker| broker.role() != NodeRole::Broker) {
-            return impossible("only brokers answer clients".to_owned());
+            return impossible("only brokers serve clients".to_owned());
         }
         if self.times == Some(0) {
             return impossible("it must hit at least one request".to_owned());

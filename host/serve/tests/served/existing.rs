@@ -98,7 +98,7 @@ fn answering(bytes: &'static [u8]) -> std::io::Result<Addresses> {
 #[test]
 fn what_is_no_broker_is_named() -> Tested {
     let cases: [(&[u8], &str); 4] = [
-        (b"HTTP/1.1 400 Bad Request\r\n\r\n", "does not answer as Kafka does"),
+        (b"HTTP/1.1 400 Bad Request\r\n\r\n", "does not respond as Kafka does"),
         // The alert of a server that expects TLS.
         (&[0x15, 3, 3, 0, 2, 2, 80], "TLS or SASL needs --command-config"),
         (&[], "closes the connection"),

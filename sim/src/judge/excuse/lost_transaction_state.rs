@@ -11,7 +11,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: true,
     happens: "the log of a transaction coordinator loses committed records",
-    then: "it goes back to old states and producer epochs. Leaders that know a newer epoch reject its markers, so transactions stay open, or they end otherwise than their applications were told",
+    then: "it goes back to old states and producer epochs. Leaders that know a newer epoch reject its markers, so transactions stay open, or they end otherwise than reported to their applications",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/transaction-coordinator-loses-its-disk"),
 };

@@ -17,7 +17,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "a transaction coordinator does not know that it was replaced",
-    then: "it answers as it last knew the producer, which may get a fatal error",
+    then: "it responds from its last state of the producer, which may get a fatal error",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/former-coordinator-refuses-a-producer"),
 };

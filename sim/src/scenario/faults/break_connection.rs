@@ -37,7 +37,7 @@ pub enum Breakage {
     Reset,
     /// It is lost. The program gets the reset only when the fault ends.
     Drop,
-    /// It arrives so long after the request was sent, even if the program has given up.
+    /// It arrives so long after the request was sent, even if the program has timed out.
     Delay(Span),
 }
 

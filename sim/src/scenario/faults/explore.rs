@@ -87,7 +87,7 @@ themes! {
     Backlog "backlog",
 }
 
-/// `true`, or the themes to draw from.
+/// `true`, or the themes to choose from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Explore {

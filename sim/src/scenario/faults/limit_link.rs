@@ -28,7 +28,7 @@ impl Disturbance for kind::LimitLink {
         disturbs: Disturbed::Network,
         length: Length::Lasts,
         on_sockets: Err(
-            "TCP segments cannot be dropped or limited: links can only be cut, be slow, or lose whole messages",
+            "TCP segments cannot be dropped or limited: links can only be partitioned, be slow, or lose whole messages",
         ),
     };
 

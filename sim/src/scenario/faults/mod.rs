@@ -255,7 +255,7 @@ faults! {
     Drop = 10 "drop",
     /// Delays messages of one kind.
     Delay = 11 "delay",
-    /// Answers a program's requests of one kind with an error, or closes their connection.
+    /// Responds to a program's requests of one kind with an error, or closes their connection.
     FailRequest = 50 "fail_request",
     /// Delays all messages between nodes.
     SlowLink = 12 "slow_link",

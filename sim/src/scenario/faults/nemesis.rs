@@ -1,4 +1,4 @@
-//! The nemesis: faults that are drawn at random from the seed. `world/director/nemesis.rs` draws them.
+//! The nemesis: faults that are chosen at random by the seed. `world/director/nemesis.rs` draws them.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -11,7 +11,7 @@ use crate::scenario::{
     values::{Chance, Span, Spread},
 };
 
-/// Faults that are drawn at random from the seed.
+/// Faults that are chosen at random by the seed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nemesis {

@@ -388,7 +388,7 @@ impl Server {
                 && !process.is_listening =>
             {
                 Err(Failure::CannotRun(format!(
-                    "Kafka refuses the settings of {node}: {}",
+                    "Kafka rejects the configs of {node}: {}",
                     error.rsplit("Exception: ").next().unwrap_or(&error)
                 )))
             }

@@ -175,7 +175,7 @@ impl Stuck {
                 (wait.silent, own, format!("sent its last {request} to {}", name(it.peer)), but)
             }
             (Some(it), _) if self.is_open => {
-                (None, it.step, format!("did not answer the {its}"), format!("{waiter} still waits"))
+                (None, it.step, format!("did not respond to the {its}"), format!("{waiter} still waits"))
             }
             (_, Some(it)) if it.has_data && (self.still_asks || wait.unused.is_some()) => {
                 (wait.unused, own, format!("got the response to its {request}"), "it did not use it".into())
@@ -200,7 +200,7 @@ impl Stuck {
                 (refuses.or(wait.withheld), it.step, what, violation.headline.clone())
             }
             (Some(it), _) => {
-                (wait.withheld, it.step, format!("answered the {its}"), violation.headline.clone())
+                (wait.withheld, it.step, format!("responded to the {its}"), violation.headline.clone())
             }
         };
         let TracedStep { at, node, .. } = record.steps[step];

@@ -123,7 +123,7 @@ pub fn advice(summary: &Summary, scenario: &Scenario) -> Vec<String> {
     if !missed.is_empty() {
         lines.push("another seed or random faults may reach it, too: --seed random, --nemesis light".into());
     } else if summary.because.as_deref() == Some(NOTHING_ACKNOWLEDGED) {
-        lines.push("to see what the brokers answer, run it with --only produce.answer".into());
+        lines.push("to see the brokers' responses, run it with --only produce.answer".into());
     }
     lines
 }

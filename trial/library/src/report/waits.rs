@@ -60,7 +60,7 @@ fn parts(wait: &LongWait) -> String {
     format!("{} waited {} for {}: {}", wait.client, brief(wait.took), wait.record, parts.join(", "))
 }
 
-/// `from 107.0 s to 145.0 s nobody read: the coordinator waited for …`
+/// `from 107.0 s to 145.0 s no consumer read: the coordinator waited for …`
 fn held(hold: &Hold) -> String {
     let is_whole = hold.took >= (hold.until - hold.from) / 10 * 9;
     let (from, until, what) = (moment(hold.from), moment(hold.until), &hold.what);

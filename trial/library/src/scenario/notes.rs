@@ -86,7 +86,7 @@ fn short_sessions(topology: &Topology) -> Option<String> {
     const KEY: &str = "connections.max.reauth.ms";
     let millis: u64 = topology.security.as_ref()?.config.get(KEY)?.0.trim().parse().ok()?;
     (1..=1_000 * 100 / 85).contains(&millis).then(|| {
-        format!("`{KEY}` is {millis}, but a connection may authenticate again only once a second. Busy clients will be refused")
+        format!("`{KEY}` is {millis}, but a connection may authenticate again only once a second. Busy clients will be rejected")
     })
 }
 

@@ -54,7 +54,7 @@ impl Operators {
                 return of(70, format!("{} begins to copy ", me()), *partition, &format!(" to its {to}."));
             }
             Event::LogMoving { partition, to: None } => {
-                return of(75, format!("{} gives up its copy of ", me()), *partition, ".");
+                return of(75, format!("{} drops its replica of ", me()), *partition, ".");
             }
             Event::LogPlaced { partition, disk, from: Some(_) } => {
                 return of(80, format!("{} has ", me()), *partition, &format!(" on its {disk} now."));

@@ -298,7 +298,7 @@ impl Words<'_> {
                     .map(Moment::repeated)
             }
             Event::RecordFailed { error, .. } => {
-                let text = format!("{} gives up a record: {}.", self.me(), error.name());
+                let text = format!("{} fails to send a record: {}.", self.me(), error.name());
                 self.sentence(76, text).map(Moment::repeated)
             }
             Event::TruncationDetected { partition, .. } => {
@@ -348,7 +348,7 @@ impl Words<'_> {
                     }
                     MembershipEnd::SessionExpired => {
                         format!(
-                            "{} gives up its place in group {group}: no coordinator has answered.",
+                            "{} loses its membership of group {group}: no coordinator has responded.",
                             self.me()
                         )
                     }

@@ -113,7 +113,7 @@ impl ZooKeeper {
                 (
                     85,
                     format!(
-                        "{} gives up its share of group {group}: other members still own it (rebalance.max.retries).",
+                        "{} cannot claim its share of group {group}: other members still own it (rebalance.max.retries).",
                         me()
                     ),
                 )

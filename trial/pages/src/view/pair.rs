@@ -138,7 +138,7 @@ fn setting(difference: &SettingDifference) -> [String; 3] {
 fn figures(runs: &[ComparedRun<'_>; 2]) -> Vec<[String; 4]> {
     type Show = fn(Option<&Summary>, &Figures) -> Option<String>;
     let told: [(&str, &str, Show); 10] = [
-        ("acknowledged", "Records that producers were told are written.", |summary, _| {
+        ("acknowledged", "Records that were acknowledged to producers.", |summary, _| {
             summary.map(|it| grouped(it.acked.iter().sum()))
         }),
         ("lost", "Acknowledged records that are gone at the end.", |summary, _| {

@@ -81,14 +81,14 @@ impl Past<'_> {
         named.join(if nodes.len() == 2 { " and " } else { ", " }) + &more
     }
 
-    /// `was down` or `stood still`. `None` if the node runs.
+    /// `was down` or `was paused`. `None` if the node runs.
     fn absence(&self, node: NodeId, at: Instant) -> Option<&'static str> {
         match self.chronicle.life(node, at) {
             Some(Life::Runs) => {
                 let ended = self.scene.history.wire.nodes.get(&node)?.end_of_process(at)?;
                 (ended <= at).then_some("had exited")
             }
-            Some(Life::Paused) => Some("stood still"),
+            Some(Life::Paused) => Some("was paused"),
             Some(Life::Down(_)) | None => Some("was down"),
         }
     }
@@ -366,7 +366,7 @@ impl Past<'_> {
         let group = self.chronicle.groups.get(id);
         let coordinators = group.map_or(&[][..], |it| it.coordinator.until(at));
         let (Some(group), Some((_, coordinator))) = (group, coordinators.last()) else {
-            return Waiting::new(Hindrance::Rebalance, format!("nobody read: {id} had not begun"));
+            return Waiting::new(Hindrance::Rebalance, format!("no consumer read: {id} had not begun"));
         };
         // Each former coordinator, if it was replaced from `since` on.
         let with_former = |mut waiting: Waiting, since: Instant| {
@@ -381,14 +381,11 @@ impl Past<'_> {
             waiting
         };
         if nodes.iter().all(|it| self.absence(*it, at).is_some()) {
-            return Waiting::new(Hindrance::Application, format!("nobody read: no member of {id} ran")).of(
-                nodes.iter().copied(),
-                None,
-                at,
-            );
+            return Waiting::new(Hindrance::Application, format!("no consumer read: no member of {id} ran"))
+                .of(nodes.iter().copied(), None, at);
         }
         if let Some(absence) = self.absence(*coordinator, at) {
-            let what = format!("nobody read: the coordinator {} {absence}", self.name(*coordinator));
+            let what = format!("no consumer read: the coordinator {} {absence}", self.name(*coordinator));
             return Waiting::new(Hindrance::Rebalance, what).of([*coordinator], None, at);
         }
         let gone = self.gone(group, at);
@@ -400,8 +397,8 @@ impl Past<'_> {
             let names = self.names(&gone.iter().map(|it| it.0).collect::<Vec<_>>());
             let has_ended =
                 gone.iter().any(|(node, joined)| self.chronicle.stop(*node, *joined, at).is_some());
-            let state = if has_ended { "had left" } else { "stood still" };
-            let what = format!("nobody read: the coordinator waited for {names}, which {state}");
+            let state = if has_ended { "had left" } else { "was paused" };
+            let what = format!("no consumer read: the coordinator waited for {names}, which {state}");
             let waiting =
                 gone.iter().fold(Waiting::new(Hindrance::GoneMember, what), |it, (node, joined)| {
                     it.of([*node], None, *joined)
@@ -411,7 +408,8 @@ impl Past<'_> {
         if group.state.at(at) == Some(&GroupState::Empty)
             && nodes.iter().any(|it| self.scene.history.programs.has(*it))
         {
-            let waiting = Waiting::new(Hindrance::Application, format!("nobody read: {id} had no member"));
+            let waiting =
+                Waiting::new(Hindrance::Application, format!("no consumer read: {id} had no member"));
             return waiting.of(nodes.iter().copied(), Some(*coordinator), at);
         }
         let stable = group.state.until(at).iter().rposition(|it| it.1 == GroupState::Stable);
@@ -419,8 +417,8 @@ impl Past<'_> {
         let is_busy =
             |node: &NodeId| self.chronicle.nodes.get(node).and_then(|it| it.is_busy.at(at)) == Some(&true);
         let what = match nodes.iter().copied().filter(is_busy).collect::<Vec<_>>() {
-            busy if busy.is_empty() => format!("nobody read: {id} rebalanced"),
-            _ => format!("nobody read: the rebalance of {id} waited for members that were busy"),
+            busy if busy.is_empty() => format!("no consumer read: {id} rebalanced"),
+            _ => format!("no consumer read: the rebalance of {id} waited for members that were busy"),
         };
         let waiting = Waiting::new(Hindrance::Rebalance, what).of(
             nodes.iter().copied(),

@@ -192,9 +192,9 @@ fn step_line((record, names): Recorded<'_>, step: usize) -> Option<String> {
             format!("{}  loses its connection to {}", name(step.node), name(peer))
         }
         InputKind::Closed => format!("{}  a connection is closed", name(step.node)),
-        InputKind::Disk => format!("{}  its disk answers", name(step.node)),
+        InputKind::Disk => format!("{}  its disk responds", name(step.node)),
         InputKind::Deadline => format!("{}  a timer", name(step.node)),
-        InputKind::Told => format!("{}  is told what to do", name(step.node)),
+        InputKind::Told => format!("{}  receives a command", name(step.node)),
     };
     let took = step.cause.map_or(String::new(), |cause| {
         let took = step.at.0.saturating_sub(record.steps[cause].at.0);

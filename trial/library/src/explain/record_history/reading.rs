@@ -157,7 +157,7 @@ impl RecordFollower {
             self.consumers.groups.insert(self.node, Some(group.clone()));
             self.note_of(group, Stage::Rebalanced, format!("is assigned {}", self.name.partition));
         } else if !owns && self.process().owns.remove(group) {
-            self.note_of(group, Stage::Revoked, format!("gives up {} in a rebalance", self.name.partition));
+            self.note_of(group, Stage::Revoked, format!("revokes {} in a rebalance", self.name.partition));
         }
     }
 

@@ -314,7 +314,11 @@ fn check_explore(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'_>) 
         );
     }
     if matches!(&nemesis.explore, Some(Explore::Only(all)) if !all.iter().any(|it| nemesis.has_theme(*it))) {
-        it.report_at(at.key("explore"), "the nemesis has no theme to draw", "`true`, or at least one theme");
+        it.report_at(
+            at.key("explore"),
+            "the nemesis has no theme to choose from",
+            "`true`, or at least one theme",
+        );
     }
     if nemesis.longest == Some(Span::default()) {
         it.report_at(at.key("longest"), "the faults have no length", "more than 0s");
@@ -353,7 +357,7 @@ pub fn check_nemesis(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'
     if nemesis.weights.values().all(|weight| *weight == 0) {
         it.report_at(
             at.key("weights"),
-            "the nemesis has no kind of fault to draw",
+            "the nemesis has no kind of fault to choose from",
             "at least one weight above 0",
         );
     }

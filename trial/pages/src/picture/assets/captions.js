@@ -67,8 +67,8 @@ class Captions {
     const left = reel.flights.find(row => row[1] === 'p' && row[3] === producer && row[0] + row[2] <= written)?.[0];
     this.add(left ?? began, `${to} is the leader: it takes every record from ${from}, and adds it to its list, the log.`, 'life');
     if (isCopied) this.add(written, 'The followers copy each record from the leader, in case it dies.', 'life');
-    if (told && safe && told[0] < safe[0]) this.add(told[0], `${from} is told “stored” (✓) before the leader knows of any copy.`, 'life');
-    if (safe) this.add(safe[0], `${isCopied ? 'All of them have it' : 'It has no copies to wait for'}, so it is below the line: safe.${told && told[0] >= safe[0] ? ` ${from} is told “stored” (✓).` : ''}`, 'life');
+    if (told && safe && told[0] < safe[0]) this.add(told[0], `${from} gets an acknowledgement (✓) before the leader knows of any copy.`, 'life');
+    if (safe) this.add(safe[0], `${isCopied ? 'All of them have it' : 'It has no copies to wait for'}, so it is below the line: safe.${told && told[0] >= safe[0] ? ` ${from} gets an acknowledgement (✓).` : ''}`, 'life');
     if (read) this.add(read[0], `${reel.nameOf(read[2])} reads the records, but only those below the line.`, 'life');
   }
 
@@ -78,7 +78,7 @@ class Captions {
       const smallest = [...sides].sort((a, b) => a.length - b.length);
       const words = FAULT_WORDS.find(([begins]) => what.startsWith(begins))?.[1];
       if (sides.length > 1) {
-        this.add(at, `The network is cut between ${this.names(smallest[0])} and ${smallest[1].length > 3 ? 'all others' : this.names(smallest[1])}.`, 'fault');
+        this.add(at, `A network partition separates ${this.names(smallest[0])} and ${smallest[1].length > 3 ? 'all others' : this.names(smallest[1])}.`, 'fault');
         if (ended !== null) this.add(ended, 'The network works again.');
       } else if (this.isBetweenCopies(what) && what.startsWith('slow link')) this.add(at, 'The network gets slow, so the copies are late.', 'fault');
       else if (this.isBetweenCopies(what) && what.startsWith('drop')) this.add(at, 'The network has trouble: for a moment, no copies get through to the followers.', 'fault');
@@ -154,9 +154,9 @@ class Captions {
       if (kind === 'k') {
         const isAgain = at - (last.get(node) ?? at) > LONG_WAIT;
         const waited = isAgain ? at - (reel.rows.findLast(row => row[1] === 's' && row[2] === node && row[3] <= a)?.[0] ?? at) : 0;
-        if (waited > LONG_WAIT) seldom(at, name, `${name} sends what it had kept, and gets answers again after ${(waited / 1e6).toFixed(1)} s.`);
+        if (waited > LONG_WAIT) seldom(at, name, `${name} sends what it had kept, and gets responses again after ${(waited / 1e6).toFixed(1)} s.`);
         last.set(node, at);
-      } else if (kind === 'n' && a) seldom(at, 'refused', `${name} refuses new records: too few brokers are in sync to copy them.`);
+      } else if (kind === 'n' && a) seldom(at, 'refused', `${name} rejects new records: too few brokers are in sync to copy them.`);
       else if (kind === 'm') seldom(at, `marker ${c}`, c ? 'A marker commits the transaction: its records count.' : 'A marker aborts the transaction: its records stay in the log, but do not count.');
       else if (kind === 'L') seldom(at, 'lost', this.loss(at, node, a, b), 'loss');
       else if (kind === 't') {
@@ -175,7 +175,7 @@ class Captions {
     const labels = Array.from({ length: count }, (_, nth) => reel.label(producer, first + nth));
     const had = new Set(reel.rows.filter(row => row[1] === 'a' && row[0] <= at && row[5] === producer && row[6] <= first && first < row[6] + row[4]).map(row => row[2]));
     const [records, they, them] = count > 1 ? [`Records ${Captions.list(labels)} are`, 'they', 'them'] : [`Record ${labels[0]} is`, 'it', 'it'];
-    const told = `${records} lost. ${reel.nameOf(producer)} was told “stored”`;
+    const told = `${records} lost. ${reel.nameOf(producer)} got an acknowledgement`;
     if (had.has(state.leader)) return `${told}, but ${they} had not reached the disk of ${reel.nameOf(state.leader)}, which leads now.`;
     const former = [...had].find(node => state.replica(node).leads);
     if (former !== undefined) return `${reel.nameOf(former)} thinks that it still leads, and tells ${reel.nameOf(producer)} “stored”. But no broker copies these records: they are lost.`;

@@ -17,7 +17,7 @@
 
 /** The signs that all scenes have. */
 const COMMON_SIGNS = [
-  ['Wall, wave, cross', 'A link is cut, is slow, or loses messages. The row below the scene names its ends.'],
+  ['Wall, wave, cross', 'A link is partitioned, is slow, or loses messages. The row below the scene names its ends.'],
   ['Marks on the time', 'One for each acknowledgement, so that waiting is a gap. A red triangle is a fault, a red cross a loss.'],
 ];
 

@@ -61,7 +61,7 @@ class ShareModel {
       member.work.splice(0, 1 + member.work.findIndex(it => it.lane === name && it.offset === first));
       if (more[0]) member.news = { text: `${this.label(name, first)} fails`, at };
       else member.done++;
-    } else if (member && kind === 'share.outcome') member.news = { text: `${this.label(name, first)} is refused`, at };
+    } else if (member && kind === 'share.outcome') member.news = { text: `${this.label(name, first)} is rejected`, at };
     else for (let offset = first; offset <= last; offset++) this.change(state, lane, [at, kind, node, name, offset, ...more]);
     while (ShareModel.isDone(lane.records.get(lane.start))) lane.start++;
   }

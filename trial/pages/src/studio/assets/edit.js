@@ -46,7 +46,7 @@ class ChangePanel {
     const { forms } = this;
     const { content } = this.versions.current.answer;
     if (!forms || !content) {
-      const text = forms ? 'The file is not JSON. Undo the change, or mend the text.' : (this.note ?? 'The forms are loading …');
+      const text = forms ? 'The file is not JSON. Undo the change, or fix the text.' : (this.note ?? 'The forms are loading …');
       return this.body.replaceChildren(element('p', {}, text));
     }
     // What was typed stays until its run is there.

@@ -43,7 +43,7 @@ class ServerEngine {
     const headers = { 'Content-Type': 'application/json' };
     const sent = fetch(path, { method: 'POST', headers, body: JSON.stringify(body) });
     const response = await sent.catch(() => {
-      throw new Error('The studio no longer answers. Start `trial studio` again; the scenario file stays on this page.');
+      throw new Error('The studio no longer responds. Start `trial studio` again; the scenario file stays on this page.');
     });
     const answer = response.ok ? await response.json() : { error: await response.text() };
     if (answer.error) throw new Error(answer.error);

@@ -132,7 +132,7 @@ class StartPage {
     const { captions, reel } = this.picture;
     const after = captions.filter(({ at }) => at >= this.decisive());
     const loss = reel?.rows.findLast(row => row[1] === 'L' && row[0] >= this.decisive())?.[0];
-    const answered = after.find(({ text }) => text.includes('gets answers again'))?.at ?? this.decisive() + 3e6;
+    const answered = after.find(({ text }) => text.includes('gets responses again'))?.at ?? this.decisive() + 3e6;
     const isEmpty = (/** @type {FilmProducer} */ { sent, answered, failed }) => sent - answered - failed < 2;
     const end = loss ?? reel?.rows.find(row => row[1] === 'k' && row[0] >= answered && isEmpty(reel.at(row[0]).producer(row[2])))?.[0] ?? answered;
     return Math.min(end + 1000, reel?.film.end ?? 0);
@@ -170,7 +170,7 @@ class StartPage {
     this.picture.play(false);
     await this.open(variant);
     if (this.versions.refused) return;
-    this.question = { ask: `${variant.text} Is a record lost that shop was told is stored?`, choices: ['No, none', 'Yes, some'], right: run => Number(lostRecords(run) > 0) };
+    this.question = { ask: `${variant.text} Is an acknowledged record lost?`, choices: ['No, none', 'Yes, some'], right: run => Number(lostRecords(run) > 0) };
     [this.variant, this.guess, this.picture.stopAt] = [nth, null, this.decisive() - 1000];
     this.picture.go(Math.min(...this.run.faults.map(({ at }) => at), this.decisive() - 600_000));
     this.picture.seen = this.picture.time;

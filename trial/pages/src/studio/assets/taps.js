@@ -5,7 +5,7 @@
 const TAP_TOOLS = [
   ['crash', 'Crash', 'the process dies for 3 s; its data stays'],
   ['power', 'Cut the power', 'for 3 s; what is not on the disk yet is gone'],
-  ['cut', 'Cut it off', 'it lives, but nobody hears it for 3 s'],
+  ['cut', 'Isolate it', 'a network partition for 3 s; it keeps running'],
   ['pause', 'Freeze', 'it stands still for 2 s'],
   ['disk', 'Destroy the disk', 'it comes back with nothing'],
 ];

@@ -35,7 +35,7 @@ function resultLines(run) {
     lines.push(element('p', { class: 'detail' }, 'The run passes all the same: with these settings, Kafka does not promise to keep the records. If your system needs them, add "require": ["no_loss"].'));
   }
   for (const [error, records] of Object.entries(run.given_up)) {
-    lines.push(element('p', { class: 'detail' }, `The producers gave up ${counted(records, 'record')}: ${error}.`));
+    lines.push(element('p', { class: 'detail' }, `The producers failed to send ${counted(records, 'record')}: ${error}.`));
   }
   if (!lost && run.violations.some(({ headline }) => /\blos(es|t)\b/.test(headline))) {
     lines.push(element('p', { class: 'detail' }, 'The cluster has all records in the end, because other replicas kept them. One node lost them on the way:'));

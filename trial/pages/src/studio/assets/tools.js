@@ -17,9 +17,9 @@ const TOOLS = {
     act: node => ({ pause: { node } }),
     lasts: '2s',
   },
-  shutdown: { name: 'shut down', about: 'An orderly shutdown, and a start 3 s later', act: node => ({ shutdown: { node } }), lasts: '3s' },
+  shutdown: { name: 'shut down', about: 'A controlled shutdown, and a start 3 s later', act: node => ({ shutdown: { node } }), lasts: '3s' },
   cut: {
-    name: 'be cut off',
+    name: 'be isolated',
     about: 'No messages between the node and all others for 3 s',
     act: node => ({ cut: { sides: [[node], ['rest']] } }),
     lasts: '3s',
@@ -27,7 +27,7 @@ const TOOLS = {
   disk: { name: 'lose its disk', about: 'The process dies and starts again with an empty disk', act: node => ({ lose_disk: { node } }), lasts: '3s' },
   slow: {
     name: 'be slow',
-    about: 'For 3 s, each message and each answer of its disk reaches the node 200 ms later',
+    about: 'For 3 s, each message and each response of its disk reaches the node 200 ms later',
     act: node => ({ slow_node: { node, by: '200ms' } }),
     lasts: '3s',
   },

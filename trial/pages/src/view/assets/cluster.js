@@ -80,6 +80,6 @@ function threadsAt(run, view) {
     );
   });
   const table = element('table', {}, tableHead(['', 'busy handlers', 'in the queue']), element('tbody', {}, ...rows));
-  const legend = 'Only requests that got a response count: not those with acks=0, nor those whose sender gave up first.';
+  const legend = 'Only requests that got a response count: not those with acks=0, nor those whose sender timed out first.';
   return [element('h3', {}, 'Request handlers and queues'), table, element('p', { class: 'legend' }, legend)];
 }

@@ -30,7 +30,7 @@ pub static AREA: Area = Area {
     has_flag: false,
     excludes: &[
         (&super::security::AREA, "security needs a single cluster"),
-        (&super::shares::AREA, "a drawn share group needs a single cluster"),
+        (&super::shares::AREA, "a random share group needs a single cluster"),
     ],
     dice: "mirror",
     stage: Stage::Last,

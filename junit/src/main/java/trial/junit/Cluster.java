@@ -309,7 +309,7 @@ public final class Cluster implements AutoCloseable {
         if (result == null) {
             // A late result would be taken for that of the next command.
             process.destroy();
-            throw new IllegalStateException(line + ": interrupted, or no answer within " + PATIENCE_S + " s");
+            throw new IllegalStateException(line + ": interrupted, or no response within " + PATIENCE_S + " s");
         }
         if (result == END) {
             results.add(END);

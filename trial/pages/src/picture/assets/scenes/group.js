@@ -62,7 +62,7 @@ class GroupScene {
       } else if (kind === 'member.own') {
         const missing = (/** @type {string[]} */ of, /** @type {string[]} */ from) => Captions.list(of.filter(it => !from.includes(it)).sort(byNameOrder));
         const [gives, gets] = [missing(before, values.slice(1)), missing(values.slice(1), before)];
-        const does = [gives && (values.length > 1 ? `gives up ${gives}, and reads on` : 'gives up all its partitions, and stops'), gets && `gets ${gets}`].filter(Boolean);
+        const does = [gives && (values.length > 1 ? `revokes ${gives}, and reads on` : 'revokes all its partitions, and stops'), gets && `gets ${gets}`].filter(Boolean);
         if (does.length) captions.add(at, `${name} ${does.join(' and ')}.`);
       }
     }
@@ -250,7 +250,7 @@ SCENES.push({
     ['Record', 'A hollow one is with the application, a pale one is done. An underlined one is read for the second time.'],
     ['▲', 'The committed offset. A new owner begins there.'],
     ['Line', 'The member owns the partition. Dotted: the member is gone, or only thinks that it owns it.'],
-    ['Card', 'A member. It has stopped while it has given up all its partitions. Then its card says for how long.'],
+    ['Card', 'A member. It has stopped while it has revoked all its partitions. Then its card says for how long.'],
     ['Coordinator', 'The broker that manages the group. A bar fills while it misses a member.'],
   ],
   facts: ['consume.', 'group.', 'member.', 'JoinGroup'],

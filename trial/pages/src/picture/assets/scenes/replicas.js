@@ -51,7 +51,7 @@ SCENES.push({
     ['Column', 'A broker, which is a server, with its log of one partition. New records come on top.'],
     ['Crown', 'The leader. It takes all records, and the followers copy them. A hollow crown: the broker only thinks that it leads.'],
     ['Numbered slab', 'A record. It keeps its number and colour from the producer to the reader. It is pale until it is safe.'],
-    ['✓', 'The producer was told that the record is stored. Above the line, that is a risk.'],
+    ['✓', 'The record was acknowledged to the producer. Above the line, that is a risk.'],
     ['Line', 'The high watermark. All brokers that are in sync have the records below it.'],
     ['Chain', 'The brokers that are in sync: the ISR.'],
     ['Diamond', 'A controller. The solid one chooses the leaders. A bar fills while it misses a broker.'],

@@ -31,7 +31,7 @@ class TransactionsScene {
       if (kind === 'produce.begin') state.doing.set(node, [`no. ${a} open`, 'strong']);
       else if (kind === 'produce.end') state.doing.set(node, [`asks to ${b.toLowerCase()}`, 'strong']);
       else if (kind === 'produce.outcome') state.doing.set(node, [`no. ${a} ${b === 'Commit' ? 'committed' : 'aborted'}`, 'strong']);
-      else if (kind === 'produce.refuse') state.doing.set(node, ['is refused', 'bad']);
+      else if (kind === 'produce.refuse') state.doing.set(node, ['is rejected', 'bad']);
       else if (kind === 'producer.epoch') state.epochs.set(node, a);
       else if (kind === 'txn.state') state.written = row;
       else if (kind === 'consume.read' && this.partitions.some(({ name }) => name === a)) state.read.set(node, (state.read.get(node) ?? 0) + c - b);
@@ -47,7 +47,7 @@ class TransactionsScene {
     for (const [at, kind, node, a, b] of this.replay.rows) {
       if (kind === 'txn.state' && b === 'PrepareCommit') captions.add(at, `The coordinator commits a transaction of ${a}. Markers tell the partitions, and readers may go on.`);
       else if (kind === 'txn.state' && b === 'PrepareAbort') captions.add(at, `The coordinator aborts a transaction of ${a}. Its records stay in the logs, but do not count.`);
-      else if (kind === 'produce.refuse') captions.add(at, `${this.reel.nameOf(node)} is refused: ${b}.`, 'fault');
+      else if (kind === 'produce.refuse') captions.add(at, `${this.reel.nameOf(node)} is rejected: ${b}.`, 'fault');
     }
     captions.leaders(this.partitions);
   }
