@@ -44,13 +44,15 @@ fn decisions() -> Vec<(&'static str, Mistake)> {
 }
 
 #[test]
-fn the_wrong_decision_is_that_of_the_bugs_story() {
+fn a_short_chain_marks_the_wrong_decision_of_the_bugs_story() {
     let mut failed = Vec::new();
     for (slug, decision) in decisions() {
         let case = case(slug);
         let found = case.wrong.as_ref().map(|wrong| wrong.mistake);
         if found != Some(decision) || case.is_only_noticed() {
             failed.push(format!("{slug}: {decision:?}, but explained as {:?}", case.decision()));
+        } else {
+            assert_short_chain(slug, &case);
         }
     }
     assert!(failed.is_empty(), "{}", failed.join("\n"));
@@ -71,34 +73,31 @@ fn another_run_with_the_same_bug_has_the_same_decision() {
     assert!(failed.is_empty(), "the wrong decision was not found for {}", failed.join("\n"));
 }
 
-#[test]
-fn the_chain_is_short_ends_with_the_failure_and_marks_one_decision() {
-    for (slug, _) in decisions() {
-        let case = case(slug);
-        let lines = case.chain(14);
-        assert!(lines.len() <= 15, "{slug}: the chain must have at most 15 lines: {}", lines.len());
-        assert!(lines.is_sorted_by_key(|line| line.at), "{slug}: in order of time");
-        assert_eq!(
-            lines.iter().filter(|line| line.wrong).count(),
-            1,
-            "{slug}: exactly one line must be marked as the wrong decision"
-        );
-        assert_eq!(
-            lines.iter().filter(|line| line.broken).count(),
-            1,
-            "{slug}: exactly one line must be marked as the violation"
-        );
-        let told = Told { case: &case, lines, parts: None, needed: None, turned: None };
-        let text = show(&told, Look::Human);
-        assert!(text.contains("◀ wrong"), "{slug}: {text}");
-        assert!(!text.contains('…'), "{slug}: something is cut off\n{text}");
-        text.lines().for_each(|line| assert!(line.chars().count() <= 100, "{slug}: {line}"));
-        let mermaid = show(&told, Look::Mermaid);
-        assert!(mermaid.starts_with("sequenceDiagram\n"), "unexpected output: {mermaid}");
-        let json: serde_json::Value =
-            serde_json::from_str(&show(&told, Look::Json)).expect("the text is valid JSON");
-        assert_eq!(json["check"], case.violation.check);
-    }
+/// The chain is short, ends with the failure, and marks one decision.
+fn assert_short_chain(slug: &str, case: &Case) {
+    let lines = case.chain(14);
+    assert!(lines.len() <= 15, "{slug}: the chain must have at most 15 lines: {}", lines.len());
+    assert!(lines.is_sorted_by_key(|line| line.at), "{slug}: in order of time");
+    assert_eq!(
+        lines.iter().filter(|line| line.wrong).count(),
+        1,
+        "{slug}: exactly one line must be marked as the wrong decision"
+    );
+    assert_eq!(
+        lines.iter().filter(|line| line.broken).count(),
+        1,
+        "{slug}: exactly one line must be marked as the violation"
+    );
+    let told = Told { case, lines, parts: None, needed: None, turned: None };
+    let text = show(&told, Look::Human);
+    assert!(text.contains("◀ wrong"), "{slug}: {text}");
+    assert!(!text.contains('…'), "{slug}: something is cut off\n{text}");
+    text.lines().for_each(|line| assert!(line.chars().count() <= 100, "{slug}: {line}"));
+    let mermaid = show(&told, Look::Mermaid);
+    assert!(mermaid.starts_with("sequenceDiagram\n"), "unexpected output: {mermaid}");
+    let json: serde_json::Value =
+        serde_json::from_str(&show(&told, Look::Json)).expect("the text is valid JSON");
+    assert_eq!(json["check"], case.violation.check);
 }
 
 #[test]
