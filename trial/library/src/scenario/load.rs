@@ -238,7 +238,8 @@ fn whole_numbers(value: &mut Value, in_config: bool) {
             // An `input` has the user's own JSON.
             for (key, entry) in map.iter_mut().filter(|it| it.0 != "input") {
                 let config = in_config || key == "config" || key.ends_with("_config");
-                if entry.is_object() || !in_config || takes_whole_numbers(key) {
+                let may_have_decimals = entry.is_f64() || entry.is_array();
+                if entry.is_object() || !in_config || may_have_decimals && takes_whole_numbers(key) {
                     whole_numbers(entry, config);
                 }
             }
