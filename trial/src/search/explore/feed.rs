@@ -1,9 +1,9 @@
-//! The keys and partitions of the records that built-in producers send.
+//! The keys, partitions and batches of the records that built-in producers send.
 
 use super::Dice;
 use crate::scenario::{
     Scenario,
-    file::{Actor, KeyCount, Keys, Producer},
+    file::{Actor, KeyCount, Keys, Producer, Requirement},
     values::Setting,
 };
 
@@ -13,12 +13,18 @@ pub const UNIQUE_KEYS: Keys = Keys::Cycle(KeyCount { count: 1_000_000 });
 /// A producer notices added partitions after this time.
 pub const METADATA_AGE: &str = "metadata.max.age.ms";
 
+const LINGER: &str = "linger.ms";
+/// In milliseconds. The last records must arrive within a second after the chaos phase.
+pub const LONGEST_LINGER: u64 = 800;
+
 /// Takes over what was drawn for the same producer.
 pub fn adopt(producer: &mut Producer, drawn: &Producer) {
     if producer.keys == Some(Keys::Any) {
         producer.keys = drawn.keys;
-        if let Some(age) = drawn.config.get(METADATA_AGE) {
-            producer.config.entry(METADATA_AGE.into()).or_insert_with(|| age.clone());
+        for key in [METADATA_AGE, LINGER] {
+            if let Some(value) = drawn.config.get(key) {
+                producer.config.entry(key.into()).or_insert_with(|| value.clone());
+            }
         }
     }
 }
@@ -44,5 +50,20 @@ pub fn draw_keys(scenario: &mut Scenario, dice: &mut Dice) {
     for it in producers(scenario).filter(|it| it.keys == Some(Keys::Any)) {
         let count = KeyCount { count: (partitions * dice.one(&[8, 32])).min(1_000_000) };
         it.keys = Some(dice.one(&[Keys::Uniform(count), Keys::Cycle(count), Keys::Zipf(count), UNIQUE_KEYS]));
+    }
+}
+
+/// Sends input that the user has left open in batches, unless its latency has a limit. A program's CPU time grows with its fetches.
+pub fn batch(scenario: &mut Scenario, linger_ms: u64) {
+    let has_deadline = scenario.verify.iter().flat_map(|it| &it.arrives).any(|it| it.within.is_some());
+    if has_deadline
+        || scenario.require.iter().any(|it| matches!(it, Requirement::Wait(_) | Requirement::Lag(_)))
+    {
+        return;
+    }
+    let is_open =
+        |it: &Producer| it.keys == Some(Keys::Any) && it.config.is_empty() && it.transactions.is_none();
+    for it in producers(scenario).filter(|it| is_open(it)) {
+        it.config.insert(LINGER.into(), Setting(linger_ms.to_string()));
     }
 }

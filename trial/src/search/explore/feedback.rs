@@ -88,6 +88,13 @@ impl Feedback {
         }
     }
 
+    /// Takes a run that has failed. A failure is found once, and hides what would follow it. So its faults count as well tried.
+    pub fn avoid(&mut self, written: &Scenario) {
+        for kind in kinds(written).into_iter().filter(|_| self.guide == Guide::Results) {
+            *self.tried.entry(kind).or_default() += 2;
+        }
+    }
+
     /// The worth of what is rare, shared among its possible causes. It is limited, because a stack trace has many lines.
     fn credits(&self) -> BTreeMap<&String, u64> {
         let mut credits = BTreeMap::new();

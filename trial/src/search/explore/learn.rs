@@ -96,6 +96,7 @@ fn probe(scenario: &Scenario, rolls: Duration, stops: Duration) -> Scenario {
     };
     probe.remove_stub_faults();
     feed::spread(&mut probe);
+    feed::batch(&mut probe, feed::LONGEST_LINGER);
     probe.phases.chaos = Span(stops + secs(3));
     let roll = Roll { node: Selector::All(NodeKind::Brokers), every: Some(Span(TURN)), wait_for_isr: false };
     let mut faults = vec![(When::at(Span(rolls)), Action::Roll(roll), Some(Span(secs(1))))];

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::{
-    Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, feed, learn, millis, secs,
+    Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, feed, learn, millis, openings, secs,
     themes::{THEMES, added_partitions},
 };
 use crate::scenario::{Scenario, file::Actor, values::Span};
@@ -32,6 +32,12 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
         THEMES.iter().filter_map(|theme| Some((theme, theme.targets(usage, scenario).ok()?))).collect();
     let mut world = scenario.with_drawn_times(seed);
     let trunk = trial_sim::trunk_seed(seed);
+    // Stalls of workers are timed by the interval of single records.
+    if possible.iter().all(|it| it.0.name != ThemeName::WorkerRaces) {
+        let lingers = [(1, 5), (2, feed::LONGEST_LINGER / 2), (5, feed::LONGEST_LINGER)];
+        let linger = Dice::new(trunk, "explore/batches").weighted(&lingers).copied();
+        feed::batch(&mut world, linger.unwrap_or_default());
+    }
     for (theme, targets) in &possible {
         for program in targets {
             let mut dice = Dice::new(trunk, &format!("explore/{}/{}", theme.name.name(), program.name));
@@ -57,7 +63,11 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     // A program that is ended at a fixed time would miss the later input.
     let stretches = scenario.programs().all(|it| it.until.is_none());
     added_partitions::await_step(&mut schedule);
-    add_episodes(&mut schedule, possible, stretches, seed);
+    let begins = schedule.now;
+    let is_complete = stretches && usage.ended.is_none() && openings::add(&mut schedule, &possible, seed);
+    if !is_complete {
+        add_episodes(&mut schedule, possible, begins, stretches, seed);
+    }
     added_partitions::announce(&mut schedule);
 
     let Schedule { scenario: mut written, ends, .. } = schedule;
@@ -84,6 +94,7 @@ pub fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
 fn add_episodes(
     schedule: &mut Schedule<'_>,
     all: Vec<(&Theme, Vec<&ProgramUsage>)>,
+    begins: Duration,
     stretches: bool,
     seed: u64,
 ) {
@@ -96,14 +107,14 @@ fn add_episodes(
     };
     let mut chosen: Vec<_> = (0..dice.between(2, 5)).filter_map(|_| draw_theme(&mut dice)).collect();
 
-    let (begins, ends) = (schedule.now, schedule.nemesis.between[1].0.max(schedule.now));
+    let ends = schedule.nemesis.between[1].0.max(begins);
     let ends = schedule.usage.ended.map_or(ends, |it| it.clamp(begins, ends)).max(begins + millis(1));
     let widest_gap = ((ends - begins) / 8).min(secs(2)).as_millis() as u64;
     let most_stretch =
         if stretches && schedule.usage.ended.is_none() { STRETCH.max(ends) } else { Duration::ZERO };
-    let mut redraws = if dice.one_in(2) { REDRAWS } else { 0 };
+    let mut redraws = if dice.one_in(2) || schedule.now > begins { REDRAWS } else { 0 };
     let mut overlaps = dice.one(&[0, 3, 6]);
-    let mut stretch = Duration::ZERO;
+    let mut stretch = schedule.now - begins;
     schedule.now += millis(dice.below(widest_gap));
     for episode in 0..10_000 {
         if chosen.is_empty() || schedule.now >= ends + stretch.min(most_stretch) {

@@ -246,11 +246,10 @@ impl Strategy for GivenScenarios {
     }
 
     fn learn(&mut self, _nth: u64, run: &RunFeedback) {
-        // A failure is found once. More runs like it would show nothing new.
-        if let (Some(feedback), Some(met), None) =
-            (self.feedback.get_mut(&run.scenario.name), &run.met, &run.failed)
-        {
-            feedback.learn(&run.scenario, met);
+        match (self.feedback.get_mut(&run.scenario.name), &run.met) {
+            (Some(feedback), _) if run.failed.is_some() => feedback.avoid(&run.scenario),
+            (Some(feedback), Some(met)) => feedback.learn(&run.scenario, met),
+            _ => {}
         }
     }
 

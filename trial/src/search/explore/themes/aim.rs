@@ -46,7 +46,7 @@ impl Extent {
 }
 
 /// A request that changes something, or moves records, has more ways to go wrong.
-fn weight(api: ApiKey) -> u64 {
+pub fn weight(api: ApiKey) -> u64 {
     match api {
         ApiKey::Produce => 8,
         ApiKey::Fetch | ApiKey::OffsetCommit | ApiKey::EndTxn | ApiKey::ShareFetch => 5,

@@ -49,10 +49,21 @@ pub fn feeds(program: &ProgramUsage, scenario: &Scenario) -> Vec<(Selector, Dura
 
 /// Adds a burst with the input of about the time `extra`. Returns when it ends. `None` if the run has had enough.
 pub fn add(
-    (node, interval): (Selector, Duration),
+    feed: (Selector, Duration),
     at: Duration,
     extra: Duration,
     dice: &mut Dice,
+    schedule: &mut Schedule<'_>,
+) -> Option<Duration> {
+    add_for(feed, at, extra, dice.duration(millis(500), secs(3)), schedule)
+}
+
+/// The same with a given length.
+pub fn add_for(
+    (node, interval): (Selector, Duration),
+    at: Duration,
+    extra: Duration,
+    lasts: Duration,
     schedule: &mut Schedule<'_>,
 ) -> Option<Duration> {
     let used = schedule.scenario().faults.iter().filter_map(|it| match &it.act {
@@ -60,7 +71,7 @@ pub fn add(
         _ => None,
     });
     let extra = extra.min(MOST_EXTRA.saturating_sub(used.sum())).min(interval * LARGEST);
-    let lasts = dice.duration(millis(500), secs(3)).max(interval * 4);
+    let lasts = lasts.max(interval * 4).max(millis(1));
     let factor = Some((extra.as_millis() / lasts.as_millis()) as u32).filter(|it| *it >= 2)?;
     schedule.at(at, Action::Burst(Burst { node, factor }), lasts);
     Some(at + lasts)

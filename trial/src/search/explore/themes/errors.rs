@@ -50,18 +50,29 @@ fn replicas(program: &ProgramUsage, scenario: &Scenario) -> (u32, u32) {
     })
 }
 
-fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+/// Whether the topics and `longest` allow an error.
+fn injectable(program: &ProgramUsage, schedule: &Schedule<'_>) -> impl Fn(&PossibleError) -> bool + use<> {
     let (factor, min_insync) = replicas(program, schedule.scenario());
     let timeout = program.timeouts.get("request.timeout.ms").copied().unwrap_or_default();
     let longest = schedule.nemesis.longest_fault();
-    let may_inject = |it: &PossibleError| match it.error {
+    move |it: &PossibleError| match it.error {
         ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => min_insync > 1,
         ErrorCode::RequestTimedOut => factor > 1 && timeout <= longest.min(Duration::from_secs(60)),
         _ => matches!(it.cause, ErrorCause::BeforeEffect | ErrorCause::AfterEffect | ErrorCause::EitherWay),
-    };
-    let Some(aim) = Aim::draw(program, dice, schedule, |it| it.errors.iter().any(|it| may_inject(it))) else {
-        return;
-    };
+    }
+}
+
+fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+    let may_inject = injectable(program, schedule);
+    if let Some(aim) = Aim::draw(program, dice, schedule, |it| it.errors.iter().any(|it| may_inject(it))) {
+        inject(&aim, program, dice, schedule);
+    }
+}
+
+/// Fails those requests of `aim` that can get an error.
+pub(super) fn inject(aim: &Aim<'_>, program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+    let (may_inject, (factor, _)) = (injectable(program, schedule), replicas(program, schedule.scenario()));
+    let timeout = program.timeouts.get("request.timeout.ms").copied().unwrap_or_default();
     for &(request, extent) in &aim.requests {
         let api = request.api;
         let errors: Vec<&PossibleError> =
@@ -75,7 +86,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
             _ => None,
         };
         for mut extent in [extent].into_iter().chain(second) {
-            let row = dice.one(&errors);
+            let Some(&row) = dice.pick(&errors) else { break };
             let after = row.cause == ErrorCause::AfterEffect
                 || (row.cause == ErrorCause::EitherWay && can_fail_after && dice.one_in(2));
             // The broker gives up only after the timeout of the request.
@@ -86,7 +97,7 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
             let fault = FailRequest {
                 error: Some(ErrorName(row.error)),
                 after,
-                count: count(&aim, extent),
+                count: count(aim, extent),
                 partition: partition(program, row, dice),
                 ..FailRequest::of(aim.node.clone(), api)
             };

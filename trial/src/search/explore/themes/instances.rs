@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
-use super::{Applies, needs};
+use trial_model::protocol::ApiKey;
+
+use super::{Applies, aim::late, needs};
 use crate::{
     scenario::{
         Scenario,
@@ -60,6 +62,17 @@ pub fn add(
     let node = spares.map(|it| Selector::Client(it.name)).find(is_free)?;
     schedule.at(at, Action::AddInstance(OnNode { node: node.clone() }), lasts);
     Some(node)
+}
+
+/// Adds an instance to a classic group, and draws the rebalance out for most of a session. Timers then fire in its midst.
+pub fn add_slowly(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) -> Option<()> {
+    program.request(ApiKey::JoinGroup).filter(|_| schedule.allows(ThemeName::Requests))?;
+    let (now, session) = (schedule.now(), program.session_timeout().min(secs(45)));
+    let by = dice.duration(session / 2, session * 4 / 5).min(schedule.nemesis.longest_fault());
+    add(program, now, by + secs(8), schedule)?;
+    let member = schedule.instance(program, dice);
+    schedule.at(now, late(&member, ApiKey::JoinGroup, dice.one_in(2), by), secs(6));
+    Some(())
 }
 
 fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {

@@ -23,7 +23,7 @@ mod requests;
 mod fencing;
 
 // Processes.
-mod kills;
+pub(super) mod kills;
 mod pauses;
 mod files;
 mod races;
@@ -33,6 +33,9 @@ pub(super) mod instances;
 mod program_rolls;
 mod bursts;
 mod backlog;
+
+// Several themes at once.
+pub(super) mod overlaps;
 
 use super::{Dice, ProgramUsage, Schedule, ThemeName, Usage, schedule::spare_brokers};
 use crate::scenario::Scenario;

@@ -62,7 +62,7 @@ fn draw_for_workers(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Sche
     }
 }
 
-fn preempt(node: Selector, by: Duration, steps: u32) -> Action {
+pub(super) fn preempt(node: Selector, by: Duration, steps: u32) -> Action {
     Action::Preempt(Preempt { node, by: Span(by), steps: Some(steps), only: None })
 }
 

@@ -1,0 +1,99 @@
+//! How a run begins. The runs of a family take turns, so that a short campaign has each opening.
+//!
+//! Random themes seldom give these cases, and the feedback avoids them, because they are long and have few faults.
+
+use std::time::Duration;
+
+use trial_sim::{family, scenario::faults::explore::Explore};
+
+use super::{
+    Dice, ProgramUsage, Schedule, Theme, ThemeName, secs,
+    themes::{kills, overlaps},
+};
+
+/// A new group needs this long to work and commit.
+const WARM_UP: Duration = secs(6);
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Opening {
+    /// The run has only episodes of [`overlaps`].
+    Overlaps,
+    /// A coordinator or leader stays away, and no other fault cures a client that waits for it.
+    LostBroker,
+    /// The program is killed while it has unfinished work.
+    BusyKill,
+}
+
+impl Opening {
+    /// Every second seed has none. The seeds that compete for a run of a family have the same.
+    fn of(seed: u64) -> Option<Opening> {
+        use Opening::{BusyKill, LostBroker, Overlaps};
+        const TURNS: [Opening; 5] = [Overlaps, Overlaps, BusyKill, LostBroker, Overlaps];
+        // Siblings differ from this bit on.
+        let member = family::seed_in_families(0, 0, Duration::ZERO);
+        let place = seed % (member ^ family::sibling(member, 1));
+        place.is_multiple_of(2).then(|| TURNS[place as usize / 2 % TURNS.len()])
+    }
+}
+
+/// Adds the opening of a seed, if the user has not listed themes. Returns whether the run has all its faults.
+pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)], seed: u64) -> bool {
+    let (usage, dice) = (schedule.usage, &mut Dice::new(seed, "explore/opening"));
+    let clients: Vec<_> = usage.programs.iter().filter(|it| !it.requests.is_empty()).collect();
+    let opening = Opening::of(seed).filter(|_| schedule.nemesis.explore == Some(Explore::All(true)));
+    let (Some(opening), Some(&program)) = (opening, dice.pick(&clients)) else { return false };
+    let own = possible.iter().filter(|it| it.1.iter().any(|it| it.name == program.name));
+    let themes: Vec<ThemeName> = own.map(|it| it.0.name).collect();
+    let (begins, faults) = (schedule.now, schedule.scenario.faults.len());
+    let window = schedule.nemesis.between[1].0.saturating_sub(begins);
+    schedule.now += WARM_UP.min(window / 2) + dice.duration(window / 64, window / 8);
+    match opening {
+        Opening::Overlaps => {
+            while schedule.now < begins + window + (window * 2).min(secs(35)) {
+                overlaps::draw(program, &themes, dice, schedule);
+                schedule.now = schedule.now.max(schedule.ends).max(schedule.brokers_return) + secs(1);
+            }
+        }
+        Opening::LostBroker => lose_broker(program, &themes, dice, schedule),
+        Opening::BusyKill if themes.contains(&ThemeName::Kills) => {
+            schedule.theme = ThemeName::Kills;
+            kills::after_commit(program, dice, schedule);
+        }
+        Opening::BusyKill => {}
+    }
+    if schedule.scenario.kafka.is_some() && !schedule.scenario.impossible_on_kafka().is_empty() {
+        schedule.scenario.faults.truncate(faults);
+    }
+    if schedule.scenario.faults.len() == faults {
+        (schedule.now, schedule.ends, schedule.brokers_return) = (begins, begins, begins);
+        return false;
+    }
+    schedule.now = secs(schedule.ends.as_secs() + 1);
+    opening == Opening::Overlaps
+}
+
+fn lose_broker(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, schedule: &mut Schedule<'_>) {
+    // A coordinator mostly leads a partition, too.
+    let (theme, broker) = match schedule.coordinator(program, dice) {
+        Some(coordinator) => (ThemeName::Coordinators, coordinator),
+        None => (ThemeName::Elections, schedule.leader(program, dice)),
+    };
+    if themes.contains(&theme) {
+        schedule.theme = theme;
+        schedule.fail_over(broker, dice.duration(secs(32), secs(40)), dice);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn six_runs_have_each_opening_whichever_siblings_are_chosen() {
+        for sibling in 0..7 {
+            let seeds = (0..6).map(|nth| family::sibling(family::seed_in_families(9, nth, secs(3)), sibling));
+            let openings: Vec<_> = seeds.filter_map(Opening::of).collect();
+            assert_eq!(openings, [Opening::Overlaps, Opening::BusyKill, Opening::LostBroker]);
+        }
+    }
+}
