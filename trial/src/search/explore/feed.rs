@@ -55,10 +55,7 @@ pub fn draw_keys(scenario: &mut Scenario, dice: &mut Dice) {
 
 /// Sends input that the user has left open in batches, unless its latency has a limit. A program's CPU time grows with its fetches.
 pub fn batch(scenario: &mut Scenario, linger_ms: u64) {
-    let has_deadline = scenario.verify.iter().flat_map(|it| &it.arrives).any(|it| it.within.is_some());
-    if has_deadline
-        || scenario.require.iter().any(|it| matches!(it, Requirement::Wait(_) | Requirement::Lag(_)))
-    {
+    if scenario.require.iter().any(|it| matches!(it, Requirement::Wait(_) | Requirement::Lag(_))) {
         return;
     }
     let is_open =

@@ -37,8 +37,10 @@ use crate::scenario::{
 const START: Duration = Duration::from_secs(1);
 /// The undisturbed part is no longer than this.
 const LONGEST: Duration = Duration::from_secs(120);
-/// The time from the restart of one broker to that of the next.
-const TURN: Duration = Duration::from_secs(5);
+/// The time from the restart of one broker to that of the next. A broker serves again only when its former session has ended.
+const TURN: Duration = Duration::from_secs(11);
+/// So many errors and failed connections in one second show that a program has no backoff.
+const STORM: u32 = 60;
 
 /// What this process has learned, by the scenario of the run.
 static KNOWN: Mutex<Vec<(Scenario, Arc<Usage>)>> = Mutex::new(Vec::new());
@@ -55,7 +57,7 @@ pub fn usage(scenario: &Scenario) -> Arc<Usage> {
 /// The same. `None` if the run is interrupted, or takes more real time than `limit`.
 pub fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> {
     let rolls = scenario.phases.chaos.0.min(LONGEST) + secs(5);
-    let stops = rolls + TURN * (scenario.topology.brokers + 1);
+    let stops = rolls + TURN * scenario.topology.brokers;
     let probe = probe(scenario, rolls, stops);
     let mut known = lock(&KNOWN);
     if let Some((_, usage)) = known.iter().find(|it| it.0 == probe) {
@@ -159,6 +161,8 @@ struct SeenProgram {
     requests: BTreeMap<ApiKey, Occurrences>,
     writes: Occurrences,
     syncs: Occurrences,
+    /// Its errors and failed connections once the brokers restart.
+    failures: Occurrences,
 }
 
 /// How often something has happened in each second.
@@ -222,10 +226,13 @@ impl Learner {
         let started = || self.instances.values().filter(|it| it.has_started);
         let ends: Option<BTreeSet<Duration>> = started().map(|it| it.ended).collect();
         let mut programs = Vec::new();
-        for (nth, SeenProgram { mut usage, requests, writes, syncs }) in self.programs.drain(..).enumerate() {
+        for (nth, SeenProgram { mut usage, requests, writes, syncs, failures }) in
+            self.programs.drain(..).enumerate()
+        {
             let lives: Vec<Duration> =
                 started().filter(|it| it.program == nth).map(|it| it.ended.unwrap_or(self.rolls)).collect();
             (usage.writes_files_every, usage.syncs_every) = (writes.every(&lives), syncs.every(&lives));
+            usage.retries_at_once = failures.0.values().any(|it| *it >= STORM);
             usage.peers.learn(&usage.name, scenario, run);
             let is_member = usage.is_member();
             usage.requests.sort_by_key(|it| it.api);
@@ -276,6 +283,12 @@ impl Reader for Learner {
                 }
                 Event::ProgramEnded { .. } if time < self.rolls => {
                     instance.ended = Some(secs(time.as_secs() + 1))
+                }
+                Event::ProgramResponse { response } if time >= self.rolls && response.error().is_some() => {
+                    program.failures.add(time)
+                }
+                Event::ProgramDisconnected { was_open: false, .. } if time >= self.rolls => {
+                    program.failures.add(time)
                 }
                 Event::ProgramWrote { .. } if is_calm => program.writes.add(time),
                 Event::ProgramSynced { .. } if is_calm => program.syncs.add(time),

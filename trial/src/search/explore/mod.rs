@@ -4,7 +4,7 @@
 //! - `peers`: the part about services, host names and a second instance.
 //! - `themes`: the families of faults, one file and one row each.
 //! - `schedule`: the faults of one run, while themes add them.
-//! - `feed`: the keys, partitions and batches of the input.
+//! - `feed`: the keys, partitions and batches of the input. `distance`: the latency to the brokers.
 //! - `openings`: the cases with which runs begin in turn.
 //! - `planner`: writes a seed out as a scenario with plain faults.
 //! - `met`: what the programs meet in a run. `feedback` chooses the next seeds by it.
@@ -15,6 +15,7 @@ pub mod peers;
 pub mod themes;
 pub mod schedule;
 mod feed;
+mod distance;
 mod openings;
 pub mod planner;
 pub mod met;

@@ -4,10 +4,11 @@
 
 use std::time::Duration;
 
+use trial_model::protocol::ApiKey;
 use trial_sim::{family, scenario::faults::explore::Explore};
 
 use super::{
-    Dice, ProgramUsage, Schedule, Theme, ThemeName, secs,
+    Dice, Occasion, ProgramUsage, Schedule, Theme, ThemeName, secs,
     themes::{kills, overlaps},
 };
 
@@ -49,7 +50,17 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
     schedule.now += WARM_UP.min(window / 2) + dice.duration(window / 64, window / 8);
     match opening {
         Opening::Overlaps => {
-            while schedule.now < begins + window + (window * 2).min(secs(35)) {
+            // A consumer that resumes at committed offsets has another state than a new one.
+            if program.request(ApiKey::LeaveGroup).is_some()
+                && themes.contains(&ThemeName::Kills)
+                && !dice.one_in(3)
+            {
+                schedule.theme = ThemeName::Kills;
+                schedule.provoke(Occasion::Start, program, &schedule.instances(program), dice);
+                schedule.now = schedule.ends + secs(1);
+            }
+            let ends = schedule.now + window + window.min(secs(25));
+            while schedule.now < ends {
                 overlaps::draw(program, &themes, dice, schedule);
                 schedule.now = schedule.now.max(schedule.ends).max(schedule.brokers_return) + secs(1);
             }

@@ -5,11 +5,17 @@
 
 use std::time::Duration;
 
+use trial_sim::scenario::faults::explore::Explore;
+
 use super::{
-    Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, feed, learn, millis, openings, secs,
+    Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, distance, feed, learn, millis, openings, secs,
     themes::{THEMES, added_partitions},
 };
-use crate::scenario::{Scenario, file::Actor, values::Span};
+use crate::scenario::{
+    Scenario,
+    file::{Actor, Network},
+    values::Span,
+};
 
 /// An episode uses up at most this much of `between`. The rest of it stretches the chaos phase.
 const EPISODE: Duration = secs(2);
@@ -46,6 +52,10 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     }
     feed::spread(&mut world);
     feed::draw_keys(&mut world, &mut Dice::new(trunk, "explore/keys"));
+    // The seeds between the families keep the short round trips, which `no_busy_retries` needs.
+    if trial_sim::family::branch_time(seed).is_some() && nemesis.explore == Some(Explore::All(true)) {
+        distance::add(&mut world, usage);
+    }
     world.nemesis = None;
 
     // Programs that end so soon would meet no fault at all.
@@ -81,6 +91,12 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
 /// Gives the user's scenario what was drawn for a run of it besides faults, where it still leaves that open.
 pub fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
     feed::spread(scenario);
+    let links = &written.topology.network.links;
+    if scenario.topology.network == Network::default()
+        && links.iter().all(|it| scenario.names_program(&it.from))
+    {
+        scenario.topology.network.links.clone_from(links);
+    }
     for drawn in &written.workload {
         match (scenario.workload.iter_mut().find(|it| it.name() == drawn.name()), drawn) {
             (Some(Actor::Producer(it)), Actor::Producer(drawn)) => feed::adopt(it, drawn),

@@ -42,6 +42,8 @@ pub struct ProgramUsage {
     pub writes_files_every: Option<Duration>,
     /// The same for `program.sync`.
     pub syncs_every: Option<Duration>,
+    /// Whether it has retried without a backoff while the brokers restarted.
+    pub retries_at_once: bool,
     /// Its threads.
     pub threads: trial_sim::world::stall::ThreadUsage,
 }
