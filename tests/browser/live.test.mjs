@@ -129,7 +129,7 @@ test('the start page asks, waits for the guess, and lets the run decide', async 
   await skip(tab);
   await click(tab, '#ask .guess:nth-child(1)');
   await skip(tab);
-  assert.match(await text(tab, '#picture .caption'), /^Records \d.* are lost\. shop got an acknowledgement when only broker-1 had them/);
+  assert.match(await text(tab, '#picture .caption'), /^Records \d.* are lost\. shop got an ack when only broker-1 had them/);
   assert.match(await text(tab, '#ask'), /^Not quite\..*beforenone lost.*this run\d lost/);
   assert.ok(await tab.value('document.documentElement.scrollWidth <= innerWidth'));
   assert.deepEqual(tab.complaints, []);

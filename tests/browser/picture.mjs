@@ -14,6 +14,8 @@ const ready = `document.readyState === "complete" &&
   (Boolean(window.trial) || !document.querySelector("#view") || document.querySelector("#notes .bad") !== null)`;
 const browser = await Chromium.start();
 const tab = await browser.open(page, { fragment, ready, width, height, dark: rest.includes('dark') });
+// An open plot would push the moment of a fragment out of the picture.
+if (fragment) await tab.value('document.querySelector("#plot")?.removeAttribute("open")');
 for (const key of keys) {
   const words = JSON.stringify(key.slice(1));
   if (/^\/./.test(key)) await tab.value(`findEvent(trial.run, ${words}, 0, () => true).then(it => trial.steps.to(it))`);

@@ -33,7 +33,7 @@ class Run:
 
     def events(self, kind: str) -> list[str]:
         lines = self.trial("trace", "show", "--only", kind, "--format=jsonl").splitlines()
-        return [f"#{it['i']}" for it in map(json.loads, lines) if it.get("k") == kind]
+        return [f"#{it['i']}" for it in map(json.loads, lines) if it.get("k") in (kind, "world")]
 
     def threads(self, *words: str) -> list[Any]:
         document = json.loads(self.trial("replay", "--stacks=app", "--format=json", *words))

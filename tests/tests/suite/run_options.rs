@@ -70,7 +70,7 @@ fn a_change_is_validated_like_the_file() {
         ("workload.0.producer.config[acks]=1", 2, "with the field `acks`"),
         ("workload.0.producer.config[transactional.id]=a", 2, "and no transactions"),
         (r#"workload.0={"consumer":{"name":"c","topic":"t","per_record":"1ms"}}"#, 2, "only group members"),
-        ("nemesis.every=1s --set nemesis.weights.crash=1", 0, ""),
+        (r#"nemesis={"between":["0s","1s"],"every":"300ms","weights":{"crash":1}}"#, 0, ""),
     ] {
         expect(&project, &format!("check s --set {change}"), exit, why);
     }
@@ -90,7 +90,7 @@ fn options_name_the_same_run_in_all_commands() {
         expect(&project, &format!("replay {run} --format json"), exit, digest);
         expect(&project, &format!("diff latest {run}"), 0, "the same run");
         expect(&project, &format!("check-determinism {run} --seeds 1"), 0, "✓");
-        assert!(project.trial(&format!("trace show {run}")) == project.trial("trace show latest"), "{run}");
+        expect(&project, &format!("trace show {run}"), 0, &project.trial("trace show latest").1);
         assert!(export(run) == export("latest") && export(run) != export("s"), "{run}");
     }
     // Another seed gives another trace, which is no sign of nondeterminism.
@@ -125,6 +125,13 @@ fn old_spellings_do_what_the_new_ones_do() {
     for run in ["s@0xabc", "s --seed 0xabc", "s --base 0xabc"] {
         expect(&project, &format!("fuzz {run} --seeds 1"), 0, "2748");
     }
+}
+
+#[test]
+fn requirements_are_listed_by_their_standard_names() {
+    let project = project!("requirement-names");
+    expect(&project, "list requirements", 0, " produce_latency (wait) ");
+    expect(&project, "list requirements --format json", 0, r#""name": "wait""#);
 }
 
 #[test]

@@ -73,7 +73,15 @@ pub fn main(it: &List, common: &Common, output: &mut Output) -> Exit {
         }
         Format::Human => {
             // No option or scenario takes the code of a check.
-            let shown = |row: &&Row| row.iter().filter(|it| it.0 != "code").cloned().collect();
+            let field =
+                |(key, text): &(&'static str, String)| match crate::scenario::aliases::standard_name(text) {
+                    // Scenarios have the standard name, and reports that of the check.
+                    standard if what == ListedKind::Requirements && standard != text.as_str() => {
+                        (*key, format!("{standard} ({text})"))
+                    }
+                    _ => (*key, text.clone()),
+                };
+            let shown = |row: &&Row| row.iter().filter(|it| it.0 != "code").map(field).collect();
             output.say(&table(&chosen.iter().map(shown).collect::<Vec<Row>>()));
         }
         Format::Json => {

@@ -38,7 +38,7 @@ const KAFKA_SEEDS: u32 = 3;
 ///
 /// Changes the settings that acted on the way to the failure, until nothing more stands in the way. Each cure is tried
 /// with other seeds, and against longer and later faults. Exits with 0 if a change holds in every run, with 1 if none
-/// was found, and with 2 if nothing is broken.
+/// was found, with 2 if nothing is broken, and with 3 if --time has ended the search without one.
 #[derive(Args)]
 pub struct Remedy {
     /// A scenario, a run directory, a repro, or the directory of a bucket or campaign. Default: the latest run.

@@ -98,12 +98,12 @@ pub const START: &str = "lessons/living-cluster";
 /// The changes that the start page offers: the button, what the question says before it, and what `--set` would take.
 pub const START_VARIANTS: [(&str, &str, &[&str]); 3] = [
     (
-        "The same crash, but shop gets acknowledgements before replication",
+        "The same crash, but shop gets acks before replication",
         "Now a record gets its ✓ as soon as the leader alone has it. The leader crashes.",
         &["workload.0.producer.acks=\"1\""],
     ),
     (
-        "Isolate the leader, with acknowledgements before replication",
+        "Isolate the leader, with acks before replication",
         "The leader lives, and shop can reach it. But the other brokers and the controller cannot.",
         &[
             "workload.0.producer.acks=\"1\"",

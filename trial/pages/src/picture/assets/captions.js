@@ -67,8 +67,8 @@ class Captions {
     const left = reel.flights.find(row => row[1] === 'p' && row[3] === producer && row[0] + row[2] <= written)?.[0];
     this.add(left ?? began, `${to} is the leader: it takes every record from ${from}, and adds it to its list, the log.`, 'life');
     if (isCopied) this.add(written, 'The followers copy each record from the leader, in case it dies.', 'life');
-    if (told && safe && told[0] < safe[0]) this.add(told[0], `${from} gets an acknowledgement (✓) before the leader knows of any copy.`, 'life');
-    if (safe) this.add(safe[0], `${isCopied ? 'All of them have it' : 'It has no copies to wait for'}, so it is below the line: safe.${told && told[0] >= safe[0] ? ` ${from} gets an acknowledgement (✓).` : ''}`, 'life');
+    if (told && safe && told[0] < safe[0]) this.add(told[0], `${from} gets an ack (✓) before the leader knows of any copy.`, 'life');
+    if (safe) this.add(safe[0], `${isCopied ? 'All of them have it' : 'It has no copies to wait for'}, so it is below the line: safe.${told && told[0] >= safe[0] ? ` ${from} gets an ack (✓).` : ''}`, 'life');
     if (read) this.add(read[0], `${reel.nameOf(read[2])} reads the records, but only those below the line.`, 'life');
   }
 
@@ -175,7 +175,7 @@ class Captions {
     const labels = Array.from({ length: count }, (_, nth) => reel.label(producer, first + nth));
     const had = new Set(reel.rows.filter(row => row[1] === 'a' && row[0] <= at && row[5] === producer && row[6] <= first && first < row[6] + row[4]).map(row => row[2]));
     const [records, they, them] = count > 1 ? [`Records ${Captions.list(labels)} are`, 'they', 'them'] : [`Record ${labels[0]} is`, 'it', 'it'];
-    const told = `${records} lost. ${reel.nameOf(producer)} got an acknowledgement`;
+    const told = `${records} lost. ${reel.nameOf(producer)} got an ack`;
     if (had.has(state.leader)) return `${told}, but ${they} had not reached the disk of ${reel.nameOf(state.leader)}, which leads now.`;
     const former = [...had].find(node => state.replica(node).leads);
     if (former !== undefined) return `${reel.nameOf(former)} thinks that it still leads, and tells ${reel.nameOf(producer)} “stored”. But no broker copies these records: they are lost.`;
