@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from test_explore import FUZZ, WRITER, runs, trial, write
+import pytest
+from test_explore import FUZZ, READER, WRITER, runs, trial, write
 
 
 def test_feedback_chooses_the_same_seeds_with_any_number_of_jobs(tmp_path: Path) -> None:
@@ -10,3 +11,12 @@ def test_feedback_chooses_the_same_seeds_with_any_number_of_jobs(tmp_path: Path)
     one, two = (runs(trial(tmp_path, f"{FUZZ} --seeds 40 --format jsonl --jobs {it} --out j{it}")) for it in (1, 3))
     assert one == two
     assert len(set(one.values())) == 40
+
+
+@pytest.mark.parametrize("limit", ["", """--set require=[{"produce_latency":{"max":"10m"}}]"""])
+def test_batches_and_latency_are_drawn_unless_latency_is_required(tmp_path: Path, limit: str) -> None:
+    write(tmp_path, f"exec {READER}", explore=True, longest="1s")
+    trial(tmp_path, f'run app --seed 0xb7a9c03200000102 --set workload.0.producer.keys="any" {limit} --out out')
+    written = (tmp_path / "out/latest/scenario.json").read_text()
+    assert ('"linger.ms"' in written, '"links"' in written) == (not limit, not limit)
+    assert "identical to the recording" in trial(tmp_path, "replay --out out")
