@@ -89,9 +89,13 @@ fn lose_broker(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, sc
         Some(coordinator) => (ThemeName::Coordinators, coordinator),
         None => (ThemeName::Elections, schedule.leader(program, dice)),
     };
-    if themes.contains(&theme) {
+    // Its connections are refused. A silent broker would let a client wait for one timeout, which shows no stale route.
+    let lasts = schedule.broker_session() + dice.duration(secs(28), secs(36));
+    if themes.contains(&theme)
+        && let Some(at) = schedule.claim_broker(lasts)
+    {
         schedule.theme = theme;
-        schedule.fail_over(broker, dice.duration(secs(32), secs(40)), dice);
+        schedule.at(at, kills::action(broker, dice.one_in(2)), lasts);
     }
 }
 

@@ -15,7 +15,7 @@ pub const THEME: Theme = Theme { weight: 24, applies: |_, _| Ok(()), ..Theme::ne
 
 fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let node = schedule.instance(program, dice);
-    add(program, schedule.ambush(program, &node, dice), node, dice, schedule);
+    add(program, schedule.ambush(program, &node, dice), action(node, dice.one_in(5)), dice, schedule);
 }
 
 /// Kills a busy instance right after a commit, or else at any ambush. An idle one has finished all that it commits.
@@ -30,7 +30,7 @@ pub fn after_commit(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Sche
         Some((api, every)) => schedule.ambush_at(EventPattern::response(api), every, &node, dice),
         None => schedule.ambush(program, &node, dice),
     };
-    add(program, ambush, node, dice, schedule);
+    add(program, ambush, action(node, false), dice, schedule);
 }
 
 /// SIGTERM or SIGKILL.
@@ -41,9 +41,9 @@ pub fn action(node: Selector, is_graceful: bool) -> Action {
     }
 }
 
-fn add(program: &ProgramUsage, ambush: Ambush, node: Selector, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+fn add(program: &ProgramUsage, ambush: Ambush, act: Action, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let down = dice.duration(millis(200), secs(5));
     // The new process gets no work until its group has dropped the old one.
     schedule.wait_until(ambush.by + down.max(program.session_timeout()));
-    schedule.add_ambush(ambush, action(node, dice.one_in(5)), down);
+    schedule.add_ambush(ambush, act, down);
 }
