@@ -39,6 +39,8 @@ const START: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(120);
 /// The time from the restart of one broker to that of the next. A broker serves again only when its former session has ended.
 const TURN: Duration = Duration::from_secs(11);
+/// A spare instance runs this long beside the others. It may name its `transactional.id` only once it has partitions.
+const JOINING: Duration = Duration::from_secs(8);
 /// So many errors and failed connections in one second show that a program has no backoff.
 const STORM: u32 = 60;
 
@@ -57,7 +59,7 @@ pub fn usage(scenario: &Scenario) -> Arc<Usage> {
 /// The same. `None` if the run is interrupted, or takes more real time than `limit`.
 pub fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> {
     let rolls = scenario.phases.chaos.0.min(LONGEST) + secs(5);
-    let stops = rolls + TURN * scenario.topology.brokers;
+    let stops = rolls + TURN * scenario.topology.brokers + JOINING;
     let probe = probe(scenario, rolls, stops);
     let mut known = lock(&KNOWN);
     if let Some((_, usage)) = known.iter().find(|it| it.0 == probe) {
@@ -106,7 +108,7 @@ fn probe(scenario: &Scenario, rolls: Duration, stops: Duration) -> Scenario {
     let spares = scenario.spares();
     for it in spares.iter().filter(|it| it.nth == scenario.workload[it.actor].count()) {
         let node = Selector::Client(it.name.clone());
-        faults.push((When::at(Span(stops - secs(1))), Action::AddInstance(OnNode { node }), None));
+        faults.push((When::at(Span(stops - JOINING)), Action::AddInstance(OnNode { node }), None));
     }
     for (_, name, _) in
         instances(scenario).into_iter().filter(|it| spares.iter().all(|spare| spare.id != it.0))
@@ -152,6 +154,7 @@ struct Learner {
     zero: Option<Instant>,
     rolls: Duration,
     stops: Duration,
+    has_spares: bool,
 }
 
 /// A program, and what it did while it worked undisturbed.
@@ -204,7 +207,7 @@ impl Learner {
             seen.insert(node, SeenInstance { program, is_spare, ..SeenInstance::default() });
         }
         let zero = (!scenario.waits_for_stack()).then_some(Instant::ZERO);
-        Learner { programs, instances: seen, zero, rolls, stops }
+        Learner { programs, instances: seen, zero, rolls, stops, has_spares: !scenario.spares().is_empty() }
     }
 
     fn finish(&mut self, scenario: &Scenario, run: &Run) -> Usage {
@@ -299,6 +302,8 @@ impl Reader for Learner {
                     let works = instance.works_since.map_or(time > secs(10), |it| step.at.since(it) >= START);
                     let occasion = match time {
                         it if it >= self.stops => Occasion::Stop,
+                        // The spare instance may have fenced it.
+                        it if it >= self.stops - JOINING && self.has_spares => continue,
                         it if it >= self.rolls => Occasion::Election,
                         _ => occasion_of(request.api, works && is_calm),
                     };
