@@ -89,13 +89,13 @@ fn lose_broker(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, sc
         Some(coordinator) => (ThemeName::Coordinators, coordinator),
         None => (ThemeName::Elections, schedule.leader(program, dice)),
     };
-    // Its connections are refused. A silent broker would let a client wait for one timeout, which shows no stale route.
+    // It crashes. A controlled shutdown would redirect the client, and a silent broker would let it wait for one timeout.
     let lasts = schedule.broker_session() + dice.duration(secs(28), secs(36));
     if themes.contains(&theme)
         && let Some(at) = schedule.claim_broker(lasts)
     {
         schedule.theme = theme;
-        schedule.at(at, kills::action(broker, dice.one_in(2)), lasts);
+        schedule.at(at, kills::action(broker, false), lasts);
     }
 }
 
