@@ -71,7 +71,7 @@ pub fn add_slowly(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedu
     let by = dice.duration(session / 2, session * 4 / 5).min(schedule.nemesis.longest_fault());
     add(program, now, by + secs(8), schedule)?;
     let member = schedule.instance(program, dice);
-    schedule.at(now, late(&member, ApiKey::JoinGroup, dice.one_in(2), by), secs(6));
+    schedule.at(now, late(&member, ApiKey::JoinGroup, dice.one_in(2), by), by);
     Some(())
 }
 
