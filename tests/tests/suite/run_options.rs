@@ -64,15 +64,15 @@ fn every_command_applies_every_option() {
 }
 
 #[test]
-fn a_change_is_validated_like_the_file() {
+fn a_change_that_a_file_could_not_have_gets_a_note() {
     let project = with_scenario(project!("options-validated"));
-    for (change, exit, why) in [
-        ("workload.0.producer.config[acks]=1", 2, "with the field `acks`"),
-        ("workload.0.producer.config[transactional.id]=a", 2, "and no transactions"),
-        (r#"workload.0={"consumer":{"name":"c","topic":"t","per_record":"1ms"}}"#, 2, "only group members"),
-        (r#"nemesis={"between":["0s","1s"],"every":"300ms","weights":{"crash":1}}"#, 0, ""),
+    for (change, why) in [
+        ("workload.0.producer.config[acks]=1", "with the field `acks`"),
+        ("workload.0.producer.config[transactional.id]=a", "and no transactions"),
+        (r#"workload.0={"consumer":{"name":"c","topic":"t","per_record":"1ms"}}"#, "only group members"),
+        (r#"nemesis={"between":["0s","1s"],"every":"300ms","weights":{"crash":1}}"#, ""),
     ] {
-        expect(&project, &format!("check s --set {change}"), exit, why);
+        expect(&project, &format!("check s --set {change}"), 0, why);
     }
 }
 

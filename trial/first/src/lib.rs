@@ -75,7 +75,7 @@ fn dispatch(words: &[String]) -> Result<Exit, String> {
         scenario.anchor_folder(file);
     }
     single_run::plant(&mut scenario, &it.run.plant);
-    note(&single_run::notes(&source, &scenario));
+    note(&single_run::notes(&source, &it.set, &scenario));
     run(&it, &scenario)
 }
 

@@ -12,9 +12,12 @@ use crate::{
 };
 
 /// Notes about settings that do not do what they seem to do in this scenario; empty if there are none.
-pub fn notes(source: &Source, scenario: &Scenario) -> String {
+pub fn notes(source: &Source, changes: &[scenario::Change], scenario: &Scenario) -> String {
     let line = |note: String| format!("note: {}: {note}\n", source.path);
-    scenario::notes(scenario).into_iter().map(line).collect()
+    let tolerated = scenario::load::tolerated(&source.text, changes).into_iter();
+    let tolerated = tolerated
+        .map(|it| format!("--set may have no effect, and would be an error in the file: {}", it.title));
+    tolerated.chain(scenario::notes(scenario)).map(line).collect()
 }
 
 /// A line for each time range of the scenario, with the value that the seed picks.

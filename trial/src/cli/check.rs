@@ -115,7 +115,7 @@ fn check_files(
                 }
                 if common.format == Format::Human && !common.quiet {
                     output.say(&(valid(&scenario) + &inputs));
-                    output.note(&input::notes(&source, &scenario));
+                    output.note(&input::notes(&source, &options.set, &scenario));
                 }
                 checked.documents.push(json!({ "file": source.path, "name": scenario.name, "ok": true }));
                 checked.cases.push(TestCase::passed(&source.path));

@@ -28,7 +28,7 @@ pub struct LoadedScenario {
 /// exit code.
 pub fn load(path: &Path, changes: &[Change], output: &mut Output) -> Result<LoadedScenario, Exit> {
     let loaded = load_quietly(path, changes, output)?;
-    output.note(&notes(&loaded.source, &loaded.scenario));
+    output.note(&notes(&loaded.source, changes, &loaded.scenario));
     Ok(loaded)
 }
 

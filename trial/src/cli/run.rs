@@ -123,15 +123,15 @@ pub fn main(it: &Run, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let mut loaded =
-        input::load_quietly(&it.file, &nemesis::changes(it.nemesis.as_deref(), &it.options.set), output)?;
+    let changes = nemesis::changes(it.nemesis.as_deref(), &it.options.set);
+    let mut loaded = input::load_quietly(&it.file, &changes, output)?;
     let kept = if it.allow_known { FailureList::here(output)? } else { FailureList::default() };
     if it.allow_known && is_failure(&loaded.scenario) {
         loaded.scenario = occurs::as_regression(&loaded.scenario);
     }
     it.options.configure(&mut loaded.scenario, output)?;
     variables::require(&loaded.scenario, output)?;
-    output.note(&input::notes(&loaded.source, &loaded.scenario));
+    output.note(&input::notes(&loaded.source, &changes, &loaded.scenario));
     if let Some(name) = &it.nemesis {
         nemesis::put(&mut loaded.scenario, name).map_err(|why| output.fail(Exit::Usage, &why))?;
     }

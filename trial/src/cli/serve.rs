@@ -411,7 +411,7 @@ fn given(
     }
     defaults::of_served(&mut scenario.topology);
 
-    loaded.iter().for_each(|loaded| output.note(&input::notes(&loaded.source, &scenario)));
+    loaded.iter().for_each(|loaded| output.note(&input::notes(&loaded.source, &changes, &scenario)));
     Ok(scenario)
 }
 

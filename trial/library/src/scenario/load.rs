@@ -92,7 +92,29 @@ pub fn load(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> 
     Err(problems)
 }
 
+/// What a file could not contain, but [`load`] accepts from `changes`, because released commands must keep working.
+pub fn tolerated(source: &str, changes: &[Change]) -> Vec<Problem> {
+    if changes.is_empty() {
+        return Vec::new();
+    }
+    validated(source, changes, Keys::Changed).err().unwrap_or_default()
+}
+
+/// The keys that the rules about present and missing keys see.
+#[derive(PartialEq)]
+enum Keys {
+    OfFile,
+    Changed,
+}
+
 fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
+    match validated(source, changes, Keys::OfFile) {
+        Err(_) if !changes.is_empty() => validated(source, changes, Keys::Changed),
+        result => result,
+    }
+}
+
+fn validated(source: &str, changes: &[Change], keys: Keys) -> Result<Scenario, Vec<Problem>> {
     let (root, mut value) = tree(source)?;
     let location = JsonLocation::root(&root);
     let mut problems = Vec::new();
@@ -114,7 +136,7 @@ fn changed(source: &str, changes: &[Change]) -> Result<Scenario, Vec<Problem>> {
     if !problems.is_empty() {
         return Err(problems);
     }
-    let given = (!changes.is_empty()).then(|| value.clone());
+    let given = (keys == Keys::Changed).then(|| value.clone());
     let location = location.changed_to(given.as_ref());
     whole_numbers(&mut value, false);
     start_of_old_repro(&mut value);
