@@ -73,3 +73,24 @@ def member_never_fetches(run: Run) -> bool:
     return run.lacks_requests() or any(
         it.node in reads and reads[it.node] <= it.seconds < beats.get(it.node, 0) - 30 for it in syncs
     )
+
+
+def validates_after_abort(run: Run) -> bool:
+    """An instance aborts a transaction, and ends an offset validation within the next minute."""
+    validations = run.matching("program.response", "OFFSET_FOR_LEADER_EPOCH ")
+    return run.lacks_requests() or any(
+        it.node == abort.node and 0 <= it.seconds - abort.seconds < 60
+        for abort in run.matching("program.print", "aborted:")
+        for it in validations
+    )
+
+
+def member_only_fetches(run: Run) -> bool:
+    """An instance fetches for longer than a session of 10 s, and neither calls nor looks for its coordinator."""
+    since: dict[str, float] = {}
+    for it in run.matching("program.request", r"\b(FETCH|HEARTBEAT|OFFSET_COMMIT|FIND_COORDINATOR|\w+_GROUP) "):
+        if "FETCH " not in it.text:
+            since.pop(it.node, None)
+        elif it.seconds - since.setdefault(it.node, it.seconds) > 10:
+            return True
+    return run.lacks_requests()

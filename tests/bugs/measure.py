@@ -15,8 +15,8 @@ from table import Bug
 
 Json = dict[str, Any]
 SCENARIO = "app.scenario.json"
-KINDS = ["program.*", "produce.duplicate", "node.crash"]
-EVENT = re.compile(r"^ *(\d+\.\d+) +(.+?) +((?:program|produce|node)\.\w+) *(.*)", re.MULTILINE)
+KINDS = ["program.*", "produce.duplicate", "node.crash", "quota.throttle"]
+EVENT = re.compile(r"^ *(\d+\.\d+) +(.+?) +((?:program|produce|node|quota)\.\w+) *(.*)", re.MULTILINE)
 
 
 @dataclass
@@ -54,6 +54,10 @@ class Experiment:
             if not program.verify.startswith("writer"):
                 words += ["--input", "orders"]
             call(app.folder, self.trial, "new", SCENARIO, *words, env=app.env)
+            if program.waived:
+                scenario = self.scenario(version)
+                scenario["require"] = [it for it in scenario["require"] if it != program.waived]
+                (app.folder / SCENARIO).write_text(json.dumps(scenario, indent=2))
         return self.apps[version]
 
     def scenario(self, version: str) -> Json:

@@ -4,7 +4,19 @@ import re
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from evidence import Evidence, Run, happened, member_never_fetches, never, noticed, printed, responded, stuck_in
+from evidence import (
+    Evidence,
+    Run,
+    happened,
+    member_never_fetches,
+    member_only_fetches,
+    never,
+    noticed,
+    printed,
+    responded,
+    stuck_in,
+    validates_after_abort,
+)
 from install import Program
 
 BugSet = Literal["tuning", "held-out"]
@@ -33,10 +45,14 @@ AIOKAFKA_READER = Program("aiokafka_reader.py", "aiokafka", "reader")
 AIOKAFKA_RELAY = Program("aiokafka_relay.py", "aiokafka", "relay")
 CONFLUENT_READER = Program("confluent_reader.py", "confluent-kafka", "reader")
 CONFLUENT_WRITER = Program("confluent_writer.py", "confluent-kafka", "writer once")
+FRANZ_RELAY = Program("franz_relay.go", "github.com/twmb/franz-go", "relay once")
 FRANZ_WRITER = Program("franz_writer.go", "github.com/twmb/franz-go", "writer once")
 JAVA_READER = Program("JavaReader.java", "org.apache.kafka:kafka-clients", "reader")
+KAFKA_PYTHON_COMMITTER = Program("kafka_python_committer.py", "kafka-python", "reader")
 KAFKA_PYTHON_READER = Program("kafka_python_reader.py", "kafka-python", "reader")
 KAFKAJS_READER = Program("kafkajs_reader.js", "kafkajs", "reader")
+QUIX_READER = Program("quix_reader.py", "quixstreams", "reader", waived="no_stalls")
+SARAMA_READER = Program("sarama_reader.go", "github.com/IBM/sarama", "reader")
 SARAMA_WRITER = Program("sarama_writer.go", "github.com/Shopify/sarama", "writer")
 STREAMS_RELAY = Program("StreamsRelay.java", "org.apache.kafka:kafka-streams", "relay once")
 COOPERATIVE = "partition.assignment.strategy=cooperative-sticky enable.auto.commit=false"
@@ -271,5 +287,115 @@ BUGS = [
         program=KAFKAJS_READER,
         failure=CRASHES,
         evidence=[printed("the consumer has stopped: Specified group generation id is not valid")],
+    ),
+    Bug(
+        name="franz-go-0fec98de",
+        set="held-out",
+        link="https://github.com/twmb/franz-go/commit/0fec98de",
+        about="A pending offset validation undoes the rewind after an aborted transaction.",
+        bad="1.21.3",
+        fixed="1.21.4",
+        program=FRANZ_RELAY,
+        failure="orders are (skipped|left over)|no_loss|no_skipped_offsets",
+        evidence=[printed("aborted:"), validates_after_abort],
+    ),
+    Bug(
+        name="franz-go-de5af46a",
+        set="held-out",
+        link="https://github.com/twmb/franz-go/commit/de5af46a",
+        about="A producer that takes over an open transaction treats CONCURRENT_TRANSACTIONS as fatal.",
+        bad="1.21.3",
+        fixed="1.21.4",
+        program=FRANZ_RELAY,
+        failure=CRASHES,
+        evidence=[printed("cannot begin: .*unrecoverable error.*CONCURRENT_TRANSACTIONS")],
+    ),
+    Bug(
+        name="kafka-python-2695",
+        set="held-out",
+        link="https://github.com/dpkp/kafka-python/pull/2695",
+        about="A member that has lost its coordinator's connection spins, and sends no heartbeat until it commits.",
+        bad="2.2.16",
+        fixed="2.2.17",
+        program=KAFKA_PYTHON_COMMITTER,
+        failure=f"{STALLS}|has computed for|no_duplicate_processing",
+        evidence=[printed("node_id=coordinator-.*Closing connection. KafkaConnectionError"), member_only_fetches],
+    ),
+    Bug(
+        name="kafka-python-3132",
+        set="held-out",
+        link="https://github.com/dpkp/kafka-python/pull/3132",
+        about="With a rebalance listener, a partition that the member keeps is never fetched again.",
+        bad="3.0.8",
+        fixed="3.0.9",
+        program=KAFKA_PYTHON_COMMITTER,
+        failure=STALLS,
+        evidence=[printed(r"root:revoked: .*\b(\d+)\b.*\n(?:(?!.*root:).*\n)*.*root:assigned: .*\b\1\b")],
+    ),
+    Bug(
+        name="kafkajs-1361",
+        set="held-out",
+        link="https://github.com/tulios/kafkajs/issues/1361",
+        about="A member without partitions sends no heartbeats. It is removed, and never joins again.",
+        bad="2.0.0",
+        fixed="2.0.1",
+        program=KAFKAJS_READER,
+        failure=STALLS,
+        evidence=[printed(r'(?s)"memberAssignment":\{\}(?!.*"memberAssignment")')],
+    ),
+    Bug(
+        name="kafkajs-1532",
+        set="held-out",
+        link="https://github.com/tulios/kafkajs/pull/1532",
+        about="A request stays in the queue if the throttle time ends while it is being queued.",
+        bad="2.2.3",
+        fixed="2.2.4",
+        program=KAFKAJS_READER,
+        failure=STALLS,
+        evidence=[happened("quota.throttle"), never(printed("the consumer has stopped"))],
+    ),
+    Bug(
+        name="librdkafka-5347",
+        set="held-out",
+        link="https://github.com/confluentinc/librdkafka/issues/5347",
+        about="A consumer that closes without a coordinator dereferences a null pointer.",
+        bad="2.14.0",
+        fixed="2.14.2",
+        program=CONFLUENT_READER,
+        failure=CRASHES,
+        evidence=[printed("closing the consumer"), happened("program.end", "by signal 11")],
+    ),
+    Bug(
+        name="librdkafka-5488",
+        set="held-out",
+        link="https://github.com/confluentinc/librdkafka/pull/5488",
+        about="A member that has exceeded max.poll.interval.ms joins again with an invalid heartbeat, which is fatal.",
+        bad="2.14.2",
+        fixed="2.15.0",
+        program=replace(CONFLUENT_READER, arguments="group.protocol=consumer"),
+        failure=CRASHES,
+        evidence=[printed("(?s)maximum poll interval.*ConsumerGroupHeartbeat fatal error: Broker: Invalid request")],
+    ),
+    Bug(
+        name="quix-1125",
+        set="held-out",
+        link="https://github.com/quixio/quix-streams/pull/1125",
+        about="A partition that is revoked during the recovery of a store stays paused when it is assigned again.",
+        bad="3.24.0",
+        fixed="3.25.0",
+        program=QUIX_READER,
+        failure=STALLS,
+        evidence=[printed(r"(?s)Stopping recovery for(?!.*Beginning recovery check).*Rebalancing: assigning")],
+    ),
+    Bug(
+        name="sarama-3524",
+        set="held-out",
+        link="https://github.com/IBM/sarama/pull/3524",
+        about="The consumer panics if a partition is closed while its fetch response is handed over.",
+        bad="1.48.0",
+        fixed="1.48.1",
+        program=SARAMA_READER,
+        failure=CRASHES,
+        evidence=[printed(r"panic: send on closed channel\n(.*\n){1,3}.*\.subscriptionConsumer\(")],
     ),
 ]

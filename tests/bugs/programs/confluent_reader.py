@@ -39,4 +39,5 @@ while service.is_running:
             consumer.commit(asynchronous=False)
     except KafkaException as rejected:
         print("not committed:", rejected)
+print("closing the consumer", flush=True)
 consumer.close()

@@ -20,7 +20,7 @@ func send(client *kgo.Client, request []payment) {
 	}
 	for _, result := range client.ProduceSync(deadline, records...) {
 		if result.Err == nil {
-			noteAcknowledged(string(result.Record.Value))
+			note("acknowledged", string(result.Record.Value))
 		} else {
 			log.Println("not sent:", result.Err)
 		}

@@ -31,7 +31,7 @@ func main() {
 	var results sync.WaitGroup
 	results.Go(func() {
 		for message := range producer.Successes() {
-			noteAcknowledged(fmt.Sprint(message.Value))
+			note("acknowledged", fmt.Sprint(message.Value))
 		}
 	})
 	results.Go(func() {

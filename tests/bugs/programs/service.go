@@ -54,9 +54,9 @@ func serve(running context.Context, handle func([]payment)) {
 	}
 }
 
-func noteAcknowledged(id string) {
+func note(verb, name string) {
 	retry(func() error {
-		if _, err := fmt.Fprintf(journal, "\nacknowledged %s .\n", id); err != nil {
+		if _, err := fmt.Fprintf(journal, "\n%s %s .\n", verb, name); err != nil {
 			return err
 		}
 		return journal.Sync()
