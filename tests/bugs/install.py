@@ -23,8 +23,6 @@ class Program:
     verify: str
     """The arguments of verify.sh."""
     arguments: str = ""
-    waived: str = ""
-    """A default requirement that the program breaks without faults."""
 
 
 @dataclass(frozen=True)

@@ -54,10 +54,6 @@ class Experiment:
             if not program.verify.startswith("writer"):
                 words += ["--input", "orders"]
             call(app.folder, self.trial, "new", SCENARIO, *words, env=app.env)
-            if program.waived:
-                scenario = self.scenario(version)
-                scenario["require"] = [it for it in scenario["require"] if it != program.waived]
-                (app.folder / SCENARIO).write_text(json.dumps(scenario, indent=2))
         return self.apps[version]
 
     def scenario(self, version: str) -> Json:

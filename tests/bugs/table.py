@@ -51,7 +51,7 @@ JAVA_READER = Program("JavaReader.java", "org.apache.kafka:kafka-clients", "read
 KAFKA_PYTHON_COMMITTER = Program("kafka_python_committer.py", "kafka-python", "reader")
 KAFKA_PYTHON_READER = Program("kafka_python_reader.py", "kafka-python", "reader")
 KAFKAJS_READER = Program("kafkajs_reader.js", "kafkajs", "reader")
-QUIX_READER = Program("quix_reader.py", "quixstreams", "reader", waived="no_stalls")
+QUIX_READER = Program("quix_reader.py", "quixstreams", "reader")
 SARAMA_READER = Program("sarama_reader.go", "github.com/IBM/sarama", "reader")
 SARAMA_WRITER = Program("sarama_writer.go", "github.com/Shopify/sarama", "writer")
 STREAMS_RELAY = Program("StreamsRelay.java", "org.apache.kafka:kafka-streams", "relay once")

@@ -7,6 +7,21 @@ import pytest
 from test_findings import EVIDENCE, witness
 
 LONG = {"chaos": "90s", "settle": "20s"}
+STORE = """
+import sys
+from confluent_kafka import Consumer, Producer, TopicPartition
+brokers = {"bootstrap.servers": "kafka:9092"}
+reader, writer = Consumer({**brokers, "group.id": "g", "auto.offset.reset": "earliest"}), Producer(brokers)
+def assigned(_, partitions):
+    reader.assign(partitions)
+    reader.pause([TopicPartition("store", 0)])
+    if sys.argv[1] == "commits":
+        reader.commit(offsets=[TopicPartition("store", 0, 0)])
+reader.subscribe(["orders", "store"], on_assign=assigned)
+while True:
+    if reader.poll(1) and sys.argv[1] != "reads":
+        writer.produce("store", b"1")
+"""
 
 
 def fault(action: object, lasts: str) -> list[object]:
@@ -30,6 +45,17 @@ def test_a_planted_bug_is_found_and_its_fix_is_not(folder: Path, name: str) -> N
 @pytest.mark.parametrize("habit", ["pauses", "seeks_to_end", "peeks", "leaves", "closes"])
 def test_a_habit_is_no_finding(folder: Path, habit: str) -> None:
     witness(folder, "no_stalls", habit, faults=[], phases=LONG).trial("run it --require no_client_findings")
+
+
+@pytest.mark.parametrize(("use", "code"), [("writes", 0), ("commits", 1), ("reads", 1)])
+def test_a_paused_topic_is_a_stall_unless_it_is_a_changelog(folder: Path, use: str, code: int) -> None:
+    (folder / "store.py").write_text(STORE)
+    topics = ["orders", "store"]
+    topology = {"controllers": 1, "brokers": 3, "topics": [{"name": it, "assignment": [[1]]} for it in topics]}
+    feeds = [{"producer": {"name": f"to-{it}", "topic": it, "rate": "1/s"}} for it in topics]
+    app = {"program": {"name": "app", "run": ["python", "store.py", use]}}
+    it = witness(folder, "no_stalls", faults=[], phases=LONG, topology=topology, workload=[*feeds, app])
+    assert ("stalls at store-0" in it.trial("run it --require no_stalls", code)) == bool(code)
 
 
 @pytest.mark.parametrize(

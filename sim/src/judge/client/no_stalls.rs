@@ -3,11 +3,14 @@
 //! A paused partition and a slow application are silent, too. So a silence counts only if it begins with an error, or never
 //! ends.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use trial_model::{
     event::{ConnectionFailure, Exchange},
-    protocol::{ApiKey, NamedPartition},
+    protocol::{ApiKey, NamedPartition, TopicName},
     time::Instant,
     units::{NodeId, Offset},
 };
@@ -47,6 +50,8 @@ pub(crate) struct Watch {
     /// Since when records wait in each partition.
     waiting: BTreeMap<NamedPartition, Instant>,
     committed: BTreeMap<NamedPartition, Offset>,
+    /// The topics that it has sent records to.
+    written: BTreeSet<TopicName>,
     /// When it last committed another offset, or sent a new record.
     worked_at: Instant,
     /// A failed Produce request after which it has sent none.
@@ -77,6 +82,7 @@ impl Rule for Watch {
         match observation {
             Observation::Request(it) if matches!(it.api, ApiKey::Produce | ApiKey::EndTxn) => {
                 (self.unsent, self.worked_at) = (None, now);
+                self.written.extend(it.partitions.iter().map(|it| it.0.topic.clone()));
             }
             Observation::Request(it) if is_commit(it) => {
                 for (partition, offset) in it.partitions.iter().filter_map(|it| Some((&it.0, it.1.offset?))) {
@@ -146,6 +152,13 @@ fn former_address(scene: Scene<'_>, leader: NodeId) -> Option<String> {
 }
 
 impl Watch {
+    /// Whether it writes to the topic, and commits only others. A framework may keep such a topic assigned and paused.
+    fn is_changelog(&self, topic: &TopicName) -> bool {
+        self.written.contains(topic)
+            && !self.committed.is_empty()
+            && self.committed.keys().all(|it| it.topic != *topic)
+    }
+
     /// A stall, and whether errors or repeated fetches show that it is no pause.
     fn of_consumer(
         &mut self,
@@ -168,6 +181,9 @@ impl Watch {
         let committed = group.and_then(|it| it.committed.get(&partition.id)).copied();
         let stopped_at = read.fetch.map(|it| it.0.at).filter(|at| !is_recent(*at));
         let repeats = read.repeats >= ATTEMPTS && stopped_at.is_none();
+        if !repeats && !is_trying && committed.is_none() && self.is_changelog(&name.topic) {
+            return None;
+        }
         let position = read.position().max(read.received.filter(|_| !repeats).map(|it| it.1));
         let from = position.or(read.reached.last().copied()).max(committed).unwrap_or_default();
         // Once it no longer fetches, the records that it has not committed wait, too.
