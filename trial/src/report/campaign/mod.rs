@@ -411,7 +411,9 @@ impl CampaignSummary {
             let needs_limit = serde_json::from_value::<Requirement>(requirement.as_str().into()).is_err();
             let option = match requirement.strip_prefix(OF_EXCUSE) {
                 Some(name) => format!("`--no-excuse {name}`"),
-                None if needs_limit => format!("a requirement on `{requirement}`"),
+                None if needs_limit => {
+                    format!("a requirement on `{}`", crate::scenario::aliases::standard_name(requirement))
+                }
                 None => format!("`--require {requirement}`"),
             };
             format!(
