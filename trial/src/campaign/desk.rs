@@ -1,10 +1,6 @@
 //! Runs scenarios in worker processes. Confirms each failure in a fresh process and on both engines, and shrinks it.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Mutex,
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Mutex, time::Duration};
 
 use std::path::Path;
 
@@ -93,11 +89,9 @@ impl RunExecutor<'_> {
     pub fn tries(&self) -> impl FnMut(&Proposal) -> Result<Option<FinishedRun>, String> {
         let mut worker = self.worker();
         let mut worker_without_canary = self.worker_without_canary.clone().map(WorkerSlot::new);
-        let (mut forks, mut confirmed) = (true, BTreeSet::new());
+        let mut forks = true;
         move |proposal| {
-            let Some((mut tried, findings)) =
-                self.try_confirmed(&mut worker, proposal, &mut forks, &mut confirmed)?
-            else {
+            let Some((mut tried, findings)) = self.try_confirmed(&mut worker, proposal, &mut forks)? else {
                 return Ok(None);
             };
             if let Some(worker_without_canary) = &mut worker_without_canary
@@ -123,13 +117,12 @@ impl RunExecutor<'_> {
     }
 
     /// Like `try_one`, as a branch if the seed is of a family. A failing branch, or the first of programs, is replayed without a
-    /// fork, and the replay counts. If the two differ, `forks` becomes false. A failure in `confirmed` needs no further replay.
+    /// fork, and the replay counts. If the two differ, `forks` becomes false.
     fn try_confirmed(
         &self,
         worker: &mut WorkerSlot,
         proposal: &Proposal,
         forks: &mut bool,
-        confirmed: &mut BTreeSet<String>,
     ) -> Result<Option<(FinishedRun, String)>, String> {
         if !proposal.scenario.has_real_processes() {
             return self.try_one(worker, proposal);
@@ -147,10 +140,7 @@ impl RunExecutor<'_> {
         };
         let fresh = RunStart::Fresh(why_fresh.unwrap_or("the worker was lost").into());
         let (mut start, digest) = (tried.0.start.take().unwrap_or(fresh), tried.0.digest.clone());
-        let failure = tried.0.failure.as_ref().map(Failure::kind);
-        let outcome = format!("{} {failure:?} {:?} {}", proposal.scenario.name, tried.0.cause, tried.1);
         let needs_replay = match tried.0.failure {
-            Some(Failure::Broken { .. }) if confirmed.contains(&outcome) => RunStart::is_checked(),
             Some(Failure::TooLong) => false,
             Some(_) => !self.is_costly(&proposal.scenario) || RunStart::is_checked(),
             None => proposal.nth == 0 && proposal.scenario.starts_commands() || RunStart::is_checked(),
@@ -164,8 +154,6 @@ impl RunExecutor<'_> {
             start.print_check(proposal.seed, &digest, &plain.0.digest);
             if (&plain.0.digest, &plain.1, &plain.0.against) != (&digest, &tried.1, &tried.0.against) {
                 (start, *forks) = (RunStart::Fresh(BRANCH_DIFFERED.into()), false);
-            } else {
-                confirmed.insert(outcome);
             }
             // A program that escapes its seed may fail only once.
             let is_lost = tried.0.failure.as_ref().is_some_and(|it| matches!(it, Failure::Broken { .. }))
