@@ -10,17 +10,18 @@ LONG = {"chaos": "90s", "settle": "20s"}
 STORE = """
 import sys
 from confluent_kafka import Consumer, Producer, TopicPartition
+store = sys.argv[2]
 brokers = {"bootstrap.servers": "kafka:9092"}
 reader, writer = Consumer({**brokers, "group.id": "g", "auto.offset.reset": "earliest"}), Producer(brokers)
 def assigned(_, partitions):
     reader.assign(partitions)
-    reader.pause([TopicPartition("store", 0)])
+    reader.pause([TopicPartition(store, 0)])
     if sys.argv[1] == "commits":
-        reader.commit(offsets=[TopicPartition("store", 0, 0)])
-reader.subscribe(["orders", "store"], on_assign=assigned)
+        reader.commit(offsets=[TopicPartition(store, 0, 0)])
+reader.subscribe(["orders", store], on_assign=assigned)
 while True:
     if reader.poll(1) and sys.argv[1] != "reads":
-        writer.produce("store", b"1")
+        writer.produce(store, b"1")
 """
 
 
@@ -47,15 +48,18 @@ def test_a_habit_is_no_finding(folder: Path, habit: str) -> None:
     witness(folder, "no_stalls", habit, faults=[], phases=LONG).trial("run it --require no_client_findings")
 
 
-@pytest.mark.parametrize(("use", "code"), [("writes", 0), ("commits", 1), ("reads", 1)])
-def test_a_paused_topic_is_a_stall_unless_it_is_a_changelog(folder: Path, use: str, code: int) -> None:
+@pytest.mark.parametrize(
+    ("use", "store", "code"),
+    [("writes", "a-changelog", 0), ("commits", "a-changelog", 1), ("reads", "a-changelog", 1), ("writes", "retry", 1)],
+)
+def test_a_paused_topic_is_a_stall_unless_it_is_a_changelog(folder: Path, use: str, store: str, code: int) -> None:
     (folder / "store.py").write_text(STORE)
-    topics = ["orders", "store"]
+    topics = ["orders", store]
     topology = {"controllers": 1, "brokers": 3, "topics": [{"name": it, "assignment": [[1]]} for it in topics]}
     feeds = [{"producer": {"name": f"to-{it}", "topic": it, "rate": "1/s"}} for it in topics]
-    app = {"program": {"name": "app", "run": ["python", "store.py", use]}}
+    app = {"program": {"name": "app", "run": ["python", "store.py", use, store]}}
     it = witness(folder, "no_stalls", faults=[], phases=LONG, topology=topology, workload=[*feeds, app])
-    assert ("stalls at store-0" in it.trial("run it --require no_stalls", code)) == bool(code)
+    assert (f"stalls at {store}-0" in it.trial("run it --require no_stalls", code)) == bool(code)
 
 
 @pytest.mark.parametrize(

@@ -152,9 +152,10 @@ fn former_address(scene: Scene<'_>, leader: NodeId) -> Option<String> {
 }
 
 impl Watch {
-    /// Whether it writes to the topic, and commits only others. A framework may keep such a topic assigned and paused.
+    /// A framework may keep a changelog assigned and paused. On the wire, only the name tells it from a retry topic.
     fn is_changelog(&self, topic: &TopicName) -> bool {
-        self.written.contains(topic)
+        topic.as_str().contains("changelog")
+            && self.written.contains(topic)
             && !self.committed.is_empty()
             && self.committed.keys().all(|it| it.topic != *topic)
     }
