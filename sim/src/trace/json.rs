@@ -125,11 +125,13 @@ impl Lines {
             false => quoted(&Named(names, step.node)),
         });
         let by = inputs.entry(step.input).or_insert_with(|| quoted(&By(names, step.input)));
+        let mut digits = itoa::Buffer::new();
+        let time = digits.format(step.at.0).as_bytes();
         for event in step.events {
             text.extend_from_slice(b"{\"i\":");
             number(text, *next);
             text.extend_from_slice(b",\"t\":");
-            number(text, step.at.0);
+            text.extend_from_slice(time);
             text.extend_from_slice(b",\"n\":");
             text.extend_from_slice(node);
             text.extend_from_slice(b",\"k\":\"");

@@ -25,7 +25,14 @@ impl Pattern {
 
     /// True if the whole name matches. An invalid expression matches nothing.
     pub fn fits(&self, name: &str) -> bool {
-        self.program().is_some_and(|program| program.matches(name))
+        name.starts_with(self.literal_prefix()) && self.program().is_some_and(|program| program.matches(name))
+    }
+
+    /// What every matching name begins with. It rules most names out without parsing.
+    fn literal_prefix(&self) -> &str {
+        let letters = self.0.bytes().take_while(u8::is_ascii_alphanumeric).count();
+        // A quantifier may follow the last letter.
+        if self.0.contains('|') { "" } else { &self.0[..letters.saturating_sub(1)] }
     }
 
     /// As [`fits`](Self::fits), for many names: parses the expression only once.
@@ -53,6 +60,8 @@ mod tests {
             ("a*b|c.", &["b", "aaab", "cx"], &["ab|cx", "c", "a"]),
             (".*.*.*.*.*.*.*.*.*.*.*.*z", &["z", "aaz"], &["aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"]),
             ("", &[""], &["a"]),
+            ("abc?", &["ab", "abc"], &["a", "xbc"]),
+            ("abc|x", &["abc", "x"], &["abx"]),
             ("a||b", &["a", "", "b"], &["ab"]),
             ("(or|aud)(ders|it)s?", &["orders", "orderss", "audit", "audits"], &["or", "auditss"]),
             ("a+b?c{2}d{1,2}e{2,}", &["accdee", "abccdee", "aaccddeeee"], &["abcdee", "accde"]),

@@ -87,6 +87,7 @@ pub fn quote_display(line: &mut Vec<u8>, value: &(impl Display + ?Sized)) {
 pub fn number(line: &mut Vec<u8>, number: u64) {
     match number {
         0..10 => line.push(b'0' + number as u8),
+        10..100 => line.extend_from_slice(&[b'0' + (number / 10) as u8, b'0' + (number % 10) as u8]),
         _ => line.extend_from_slice(itoa::Buffer::new().format(number).as_bytes()),
     }
 }

@@ -374,9 +374,9 @@ impl Director {
         let (workload, presence) =
             (self.workload.next_due().map(|it| it + self.delay), self.presence.next_due());
         let startup = self.startup.as_ref().map(|startup| startup.next_due());
-        [self.until, self.next_look, startup, plan, presence, workload]
-            .iter()
-            .fold(self.phase().1.min(self.pods_due), |due, other| due.min(other.unwrap_or(Instant::FOREVER)))
+        let at = |due: Option<Instant>| due.unwrap_or(Instant::FOREVER);
+        let own = self.phase().1.min(self.pods_due).min(at(self.until)).min(at(self.next_look));
+        own.min(at(startup)).min(at(plan)).min(at(presence)).min(at(workload))
     }
 
     /// What the world has to do at `now`, in order.

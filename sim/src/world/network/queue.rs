@@ -127,10 +127,13 @@ pub(super) struct Due {
     pub(super) what: Occurrence,
 }
 
-/// All packets that have not arrived, and all timers. The heap only moves small keys; their content stays in `held`.
+/// All packets that have not arrived, and all timers. The heaps only move small keys; their content stays in `held`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Queue {
-    heap: BinaryHeap<Reverse<(Key, u32)>>,
+    packets: BinaryHeap<Reverse<(Key, u32)>>,
+    /// Each busy connection has a timer. In one heap, every packet would pass them twice.
+    timers: BinaryHeap<Reverse<(Key, u32)>>,
+    next_due: Option<Instant>,
     held: Vec<Option<Occurrence>>,
     free: Vec<u32>,
 }
@@ -139,6 +142,8 @@ impl Queue {
     /// Schedules `what` for `owner` at `at`. `nth` is the count of what `origin` has created.
     #[inline]
     pub(super) fn push(&mut self, at: Instant, owner: NodeId, origin: NodeId, nth: u64, what: Occurrence) {
+        let heap =
+            if matches!(what, Occurrence::Timer { .. }) { &mut self.timers } else { &mut self.packets };
         let slot = match self.free.pop() {
             Some(slot) => {
                 self.held[slot as usize] = Some(what);
@@ -149,12 +154,14 @@ impl Queue {
                 u32::try_from(self.held.len() - 1).expect("fewer than 2^32 packets are under way")
             }
         };
-        self.heap.push(Reverse((Key::new(at, owner, origin, nth), slot)));
+        let key = Key::new(at, owner, origin, nth);
+        heap.push(Reverse((key, slot)));
+        self.next_due = trial_model::time::earliest(self.next_due, Some(key.at()));
     }
 
     #[inline]
     pub(super) fn next_due(&self) -> Option<Instant> {
-        self.heap.peek().map(|Reverse((key, _))| key.at())
+        self.next_due
     }
 
     #[inline]
@@ -162,7 +169,10 @@ impl Queue {
         if self.next_due()? > now {
             return None;
         }
-        let Reverse((key, slot)) = self.heap.pop()?;
+        let heap =
+            if self.timers.peek() > self.packets.peek() { &mut self.timers } else { &mut self.packets };
+        let Reverse((key, slot)) = heap.pop()?;
+        self.next_due = self.timers.peek().max(self.packets.peek()).map(|Reverse((key, _))| key.at());
         self.free.push(slot);
         let what = self.held[slot as usize].take().expect("every key has its content");
         Some(Due { at: key.at(), owner: key.owner(), origin: key.origin(), what })

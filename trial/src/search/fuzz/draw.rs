@@ -186,8 +186,16 @@ fn with_areas(base: &Value, drawing: &Drawing<'_>, adds_clients: bool) -> Scenar
 /// Adds those of `faults` that are valid in the scenario, and drops the others. For example, a fault may name
 /// the follower of a partition with one replica, or a link from a node to itself.
 pub fn with(mut scenario: Scenario, faults: impl IntoIterator<Item = Fault>) -> Scenario {
+    let known = scenario.faults.len();
     for mut fault in faults {
         zookeeper::adapt(&mut fault, &scenario);
+        scenario.faults.push(fault);
+    }
+    // Loading costs as much as a short run, and mostly all are valid.
+    if scenario.faults.len() > known + 1 && is_sound(&scenario) {
+        return scenario;
+    }
+    for fault in scenario.faults.split_off(known) {
         scenario.faults.push(fault);
         if !is_sound(&scenario) {
             scenario.faults.pop();
