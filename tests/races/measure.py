@@ -23,6 +23,8 @@ EXAMPLES = ROOT / "examples/programs"
 TRIAL = os.environ.get("TRIAL", str(ROOT / "target/debug/trial-under-test"))
 RACES = ["order", "twice", "lost"]
 CPU_SECONDS = 60
+# The search goes on beyond that, to show by how much it misses.
+BUDGET = 240
 # For each language: the files that name its client library, its build, and its command.
 LANGUAGES = {
     "python": (["requirements.txt"], "python3 -m pip install -q --target . -r requirements.txt", "python3 pool.py"),
@@ -65,7 +67,7 @@ def find(folder: Path, command: str, race: str, seed: str) -> tuple[bool, str]:
     """As in tests/bugs, the CPU time is that of all processes until the campaign reports the failing run."""
     words = [TRIAL, *campaign(folder, race, command, [race], seed), "--jobs=1", "--format=jsonl", "--no-ci"]
     with closing(ProcessTree(words, folder, dict(os.environ), folder.with_suffix(".log"))) as search:
-        runs = map(json.loads, search.lines(CPU_SECONDS))
+        runs = map(json.loads, search.lines(BUDGET))
         found = next((it for it in runs if it["failure"] and f"race: {race}" in it["headline"]), None)
         took = search.cpu_seconds
     if not found:
@@ -78,7 +80,7 @@ def find(folder: Path, command: str, race: str, seed: str) -> tuple[bool, str]:
     own = [line.strip() for it in stalls for line in it.get("stack", []) if line.lstrip().startswith(">")]
     # Two tasks also change their order if the first worker stalls before the program's own code.
     is_shown = not stalls or (len(stalls) == 1 and bool(stalls[0].get("stack") if race == "order" else own))
-    return is_shown, " ".join([text, *own])
+    return is_shown and took <= CPU_SECONDS, " ".join([text, *own])
 
 
 def main() -> int:
