@@ -1,5 +1,6 @@
 """`nemesis.explore`: a campaign that is long enough to learn from its results."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -20,3 +21,13 @@ def test_batches_and_latency_are_drawn_unless_latency_is_required(tmp_path: Path
     written = (tmp_path / "out/latest/scenario.json").read_text()
     assert ('"linger.ms"' in written, '"links"' in written) == (not limit, not limit)
     assert "identical to the recording" in trial(tmp_path, "replay --out out")
+
+
+def test_a_client_with_a_long_timeout_recovers_from_a_lost_request(tmp_path: Path) -> None:
+    reader = "exec kcat -E -q -u -b kafka:9092 -C -t orders -X socket.timeout.ms=300000 -f '%o\\n' > read"
+    write(tmp_path, reader, explore=["requests"])
+    verify = "a=$(kcat -q -e -b kafka:9092 -C -t orders -f '%o\\n' | wc -l); sleep 20; [ $(wc -l < read) = $a ]"
+    file = tmp_path / "app.scenario.json"
+    file.write_text(json.dumps({**json.loads(file.read_text()), "verify": {"run": ["sh", "-c", verify]}}))
+    # A restart would empty the file.
+    assert "no failures in 30 runs" in trial(tmp_path, f'{FUZZ} --seeds 30 --set nemesis.except=["kills"]')
