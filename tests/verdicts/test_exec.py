@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from replays import TRIAL, crash, scenario, trial
 
-COUNTS = "for n in 1 2 3 4 5 6; do sleep 1; echo $n >/tmp/n; echo tick $n; done; sleep 1000"
+COUNTS = "for n in 1 2 3 4 5 6; do sleep 1; echo $n >/tmp/last-tick; echo tick $n; done; sleep 1000"
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +26,7 @@ def shell(folder: Path, at: str, line: str, typed: str = "") -> subprocess.Compl
 
 
 def test_a_command_sees_the_moment_and_has_its_streams_and_status(run: Path) -> None:
-    ended = shell(run, "4500ms", 'cat /tmp/n; printf "$HOSTNAME $OWN"; cat >&2; exit 42', "typed")
+    ended = shell(run, "4500ms", 'cat /tmp/last-tick; printf "$HOSTNAME $OWN"; cat >&2; exit 42', "typed")
     assert (ended.stdout, ended.stderr, ended.returncode) == ("3\napp its own", "typed", 42)
 
 
@@ -36,7 +36,7 @@ def test_more_than_a_pipe_holds_passes_through(run: Path) -> None:
 
 
 def test_the_program_runs_while_the_command_waits(run: Path) -> None:
-    ended = shell(run, "4900ms", "sleep 0.5; cat /tmp/n")
+    ended = shell(run, "4900ms", "sleep 0.5; cat /tmp/last-tick")
     assert (ended.stdout, ended.stderr) == ("4\n", "app | tick 4\n")
 
 
@@ -57,18 +57,18 @@ def test_the_clock_stands_at_the_prompt(run: Path) -> None:
 def test_an_event_is_a_moment(run: Path) -> None:
     lines = trial(run, "trace", "show", "--format=jsonl").stdout.splitlines()
     number = next(json.loads(line)["i"] for line in lines if "tick 5" in line)
-    assert shell(run, f"#{number}", "cat /tmp/n").stdout == "5\n"
+    assert shell(run, f"#{number}", "cat /tmp/last-tick").stdout == "5\n"
 
 
 def test_the_default_moment_is_the_failure_or_the_last_of_the_program(run: Path) -> None:
     assert "fails)" in trial(run, "replay", "--exec", "verify", "--", "true").stderr
-    ended = trial(run, "replay", "--exec", "app", "--", "cat", "/tmp/n")
+    ended = trial(run, "replay", "--exec", "app", "--", "cat", "/tmp/last-tick")
     assert ended.stdout == "2\n"
     assert "just before it ends" in ended.stderr
 
 
 def test_files_can_be_read_after_a_crash(run: Path) -> None:
-    assert shell(run, "8500ms", "cat /tmp/n").stdout == "6\n"
+    assert shell(run, "8500ms", "cat /tmp/last-tick").stdout == "6\n"
 
 
 def test_other_machines_stand(run: Path) -> None:
