@@ -80,12 +80,13 @@ def main():
             failed.append(f"{client}: it could not be installed")
         elif "ok" not in found.values():
             failed.append(f"{client}: no feature passed")
-    for line in failed:
-        print(line, file=sys.stderr)
+    sys.stdout.flush()
     for client in dict.fromkeys(line.split(":", 1)[0] for line in failed):
         said = work / f"{client}.err"
         if said.exists():
             print(f"the end of {said}:", *said.read_text(errors="replace").splitlines()[-60:], sep="\n", file=sys.stderr)
+    for line in failed:
+        print(line, file=sys.stderr)
     return 1 if failed else 0
 
 
