@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, always, kind};
 use crate::scenario::{
     names::{Api, Selector},
-    values::Chance,
+    values::{Chance, Span},
 };
 
 /// Loses messages of one kind. What follows a lost message on the same connection does not arrive either.
@@ -26,6 +26,9 @@ pub struct DropMessages {
     /// Probability for each message. Default: 1.
     #[serde(default = "always")]
     pub chance: Chance,
+    /// The connection is reset this long after the loss. Without it, it stays silent even after the fault, until one end gives up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reset_after: Option<Span>,
 }
 
 impl Disturbance for kind::Drop {

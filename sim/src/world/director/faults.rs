@@ -218,8 +218,10 @@ impl<'a> FaultBuilder<'a> {
             Action::Drop(it) => {
                 let (chance, half) = (it.chance.0, half_of(it.response));
                 self.what = format!("drop {}", messages(it.api, it.response));
-                let kinds = each_api(it.api.map(|a| a.0), |api| MessageFault::Drop { api, half, chance });
+                let mut kinds = each_api(it.api.map(|a| a.0), |api| MessageFault::Drop { api, half, chance });
+                kinds.extend(it.reset_after.map(|it| LinkFaultKind::ResetAfterLoss(it.0)));
                 self.link(&it.from, &it.to, false, kinds);
+                self.what.extend(it.reset_after.map(|it| format!(" (reset after {it})")));
             }
             Action::Delay(it) => {
                 let (by, chance, half) = (self.draw(it.by), it.chance.0, half_of(it.response));

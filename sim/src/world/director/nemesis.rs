@@ -146,7 +146,7 @@ impl NemesisDraw<'_> {
             }
             NemesisKind::Drop => {
                 let Messages { from, to, api, response, chance } = self.messages()?;
-                Some(Action::Drop(DropMessages { from, to, api, response, chance }))
+                Some(Action::Drop(DropMessages { from, to, api, response, chance, reset_after: None }))
             }
             NemesisKind::Delay => {
                 let Messages { from, to, api, response, chance } = self.messages()?;

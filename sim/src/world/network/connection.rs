@@ -379,6 +379,10 @@ impl Link {
                 let connection = &mut self.connections[at];
                 connection.waiting.push_front(parcel);
                 connection.stuck = lost == Fate::LostForGood;
+                if connection.stuck {
+                    let (id, is_server) = (connection.id, connection.is_server);
+                    self.reset_after_loss(wire, id, is_server);
+                }
             }
         }
         true
@@ -480,6 +484,7 @@ impl Link {
                 self.send_syn(wire, at, since, syns);
                 None
             }
+            (Timer::Reset, State::Open | State::Closing) => self.end(wire, at, DisconnectReason::Reset),
             (Timer::Retransmit, State::Open | State::Closing) => self.retransmit(wire, at),
             _ => None,
         }

@@ -47,6 +47,8 @@ pub enum LinkFaultKind {
     ResetAll,
     /// For each message, resets its connection with this probability. The message is lost.
     Reset(Ratio),
+    /// Resets both ends of a connection this long after it has lost a message for good.
+    ResetAfterLoss(std::time::Duration),
 }
 
 impl From<MessageFault> for LinkFaultKind {

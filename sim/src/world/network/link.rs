@@ -17,7 +17,7 @@ use super::{
     codec::Codec,
     connection::Connection,
     fault::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide},
-    queue::{Body, Occurrence, Queue},
+    queue::{Body, Occurrence, Queue, Timer},
 };
 use crate::world::latency::Latency;
 
@@ -246,11 +246,25 @@ impl Link {
                     *bandwidth = if *bandwidth == 0 { limit.max(1) } else { limit.max(1).min(*bandwidth) };
                     None
                 }
-                LinkFaultKind::ResetAll | LinkFaultKind::Interface(..) => None,
+                LinkFaultKind::ResetAll | LinkFaultKind::ResetAfterLoss(_) | LinkFaultKind::Interface(..) => {
+                    None
+                }
             };
             fate = fate.or(decided);
         }
         fate
+    }
+
+    /// Each end gets a timer, because another fault could lose a packet with the reset.
+    #[cold]
+    pub(super) fn reset_after_loss(&self, wire: &mut Wire<'_>, connection: ConnectionId, is_server: bool) {
+        for fault in &self.faults {
+            if let LinkFaultKind::ResetAfterLoss(silence) = fault.kind {
+                let (at, timer) = (on_grid(wire.now.0.saturating_add(nanos(silence).max(1))), Timer::Reset);
+                wire.remind(at, Occurrence::Timer { peer: wire.peer, connection, is_server, timer });
+                wire.put(at, Occurrence::Timer { peer: wire.me, connection, is_server: !is_server, timer });
+            }
+        }
     }
 
     /// Sends a packet for a connection that this machine does not have. A lost packet is not sent again.

@@ -73,6 +73,8 @@ pub(super) enum Timer {
     Retransmit,
     /// Tell the process that the kernel has ended the connection.
     Disconnected(DisconnectReason),
+    /// End a connection that has lost a message for good.
+    Reset,
 }
 
 /// The order of the queue as one number: 44 bits for the microsecond, 16 for the machine, 16 for the creator and 52

@@ -360,6 +360,21 @@ fn losses_delay_and_keep_the_order() {
 }
 
 #[test]
+fn the_reset_after_a_loss_reaches_both_ends_through_a_network_partition() {
+    let mut tap = Wiretap::connected();
+    let (api, half) = (ApiKey::InitProducerId, MessageSide::Response);
+    tap.run_until(ms(1_000));
+    tap.fault(1, B, A, MessageFault::Drop { api, half, chance: Ratio::ALWAYS });
+    tap.fault(2, B, A, LinkFaultKind::ResetAfterLoss(Duration::from_secs(2)));
+    tap.answer(first(), 0);
+    tap.end(1);
+    tap.end(2);
+    tap.fault(3, B, A, MessageFault::Cut);
+    tap.run_until(ms(5_000));
+    assert_eq!(tap.take(), ["3000 broker-1: Reset by broker-2", "3000 broker-2: closed"]);
+}
+
+#[test]
 fn a_message_lost_for_good_takes_its_connection_with_it() {
     let mut tap = Wiretap::connected();
     let kind = MessageFault::Drop {

@@ -388,6 +388,7 @@ impl CourseThread {
                     LinkFaultKind::Lossy(_)
                     | LinkFaultKind::Bandwidth(_)
                     | LinkFaultKind::Interface(..)
+                    | LinkFaultKind::ResetAfterLoss(_)
                     | LinkFaultKind::Reset(_) => {
                         return None;
                     }

@@ -100,6 +100,9 @@ fn why_not(fault: &Fault, clients: bool) -> Option<String> {
     if let Err(why) = fault.act.about().on_sockets {
         return Some(why.into());
     }
+    if matches!(&fault.act, crate::scenario::file::Action::Drop(it) if it.reset_after.is_some()) {
+        return Some("`reset_after` needs the simulated network; use a fault `reset`".into());
+    }
     if clients {
         return None;
     }

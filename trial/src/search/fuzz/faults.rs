@@ -367,7 +367,7 @@ impl FaultTargets {
             FaultKind::Drop => {
                 let Messages { from, to, api, response } = self.messages(dice);
                 let chance = one_in(dice.one(&[1, 1, 3, 10]));
-                Action::Drop(DropMessages { from, to, api, response, chance })
+                Action::Drop(DropMessages { from, to, api, response, chance, reset_after: None })
             }
             FaultKind::Delay => {
                 let messages = self.messages(dice);
@@ -449,7 +449,7 @@ impl Messages {
     /// Loses all these messages.
     pub fn lost(self) -> Action {
         let Messages { from, to, api, response } = self;
-        Action::Drop(DropMessages { from, to, api, response, chance: Chance::ALWAYS })
+        Action::Drop(DropMessages { from, to, api, response, chance: Chance::ALWAYS, reset_after: None })
     }
 }
 

@@ -6,7 +6,7 @@ use trial_model::{event::EventKind, protocol::ApiKey};
 
 use crate::{
     scenario::{
-        file::{Action, BetweenNodes, DelayMessages, DropMessages, EventPattern, When},
+        file::{Action, DelayMessages, DropMessages, EventPattern, When},
         values::{Api, Chance, NodeKind, Selector, Span, Spread},
     },
     search::explore::{Dice, Occasion, ProgramUsage, RequestUsage, Schedule, millis, secs},
@@ -132,17 +132,16 @@ impl<'a> Aim<'a> {
     }
 
     /// Adds a fault. The episode lasts for `aftermath` beyond the first request that it hits.
-    pub fn add(&self, act: Action, extent: Extent, aftermath: Duration, schedule: &mut Schedule<'_>) {
+    pub fn add(&self, mut act: Action, extent: Extent, aftermath: Duration, schedule: &mut Schedule<'_>) {
         schedule.wait_until(self.begins + self.window + aftermath);
-        let drops = matches!(act, Action::Drop(_));
-        schedule.add(self.when.clone(), act, self.length(extent));
-        // Responses keep their order, so the connection would stay silent after the fault. TCP loses data only with its connection.
-        if drops {
-            let (from, to) = ends(&self.node, false);
-            let lasts = self.length(extent).min(schedule.nemesis.longest_fault());
-            let at = self.begins + self.window + lasts.max(aftermath);
-            schedule.at(at, Action::Reset(BetweenNodes { from, to }), Duration::ZERO);
+        // A correct client with a long timeout would otherwise wait beyond the end of the run.
+        if let Action::Drop(it) = &mut act {
+            let longest = schedule.nemesis.longest_fault();
+            let silence = (aftermath + secs(2)).min(longest);
+            it.reset_after = Some(Span(silence));
+            schedule.wait_until(self.begins + self.length(extent).min(longest) + silence);
         }
+        schedule.add(self.when.clone(), act, self.length(extent));
     }
 }
 
@@ -160,5 +159,12 @@ pub fn late(node: &Selector, api: ApiKey, response: bool, by: Duration) -> Actio
 /// Drops them.
 pub fn lost(node: &Selector, api: ApiKey, response: bool) -> Action {
     let (from, to) = ends(node, response);
-    Action::Drop(DropMessages { from, to, api: Some(Api(api)), response, chance: Chance::ALWAYS })
+    Action::Drop(DropMessages {
+        from,
+        to,
+        api: Some(Api(api)),
+        response,
+        chance: Chance::ALWAYS,
+        reset_after: None,
+    })
 }
