@@ -8,6 +8,7 @@
 //! - `launch`: what a machine runs, and what its first process is told.
 //! - `container`, `users`: its image, its volumes and its user.
 //! - `machine`, `process`: the turns of a machine's processes, and the line to each.
+//! - `affinity`: the real CPU on which they run.
 //! - `sockets`: TCP, UDP, Unix and netlink sockets.
 //! - `mounts`, `files`: what a machine sees, the inodes of the run, and what a power loss takes back.
 //! - `strace`, `symbols`: the names of system calls, and of the functions in a process.
@@ -24,6 +25,7 @@ mod container;
 mod users;
 mod machine;
 mod process;
+mod affinity;
 mod sockets;
 mod mounts;
 mod files;
@@ -35,6 +37,7 @@ mod trunk;
 
 use std::net::SocketAddrV4;
 
+pub use affinity::on_one_cpu;
 pub use container::{Container, Volume, VolumeSource};
 pub use disk::{Disk, DiskFault};
 pub use launch::{Launch, ServerLaunch};

@@ -5,10 +5,7 @@ use std::{
     fs::File,
     io::{self, IoSlice, IoSliceMut, Write},
     mem::MaybeUninit,
-    os::{
-        fd::{AsRawFd, BorrowedFd, OwnedFd},
-        unix::net::UnixStream,
-    },
+    os::fd::{AsRawFd, BorrowedFd, OwnedFd},
     path::PathBuf,
     process::{Command, Stdio},
     sync::OnceLock,
@@ -16,18 +13,18 @@ use std::{
 };
 
 use rustix::{
-    event::{PollFd, PollFlags, poll},
     fs::{MemfdFlags, memfd_create},
     io::{Errno, retry_on_intr},
     net::{
-        RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
-        SendFlags, recvmsg, send, sendmsg,
+        AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+        SendAncillaryMessage, SendFlags, SocketFlags, SocketType, recvmsg, send, sendmsg, socketpair,
+        sockopt::{Timeout, set_socket_timeout},
     },
     process::{Pid, getpid, kill_process},
 };
-use trial_loader::line::{Field, Message, first_frame};
+use trial_loader::line::{Field, Message, PACKET_SIZE, first_frame};
 
-use crate::trunk::children;
+use crate::{affinity, trunk::children};
 
 const LONG_TURN: Duration = Duration::from_millis(300);
 
@@ -36,7 +33,8 @@ pub struct Process {
     id: Pid,
     /// The simulator that ends it. A trunk and its branch leave each other's processes alone.
     pub owner: Option<Pid>,
-    line: UnixStream,
+    line: OwnedFd,
+    packet: Vec<u8>,
     received: Vec<u8>,
     /// How much of `received` was read.
     taken: usize,
@@ -45,7 +43,9 @@ pub struct Process {
     /// Where the code of Go begins, if it has any.
     pub go_text: u64,
     /// The real time at which its turn began.
-    pub waiting_since: Instant,
+    waiting_since: Instant,
+    /// The real CPU to which it was last pinned.
+    cpu: Option<usize>,
 }
 
 /// A path of the loader. It is a file in memory, so no directory need allow executable files.
@@ -62,17 +62,20 @@ fn loader() -> io::Result<PathBuf> {
 impl Process {
     /// Starts the loader. It waits for its setup.
     pub fn start() -> io::Result<Process> {
-        let (line, theirs) = UnixStream::pair()?;
+        let (line, theirs) =
+            socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?;
         let mut command = Command::new(loader()?);
-        command.env_clear().stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).stderr(Stdio::null());
-        Process::adopt(command.spawn()?.id() as i32, line.into())
+        command.env_clear().stdin(theirs).stdout(Stdio::null()).stderr(Stdio::null());
+        Process::adopt(command.spawn()?.id() as i32, line)
     }
 
     /// Takes over a process that the loader has forked.
     pub fn adopt(id: i32, line: OwnedFd) -> io::Result<Process> {
         let id = Pid::from_raw(id.max(0)).ok_or(io::ErrorKind::InvalidData)?;
         children::note_start(id);
-        Ok(Process::new(id, Some(getpid()), line.into()))
+        let process = Process::new(id, Some(getpid()), line);
+        set_socket_timeout(&process.line, Timeout::Recv, Some(LONG_TURN))?;
+        Ok(process)
     }
 
     /// A second handle, for orders between turns. Dropping it leaves the process alive.
@@ -80,25 +83,35 @@ impl Process {
         Ok(Process::new(self.id, None, self.line.try_clone()?))
     }
 
-    fn new(id: Pid, owner: Option<Pid>, line: UnixStream) -> Process {
+    fn new(id: Pid, owner: Option<Pid>, line: OwnedFd) -> Process {
         Process {
             id,
             owner,
             line,
+            packet: vec![0; PACKET_SIZE],
             received: Vec::new(),
             taken: 0,
             descriptors: VecDeque::new(),
             go_text: 0,
             waiting_since: Instant::now(),
+            cpu: None,
+        }
+    }
+
+    pub fn begin_turn(&mut self) {
+        self.waiting_since = Instant::now();
+        if let Some(cpu) = affinity::cpu_for_turn(self.waiting_since)
+            && self.cpu.replace(cpu) != Some(cpu)
+        {
+            affinity::pin(self.real_id(), cpu);
         }
     }
 
     pub fn send(&mut self, value: &impl Field) -> io::Result<()> {
-        let mut frame = Vec::with_capacity(64);
+        let mut frame = Vec::with_capacity(512);
         value.write_frame(&mut frame);
-        let mut rest = &frame[..];
-        while !rest.is_empty() {
-            rest = &rest[retry_on_intr(|| send(&self.line, rest, SendFlags::NOSIGNAL))?..];
+        for packet in frame.chunks(PACKET_SIZE) {
+            retry_on_intr(|| send(&self.line, packet, SendFlags::NOSIGNAL))?;
         }
         Ok(())
     }
@@ -129,22 +142,17 @@ impl Process {
                 }
             }
             self.received.drain(..std::mem::take(&mut self.taken));
-            // A thread that blocks in `recvmsg` is also woken when the peer reads. One in `poll` is not.
-            match poll(&mut [PollFd::new(&self.line, PollFlags::IN)], LONG_TURN.try_into().ok().as_ref()) {
-                Ok(0) | Err(Errno::INTR) => continue,
-                polled => polled?,
-            };
-            let (mut part, mut space) =
-                ([0; 4096], [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))]);
+            let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
             let mut control = RecvAncillaryBuffer::new(&mut space);
-            let mut read = || {
-                recvmsg(&self.line, &mut [IoSliceMut::new(&mut part)], &mut control, RecvFlags::CMSG_CLOEXEC)
+            let parts = &mut [IoSliceMut::new(&mut self.packet)];
+            let length = match recvmsg(&self.line, parts, &mut control, RecvFlags::CMSG_CLOEXEC) {
+                Err(Errno::AGAIN | Errno::INTR) => continue,
+                received => received?.bytes,
             };
-            let length = retry_on_intr(&mut read)?.bytes;
             if length == 0 {
                 return Err(io::Error::other("its process has ended without a word"));
             }
-            self.received.extend_from_slice(&part[..length]);
+            self.received.extend_from_slice(&self.packet[..length]);
             for message in control.drain() {
                 if let RecvAncillaryMessage::ScmRights(descriptors) = message {
                     self.descriptors.extend(descriptors);

@@ -184,9 +184,14 @@ fn of_checkpoints(broker: &Broker, index: usize, disk: Option<&Disk>, due: &mut 
         ),
     ];
     for (kind, chore, value, interval) in files {
+        let is_here = |it: &Partition| broker.disk_of(it.id()).index() == index;
+        let mut replicas = broker.replicas().filter(|it| value(it) > Offset::ZERO && is_here(it)).peekable();
+        if replicas.peek().is_none() {
+            continue;
+        }
         let saved = disk.read_raw(FileName::of_root(kind)).and_then(|bytes| decode_offsets(&bytes));
         let saved: FlatMap<TopicPartition, Offset> = saved.unwrap_or_default();
-        for it in broker.replicas().filter(|it| broker.disk_of(it.id()).index() == index) {
+        for it in replicas {
             let saved = saved.get(&it.id()).copied();
             if saved.unwrap_or_default() < value(it) {
                 due.push(((it.id(), chore, saved.map(|it| it.0)), interval));

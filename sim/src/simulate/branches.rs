@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use trial_model::time::Instant;
 
-pub use super::trunk::remove_files_of;
+pub use super::trunk::{on_one_cpu, remove_files_of};
 use super::{simulate, trunk::TrunkSlot};
 use crate::{Options, Run, Scenario};
 

@@ -18,5 +18,10 @@ impl TrunkSlot {
     }
 }
 
+/// There are no programs to share a CPU with.
+pub fn on_one_cpu<T>(work: impl FnOnce() -> T) -> T {
+    work()
+}
+
 /// Runs leave no files here.
 pub fn remove_files_of(_: u32) {}

@@ -13,6 +13,7 @@ use std::{
 };
 
 use trial_model::{config::Release, museum::Museum};
+pub use trial_programs::on_one_cpu;
 use trial_programs::{Branch, Forked};
 
 use super::{branches::Course, build, populated, put_reported_first, report, resolved, variant_seed};

@@ -100,6 +100,24 @@ CASE(poll_and_select) {
 static struct epoll_event got[8];
 static int ready(int epoll) { return epoll_wait(epoll, got, 8, 0); }
 
+#define LOOK_TWICE(epoll, fd) for (int i = 0; i < 2; i++) SHOW(ready(epoll)), SHOW(poll(&(struct pollfd){fd, POLLIN}, 1, 0))
+
+CASE(input_after_an_empty_poll) {
+  int e = epoll_create1(0), other[2];
+  pipe(p); pipe(other); watch(e, EPOLL_CTL_ADD, p[0], EPOLLIN); LOOK_TWICE(e, p[0]);
+  write(p[1], "a", 1); LOOK_TWICE(e, p[0]);
+  read(p[0], buffer, 1); write(other[1], "b", 1); LOOK_TWICE(e, p[0]);
+  splice(other[0], 0, p[1], 0, 1, 0); LOOK_TWICE(e, p[0]);
+  read(p[0], buffer, 1); LOOK_TWICE(e, p[0]);
+  LOOK_TWICE(e, other[0]); close(other[1]); LOOK_TWICE(e, other[0]); LOOK_TWICE(e, p[0]);
+  socketpair(AF_UNIX, SOCK_STREAM, 0, s);
+  if (!fork()) read(s[0], buffer, 1), write(p[1], "c", 1), _exit(0);
+  /* The child has the pipe, but not this epoll. */
+  int own = epoll_create1(0);
+  watch(own, EPOLL_CTL_ADD, p[0], EPOLLIN); LOOK_TWICE(e, p[0]); LOOK_TWICE(own, p[0]);
+  write(s[1], "d", 1); wait(0); LOOK_TWICE(e, p[0]); LOOK_TWICE(own, p[0]);
+}
+
 CASE(epoll_errors) {
   int e = X86_OR(syscall(SYS_epoll_create, 1), epoll_create(1)), t = tcp();
   SHOW(X86_OR(syscall(SYS_epoll_create, 0), epoll_create(0))); SHOW(epoll_create1(1)); SHOW(read(e, buffer, 8)); SHOW(ready(t)); SHOW(ready(99));

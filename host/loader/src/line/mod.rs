@@ -43,6 +43,10 @@ pub trait Field: Sized {
     }
 }
 
+/// The line is a `SOCK_SEQPACKET`, because a reader that blocks on a stream is also woken when its peer reads. Frames
+/// pay no heed to the borders of packets, which have at most this size.
+pub const PACKET_SIZE: usize = 1 << 14;
+
 /// The content of the first frame in `bytes`, if all of it is there. The frame is four bytes longer.
 pub fn first_frame(bytes: &[u8]) -> Option<&[u8]> {
     let (length, rest) = bytes.split_first_chunk()?;

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     abi::{
         files::O_RDWR,
-        io::{F_SETPIPE_SZ, O_NONBLOCK, SPLICE_F_NONBLOCK},
+        io::{F_SETPIPE_SZ, O_NONBLOCK, SOCK_SEQPACKET, SPLICE_F_NONBLOCK},
         process::{
             CLONE_PARENT, MADV_DOFORK, MADV_DONTFORK, MADV_KEEPONFORK, MADV_WIPEONFORK, POLLIN, SIGCHLD,
         },
@@ -57,7 +57,7 @@ impl Process {
 
     /// Forks with all memory. Returns the child's real id and the simulator's end of its line, or `None` in the child.
     pub fn fork_with_threads(&self) -> Result<Option<(i32, Temporary)>, Stop> {
-        let [own, theirs] = socket_pair()?.map(Temporary);
+        let [own, theirs] = socket_pair(SOCK_SEQPACKET)?.map(Temporary);
         let advise = |of_absent, of_wiped| {
             for (range, it) in self.memory.mappings.all() {
                 for advice in it

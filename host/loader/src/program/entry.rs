@@ -167,6 +167,7 @@ extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
 /// Looks for a loop that waits, and ends a process that takes too much or whose simulator is gone. When it comes differs
 /// between runs, so it changes nothing that the program can see.
 extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
+    super::process::limits::note_tick();
     if frame.address() >= VDSO || STUBS.contains(&frame.address()) {
         return;
     }

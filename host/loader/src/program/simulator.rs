@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 use super::{
     Process, Random,
     descriptors::line,
-    kernel::{Answer, ENOSYS, Stop, answer, await_events, events_of, syscall},
+    kernel::{Answer, ENOSYS, Stop, answer, events_of, syscall},
 };
 use crate::{
-    abi::threads::{POLLHUP, POLLIN},
-    line::{Field, Message, NEVER, Reply, Trouble, Turn, first_frame},
+    abi::threads::POLLHUP,
+    line::{Field, Message, NEVER, PACKET_SIZE, Reply, Trouble, Turn, first_frame},
 };
 
 #[derive(Default)]
@@ -19,6 +19,9 @@ pub struct Line {
     /// Whether the simulator should hear of this turn's messages before time passes.
     is_due: bool,
     received: Vec<u8>,
+    packet: Vec<u8>,
+    /// How many processes the machine has, if that was the last reply. A JVM asks for each method that it compiles.
+    pub process_count: Option<u64>,
     /// Whether another process of the machine may have news from this turn.
     pub touched: bool,
     /// The ticks of CPU time since the process last waited or sent a message, less the simulated time.
@@ -86,7 +89,7 @@ impl Line {
         const RIGHTS: u64 = 1 << 32 | 1;
         let mut rest = &self.unsent[..];
         while !rest.is_empty() && !self.is_mute {
-            let part = [rest.as_ptr() as u64, rest.len() as u64];
+            let part = [rest.as_ptr() as u64, rest.len().min(PACKET_SIZE) as u64];
             let control = [20, RIGHTS, descriptor.unwrap_or(0) as u64];
             let length = if descriptor.take().is_some() { size_of_val(&control) as u64 } else { 0 };
             let header = [0, 0, &raw const part as u64, 1, &raw const control as u64, length, 0];
@@ -96,6 +99,8 @@ impl Line {
     }
 
     pub fn receive<T: Field>(&mut self) -> T {
+        self.process_count = None;
+        self.packet.resize(PACKET_SIZE, 0);
         loop {
             if let Some(mut frame) = first_frame(&self.received) {
                 let length = frame.len() + 4;
@@ -103,11 +108,8 @@ impl Line {
                 self.received.drain(..length);
                 return value;
             }
-            // A process that blocks in `read` is also woken when the simulator reads.
-            await_events(line(), POLLIN);
-            let mut part = [0_u8; 4096];
-            match syscall!(read, line(), &mut part, 4096) {
-                Ok(length @ 1..) => self.received.extend_from_slice(&part[..length as usize]),
+            match syscall!(read, line(), &mut self.packet[..], PACKET_SIZE) {
+                Ok(length @ 1..) => self.received.extend_from_slice(&self.packet[..length as usize]),
                 _ => end(),
             }
         }
@@ -141,7 +143,9 @@ impl Process {
 
     /// Gives the turn to the simulator until `until`, or until it has news.
     pub fn rest(&mut self, until: u64) {
-        self.end_if_too_large();
+        if super::process::limits::may_exceed_memory() {
+            self.end_if_too_large();
+        }
         self.tell_of_wait_for_input();
         self.carry_over_ticks(until);
         let touched = core::mem::take(&mut self.line.touched);
@@ -234,9 +238,7 @@ impl Process {
 
 /// Tells the simulator of a trouble and ends, whatever the loader is doing.
 pub fn end_at_once(trouble: &Trouble) -> ! {
-    let mut frame = Vec::new();
-    Message::Trouble { trouble: trouble.clone() }.write_frame(&mut frame);
-    let _ = syscall!(write, line(), &frame[..], frame.len());
+    send_at_once(Message::Trouble { trouble: trouble.clone() }, None);
     end()
 }
 

@@ -270,7 +270,7 @@ impl Machine {
 
     fn give_turn(&mut self, stage: &mut Stage, turn: &Turn) -> Result<(), Trouble> {
         let id = turn.process;
-        self.process(id).waiting_since = std::time::Instant::now();
+        self.process(id).begin_turn();
         self.process(id).send(turn)?;
         loop {
             match self.process(id).receive(stage.keeps_waiting.as_deref())? {

@@ -4,7 +4,7 @@
 //! memory keep their paths and inodes: the branch changes them in place, and they are restored afterwards. So a trunk has
 //! one branch at a time.
 //!
-//! - `children`: the real processes of a branch. It has all unsafe code of this crate.
+//! - `children`: the real processes of a branch.
 //! - `orders`: what a process does for the simulator.
 //! - `descriptors`, `fdinfo`, `epolls`: open file descriptions and record locks.
 //! - `backup`, `directory`, `memory`: the bytes and names that are restored.

@@ -13,7 +13,7 @@ use trial_library::{conversation::TroublesReader, saved::logs::LogWriter, single
 use trial_model::museum::Museum;
 use trial_sim::{
     run::{Engine, Options, Scheduling},
-    simulate::branches::Branches,
+    simulate::branches::{Branches, on_one_cpu},
     trunk_seed,
 };
 
@@ -76,7 +76,9 @@ pub fn main(it: &FuzzWorker, output: &mut Output) -> Exit {
     for line in io::stdin().lock().lines() {
         let Ok(line) = line else { break };
         let answer = match serde_json::from_str(&line) {
-            Ok(ask) => watchdog.during(is_drawn_run(&ask), || respond(&campaign, &mut branches, ask)),
+            Ok(ask) => {
+                watchdog.during(is_drawn_run(&ask), || on_one_cpu(|| respond(&campaign, &mut branches, ask)))
+            }
             Err(error) => WorkerResponse::Refused(format!("invalid request: {error}")),
         };
         let response = serde_json::to_string(&answer).map_err(io::Error::other);

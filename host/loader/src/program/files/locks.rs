@@ -45,7 +45,9 @@ impl Process {
 
     /// The commands of `fcntl` for locks, leases, seals and hints.
     pub fn file_fcntl(&mut self, descriptor: i32, command: u64, value: u64) -> Answer {
-        self.status_flags(descriptor)?;
+        if !self.is_open_file(descriptor) {
+            self.status_flags(descriptor)?;
+        }
         match command {
             F_GETLK..=F_SETLKW | F_OFD_GETLK..=F_OFD_SETLKW => {
                 self.lock_record(descriptor, command, value.into())

@@ -138,9 +138,10 @@ impl Process {
         if let Some(file) = self.files.open.get(&descriptor) {
             return Some(file.clone());
         }
-        let real = Stat::of_real(descriptor).ok().filter(|it| {
-            it.st_mode & S_IFMT == S_IFREG && self.descriptors.kind(descriptor) == Kind::Plain
-        })?;
+        if self.descriptors.kind(descriptor) != Kind::Plain {
+            return None;
+        }
+        let real = Stat::of_real(descriptor).ok().filter(|it| it.st_mode & S_IFMT == S_IFREG)?;
         let (description, flags) = (self.new_description(), syscall!(fcntl, descriptor, F_GETFL).ok()?);
         Some(match self.ask_files(FileRequest::Received { description, descriptor, flags }) {
             Ok(FileOutcome::File { status, layer, .. }) => {
@@ -153,6 +154,11 @@ impl Process {
                 self.add_file(descriptor, description, Origin::Memfd, flags, Layer::ReadOnly, status)
             }
         })
+    }
+
+    /// Whether a descriptor is known to be an open file, and not one of `O_PATH`. That spares a real call.
+    pub fn is_open_file(&self, descriptor: i32) -> bool {
+        self.files.open.get(&descriptor).is_some_and(|it| !it.has(O_PATH))
     }
 
     /// `F_GETFL`, but `EBADF` for `O_PATH`.

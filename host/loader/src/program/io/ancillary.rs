@@ -92,7 +92,7 @@ impl Process {
         let rights = descriptors.iter().map(|it| self.right_of(*it)).collect::<Result<_, _>>()?;
         // The other end of a pipe is concerned, too.
         self.descriptors.share_all();
-        let [opening, parcel] = socket_pair()?.map(Temporary);
+        let [opening, parcel] = socket_pair(SOCK_STREAM)?.map(Temporary);
         with_header(&mut encode(SOL_SOCKET, SCM_RIGHTS, bytes_of(descriptors)), |header| {
             syscall!(sendmsg, opening.0, header, 0)
         })?;
@@ -153,7 +153,7 @@ impl Process {
     }
 
     fn open_parcel(&mut self, most: usize, flags: i32) -> Result<Vec<Temporary>, Stop> {
-        let [theirs, ours] = socket_pair()?.map(Temporary);
+        let [theirs, ours] = socket_pair(SOCK_STREAM)?.map(Temporary);
         self.socket_call(0, SocketCall::Parcel, Some(theirs.0))?;
         drop(theirs);
         unpack(unpack(ours, 1, 0)?.pop().ok_or(EMFILE)?, most, flags & MSG_PEEK)

@@ -43,7 +43,9 @@ impl Process {
     pub fn fcntl(&mut self, descriptor: i32, command: u32, value: u64) -> Answer {
         /// `fs.pipe-max-size`.
         const LARGEST_PIPE: u32 = 1 << 20;
-        let (flags, number) = (status_flags(descriptor)?, value as i32);
+        let flags =
+            if command != F_GETFL && self.is_open_file(descriptor) { 0 } else { status_flags(descriptor)? };
+        let number = value as i32;
         let is_async = |it: &Notification| it.seen.is_some() && it.descriptors.contains(&descriptor);
         let was_async = self.descriptors.notifications.iter().any(is_async);
         match command {
@@ -83,7 +85,9 @@ impl Process {
         /// The second byte of a request names its driver.
         const OF_TERMINALS: u8 = b'T';
         const OF_SOCKETS: u8 = 0x89;
-        status_flags(descriptor)?;
+        if !self.is_open_file(descriptor) {
+            status_flags(descriptor)?;
+        }
         let (is_socket, driver) = (self.descriptors.kind(descriptor).is_socket(), (request >> 8) as u8);
         match request {
             FIONBIO | FIOCLEX | FIONCLEX => syscall!(ioctl, descriptor, request, value),

@@ -52,11 +52,15 @@ struct Entry {
     kind: Kind,
     /// Whether another process may use the same pipe or epoll.
     is_shared: bool,
+    /// `Descriptors::touches` when the real kernel last had no input for it.
+    quiet_at: Option<u64>,
 }
 
 #[derive(Default)]
 pub struct Descriptors {
     entries: Vec<Entry>,
+    /// How often this process has changed a pipe or an epoll.
+    touches: u64,
     pub(super) sockets: Sockets,
     pub(super) epolls: Epolls,
     pub(super) notifications: Vec<Notification>,
@@ -79,7 +83,7 @@ impl Descriptors {
 
     /// Notes what a new descriptor is, and returns it.
     pub fn set(&mut self, descriptor: u64, kind: Kind) -> u64 {
-        self.put(descriptor, Entry { kind, is_shared: false })
+        self.put(descriptor, Entry { kind, ..Entry::default() })
     }
 
     fn put(&mut self, descriptor: u64, entry: Entry) -> u64 {
@@ -90,6 +94,25 @@ impl Descriptors {
 
     pub fn is_shared(&self, descriptor: i32) -> bool {
         self.entry(descriptor).is_shared
+    }
+
+    /// Whether a pipe or an epoll is out of the reach of other processes, and of the user.
+    fn is_private(&self, descriptor: i32) -> bool {
+        !self.is_shared(descriptor) && self.input.is_none()
+    }
+
+    pub(super) fn is_private_pipe(&self, descriptor: i32) -> bool {
+        self.kind(descriptor) == Kind::Pipe && self.is_private(descriptor)
+    }
+
+    /// The real kernel has no input for a private pipe, or for an epoll of such pipes.
+    pub(super) fn note_quiet(&mut self, descriptor: i32) {
+        self.entries[descriptor as usize].quiet_at = Some(self.touches);
+    }
+
+    /// Whether that still holds. Each waiting thread looks again at any news, so this spares most real polls.
+    pub(super) fn is_quiet(&self, descriptor: i32) -> bool {
+        self.entry(descriptor).quiet_at == Some(self.touches) && self.is_private(descriptor)
     }
 
     fn copy(&mut self, descriptor: i32, copy: u64) -> u64 {
@@ -109,9 +132,9 @@ impl Descriptors {
 }
 
 /// Two real, connected Unix sockets.
-pub fn socket_pair() -> Result<[i32; 2], Stop> {
+pub fn socket_pair(kind: i32) -> Result<[i32; 2], Stop> {
     let mut pair = [0_i32; 2];
-    syscall!(socketpair, AF_UNIX, SOCK_STREAM, 0, &mut pair).map(|_| pair)
+    syscall!(socketpair, AF_UNIX, kind, 0, &mut pair).map(|_| pair)
 }
 
 /// A real descriptor that the loader needs during one call.
@@ -155,8 +178,10 @@ impl Process {
 
     /// Notes that a pipe or an epoll has changed, so that threads and processes which wait for it look again.
     pub fn touch(&mut self, descriptor: i32) {
-        if let Entry { kind: Kind::Pipe | Kind::Epoll(_), is_shared } = self.descriptors.entry(descriptor) {
+        if let Entry { kind: Kind::Pipe | Kind::Epoll(_), is_shared, .. } = self.descriptors.entry(descriptor)
+        {
             self.scheduler.news += 1;
+            self.descriptors.touches += 1;
             self.line.touched |= is_shared;
             self.touch_fifo(descriptor);
             self.notify_owners();

@@ -32,11 +32,13 @@ struct Epoll {
     /// By target and descriptor. Each has the value of `waits` at which it was last reported.
     interests: BTreeMap<(u64, i32), (Interest, u64)>,
     waits: u64,
+    /// Whether the real epoll has ever had anything but private pipes.
+    has_outside_events: bool,
 }
 
 impl Epolls {
     pub fn update(&mut self, it: Interest) {
-        let Some(Epoll { interests, waits }) = self.0.get_mut(&it.epoll) else { return };
+        let Some(Epoll { interests, waits, .. }) = self.0.get_mut(&it.epoll) else { return };
         let key = (it.target, it.descriptor);
         if it.is_deleted {
             interests.remove(&key)
@@ -79,6 +81,12 @@ impl Process {
     ) -> Answer {
         let is_deleted = operation == EPOLL_CTL_DEL;
         let event = if is_deleted { EpollEvent::default() } else { place.read()? };
+        if !self.descriptors.kind(descriptor).is_socket()
+            && !self.descriptors.is_private_pipe(descriptor)
+            && let Ok((_, epoll)) = self.epoll(own)
+        {
+            epoll.has_outside_events = true;
+        }
         let target = match self.descriptors.kind(descriptor) {
             Kind::Socket(id) => id,
             // The real kernel rejects loops.
@@ -180,7 +188,15 @@ impl Process {
             .collect();
         let real = match room - if epoll.waits.is_multiple_of(2) { ready.len().min(room) } else { 0 } {
             0 => 0,
-            room => syscall!(epoll_pwait, own, to, room, 0, 0)?,
+            room if epoll.has_outside_events => syscall!(epoll_pwait, own, to, room, 0, 0)?,
+            _ if self.descriptors.is_quiet(own) => 0,
+            room => {
+                let count = syscall!(epoll_pwait, own, to, room, 0, 0)?;
+                if count == 0 {
+                    self.descriptors.note_quiet(own);
+                }
+                count
+            }
         };
         let mut events = to.read_all(real)?;
         // The order of the real ready list depends on past events, which a branch of the run has not had.

@@ -90,9 +90,11 @@ impl Process {
         if ready > 0 { Ok(ready) } else { self.wait_for_news(time, Ok(0)) }
     }
 
-    fn fill_revents(&self, list: &mut [Pollfd]) -> Result<(), Stop> {
+    fn fill_revents(&mut self, list: &mut [Pollfd]) -> Result<(), Stop> {
+        let wants_input = |it: &Pollfd| u32::from(it.events) == POLLIN;
         let simulated = |it: &Pollfd| match self.descriptors.kind(it.fd) {
             Kind::Socket(id) | Kind::Epoll(id) => Some(self.readiness(id, it.events.into(), 0).0 as u16),
+            Kind::Pipe if wants_input(it) && self.descriptors.is_quiet(it.fd) => Some(0),
             _ => (it.fd == line()).then_some(POLLNVAL as u16),
         };
         let mut real: Vec<Pollfd> = list
@@ -104,6 +106,11 @@ impl Process {
             syscall!(ppoll, &mut real[..], count, &mut Timespec::default(), 0)?;
         }
         list.iter_mut().zip(real).for_each(|(it, real)| it.revents = simulated(it).unwrap_or(real.revents));
+        for it in list.iter().filter(|it| it.revents == 0 && wants_input(it)) {
+            if self.descriptors.is_private_pipe(it.fd) {
+                self.descriptors.note_quiet(it.fd);
+            }
+        }
         Ok(())
     }
 

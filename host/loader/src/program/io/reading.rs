@@ -32,6 +32,18 @@ impl Process {
         set(flags | O_NONBLOCK)?;
         let answer = call();
         set(flags)?;
+        self.after_pipe_call(descriptor, answer)
+    }
+
+    /// The same for `preadv2` or `pwritev2`. Since Linux 6.4, one real call is enough for most pipes.
+    fn transfer_on_pipe(&mut self, descriptor: i32, call: impl Fn(u64) -> Answer) -> Answer {
+        match call(crate::abi::files::RWF_NOWAIT) {
+            Err(EOPNOTSUPP) => self.on_pipe(descriptor, || call(0)),
+            answer => self.after_pipe_call(descriptor, answer),
+        }
+    }
+
+    fn after_pipe_call(&mut self, descriptor: i32, answer: Answer) -> Answer {
         match answer {
             Ok(1..) => self.touch(descriptor),
             Err(EPIPE) => self.raise(SIGPIPE),
@@ -47,9 +59,9 @@ impl Process {
             Kind::Socket(_) => self.receive(descriptor, it, 0).map(|outcome| outcome.result as u64),
             Kind::Epoll(_) | Kind::Pidfd(_) => Err(EINVAL),
             Kind::Signals(set) => self.read_signal(descriptor, set, it),
-            Kind::Pipe | Kind::Timer(_) => match self
-                .on_pipe(descriptor, || syscall!(readv, descriptor, &it.parts[..], it.parts.len()))
-            {
+            Kind::Pipe | Kind::Timer(_) => match self.transfer_on_pipe(descriptor, |flags| {
+                syscall!(preadv2, descriptor, &it.parts[..], it.parts.len(), -1, 0, flags)
+            }) {
                 Err(EAGAIN) => self.would_wait(descriptor, 0, NEVER),
                 answer => answer,
             },
@@ -91,7 +103,9 @@ impl Process {
         loop {
             let done = self.call().done;
             let rest = it.window(done, u64::MAX).parts;
-            match self.on_pipe(descriptor, || syscall!(writev, descriptor, &rest[..], rest.len())) {
+            match self.transfer_on_pipe(descriptor, |flags| {
+                syscall!(pwritev2, descriptor, &rest[..], rest.len(), -1, 0, flags)
+            }) {
                 Ok(length) if done + length == it.length() => return Ok(it.length()),
                 Ok(length) => self.call().done += length,
                 Err(EAGAIN) => return self.would_wait(descriptor, 0, NEVER),

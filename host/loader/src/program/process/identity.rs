@@ -113,7 +113,12 @@ impl Process {
     }
 
     pub(super) fn sysinfo(&mut self, to: UserPtr<Sysinfo>) -> Answer {
-        let (uptime, procs) = (self.read_clock(false).div_ceil(SECOND), self.rows(-1)?.len() as u64);
+        let uptime = self.read_clock(false).div_ceil(SECOND);
+        let procs = match self.line.process_count {
+            Some(count) => count,
+            None => self.rows(-1)?.len() as u64,
+        };
+        self.line.process_count = Some(procs);
         let (totalram, freeram) = (TOTAL_MEMORY, FREE_MEMORY);
         to.write(Sysinfo { uptime, procs, totalram, freeram, mem_unit: 1, ..Sysinfo::default() }).and(Ok(0))
     }

@@ -151,7 +151,11 @@ impl Process {
             Kind::Signals(_) => descriptor as u64,
             _ => return counters::is_blocking(descriptor).and(Err(EINVAL)),
         };
+        let is_shared = self.descriptors.is_shared(descriptor as i32);
         self.descriptors.set(descriptor, kind);
+        if is_shared {
+            self.descriptors.share(descriptor);
+        }
         self.signals.has_descriptor = true;
         self.update_signal_descriptors();
         Ok(descriptor)
@@ -175,12 +179,16 @@ impl Process {
             return;
         }
         let pending = self.signals.pending.iter().fold(0, |set, it| set | bit(it.number));
+        let was_readable = core::mem::take(&mut self.signals.has_readable_descriptor);
         for (descriptor, kind) in self.descriptors.all() {
             match kind {
-                Kind::Signals(set) if pending & set == 0 => counters::clear(descriptor),
-                Kind::Signals(_) => {
+                Kind::Signals(set) if pending & set != 0 => {
                     counters::add(descriptor, 1);
+                    self.signals.has_readable_descriptor = true;
                     self.scheduler.news += 1;
+                }
+                Kind::Signals(_) if was_readable || self.descriptors.is_shared(descriptor) => {
+                    counters::clear(descriptor)
                 }
                 _ => {}
             }

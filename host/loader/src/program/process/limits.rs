@@ -1,7 +1,7 @@
 //! Resource limits and usage: those that the program sees, and those of the real process.
 
 use alloc::{format, vec::Vec};
-use core::sync::atomic::{AtomicI32, AtomicU64, Ordering::Relaxed};
+use core::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering::Relaxed};
 
 use super::ensure;
 use crate::{
@@ -99,11 +99,25 @@ pub fn lift_real_limits() {
     let _ = syscall!(setsid);
 }
 
+/// More than a process can make resident between two ticks of its CPU time.
+const GROWTH_PER_TICK: u64 = 1 << 30;
+/// Whether the process was that far below its memory limit, and no tick has come since.
+static IS_FAR_FROM_LIMIT: AtomicBool = AtomicBool::new(false);
+
+pub fn note_tick() {
+    IS_FAR_FROM_LIMIT.store(false, Relaxed);
+}
+
+pub fn may_exceed_memory() -> bool {
+    !IS_FAR_FROM_LIMIT.load(Relaxed)
+}
+
 /// Whether the real process has ever had more than `limit` bytes resident. It allocates nothing.
 pub fn exceeds_memory(limit: u64) -> bool {
     static FAULTS_SEEN: AtomicU64 = AtomicU64::new(0);
     let mut usage = Rusage::default();
     let _ = syscall!(getrusage, RUSAGE_SELF, &mut usage);
+    IS_FAR_FROM_LIMIT.store(usage.ru_maxrss * 1024 + GROWTH_PER_TICK < limit, Relaxed);
     if usage.ru_maxrss <= limit / 1024 || FAULTS_SEEN.swap(usage.ru_minflt, Relaxed) == usage.ru_minflt {
         return false;
     }

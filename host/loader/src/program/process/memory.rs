@@ -38,6 +38,7 @@ pub const MAPS: Range<u64> = 0x2000_0000_0000..STACK.0 - LARGEST_STACK;
 #[derive(Default)]
 pub struct Memory {
     pub mappings: Mappings,
+    pub(super) paging: super::paging::Paging,
     #[cfg(target_arch = "x86_64")]
     pub direct_calls: crate::program::direct_calls::DirectCalls,
     /// The System V segments that the simulator knows to be attached.
@@ -229,6 +230,7 @@ impl Process {
             self.check_locking(size, 0..0, EAGAIN)?;
         }
         let at = self.map(arguments)?;
+        self.advise_paging(at, size, protection, flags);
         // Mappings lie side by side, so it has no room. Most programs never need any.
         if flags & MAP_GROWSDOWN != 0 {
             self.refuse("the growth of a MAP_GROWSDOWN mapping", ENOMEM);
@@ -316,8 +318,13 @@ impl Process {
         let end = (HEAP + self.memory.heap).next_multiple_of(page_size());
         let size @ 1.. = new_end.saturating_sub(end) else { return self.memory.unmap(new_end..end) };
         self.check_growth(size, true)?;
-        let mapped = self.memory.map_anonymous(end, size, PROT_READ | PROT_WRITE, MAP_FIXED_NOREPLACE);
-        mapped.inspect(|_| self.memory.label(end, size, &Origin::Heap))
+        self.memory.map_anonymous(end, size, PROT_READ | PROT_WRITE, MAP_FIXED_NOREPLACE)?;
+        self.memory.label(end, size, &Origin::Heap);
+        // A small tool uses little of its first heap.
+        if end > HEAP {
+            self.advise_paging(end, size, PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS);
+        }
+        Ok(end)
     }
 
     /// `mlock` and `munlock`. The machine has no swap, so a lock only counts against its limit.

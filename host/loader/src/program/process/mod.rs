@@ -3,7 +3,7 @@
 //! - `processes`, `vfork`, `notices`: children, and what processes tell each other.
 //! - `image`, `elf`: `execve`.
 //! - `signals`, `kill`, `timers`, `counters`: signals and timers, and their descriptors.
-//! - `memory`, `mappings`, `ipc`: memory, and System V IPC.
+//! - `memory`, `mappings`, `paging`, `ipc`: memory, and System V IPC.
 //! - `credentials`: users, groups and capabilities.
 //! - `identity`, `limits`, `scheduling`, `procfs/`: what a program learns of itself and its machine.
 
@@ -18,6 +18,7 @@ pub mod timers;
 mod counters;
 pub mod memory;
 pub mod mappings;
+mod paging;
 mod ipc;
 mod credentials;
 pub mod identity;

@@ -12,6 +12,7 @@ use crate::{
     abi::{
         errno::*,
         files::{O_CLOEXEC, O_NONBLOCK},
+        io::SOCK_SEQPACKET,
         process::*,
         threads::{
             CLONE_CHILD_CLEARTID, CLONE_CHILD_SETTID, CLONE_DETACHED, CLONE_PARENT_SETTID, CLONE_PIDFD,
@@ -85,7 +86,7 @@ impl Process {
     /// Returns `None` in the child.
     fn fork(&mut self, it: &CloneArgs) -> Result<Option<i32>, Stop> {
         self.end_if_too_large();
-        let pair = with_spare_descriptors(socket_pair).map_err(|_| EAGAIN)?;
+        let pair = with_spare_descriptors(|| socket_pair(SOCK_SEQPACKET)).map_err(|_| EAGAIN)?;
         let close_pair = || pair.into_iter().try_fold(0, |_, end| syscall!(close, end));
         self.descriptors.share_all();
         self.timers.share();

@@ -93,6 +93,8 @@ pub struct Signals {
     pub pending: Vec<Signal>,
     /// Whether the process has ever had a signalfd.
     pub(super) has_descriptor: bool,
+    /// Whether it has left one readable.
+    pub(super) has_readable_descriptor: bool,
 }
 
 impl Signals {
