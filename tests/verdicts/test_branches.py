@@ -66,6 +66,13 @@ def test_forks_jobs_and_shards_change_no_run(tmp_path: Path) -> None:
     assert one | other == forked
 
 
+def test_the_run_without_faults_is_a_branch_of_the_first_family(tmp_path: Path) -> None:
+    write(tmp_path, nemesis=NEMESIS)
+    calm, first = re.findall(r"branch (\w+) (\w+) same", run(tmp_path, "fuzz --base=1 --seeds=1").stderr)
+    assert calm[0] == first[0]
+    assert calm[1] != first[1]
+
+
 def test_a_power_loss_in_a_branch_loses_what_the_trunk_wrote(tmp_path: Path) -> None:
     power = fault("power", {"at": "3s"}, "crash", lose_unsynced=True)
     write(tmp_path, nemesis={**NEMESIS, "weights": {"reset": 1}}, faults=[power])

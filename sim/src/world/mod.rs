@@ -821,8 +821,8 @@ pub struct ProgramOutcome {
     pub hangs: Vec<hang::Hang>,
     /// The stalls of their threads.
     pub stalls: Vec<stall::Stall>,
-    /// How each uses threads.
-    pub threads: Vec<(NodeId, stall::ThreadUsage)>,
+    /// How each uses threads, and since when. A later entry adds to the earlier ones.
+    pub threads: Vec<(NodeId, stall::ThreadUsage, Instant)>,
     /// The result of `verify.arrives`.
     pub arrivals: crate::judge::journal::ArrivalOutcome,
     /// Their processor time.

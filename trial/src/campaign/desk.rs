@@ -1,6 +1,6 @@
 //! Runs scenarios in worker processes. Confirms each failure in a fresh process and on both engines, and shrinks it.
 
-use std::{collections::BTreeMap, sync::Mutex, time::Duration};
+use std::{borrow::BorrowMut, collections::BTreeMap, sync::Mutex, time::Duration};
 
 use std::path::Path;
 
@@ -87,11 +87,19 @@ impl RunExecutor<'_> {
     /// Returns a function that runs scenarios as `try_one` does. If a canary is planted, a run that also fails without
     /// it counts as passed.
     pub fn tries(&self) -> impl FnMut(&Proposal) -> Result<Option<FinishedRun>, String> {
-        let mut worker = self.worker();
+        self.tries_in(self.worker())
+    }
+
+    /// The same in a given worker, which may have a trunk.
+    pub fn tries_in(
+        &self,
+        mut slot: impl BorrowMut<WorkerSlot>,
+    ) -> impl FnMut(&Proposal) -> Result<Option<FinishedRun>, String> {
         let mut worker_without_canary = self.worker_without_canary.clone().map(WorkerSlot::new);
         let mut forks = true;
         move |proposal| {
-            let Some((mut tried, findings)) = self.try_confirmed(&mut worker, proposal, &mut forks)? else {
+            let worker: &mut WorkerSlot = slot.borrow_mut();
+            let Some((mut tried, findings)) = self.try_confirmed(worker, proposal, &mut forks)? else {
                 return Ok(None);
             };
             if let Some(worker_without_canary) = &mut worker_without_canary
@@ -105,13 +113,13 @@ impl RunExecutor<'_> {
                 && tried.start != Some(RunStart::Branch)
                 && tried.failure.is_none()
                 && proposal.scenario.starts_commands()
-                && let Some((again, _)) = self.try_one(&mut worker, proposal)?
+                && let Some((again, _)) = self.try_one(worker, proposal)?
                 && matches!(again.failure, None | Some(Failure::Broken { .. }))
                 && again.digest != tried.digest
             {
                 tried.failure = Some(Failure::Differs(again.digest));
             }
-            self.name_cause(&mut worker, &mut tried, &findings);
+            self.name_cause(worker, &mut tried, &findings);
             Ok(Some(tried))
         }
     }

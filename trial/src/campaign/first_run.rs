@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_sim::{check::Label, nth_seed};
+use trial_sim::{check::Label, family::campaign_seed};
 
-use super::{desk::RunExecutor, plan::Plan, wire::JudgeEngine};
+use super::{desk::RunExecutor, plan::Plan, pool::WorkerSlot, wire::JudgeEngine};
 use crate::{
     report::{
         campaign::{INCONCLUSIVE, met::Encounters},
@@ -16,6 +16,14 @@ use crate::{
     search::fuzz::{Failure, FinishedRun, Proposal},
 };
 
+/// What the runs without faults leave to the campaign.
+pub struct FirstRuns {
+    /// The result of [`check`].
+    pub broken: Vec<FinishedRun>,
+    /// Their worker. Its trunk may also serve the first family.
+    pub worker: WorkerSlot,
+}
+
 /// Runs each scenario with programs once without faults, and calls `tell` about each that does not pass.
 ///
 /// These runs do not count. But if all scenarios are stacks that do not work, they are returned, and take the place of
@@ -23,9 +31,10 @@ use crate::{
 pub fn check(
     plan: &Plan,
     executor: &RunExecutor<'_>,
+    worker: &mut WorkerSlot,
     tell: &mut dyn FnMut(&str),
 ) -> Result<Vec<FinishedRun>, String> {
-    let (campaign, mut tries) = (&plan.campaign, executor.tries());
+    let (campaign, mut tries) = (&plan.campaign, executor.tries_in(worker));
     let (mut names, mut broken) = (BTreeSet::new(), Vec::new());
     for scenario in campaign.scenarios.iter().filter(|it| names.insert(&it.name)) {
         let mut calm = Scenario { faults: Vec::new(), nemesis: None, ..scenario.clone() };
@@ -44,7 +53,7 @@ pub fn check(
             // The run 0 would be repeated, as a test of determinism.
             nth: 1,
             by: "given",
-            seed: nth_seed(campaign.base, 0),
+            seed: campaign_seed(scenario, campaign.base, 0),
             scenario: plan.with_requirements(&calm.into()),
             watched: false,
         };

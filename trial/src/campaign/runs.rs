@@ -15,6 +15,7 @@ use super::{
     baseline::{self, Comparison},
     causes::KnownCauses,
     desk::RunExecutor,
+    first_run::FirstRuns,
     plan::Plan,
     pool::WorkerCommand,
     summary::{exit_code, summary},
@@ -44,23 +45,26 @@ pub enum CampaignEvent<'a> {
     Finished { run: &'a FinishedRun, seen: &'a CampaignTotals, found: &'a BTreeMap<String, FoundFailure> },
 }
 
-/// Runs the campaign. Returns the failures, by kind, or why a worker could not run. If there are `finished` runs, they
+/// Runs the campaign. Returns the failures, by kind, or why a worker could not run. If there are `broken` runs, they
 /// are its only ones.
 pub fn run(
     plan: &Plan,
     executor: &RunExecutor<'_>,
     findings: &CampaignDir,
     began: Instant,
-    finished: &[FinishedRun],
+    FirstRuns { broken, worker }: FirstRuns,
     seen: &mut CampaignTotals,
     report: &mut dyn FnMut(CampaignEvent<'_>),
 ) -> Result<BTreeMap<String, FoundFailure>, String> {
     let enough = AtomicBool::new(false);
     let trouble = Mutex::new(None::<String>);
     let comparison = &Mutex::new(Comparison::default());
+    let first_worker = Mutex::new(Some(worker));
     let new_runner = || {
+        let worker =
+            first_worker.lock().ok().and_then(|mut it| it.take()).unwrap_or_else(|| executor.worker());
         // Each build has a worker of its own, which keeps its trunk.
-        let (mut on_build, mut on_baseline) = (executor.tries(), executor.tries());
+        let (mut on_build, mut on_baseline) = (executor.tries_in(worker), executor.tries());
         let mut tries = move |proposal: &Proposal| -> Result<Option<FinishedRun>, String> {
             let Some(mut run) = on_build(proposal)? else { return Ok(None) };
             if let Some(kafka) = &plan.baseline {
@@ -118,11 +122,11 @@ pub fn run(
         report(CampaignEvent::Finished { run: tried, seen, found });
     };
     let mut found = BTreeMap::new();
-    for (runs, run) in (1..).zip(finished) {
+    for (runs, run) in (1..).zip(&broken) {
         record_failure(run, runs, began.elapsed(), &mut found);
         count(run, &found);
     }
-    if finished.is_empty() {
+    if broken.is_empty() {
         found = plan.campaign.run_search(plan.search(), new_runner, going_on, count);
     }
     seen.comparison = comparison.lock().map(|mut it| std::mem::take(&mut *it)).unwrap_or_default();

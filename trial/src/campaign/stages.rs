@@ -11,7 +11,7 @@ use super::{
     bugs,
     causes::KnownCauses,
     desk::{ExaminedFailure, RunExecutor},
-    first_run,
+    first_run::{self, FirstRuns},
     plan::Plan,
     regressions::{self, PastFailure},
     runs::{self, CampaignEvent, save_draft},
@@ -74,13 +74,16 @@ impl<'a> Stages<'a> {
         let (plan, findings, executor, seen) = (self.plan, self.findings, &mut self.executor, &mut self.seen);
         // Without a failure, too, a campaign that is killed leaves what it has done.
         save_draft(plan, executor, findings, seen, &self.found, Duration::ZERO);
-        let broken = first_run::check(plan, executor, &mut |text| report(CampaignEvent::FirstRun(text)));
+        let mut worker = executor.worker();
+        let broken =
+            first_run::check(plan, executor, &mut worker, &mut |text| report(CampaignEvent::FirstRun(text)));
         let broken = broken.map_err(|why| (Exit::Internal, why))?;
-        if broken.is_empty() {
+        let works = broken.is_empty();
+        if works {
             seen.met = first_run::learn(plan).map_err(|why| (Exit::Inconclusive, why))?;
         }
         executor.causes = KnownCauses::default();
-        self.found = runs::run(plan, executor, findings, began, &broken, seen, report)
+        self.found = runs::run(plan, executor, findings, began, FirstRuns { broken, worker }, seen, report)
             .map_err(|why| (Exit::Internal, why))?;
         bugs::uncover(&mut self.found, seen, executor, plan, findings, began.elapsed());
         save_draft(plan, executor, findings, seen, &self.found, began.elapsed());
@@ -88,7 +91,7 @@ impl<'a> Stages<'a> {
             // After an error the campaign continues, because its failures must still be saved.
             report(CampaignEvent::Corpus(dir.save(&interesting)));
         }
-        if interrupt::interrupted() || !broken.is_empty() {
+        if interrupt::interrupted() || !works {
             executor.shrink = Duration::ZERO;
         }
         Ok(())

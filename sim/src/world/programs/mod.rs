@@ -348,7 +348,6 @@ impl World {
         self.report_peers(&mut programs);
         let Programs { guests, stage, keep, .. } = &mut *programs;
         guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
-        self.of_programs.threads = guests.iter().map(|it| (it.node, it.thread_usage())).collect();
         self.of_programs.notes.extend(guests.iter().filter_map(|it| it.missed_stall(&self.names)));
         self.of_programs.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();
         request_faults::report(guests, &mut self.director);

@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl Guest {
-    pub(super) fn thread_usage(&self) -> ThreadUsage {
+    fn thread_usage(&self) -> ThreadUsage {
         let Stalls { has_threads, has_workers, has_socket_workers, has_goroutines, .. } = self.machine.stalls;
         ThreadUsage { has_several: has_threads, has_workers, has_socket_workers, has_goroutines }
     }
@@ -50,6 +50,10 @@ impl World {
     }
 
     pub(super) fn record_stalls(&mut self, guest: &mut Guest) {
+        let (usage, seen) = (guest.thread_usage(), &mut self.of_programs.threads);
+        if !seen.iter().any(|it| (it.0, it.1) == (guest.node, usage)) {
+            seen.push((guest.node, usage, self.now));
+        }
         for it in std::mem::take(&mut guest.machine.stalls.begun) {
             guest.excuse_delay(self.now, Duration::from_nanos(it.longest_delay()));
             self.of_programs.stalls.push(Stall {

@@ -76,9 +76,8 @@ pub fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> 
     let mut run = simulate(&probe, 1, options);
     // The threads of a library also take turns when they log the restarts. Only undisturbed work shows a pool.
     if run.programs.threads.iter().any(|it| it.1.has_workers) {
-        let until = Some(run.programs.ready.unwrap_or_default() + rolls);
-        let options = Options { until, progress: Some(Box::new(move |_| goes_on())), ..Options::default() };
-        run.programs.threads = simulate(&probe, 1, options).programs.threads;
+        let until = run.programs.ready.unwrap_or_default() + rolls;
+        run.programs.threads.retain(|it| it.2 < until);
     }
     let usage = lock(&learner).finish(&probe, &run);
     let usage = goes_on().then(|| Arc::new(usage))?;
@@ -218,7 +217,7 @@ impl Learner {
                 it.errors.extend(new);
             }
         }
-        for (node, seen) in &run.programs.threads {
+        for (node, seen, _) in &run.programs.threads {
             let Some(instance) = self.instances.get(node) else { continue };
             let all = &mut self.programs[instance.program].usage.threads;
             all.has_several |= seen.has_several;
