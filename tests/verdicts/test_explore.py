@@ -98,3 +98,20 @@ def test_the_records_of_added_partitions_are_read(tmp_path: Path) -> None:
 def test_a_wrong_nemesis_is_refused(tmp_path: Path, nemesis: dict[str, object], error: str) -> None:
     write(tmp_path, "true", **nemesis)
     assert error in trial(tmp_path, "check app")
+
+
+@pytest.mark.parametrize(
+    ("theme", "kind", "shown"),
+    [
+        ("quotas", "quota.throttle", "of client-id app"),
+        ("stale_metadata", "program.response", "NOT_LEADER_OR_FOLLOWER"),
+        ("hangs", "program.request", "LEAVE_GROUP"),
+    ],
+)
+def test_a_correct_reader_meets_a_theme_and_catches_up(tmp_path: Path, theme: str, kind: str, shown: str) -> None:
+    write(tmp_path, f"exec {READER} -u -X max.poll.interval.ms=6000 > read", explore=[theme])
+    require = 'require=["no_gaps","no_stalls","no_stale_brokers"]'
+    assert "PASS" in trial(tmp_path, f"run app --seed 1 --set {require} --out out")
+    lines = trial(tmp_path, f"trace show --only {kind} --out out").splitlines()
+    # The reader also leaves its group at the end of the run.
+    assert sum(shown in it for it in lines) > 1

@@ -121,6 +121,17 @@ def test_a_spare_instance_runs_only_during_its_fault(tmp_path: Path) -> None:
     assert "app-3" not in text
 
 
+def test_a_spare_instance_without_an_end_still_runs_during_verify(tmp_path: Path) -> None:
+    app = program("app", "exec flock -F {name}.lock sleep 999", max_count=2)
+    stays = {"id": "stays", "when": {"at": "3s"}, "do": {"add_instance": {"node": "app-2"}}}
+    run(tmp_path, [app], stays, verify={"run": ["sh", "-c", "! flock -n app-2.lock true"]})
+
+
+def test_verify_waits_for_a_write_that_outlasts_the_chaos_phase(tmp_path: Path) -> None:
+    app = program("app", "sleep 4; echo a > slow; echo b > done; exec sleep 999")
+    run(tmp_path, [app], fault(3, 2, "slow_disk", node="app", by="200s"), verify={"run": ["test", "-s", "done"]})
+
+
 def test_bursts_and_silences_change_the_rate(tmp_path: Path) -> None:
     load = {"http_client": {"name": "load", "url": "http://api/", "rate": "2/s"}}
     faults = [fault(2, 10, "silence", node="all:clients"), fault(15, 5, "burst", node="all:clients", factor=10)]

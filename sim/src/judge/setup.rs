@@ -363,6 +363,8 @@ pub struct JudgeSetup {
     pub failed_apis: Vec<(String, trial_model::protocol::ApiKey)>,
     /// The faults that live on in a DNS cache, and for how long.
     pub dns_caches: Vec<(String, Duration)>,
+    /// The faults that a program's write can outlast, and for how long.
+    pub hanging_writes: Vec<(String, Duration)>,
     /// The instances of programs that run only during a fault.
     pub spares: Vec<NodeId>,
     /// Whether a `max.message.bytes` is too small for the records of the audit.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use trial_model::units::NodeId;
 
 use super::{
-    file::{Actor, Client, Scenario, one},
+    file::{Action, Actor, Client, Fault, Scenario, one},
     node_sets::SetKind,
     readiness::{Ready, RestartPolicy},
     values::{Selector, Size, Span},
@@ -240,6 +240,16 @@ impl Scenario {
             Selector::Set(SetKind::App, name) => self.programs().any(|it| it.name == *name),
             _ => false,
         }
+    }
+
+    /// The faults in which a program's write takes seconds, and for how long such a write can outlast its fault.
+    pub(crate) fn hanging_writes(&self) -> impl Iterator<Item = (&Fault, Duration)> {
+        self.faults.iter().filter_map(|fault| match &fault.act {
+            Action::SlowDisk(it) if it.by.max.0 > Duration::from_secs(5) && self.names_program(&it.node) => {
+                Some((fault, it.by.max.0))
+            }
+            _ => None,
+        })
     }
 
     /// Whether the nemesis spares the disks and writes of programs. It does in run directories of the first loader, which

@@ -108,6 +108,7 @@ pub(super) fn judge_setup(
             .iter()
             .filter_map(|it| Some((it.id.clone(), it.act.cached_for()?)))
             .collect(),
+        hanging_writes: scenario.hanging_writes().map(|(it, by)| (it.id.clone(), by)).collect(),
         spares: scenario.spares().iter().map(|it| it.id).collect(),
         consumer_session_timeout: broker.group_consumer_session_timeout_ms,
         share_session_timeout: broker.group_share_session_timeout_ms,

@@ -63,7 +63,7 @@ pub fn text(programs: &[String], verify: Option<&str>, inputs: &[String], folder
     let mut names = Vec::new();
     for command in programs {
         let (name, run) = (name_of(command, &names), run_of(command));
-        workload.push(format!("{{ \"program\": {{\n      \"name\": \"{name}\",\n      \"run\": {run},\n      \"max_count\": 3,\n      \"env\": {ENV}\n    }} }}"));
+        workload.push(format!("{{ \"program\": {{\n      \"name\": \"{name}\",\n      \"run\": {run},\n      \"max_count\": 5,\n      \"env\": {ENV}\n    }} }}"));
         names.push(name);
     }
     let verify = match verify {

@@ -32,8 +32,8 @@ pub(super) struct Obstacles {
     hindered: BTreeMap<NodeId, Instant>,
     /// When any fault last worked, a partition could not be written, or a program was down.
     disturbed: Instant,
-    /// Until when a DNS cache may have an outdated entry.
-    cached: Instant,
+    /// Until when a DNS cache may have an outdated entry, or a write may hang.
+    aftermath: Instant,
 }
 
 impl Obstacles {
@@ -50,7 +50,7 @@ impl Obstacles {
         if let WorldEvent::FaultBegan { id, .. } | WorldEvent::FaultEnded { id } = event
             && let Some((_, ttl)) = scene.setup.dns_caches.iter().find(|it| it.0 == *id)
         {
-            self.cached = self.cached.max(scene.at + *ttl);
+            self.aftermath = self.aftermath.max(scene.at + *ttl);
         }
         let nodes = match event {
             WorldEvent::FaultBegan { id, .. } if scene.setup.harmless.contains(id) => return,
@@ -73,7 +73,14 @@ impl Obstacles {
             _ => return,
         };
         self.disturbed = scene.at;
-        nodes.iter().for_each(|node| self.hinder(node, scene.at));
+        let mut until = scene.at;
+        if let WorldEvent::FaultEnded { id } = event
+            && let Some((_, by)) = scene.setup.hanging_writes.iter().find(|it| it.0 == *id)
+        {
+            until = scene.at + *by;
+            self.aftermath = self.aftermath.max(until);
+        }
+        nodes.iter().for_each(|node| self.hinder(node, until));
     }
 
     pub(super) fn response(&mut self, at: Instant, node: NodeId, response: &Exchange) {
@@ -109,7 +116,7 @@ impl Obstacles {
                 && scene.cluster.process(*node).is_some_and(|it| it.lives > 0 && !it.is_running())
         };
         if !self.active.is_empty()
-            || scene.at < self.cached
+            || scene.at < self.aftermath
             || scene.cluster.phase.0 == Phase::Startup
             || (scene.cluster.phase.0 == Phase::Chaos && scene.setup.programs.iter().any(is_down))
             || scene.cluster.partitions.iter().any(is_unavailable)

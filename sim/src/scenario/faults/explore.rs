@@ -35,6 +35,8 @@ themes! {
     BrokerRolls "broker_rolls",
     /// The coordinator of a program's group or transactions moves or dies.
     Coordinators "coordinators",
+    /// A broker learns of an election late, and gives a program old metadata.
+    StaleMetadata "stale_metadata",
     /// All brokers are down at once.
     AllBrokersDown "all_brokers_down",
     /// An input topic gets more partitions.
@@ -63,12 +65,16 @@ themes! {
     Requests "requests",
     /// A request arrives after its session, transaction, generation or leader epoch has ended.
     Fencing "fencing",
+    /// The brokers throttle a program for a while.
+    Quotas "quotas",
 
     // Processes.
     /// A program is killed right after a request, a response or a write.
     Kills "kills",
     /// A program is paused at such a moment.
     Pauses "pauses",
+    /// A write of the application hangs beyond a timeout, while the threads of its library go on.
+    Hangs "hangs",
     /// A program's disk is slow, or its machine loses power. With `may_fail`, writes and flushes also fail.
     Files "files",
     /// Threads of a program stall: at work, in an election or a rebalance, or while it restarts.

@@ -277,7 +277,7 @@ faults! {
     DnsFailure = 42 "dns_failure",
     /// Kills a broker or a service. It starts again after the fault's `for`, and programs find it at another IP address.
     ChangeAddress = 43 "change_address",
-    /// Starts a spare instance of a program with `max_count`. It gets SIGTERM when the fault ends.
+    /// Starts a spare instance of a program with `max_count`. It gets SIGTERM after the fault's `for`, or else stays.
     AddInstance = 44 "add_instance",
     /// Multiplies the rate of a producer or an HTTP client.
     Burst = 45 "burst",

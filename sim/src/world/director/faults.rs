@@ -272,7 +272,7 @@ impl<'a> FaultBuilder<'a> {
             Action::BreakConnection(it) => self.break_connection(it),
             Action::DnsFailure(it) => self.dns_failure(it),
             Action::ChangeAddress(it) => self.change_address(&it.node, lasts),
-            Action::AddInstance(it) => self.add_instance(&it.node),
+            Action::AddInstance(it) => self.add_instance(&it.node, lasts),
             Action::Burst(it) => self.pace(&it.node, it.factor),
             Action::Silence(it) => self.pace(&it.node, 0),
             Action::Reset(it) => {

@@ -56,13 +56,13 @@ impl StackControl {
 }
 
 impl FaultBuilder<'_> {
-    pub(super) fn add_instance(&mut self, spare: &Selector) {
+    pub(super) fn add_instance(&mut self, spare: &Selector, lasts: Option<Duration>) {
         self.choose(spare, "add the instance");
         let view = self.context.view;
         for &node in &self.nodes {
             if view.absent.contains(node) && !view.is_alive(node) {
                 self.begin.push(StackControl::Admit(true).of(node));
-                self.undo.push(StackControl::Admit(false).of(node));
+                self.undo.extend(lasts.map(|_| StackControl::Admit(false).of(node)));
             } else {
                 self.what += ": no effect, it runs already";
             }

@@ -42,6 +42,8 @@ pub struct Ending {
     step: Step,
     quiet: Duration,
     chaos_ends: Instant,
+    /// For how long a write may still hang after that.
+    overhang: Duration,
     /// When `verify` runs at the latest.
     deadline: Instant,
     asks_at: Instant,
@@ -70,6 +72,11 @@ impl Ending {
     pub fn of(scenario: &Scenario, seed: u64) -> Ending {
         let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         let quiet = scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0);
+        let overhangs = scenario.hanging_writes().map(|(fault, by)| {
+            let ends = fault.when.at.zip(fault.lasts).map(|(at, lasts)| at.0 + fault.when.delay() + lasts.0);
+            by.saturating_sub(ends.map_or(Duration::ZERO, |it| scenario.phases.chaos.0.saturating_sub(it)))
+        });
+        let overhang = overhangs.max().unwrap_or_default();
         let shared = Arc::new(scenario.clone());
         Ending {
             activity: Activity::default(),
@@ -78,7 +85,12 @@ impl Ending {
             step: Step::Waiting,
             quiet,
             chaos_ends,
-            deadline: chaos_ends + scenario.phases.settle.0 + OVERTIME + quiet.saturating_sub(QUIET),
+            overhang,
+            deadline: chaos_ends
+                + overhang
+                + scenario.phases.settle.0
+                + OVERTIME
+                + quiet.saturating_sub(QUIET),
             asks_at: Instant::ZERO,
             idle_from: Instant::ZERO,
             recovery: None,
@@ -188,7 +200,8 @@ impl World {
             }
         }
         let Activity { worked, stirred, .. } = ending.activity;
-        let active = ending.chaos_ends.max(if ending.has_failed_early { stirred } else { worked });
+        let active =
+            (ending.chaos_ends + ending.overhang).max(if ending.has_failed_early { stirred } else { worked });
         let waiting = guests.iter_mut().filter(|it| it.node != VERIFY).map(|it| it.busy_until(now));
         let busy = waiting.fold(active.max(services.busy_until()), Instant::max).min(now);
         let (is_quiet, is_late) = (now.since(busy) >= ending.quiet, now >= ending.deadline);

@@ -37,6 +37,8 @@ pub struct Feedback {
     seeds: BTreeSet<u64>,
     /// How many runs had each kind of fault.
     tried: BTreeMap<String, u64>,
+    /// How many of them have passed, and how many have failed.
+    results: BTreeMap<String, (u64, u64)>,
     /// How many runs have met each error or line, and the kinds of faults that all of them had.
     met: BTreeMap<String, (u64, BTreeSet<String>)>,
 }
@@ -48,7 +50,13 @@ impl Default for Feedback {
             Ok("plans") => Guide::Plans,
             _ => Guide::Results,
         };
-        Feedback { guide, seeds: BTreeSet::new(), tried: BTreeMap::new(), met: BTreeMap::new() }
+        Feedback {
+            guide,
+            seeds: BTreeSet::new(),
+            tried: BTreeMap::new(),
+            results: BTreeMap::new(),
+            met: BTreeMap::new(),
+        }
     }
 }
 
@@ -56,8 +64,8 @@ impl Feedback {
     /// The seed to run in place of `seed`, from its family, and its scenario.
     pub fn choose(&mut self, scenario: &Scenario, seed: u64) -> (u64, Scenario) {
         let (usage, credits) = (learn::usage(scenario), self.credits());
-        // Every fourth run is left to chance. It may be a costly one, or repeat a fault that needs luck.
-        let is_free = self.guide == Guide::Nothing || self.seeds.len().is_multiple_of(4);
+        // Every fifth run is left to chance. It may be a costly one, or repeat a fault that needs luck.
+        let is_free = self.guide == Guide::Nothing || self.seeds.len().is_multiple_of(5);
         let seeds = [seed].into_iter().chain((1..CANDIDATES).map(|nth| sibling(seed, nth)));
         let seeds = seeds.filter(|it| !self.seeds.contains(it)).take(if is_free { 1 } else { usize::MAX });
         let worth = |kind: &String| {
@@ -66,7 +74,9 @@ impl Feedback {
         };
         // The start and the end of a run cost about as much as a minute of it.
         let score = |it: &Scenario| {
-            kinds(it).iter().map(worth).sum::<u64>() * 100 / (it.phases.chaos.0.as_secs() + 60)
+            let kinds = kinds(it);
+            kinds.iter().map(worth).sum::<u64>() * self.percent_to_pass(&kinds)
+                / (it.phases.chaos.0.as_secs() + 60)
         };
         let best = seeds.map(|it| (it, plan(scenario, &usage, it))).max_by_key(|it| score(&it.1));
         let (seed, written) = best.unwrap_or_else(|| (seed, plan(scenario, &usage, seed)));
@@ -78,6 +88,9 @@ impl Feedback {
     /// Takes the result of a run.
     pub fn learn(&mut self, written: &Scenario, met: &Met) {
         let kinds = kinds(written);
+        for kind in &kinds {
+            self.results.entry(kind.clone()).or_default().0 += 1;
+        }
         for (name, it) in met.programs.iter().filter(|_| self.guide == Guide::Results) {
             let errors = it.errors.iter().map(|it| format!("{name} {it:?}"));
             for what in errors.chain(it.output.iter().map(|it| format!("{name} {it}"))) {
@@ -91,8 +104,15 @@ impl Feedback {
     /// Takes a run that has failed. A failure is found once, and hides what would follow it. So its faults count as well tried.
     pub fn avoid(&mut self, written: &Scenario) {
         for kind in kinds(written).into_iter().filter(|_| self.guide == Guide::Results) {
+            self.results.entry(kind.clone()).or_default().1 += 1;
             *self.tried.entry(kind).or_default() += 2;
         }
+    }
+
+    /// How likely a run gets past the known failures, judged by its worst kind of fault. One failure may be chance.
+    fn percent_to_pass(&self, kinds: &BTreeSet<String>) -> u64 {
+        let known = kinds.iter().filter_map(|it| self.results.get(it)).filter(|it| it.1 > 1);
+        known.map(|&(passed, failed)| 1 + 99 * (passed + 1) / (passed + 1 + failed)).min().unwrap_or(100)
     }
 
     /// The worth of what is rare, shared among its possible causes. It is limited, because a stack trace has many lines.

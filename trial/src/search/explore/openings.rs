@@ -9,7 +9,10 @@ use trial_sim::{family, scenario::faults::explore::Explore};
 
 use super::{
     Dice, Occasion, ProgramUsage, Schedule, Theme, ThemeName, secs,
-    themes::{kills, overlaps},
+    themes::{
+        errors, kills,
+        overlaps::{self, interruptions, waits},
+    },
 };
 
 /// A new group needs this long to work and commit.
@@ -23,17 +26,36 @@ enum Opening {
     LostBroker,
     /// The program is killed while it has unfinished work.
     BusyKill,
+    /// The run has only episodes of [`interruptions`].
+    Interruptions,
+    /// Many APIs get their errors in turn.
+    ErrorSweep,
+    /// The group has more members than partitions.
+    Standby,
+    /// The application hangs beyond `max.poll.interval.ms`.
+    Hang,
+    /// The input stops for longer than a session.
+    Idle,
 }
 
 impl Opening {
-    /// Every second seed has none. The seeds that compete for a run of a family have the same.
+    /// The seeds that compete for a run of a family have the same.
     fn of(seed: u64) -> Option<Opening> {
-        use Opening::{BusyKill, LostBroker, Overlaps};
-        const TURNS: [Opening; 5] = [Overlaps, Overlaps, BusyKill, LostBroker, Overlaps];
+        use Opening::{BusyKill, ErrorSweep, Hang, Idle, Interruptions, LostBroker, Overlaps, Standby};
         // Siblings differ from this bit on.
         let member = family::seed_in_families(0, 0, Duration::ZERO);
-        let place = seed % (member ^ family::sibling(member, 1));
-        place.is_multiple_of(2).then(|| TURNS[place as usize / 2 % TURNS.len()])
+        // The first two families have only the places 1 to 15.
+        match seed % (member ^ family::sibling(member, 1)) {
+            2 | 8 | 12 | 18 | 22 | 28 => Some(Overlaps),
+            3 | 11 | 15 | 19 | 23 | 27 | 31 => Some(Interruptions),
+            4 | 24 => Some(BusyKill),
+            6 | 26 => Some(LostBroker),
+            7 | 20 => Some(Standby),
+            10 | 30 => Some(ErrorSweep),
+            14 => Some(Hang),
+            16 => Some(Idle),
+            _ => None,
+        }
     }
 }
 
@@ -70,7 +92,21 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
             schedule.theme = ThemeName::Kills;
             kills::after_commit(program, dice, schedule);
         }
-        Opening::BusyKill => {}
+        Opening::Interruptions => {
+            // A new group has no committed offsets yet.
+            if dice.one_in(4) {
+                schedule.now = begins;
+            }
+            interruptions::draw(program, &themes, window, dice, schedule);
+        }
+        Opening::ErrorSweep if themes.contains(&ThemeName::Errors) => {
+            schedule.theme = ThemeName::Errors;
+            errors::sweep(program, window, dice, schedule);
+        }
+        Opening::Standby => waits::for_partition(program, &themes, dice, schedule),
+        Opening::Hang => waits::for_disk(program, &themes, dice, schedule),
+        Opening::Idle => waits::for_input(program, &themes, dice, schedule),
+        Opening::BusyKill | Opening::ErrorSweep => {}
     }
     if schedule.scenario.kafka.is_some() && !schedule.scenario.impossible_on_kafka().is_empty() {
         schedule.scenario.faults.truncate(faults);
@@ -80,7 +116,7 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
         return false;
     }
     schedule.now = secs(schedule.ends.as_secs() + 1);
-    opening == Opening::Overlaps
+    !matches!(opening, Opening::LostBroker | Opening::BusyKill)
 }
 
 fn lose_broker(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, schedule: &mut Schedule<'_>) {
@@ -104,11 +140,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn six_runs_have_each_opening_whichever_siblings_are_chosen() {
+    fn runs_have_the_same_openings_whichever_siblings_are_chosen() {
         for sibling in 0..7 {
             let seeds = (0..6).map(|nth| family::sibling(family::seed_in_families(9, nth, secs(3)), sibling));
             let openings: Vec<_> = seeds.filter_map(Opening::of).collect();
-            assert_eq!(openings, [Opening::Overlaps, Opening::BusyKill, Opening::LostBroker]);
+            assert_eq!(
+                openings,
+                [Opening::Overlaps, Opening::Interruptions, Opening::BusyKill, Opening::LostBroker]
+            );
         }
     }
 }

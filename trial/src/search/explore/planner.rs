@@ -9,11 +9,11 @@ use trial_sim::scenario::faults::explore::Explore;
 
 use super::{
     Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, distance, feed, learn, millis, openings, secs,
-    themes::{THEMES, added_partitions},
+    themes::{THEMES, added_partitions, quotas},
 };
 use crate::scenario::{
     Scenario,
-    file::{Actor, Network},
+    file::{Action, Actor, Crash, Network, OnNode},
     values::Span,
 };
 
@@ -76,6 +76,10 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     let begins = schedule.now;
     let is_complete = stretches && usage.ended.is_none() && openings::add(&mut schedule, &possible, seed);
     if !is_complete {
+        let throttled = possible.iter().find(|it| it.0.name == ThemeName::Quotas);
+        if let Some((_, targets)) = throttled.filter(|_| schedule.now == begins && usage.ended.is_none()) {
+            quotas::begin(targets, &mut Dice::new(seed, "explore/quotas"), &mut schedule);
+        }
         add_episodes(&mut schedule, possible, begins, stretches, seed);
     }
     added_partitions::announce(&mut schedule);
@@ -102,6 +106,11 @@ pub fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
             (Some(Actor::Producer(it)), Actor::Producer(drawn)) => feed::adopt(it, drawn),
             (Some(Actor::Program(it)), Actor::Program(drawn)) => it.cpus = it.cpus.or(drawn.cpus),
             (None, _) if drawn.name() == added_partitions::OPERATOR => scenario.workload.push(drawn.clone()),
+            (None, _) if drawn.name() == quotas::OPERATOR => {
+                scenario.workload.push(drawn.clone());
+                let costs = &mut scenario.topology.request_costs;
+                *costs = costs.take().or_else(|| written.topology.request_costs.clone());
+            }
             _ => {}
         }
     }
@@ -130,6 +139,9 @@ fn add_episodes(
         if stretches && schedule.usage.ended.is_none() { STRETCH.max(ends) } else { Duration::ZERO };
     let mut redraws = if dice.one_in(2) || schedule.now > begins { REDRAWS } else { 0 };
     let mut overlaps = dice.one(&[0, 3, 6]);
+    // A restart cures the stalls of earlier episodes.
+    let keeps_processes =
+        schedule.nemesis.explore == Some(Explore::All(true)) && Dice::new(seed, "explore/restarts").one_in(2);
     let mut stretch = schedule.now - begins;
     schedule.now += millis(dice.below(widest_gap));
     for episode in 0..10_000 {
@@ -142,17 +154,18 @@ fn add_episodes(
         let (faults, before) = (schedule.scenario.faults.len(), (schedule.ends, schedule.brokers_return));
         schedule.theme = theme.name;
         (theme.draw)(own.one(targets), &mut own, schedule);
-        let is_too_long = redraws > 0 && schedule.ends > before.0.max(now) + SHORT;
-        redraws -= u32::from(is_too_long);
-        if is_too_long || !is_possible(&schedule.scenario, faults, stretches) {
+        let cures = keeps_processes && faults > 1 && restarts_program(&schedule.scenario, faults);
+        let is_redrawn = redraws > 0 && (cures || schedule.ends > before.0.max(now) + SHORT);
+        redraws -= u32::from(is_redrawn);
+        if is_redrawn || !is_possible(&schedule.scenario, faults, stretches) {
             schedule.scenario.faults.truncate(faults);
         }
         if schedule.scenario.faults.len() == faults {
             (schedule.ends, schedule.brokers_return) = before;
-            if !is_too_long || dice.one_in(3) {
+            if !is_redrawn || dice.one_in(3) {
                 chosen[place] = draw_theme(&mut dice).unwrap_or(chosen[place]);
             }
-            schedule.now = now + millis(if is_too_long { 0 } else { 100 });
+            schedule.now = now + millis(if is_redrawn { 0 } else { 100 });
             continue;
         }
         let over = millis(schedule.ends.max(now).as_millis() as u64);
@@ -169,6 +182,14 @@ fn add_episodes(
         schedule.now = schedule.now.max(next);
         stretch += (schedule.now - now).saturating_sub(EPISODE);
     }
+}
+
+/// Whether one of the faults from `first` on ends a program.
+fn restarts_program(scenario: &Scenario, first: usize) -> bool {
+    scenario.faults[first..].iter().any(|it| match &it.act {
+        Action::Crash(Crash { node, .. }) | Action::Shutdown(OnNode { node }) => scenario.names_program(node),
+        _ => false,
+    })
 }
 
 /// Whether a scenario can have its faults from `first` on.

@@ -228,6 +228,17 @@ impl Schedule<'_> {
         })
     }
 
+    /// The same for a fault that cannot wait. It may overlap with others only if all brokers may be down.
+    pub fn claim_broker_now(&mut self, lasts: Duration) -> bool {
+        let former = self.brokers_return;
+        let may_overlap = self.allows(ThemeName::AllBrokersDown)
+            && spare_brokers(self.nemesis, &self.scenario) >= self.scenario.topology.brokers;
+        self.brokers_return = self.now;
+        let is_claimed = (former <= self.now || may_overlap) && self.claim_broker(lasts).is_some();
+        self.brokers_return = self.brokers_return.max(former);
+        is_claimed
+    }
+
     /// Takes a broker away, so that others take over. Returns the fault's id, and when they have.
     pub fn fail_over(
         &mut self,

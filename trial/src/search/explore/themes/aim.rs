@@ -19,7 +19,7 @@ pub struct Aim<'a> {
     when: When,
     begins: Duration,
     /// Within this time it sends the first of them.
-    window: Duration,
+    pub window: Duration,
     /// The time from one to the next, or to its retry.
     every: Duration,
 }

@@ -77,6 +77,19 @@ pub fn add_for(
     Some(at + lasts)
 }
 
+/// Stops the input of a program. Returns whether the scenario allows that.
+pub fn silence(program: &ProgramUsage, at: Duration, lasts: Duration, schedule: &mut Schedule<'_>) -> bool {
+    let feeds = feeds(program, schedule.scenario());
+    if feeds.is_empty() || !schedule.allows(ThemeName::Bursts) {
+        return false;
+    }
+    schedule.theme = ThemeName::Bursts;
+    for (node, _) in feeds {
+        schedule.at(at, Action::Silence(OnNode { node }), lasts);
+    }
+    true
+}
+
 fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let (mut now, feed) = (schedule.now(), dice.one(&feeds(program, schedule.scenario())));
     if dice.one_in(2) {

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     scenario::{Scenario, file::Action, values::ErrorName},
-    search::explore::{Dice, ProgramUsage, Schedule, Theme, ThemeName},
+    search::explore::{Dice, Occasion, ProgramUsage, RequestUsage, Schedule, Theme, ThemeName, millis, secs},
 };
 
 pub const THEME: Theme = Theme { weight: 32, applies, ..Theme::new(ThemeName::Errors, draw) };
@@ -66,6 +66,48 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
     let may_inject = injectable(program, schedule);
     if let Some(aim) = Aim::draw(program, dice, schedule, |it| it.errors.iter().any(|it| may_inject(it))) {
         inject(&aim, program, dice, schedule);
+    }
+}
+
+/// Fails most APIs of a start, and of a rebalance or an election. Then the steady requests get their errors in turn, for the
+/// time `window`. In this order, no restart cures what an error has done.
+pub fn sweep(program: &ProgramUsage, window: Duration, dice: &mut Dice, schedule: &mut Schedule<'_>) {
+    let may_inject = injectable(program, schedule);
+    // One entry for each pair of an API and an error. A timeout would take the time of all others.
+    let pairs = |request: &RequestUsage| -> Vec<RequestUsage> {
+        let errors = request
+            .errors
+            .iter()
+            .copied()
+            .filter(|it| may_inject(it) && it.error != ErrorCode::RequestTimedOut);
+        errors.map(|it| RequestUsage { errors: vec![it], ..request.clone() }).collect()
+    };
+    let sent =
+        |occasion: Occasion| program.requests.iter().filter(move |it| it.occasions.contains(&occasion));
+    let change = if program.is_member() && dice.one_in(2) { Occasion::Rebalance } else { Occasion::Election };
+    for occasion in [Occasion::Start, change] {
+        let chosen: Vec<RequestUsage> = sent(occasion)
+            .filter_map(|it| dice.pick(&pairs(it)).cloned().filter(|_| !dice.one_in(3)))
+            .collect();
+        // ListOffsets alone would aim at the first start.
+        let first = chosen.iter().find(|it| it.api != ApiKey::ListOffsets);
+        let Some(mut aim) = first.and_then(|it| Aim::at(it, occasion, program, dice, schedule)) else {
+            continue;
+        };
+        aim.requests.extend(chosen.iter().map(|it| (it, Extent::Count(dice.one(&[1, 1, 2])))));
+        aim.window += secs(3);
+        inject(&aim, program, dice, schedule);
+        schedule.now = schedule.now.max(schedule.ends);
+    }
+    let (mut left, ends) =
+        (sent(Occasion::Steady).flat_map(pairs).collect::<Vec<_>>(), schedule.now + window);
+    while !left.is_empty() && schedule.now < ends {
+        let request = left.swap_remove(dice.below(left.len() as u64) as usize);
+        let Some(mut aim) = Aim::at(&request, Occasion::Steady, program, dice, schedule) else { break };
+        aim.requests.push((&request, Extent::Count(dice.one(&[1, 1, 2]))));
+        aim.window += secs(1);
+        inject(&aim, program, dice, schedule);
+        schedule.now += dice.duration(millis(500), secs(2));
     }
 }
 

@@ -64,6 +64,14 @@ pub fn add(
     Some(node)
 }
 
+/// Lets the last spare instance stay for good, if it is added from this time on.
+pub fn keep_from(time: Duration, schedule: &mut Schedule<'_>) {
+    let last = schedule.scenario.faults.iter_mut().rfind(|it| matches!(it.act, Action::AddInstance(_)));
+    if let Some(fault) = last.filter(|it| it.when.at.is_some_and(|at| at.0 >= time)) {
+        fault.lasts = None;
+    }
+}
+
 /// Adds an instance to a classic group, and draws the rebalance out for most of a session. Timers then fire in its midst.
 pub fn add_slowly(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) -> Option<()> {
     program.request(ApiKey::JoinGroup).filter(|_| schedule.allows(ThemeName::Requests))?;

@@ -4,6 +4,7 @@
 mod elections;
 mod broker_rolls;
 mod coordinators;
+mod stale_metadata;
 mod all_brokers_down;
 pub(super) mod added_partitions;
 
@@ -18,13 +19,15 @@ mod services;
 
 // Requests. `aim` has what these themes share.
 mod aim;
-mod errors;
+pub(super) mod errors;
 mod requests;
 mod fencing;
+pub(super) mod quotas;
 
 // Processes.
 pub(super) mod kills;
 mod pauses;
+mod hangs;
 mod files;
 mod races;
 
@@ -46,6 +49,7 @@ pub static THEMES: &[Theme] = &[
     elections::THEME,
     broker_rolls::THEME,
     coordinators::THEME,
+    stale_metadata::THEME,
     all_brokers_down::THEME,
     added_partitions::THEME,
     // The network.
@@ -60,9 +64,11 @@ pub static THEMES: &[Theme] = &[
     errors::THEME,
     requests::THEME,
     fencing::THEME,
+    quotas::THEME,
     // Processes.
     kills::THEME,
     pauses::THEME,
+    hangs::THEME,
     files::THEME,
     races::THEME,
     races::OF_WORKERS,

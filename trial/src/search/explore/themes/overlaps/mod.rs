@@ -1,6 +1,12 @@
 //! A rebalance, an election, a pause or a kill comes while the program is already in trouble.
 //!
 //! Libraries test each of these alone. Two themes that are drawn apart seldom meet within the same seconds.
+//!
+//! - `interruptions`: a change comes in the midst of another.
+//! - `waits`: it comes while the application waits.
+
+pub mod interruptions;
+pub mod waits;
 
 use std::time::Duration;
 
@@ -16,10 +22,10 @@ use super::{
 };
 use crate::{
     scenario::{
-        file::{Action, BetweenNodes, Crash, Cut, OnNode, SlowLink},
+        file::{Action, BetweenNodes, Cut, OnNode, SlowLink},
         values::{NodeKind, Selector, Span, Spread},
     },
-    search::explore::{Dice, Occasion, ProgramUsage, Schedule, ThemeName, millis, secs},
+    search::explore::{Dice, Occasion, ProgramUsage, RequestUsage, Schedule, ThemeName, millis, secs},
 };
 
 /// Adds the faults of a theme from [`Schedule::now`] on.
@@ -51,32 +57,50 @@ struct Overlap<'a> {
     node: Selector,
     leader: Selector,
     lasts: Duration,
+    /// The request to disturb. Without it, each trouble draws its own.
+    request: Option<&'a RequestUsage>,
+}
+
+fn allowed(all: &[(u64, Ingredient)], themes: &[ThemeName]) -> Vec<(u64, Ingredient)> {
+    all.iter().copied().filter(|(_, (theme, _))| themes.contains(theme)).collect()
 }
 
 /// Adds one episode: up to three troubles and one change, all of these `themes`.
 pub fn draw(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, schedule: &mut Schedule<'_>) {
-    let allowed = |all: &[(u64, Ingredient)]| -> Vec<(u64, Ingredient)> {
-        all.iter().copied().filter(|(_, (theme, _))| themes.contains(theme)).collect()
-    };
-    let Some((change, add_change)) = dice.weighted(&allowed(&CHANGES)).copied() else { return };
-    let (node, leader) = (schedule.instance(program, dice), schedule.leader(program, dice));
-    let lasts = dice.duration(secs(7), secs(13)).min(schedule.nemesis.longest_fault());
-    let overlap = Overlap { program, node, leader, lasts };
-    let mut troubles = allowed(&TROUBLES);
+    let Some((change, add_change)) = dice.weighted(&allowed(&CHANGES, themes)).copied() else { return };
+    let overlap = Overlap::draw(program, dice, schedule);
+    let mut troubles = allowed(&TROUBLES, themes);
     // A program may well exit if a name fails at its start.
     troubles.retain(|(_, (it, _))| *it != change && (*it, change) != (ThemeName::Dns, ThemeName::Kills));
     for _ in 0..dice.between(1, 3) {
-        let Some((trouble, add_trouble)) = dice.weighted(&troubles).copied() else { break };
+        let Some(trouble) = overlap.add_one(&troubles, dice, schedule) else { break };
         troubles.retain(|(_, (it, _))| *it != trouble);
-        schedule.theme = trouble;
-        add_trouble(&overlap, dice, schedule);
     }
-    schedule.now += dice.duration(lasts / 6, lasts / 2);
+    schedule.now += dice.duration(overlap.lasts / 6, overlap.lasts / 2);
     schedule.theme = change;
     add_change(&overlap, dice, schedule);
 }
 
-impl Overlap<'_> {
+impl<'a> Overlap<'a> {
+    fn draw(program: &'a ProgramUsage, dice: &mut Dice, schedule: &Schedule<'_>) -> Overlap<'a> {
+        let (node, leader) = (schedule.instance(program, dice), schedule.leader(program, dice));
+        let lasts = dice.duration(secs(7), secs(13)).min(schedule.nemesis.longest_fault());
+        Overlap { program, node, leader, lasts, request: None }
+    }
+
+    /// Adds one of the ingredients, and returns its theme.
+    fn add_one(
+        &self,
+        all: &[(u64, Ingredient)],
+        dice: &mut Dice,
+        schedule: &mut Schedule<'_>,
+    ) -> Option<ThemeName> {
+        let (theme, add) = *dice.weighted(all)?;
+        schedule.theme = theme;
+        add(self, dice, schedule);
+        Some(theme)
+    }
+
     /// A broker that may become the leader.
     fn successor(&self) -> Selector {
         match &self.leader {
@@ -91,7 +115,7 @@ impl Overlap<'_> {
             it.api != ApiKey::Authenticate && it.occasions.iter().any(|it| *it <= Occasion::Rebalance)
         });
         let all: Vec<_> = usable.map(|it| (aim::weight(it.api), it)).collect();
-        let request = *dice.weighted(&all)?;
+        let request = self.request.or_else(|| dice.weighted(&all).copied())?;
         let mut aim = Aim::at(request, Occasion::Steady, self.program, dice, schedule)?;
         aim.node = self.node.clone();
         aim.requests.push((request, Extent::Time(self.lasts)));
@@ -101,8 +125,8 @@ impl Overlap<'_> {
 
 /// The metadata names it until its session ends.
 fn dead_leader(it: &Overlap<'_>, _: &mut Dice, schedule: &mut Schedule<'_>) {
-    if let Some(at) = schedule.claim_broker(it.lasts) {
-        schedule.at(at, Action::Crash(Crash { node: it.leader.clone(), lose_unsynced: false }), it.lasts);
+    if schedule.claim_broker_now(it.lasts) {
+        schedule.at(schedule.now(), kills::action(it.leader.clone(), false), it.lasts);
     }
 }
 
