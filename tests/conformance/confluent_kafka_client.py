@@ -483,8 +483,11 @@ def configurations():
     def change(key, value, operation):
         entry = ConfigEntry(key, value, incremental_operation=operation)
         change = ConfigResource(ConfigResource.Type.TOPIC, NAME, incremental_configs=[entry])
+        before, end = described(key), time.monotonic() + TIMEOUT
         admin.incremental_alter_configs([change])[change].result(TIMEOUT)
         time.sleep(0.5)
+        while described(key) == before and time.monotonic() < end:
+            time.sleep(0.1)
 
     expect(described("retention.ms"), ("604800000", ConfigSource.DEFAULT_CONFIG))
     expect(described("min.insync.replicas"), ("2", ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG))

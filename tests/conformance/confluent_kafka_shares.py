@@ -1,8 +1,10 @@
 """Share groups with librdkafka. As a program, this file is one member: it writes what it gets and what is confirmed."""
 
 import collections
+import contextlib
 import os
 import random
+import signal
 import subprocess
 import sys
 import time
@@ -30,6 +32,11 @@ def member(name: str, group: str, log: str) -> None:
                     out.write(f"{time.monotonic()} got {int(it.value())} {it.delivery_count()}\n")
                     fails = int(it.value()) % POISON == 0
                     consumer.acknowledge(it, AcknowledgeType.RELEASE if fails else AcknowledgeType.ACCEPT)
+                # A kill from outside could hit a record's last delivery before it is logged.
+                if got:
+                    with contextlib.suppress(FileNotFoundError):
+                        os.remove(f"{log}.kill")
+                        os.kill(os.getpid(), signal.SIGKILL)
                 outcomes = consumer.commit_sync(10) if got else {}
             except KafkaException as error:
                 print(error, file=sys.stderr)
@@ -64,14 +71,17 @@ def work(rounds: int) -> None:
     try:
         for nth in range(rounds + 1):
             killing = node("kill", dice.randint(1, 3)) if nth else None
-            for _ in range(150):
+            for record in range(150):
+                if killing and record == 100:
+                    open(f"{log}.kill", "w").close()
                 producer.produce(name, str(sent), partition=sent % 2)
                 sent += 1
                 time.sleep(0.01)
             if killing:
-                victim = dice.randrange(3)
-                members[victim].kill()
-                members[victim].wait()
+                end = time.monotonic() + 60
+                while all(it.poll() is None for it in members) and time.monotonic() < end:
+                    time.sleep(0.05)
+                victim = [it.poll() for it in members].index(-signal.SIGKILL)
                 members[victim] = subprocess.Popen(command)
                 killing.wait()
             expect(producer.flush(60), 0)

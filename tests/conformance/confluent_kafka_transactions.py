@@ -62,8 +62,11 @@ class Client:
     def create(self, topic, replicas):
         for future in self.admin.create_topics([NewTopic(topic, 3, replicas)], request_timeout=TIMEOUT).values():
             future.result(TIMEOUT)
-        time.sleep(0.5)
-        return {number: it.leader for number, it in self.admin.list_topics(topic, TIMEOUT).topics[topic].partitions.items()}
+        for _ in range(2 * TIMEOUT):
+            time.sleep(0.5)
+            if partitions := self.admin.list_topics(topic, TIMEOUT).topics[topic].partitions:
+                return {number: it.leader for number, it in partitions.items()}
+        raise TimeoutError(f"no metadata of {topic}")
 
     def send(self, topic, values, partition):
         delivered(Producer(CLUSTER), topic, values, partition)

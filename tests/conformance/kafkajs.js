@@ -234,7 +234,9 @@ const main = async () => {
     expect(await described(), '604800000')
     const configEntries = [{ name: 'retention.ms', value: '86400000' }]
     await admin.alterConfigs({ validateOnly: false, resources: [{ type: 2, name: topic, configEntries }] })
-    await new Promise((resolve) => setTimeout(resolve, 500))
+    const end = Date.now() + 30000
+    do await new Promise((resolve) => setTimeout(resolve, 500))
+    while ((await described()) !== '86400000' && Date.now() < end)
     expect(await described(), '86400000')
   })
   await tries('delete topic', () => admin.deleteTopics({ topics: [topic] }))

@@ -156,7 +156,7 @@ const read = async (partition, consumes, count) => {
 }
 const at = (partition, offset) => ({ mode: 'manual', offsets: [{ topic, partition, offset }] })
 
-// Kills a broker with kill -9, and starts it again a second later. What is given back waits until all answer again.
+// Kills a broker with kill -9, and starts it again when its session has ended. What is given back waits until all answer again.
 const kill = (broker) => {
   const killed = spawn(path.join(import.meta.dirname, 'node'), ['kill', `broker-${broker}`])
   const ended = new Promise((resolve) => killed.on('close', resolve))

@@ -71,5 +71,5 @@ def node(verb, broker):
 
 
 def kill(broker):
-    """Kills a broker with kill -9, and starts it again a second later; does not wait for that."""
+    """Kills a broker with kill -9, and starts it again when its session has ended; does not wait for that."""
     return node("kill", broker)

@@ -151,7 +151,7 @@ func connected(options ...kgo.Opt) *kgo.Client {
 	return must(kgo.NewClient(slices.Concat(common, secured("alice"), options)...))
 }
 
-// Kills a broker with kill -9, and starts it again a second later. What is given back waits until it answers again.
+// Kills a broker with kill -9, and starts it again when its session has ended. What is given back waits until it answers again.
 func kill(broker int32) func(context.Context) {
 	program := exec.Command(filepath.Join(os.Getenv("HERE"), "node"), "kill", fmt.Sprintf("broker-%d", broker))
 	check(program.Start())
