@@ -123,7 +123,13 @@ fn take(
     };
     let (lives, summary, run) = plan.clone().replay(target, sink(false), sink(true));
     let taken = taken.lock().unwrap_or_else(PoisonError::into_inner).take();
-    let (is_hang, result) = taken.ok_or_else(|| target.missed(&plan.stop, &lives, &run))?;
+    let (is_hang, result) = taken.ok_or_else(|| {
+        let missed = target.missed(&plan.stop, &lives, &run);
+        match same_digest(target.recording, &summary, false) {
+            Some(false) => format!("{missed}\n{}", target.comparison(&summary).trim_end()),
+            _ => missed,
+        }
+    })?;
     Ok((plan, summary, is_hang, result))
 }
 
