@@ -84,6 +84,9 @@ def test_threads_tasks_and_processes_are_shown_and_folded(folder: Path) -> None:
     assert "> work (stuck.py:50)\n        lock.acquire()" in text
     assert "app is not running at 6.0" in run.trial("replay", "--stacks=app", "--at=6s")
     assert not (run.saved / "stacks.txt").exists()
+    (run.folder / "stuck.py").write_text("")
+    missed = run.trial("replay", "--stacks=app", "--at=2s")
+    assert "stuck.py has changed" in " ".join(missed.split()), missed
 
 
 def test_code_in_the_copy_cannot_change_the_run(folder: Path) -> None:
