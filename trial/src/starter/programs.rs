@@ -7,6 +7,10 @@ const OF_SHELL: &str = "|&;<>()$`\\\"'*?~=\n";
 
 /// The words of a command.
 pub(super) fn words_of(command: &str) -> Vec<String> {
+    // A JVM behind a shell would get no class archive.
+    if let Some(words) = words_of_java(command) {
+        return words;
+    }
     let words: Vec<&str> = match command.contains(|it| OF_SHELL.contains(it)) {
         true => vec!["sh", "-c", command],
         false => command.split_whitespace().collect(),
@@ -14,7 +18,25 @@ pub(super) fn words_of(command: &str) -> Vec<String> {
     words.into_iter().map(str::to_owned).collect()
 }
 
-/// The same as a JSON list.
+/// The words of a `java` command in which a shell would only remove quotes.
+fn words_of_java(command: &str) -> Option<Vec<String>> {
+    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    for it in command.chars() {
+        match (quote, it) {
+            (None, ' ' | '\t') => words.extend(word.take()),
+            (None, '\'' | '"') => (quote, word) = (Some(it), Some(word.unwrap_or_default())),
+            (None, '=') if !words.is_empty() => word.get_or_insert_default().push(it),
+            (None, _) if OF_SHELL.contains(it) => return None,
+            (None, '#' | '[') | (Some('"'), '$' | '`' | '\\') => return None,
+            _ if quote == Some(it) => quote = None,
+            _ => word.get_or_insert_default().push(it),
+        }
+    }
+    words.extend(word);
+    (quote.is_none() && words.first()?.rsplit('/').next() == Some("java")).then_some(words)
+}
+
+/// The words of a command as a JSON list.
 fn run_of(command: &str) -> String {
     let words: Vec<String> =
         words_of(command).into_iter().map(|word| Value::from(word).to_string()).collect();
