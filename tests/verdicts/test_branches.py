@@ -67,7 +67,7 @@ def test_forks_jobs_and_shards_change_no_run(tmp_path: Path) -> None:
 
 
 def test_the_run_without_faults_is_a_branch_of_the_first_family(tmp_path: Path) -> None:
-    write(tmp_path, nemesis=NEMESIS)
+    write(tmp_path, nemesis=NEMESIS, faults=[fault("a", {"at": "4s"}, "pause")])
     calm, first = re.findall(r"branch (\w+) (\w+) same", run(tmp_path, "fuzz --base=1 --seeds=1").stderr)
     assert calm[0] == first[0]
     assert calm[1] != first[1]
