@@ -104,14 +104,16 @@ def test_a_wrong_nemesis_is_refused(tmp_path: Path, nemesis: dict[str, object], 
     ("theme", "kind", "shown"),
     [
         ("quotas", "quota.throttle", "of client-id app"),
-        ("stale_metadata", "program.response", "NOT_LEADER_OR_FOLLOWER"),
+        ("stale_metadata", "program.response", "broker-2 error=NOT_COORDINATOR"),
         ("hangs", "program.request", "LEAVE_GROUP"),
     ],
 )
 def test_a_correct_reader_meets_a_theme_and_catches_up(tmp_path: Path, theme: str, kind: str, shown: str) -> None:
     write(tmp_path, f"exec {READER} -u -X max.poll.interval.ms=6000 > read", explore=[theme])
-    require = 'require=["no_gaps","no_stalls","no_stale_brokers"]'
-    assert "PASS" in trial(tmp_path, f"run app --seed 1 --set {require} --out out")
+    sets = '--set require=["no_gaps","no_stalls","no_stale_brokers"]'
+    # kcat exits after it has exceeded max.poll.interval.ms.
+    sets += " --set workload.1.program.may_fail=true" if theme == "hangs" else ""
+    assert "PASS" in trial(tmp_path, f"run app --seed 1 {sets} --out out")
     lines = trial(tmp_path, f"trace show --only {kind} --out out").splitlines()
     # The reader also leaves its group at the end of the run.
     assert sum(shown in it for it in lines) > 1

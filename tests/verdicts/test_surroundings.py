@@ -130,6 +130,7 @@ def test_a_spare_instance_without_an_end_still_runs_during_verify(tmp_path: Path
 def test_verify_waits_for_a_write_that_outlasts_the_chaos_phase(tmp_path: Path) -> None:
     app = program("app", "sleep 4; echo a > slow; echo b > done; exec sleep 999")
     run(tmp_path, [app], fault(3, 2, "slow_disk", node="app", by="200s"), verify={"run": ["test", "-s", "done"]})
+    assert "slow disk of app (a write takes 200s)" in (tmp_path / "out/latest/result.json").read_text()
 
 
 def test_bursts_and_silences_change_the_rate(tmp_path: Path) -> None:

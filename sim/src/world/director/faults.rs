@@ -173,6 +173,11 @@ impl<'a> FaultBuilder<'a> {
             Action::SlowDisk(it) => {
                 let add = self.draw(it.by);
                 self.disk(&it.node, "slow disk of", DiskFault::Slow { log: None, add, factor: 1 });
+                if lasts.is_some_and(|lasts| add > lasts)
+                    && self.nodes.iter().any(|it| NodeKind::Clients.has(*it))
+                {
+                    self.what += &format!(" (a write takes {})", Span::millis(add.as_millis() as u64));
+                }
             }
             Action::SlowLog(it) => {
                 let add = self.draw(it.by);

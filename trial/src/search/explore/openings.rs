@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use trial_model::protocol::ApiKey;
 use trial_sim::{family, scenario::faults::explore::Explore};
 
 use super::{
@@ -73,10 +72,7 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
     match opening {
         Opening::Overlaps => {
             // A consumer that resumes at committed offsets has another state than a new one.
-            if program.request(ApiKey::LeaveGroup).is_some()
-                && themes.contains(&ThemeName::Kills)
-                && !dice.one_in(3)
-            {
+            if program.leaves() && themes.contains(&ThemeName::Kills) && !dice.one_in(3) {
                 schedule.theme = ThemeName::Kills;
                 schedule.provoke(Occasion::Start, program, &schedule.instances(program), dice);
                 schedule.now = schedule.ends + secs(1);

@@ -303,9 +303,7 @@ impl Schedule<'_> {
                     return None;
                 }
                 self.at(now + millis(1), Action::Shutdown(OnNode { node }), millis(500));
-                // The group waits for a member that has not left it.
-                let leaves = program.request(ApiKey::LeaveGroup).is_some();
-                [now, now + secs(6) + if leaves { Duration::ZERO } else { session }]
+                [now, now + secs(6) + program.lingers()]
             }
         };
         // Such a fault does not count as one of the theme.

@@ -93,10 +93,17 @@ impl ProgramUsage {
         self.timeouts.get("session.timeout.ms").copied().unwrap_or_default()
     }
 
-    /// For how long its group waits for it after SIGTERM, as far as the classic protocol shows.
+    /// Whether it leaves its group after SIGTERM. The newer protocols do so with a heartbeat.
+    pub fn leaves(&self) -> bool {
+        let heartbeat =
+            self.request(ApiKey::ConsumerGroupHeartbeat).or(self.request(ApiKey::ShareGroupHeartbeat));
+        self.request(ApiKey::LeaveGroup).is_some()
+            || heartbeat.is_some_and(|it| it.occasions.contains(&Occasion::Stop))
+    }
+
+    /// For how long its group waits for it after SIGTERM.
     pub fn lingers(&self) -> Duration {
-        let stays = self.request(ApiKey::JoinGroup).is_some() && self.request(ApiKey::LeaveGroup).is_none();
-        if stays { self.session_timeout() } else { Duration::ZERO }
+        if self.leaves() { Duration::ZERO } else { self.session_timeout() }
     }
 
     /// The partitions that it reads or writes.

@@ -85,7 +85,9 @@ pub fn sweep(program: &ProgramUsage, window: Duration, dice: &mut Dice, schedule
     let sent =
         |occasion: Occasion| program.requests.iter().filter(move |it| it.occasions.contains(&occasion));
     let change = if program.is_member() && dice.one_in(2) { Occasion::Rebalance } else { Occasion::Election };
-    for occasion in [Occasion::Start, change] {
+    // A failure at the start would hide the rest in every run.
+    let start = dice.one_in(2).then_some(Occasion::Start);
+    for occasion in start.into_iter().chain([change]) {
         let chosen: Vec<RequestUsage> = sent(occasion)
             .filter_map(|it| dice.pick(&pairs(it)).cloned().filter(|_| !dice.one_in(3)))
             .collect();

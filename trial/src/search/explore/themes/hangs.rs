@@ -44,6 +44,8 @@ pub fn add(program: &ProgramUsage, node: &Selector, lasts: Duration, schedule: &
             Action::SlowDisk(SlowNode { node: node.clone(), by: Spread::fixed(Span(lasts)) }),
             window,
         );
+        // The delays of two faults would add up.
+        schedule.now += window;
         schedule.wait_until(now + window + lasts);
     }
     is_allowed

@@ -70,7 +70,7 @@ pub fn for_disk(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, s
     if !hangs::add(program, &overlap.node, lasts, schedule) {
         return;
     }
-    schedule.now += timeout.saturating_sub(dice.duration(secs(4), secs(12)));
+    schedule.now += timeout.saturating_sub(dice.duration(secs(6), secs(12)));
     if themes.contains(&ThemeName::Instances) && !dice.one_in(3) {
         schedule.theme = ThemeName::Instances;
         instances::add(program, schedule.now(), dice.duration(secs(8), secs(24)), schedule);
