@@ -59,6 +59,8 @@ struct Move {
     plan: MovePlan,
     /// The replicas that a partition has had in some response, or was asked to have.
     replicas: BTreeMap<NamedPartition, Vec<Vec<NodeId>>>,
+    /// The partitions of those responses. Another call may name one that no longer exists.
+    listed: BTreeSet<NamedPartition>,
     throttled: BTreeSet<ConfigOwner>,
     has_moved_unthrottled: bool,
     /// How many Metadata responses have had topics. With more than one, the basis of the plan is not known.
@@ -96,6 +98,7 @@ impl Move {
             let Some(name) = &topic.name else { continue };
             for it in topic.partitions.iter() {
                 let named = NamedPartition { topic: name.clone(), partition: it.partition };
+                self.listed.insert(named.clone());
                 self.replicas.entry(named).or_default().push(it.replicas.clone());
             }
         }
@@ -104,7 +107,9 @@ impl Move {
     fn left_undone(&self) -> Option<String> {
         let unmoved = self.replicas.iter().find(|(named, all)| match &self.plan.goal {
             MoveGoal::Replicas(of, wanted) => of == *named && !all.contains(wanted),
-            MoveGoal::Off(broker) => self.listings == 1 && all.iter().all(|it| it.contains(broker)),
+            MoveGoal::Off(broker) => {
+                self.listings == 1 && self.listed.contains(*named) && all.iter().all(|it| it.contains(broker))
+            }
             MoveGoal::Even => false,
         });
         match unmoved {
@@ -150,6 +155,7 @@ impl Monitor for Operator {
                                 ..plan.clone()
                             },
                             replicas: BTreeMap::new(),
+                            listed: BTreeSet::new(),
                             throttled: BTreeSet::new(),
                             has_moved_unthrottled: false,
                             listings: 0,
