@@ -57,8 +57,17 @@ def noticed(requirement: str, pattern: str) -> Evidence:
     return lambda run: run.lacks_requests() or any(requirement in it and re.search(pattern, it) for it in run.findings)
 
 
+def blocked_in(pattern: str) -> Evidence:
+    """Trial's stacks have the pattern, or those that a Go program prints when its shutdown times out."""
+    return lambda run: bool(re.search(pattern, run.stacks)) or printed(pattern)(run)
+
+
 def stuck_in(pattern: str) -> Evidence:
     return lambda run: run.lacks_requests() or bool(re.search(pattern, run.stacks))
+
+
+def either(*tests: Evidence) -> Evidence:
+    return lambda run: any(test(run) for test in tests)
 
 
 def never(evidence: Evidence) -> Evidence:
@@ -93,4 +102,43 @@ def member_only_fetches(run: Run) -> bool:
             since.pop(it.node, None)
         elif it.seconds - since.setdefault(it.node, it.seconds) > 10:
             return True
+    return run.lacks_requests()
+
+
+def aborts_without_request(run: Run) -> bool:
+    """An instance reports an abort, but has sent no EndTxn since its last Produce."""
+    last: dict[str, str] = {}
+    for it in run.events:
+        if it.kind == "program.request" and (api := re.search(r"\b(PRODUCE|END_TXN) ", it.text)):
+            last[it.node] = api[1]
+        elif it.kind == "program.print" and "aborted:" in it.text and last.get(it.node) == "PRODUCE":
+            return True
+    return run.lacks_requests()
+
+
+def member_never_beats(run: Run) -> bool:
+    """An instance sends other requests for 30 s after its last rebalance, but no heartbeat."""
+    syncs = {it.node: it.seconds for it in run.matching("program.response", "SYNC_GROUP (?!.*error=)")}
+    calls = {it.node: it.seconds for it in run.matching("program.request", r"\b(HEARTBEAT|JOIN_GROUP) ")}
+    requests = {it.node: it.seconds for it in run.matching("program.request", "")}
+    return run.lacks_requests() or any(calls[node] < at < requests[node] - 30 for node, at in syncs.items())
+
+
+def session_never_changes(run: Run) -> bool:
+    """Many incremental fetches name no partition."""
+    return len(run.matching("program.request", r"\bFETCH [^;]*$")) >= 50
+
+
+def reuses_acknowledged_sequence(run: Run) -> bool:
+    """A producer with one request in flight for each broker sends a sequence again after a response without errors."""
+    pending: dict[tuple[str, str], set[tuple[str, ...]]] = {}
+    acknowledged: set[tuple[str, ...]] = set()
+    for it in run.events:
+        if sent := re.match(r"#\d+ PRODUCE to (\S+) producer_id=(\d+)", it.text):
+            batches = {(sent[2], *batch) for batch in re.findall(r"; (\S+) records=\d+ sequence=(\d+)", it.text)}
+            if batches & acknowledged:
+                return True
+            pending[it.node, sent[1]] = batches
+        elif received := re.match(r"#\d+ PRODUCE from ([\w-]+)(?!.*error=).* offset=", it.text):
+            acknowledged |= pending.pop((it.node, received[1]), set())
     return run.lacks_requests()

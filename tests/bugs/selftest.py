@@ -21,6 +21,7 @@ def check_calm(experiment: Experiment, version: str) -> str:
 
 def check_aimed(experiment: Experiment, version: str) -> str:
     scenario = {**without_nemesis(experiment, version), **AIMED[experiment.bug.name]}
+    scenario["topology"].setdefault("topics", []).extend(scenario.pop("topics", []))
     workload = scenario["workload"]
     workload[0].get("producer", {}).update(scenario.pop("feed", {}))
     program = {**workload.pop()["program"], "name": "app"}

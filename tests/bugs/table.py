@@ -7,19 +7,25 @@ from typing import Literal
 from evidence import (
     Evidence,
     Run,
+    aborts_without_request,
+    blocked_in,
+    either,
     happened,
+    member_never_beats,
     member_never_fetches,
     member_only_fetches,
     never,
     noticed,
     printed,
     responded,
+    reuses_acknowledged_sequence,
+    session_never_changes,
     stuck_in,
     validates_after_abort,
 )
 from install import Program
 
-BugSet = Literal["tuning", "held-out"]
+BugSet = Literal["tuning", "second", "held-out"]
 
 
 @dataclass(frozen=True)
@@ -43,6 +49,7 @@ class Bug:
 
 AIOKAFKA_READER = Program("aiokafka_reader.py", "aiokafka", "reader")
 AIOKAFKA_RELAY = Program("aiokafka_relay.py", "aiokafka", "relay")
+CONFLUENT_BATCH_READER = Program("confluent_batch_reader.py", "confluent-kafka", "reader")
 CONFLUENT_READER = Program("confluent_reader.py", "confluent-kafka", "reader")
 CONFLUENT_WRITER = Program("confluent_writer.py", "confluent-kafka", "writer once")
 FRANZ_RELAY = Program("franz_relay.go", "github.com/twmb/franz-go", "relay once")
@@ -51,7 +58,10 @@ JAVA_READER = Program("JavaReader.java", "org.apache.kafka:kafka-clients", "read
 KAFKA_PYTHON_COMMITTER = Program("kafka_python_committer.py", "kafka-python", "reader")
 KAFKA_PYTHON_READER = Program("kafka_python_reader.py", "kafka-python", "reader")
 KAFKAJS_READER = Program("kafkajs_reader.js", "kafkajs", "reader")
+KAFKAJS_WRITER = Program("kafkajs_writer.js", "kafkajs", "writer once")
+QUIX_MERGER = Program("quix_merger.py", "quixstreams", "reader")
 QUIX_READER = Program("quix_reader.py", "quixstreams", "reader")
+SARAMA_ORDERED_WRITER = Program("sarama_ordered_writer.go", "github.com/IBM/sarama", "writer ordered")
 SARAMA_READER = Program("sarama_reader.go", "github.com/IBM/sarama", "reader")
 SARAMA_WRITER = Program("sarama_writer.go", "github.com/Shopify/sarama", "writer")
 STREAMS_RELAY = Program("StreamsRelay.java", "org.apache.kafka:kafka-streams", "relay once")
@@ -290,7 +300,7 @@ BUGS = [
     ),
     Bug(
         name="franz-go-0fec98de",
-        set="held-out",
+        set="second",
         link="https://github.com/twmb/franz-go/commit/0fec98de",
         about="A pending offset validation undoes the rewind after an aborted transaction.",
         bad="1.21.3",
@@ -301,7 +311,7 @@ BUGS = [
     ),
     Bug(
         name="franz-go-de5af46a",
-        set="held-out",
+        set="second",
         link="https://github.com/twmb/franz-go/commit/de5af46a",
         about="A producer that takes over an open transaction treats CONCURRENT_TRANSACTIONS as fatal.",
         bad="1.21.3",
@@ -312,18 +322,24 @@ BUGS = [
     ),
     Bug(
         name="kafka-python-2695",
-        set="held-out",
+        set="second",
         link="https://github.com/dpkp/kafka-python/pull/2695",
         about="A member that has lost its coordinator's connection spins, and sends no heartbeat until it commits.",
         bad="2.2.16",
         fixed="2.2.17",
         program=KAFKA_PYTHON_COMMITTER,
         failure=f"{STALLS}|has computed for|no_duplicate_processing",
-        evidence=[printed("node_id=coordinator-.*Closing connection. KafkaConnectionError"), member_only_fetches],
+        evidence=[
+            printed("node_id=coordinator-.*Closing connection. KafkaConnectionError"),
+            either(
+                member_only_fetches,
+                printed(r"(?s)root:assigned: \[\](?!.*root:assigned).*node_id=coordinator-[^\n]*KafkaConnectionError"),
+            ),
+        ],
     ),
     Bug(
         name="kafka-python-3132",
-        set="held-out",
+        set="second",
         link="https://github.com/dpkp/kafka-python/pull/3132",
         about="With a rebalance listener, a partition that the member keeps is never fetched again.",
         bad="3.0.8",
@@ -334,7 +350,7 @@ BUGS = [
     ),
     Bug(
         name="kafkajs-1361",
-        set="held-out",
+        set="second",
         link="https://github.com/tulios/kafkajs/issues/1361",
         about="A member without partitions sends no heartbeats. It is removed, and never joins again.",
         bad="2.0.0",
@@ -345,7 +361,7 @@ BUGS = [
     ),
     Bug(
         name="kafkajs-1532",
-        set="held-out",
+        set="second",
         link="https://github.com/tulios/kafkajs/pull/1532",
         about="A request stays in the queue if the throttle time ends while it is being queued.",
         bad="2.2.3",
@@ -356,7 +372,7 @@ BUGS = [
     ),
     Bug(
         name="librdkafka-5347",
-        set="held-out",
+        set="second",
         link="https://github.com/confluentinc/librdkafka/issues/5347",
         about="A consumer that closes without a coordinator dereferences a null pointer.",
         bad="2.14.0",
@@ -367,7 +383,7 @@ BUGS = [
     ),
     Bug(
         name="librdkafka-5488",
-        set="held-out",
+        set="second",
         link="https://github.com/confluentinc/librdkafka/pull/5488",
         about="A member that has exceeded max.poll.interval.ms joins again with an invalid heartbeat, which is fatal.",
         bad="2.14.2",
@@ -378,7 +394,7 @@ BUGS = [
     ),
     Bug(
         name="quix-1125",
-        set="held-out",
+        set="second",
         link="https://github.com/quixio/quix-streams/pull/1125",
         about="A partition that is revoked during the recovery of a store stays paused when it is assigned again.",
         bad="3.24.0",
@@ -389,7 +405,7 @@ BUGS = [
     ),
     Bug(
         name="sarama-3524",
-        set="held-out",
+        set="second",
         link="https://github.com/IBM/sarama/pull/3524",
         about="The consumer panics if a partition is closed while its fetch response is handed over.",
         bad="1.48.0",
@@ -397,5 +413,117 @@ BUGS = [
         program=SARAMA_READER,
         failure=CRASHES,
         evidence=[printed(r"panic: send on closed channel\n(.*\n){1,3}.*\.subscriptionConsumer\(")],
+    ),
+    Bug(
+        name="franz-go-1348-abort",
+        set="held-out",
+        link="https://github.com/twmb/franz-go/pull/1348",
+        about="If all its records fail, a transaction is not aborted. The next one commits those that were stored.",
+        bad="1.21.3",
+        fixed="1.21.4",
+        program=replace(FRANZ_RELAY, arguments="-timeout 5s"),
+        failure="stored twice|orders are (skipped|left over)|no_loss|no_sequence_reuse",
+        evidence=[aborts_without_request],
+    ),
+    Bug(
+        name="franz-go-1348-init",
+        set="held-out",
+        link="https://github.com/twmb/franz-go/pull/1348",
+        about="A retriable error of the coordinator is fatal if it outlasts the retries of InitProducerId.",
+        bad="1.21.3",
+        fixed="1.21.4",
+        program=FRANZ_RELAY,
+        failure=CRASHES,
+        evidence=[printed("cannot begin: .*unrecoverable error.*COORDINATOR")],
+    ),
+    Bug(
+        name="kafka-python-2575",
+        set="held-out",
+        link="https://github.com/dpkp/kafka-python/issues/2575",
+        about="A fetch that is built but not sent changes the fetch session. The broker never learns of the change.",
+        bad="2.1.3",
+        fixed="2.1.4",
+        program=KAFKA_PYTHON_READER,
+        failure=STALLS,
+        evidence=[session_never_changes],
+    ),
+    Bug(
+        name="kafka-python-2617",
+        set="held-out",
+        link="https://github.com/dpkp/kafka-python/pull/2617",
+        about="If a join ends between two polls, the member sends no heartbeats, and misses the next rebalance.",
+        bad="2.2.5",
+        fixed="2.2.6",
+        program=KAFKA_PYTHON_READER,
+        failure=STALLS,
+        evidence=[member_never_beats],
+    ),
+    Bug(
+        name="kafkajs-1050",
+        set="held-out",
+        link="https://github.com/tulios/kafkajs/pull/1050",
+        about="Concurrent sends of an idempotent producer get the same sequence. The later batch is dropped.",
+        bad="1.16.0",
+        fixed="2.0.0",
+        program=KAFKAJS_WRITER,
+        failure="payments are lost|no_loss|no_sequence_reuse",
+        evidence=[reuses_acknowledged_sequence],
+    ),
+    Bug(
+        name="librdkafka-4844",
+        set="held-out",
+        link="https://github.com/confluentinc/librdkafka/pull/5213",
+        about="In a batch, the end of a partition advances the position. The next owner skips a record.",
+        bad="2.13.0",
+        fixed="2.13.2",
+        program=CONFLUENT_BATCH_READER,
+        failure=f"orders are (skipped|left over)|no_loss|no_skipped_offsets|{STARTS_OVER}",
+        evidence=[noticed("no_unfetched_commits", ""), responded("OFFSET_FETCH .* offset=")],
+    ),
+    Bug(
+        name="quix-1067",
+        set="held-out",
+        link="https://github.com/quixio/quix-streams/issues/1067",
+        about="After a rebalance during the recovery of a store, the recovery waits for a position forever.",
+        bad="3.23.1",
+        fixed="3.23.2",
+        program=QUIX_READER,
+        failure=STALLS,
+        evidence=[
+            printed(r"Rebalancing: assigning.*\n(?:(?!.*Beginning recovery).*\n)*?.*Recovery progress .*: -1002 /")
+        ],
+    ),
+    Bug(
+        name="quix-1117",
+        set="held-out",
+        link="https://github.com/quixio/quix-streams/pull/1117",
+        about="After a restart, the merge of two topics waits for the quiet one, which it has already read to the end.",
+        bad="3.23.7",
+        fixed="3.24.0",
+        program=QUIX_MERGER,
+        failure=STALLS,
+        evidence=[responded(r"OFFSET_FETCH .*refunds-\d+ offset=[1-9]")],
+    ),
+    Bug(
+        name="sarama-2619",
+        set="held-out",
+        link="https://github.com/IBM/sarama/pull/3422",
+        about="A later batch overtakes a retried one, although only one request may be in flight.",
+        bad="1.47.0",
+        fixed="1.48.0",
+        program=SARAMA_ORDERED_WRITER,
+        failure="payments are out of order",
+        evidence=[printed(r"state change to \[retrying")],
+    ),
+    Bug(
+        name="sarama-3191",
+        set="held-out",
+        link="https://github.com/IBM/sarama/issues/3191",
+        about="Concurrent commits deadlock when one of them fails while another looks for the coordinator.",
+        bad="1.47.0",
+        fixed="1.48.0",
+        program=replace(SARAMA_READER, arguments="-commit"),
+        failure=STALLS,
+        evidence=[blocked_in(r"offsetManager\)\.constructRequest"), blocked_in(r"offsetManager\)\.releaseCoordinator")],
     ),
 ]

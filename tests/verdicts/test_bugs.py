@@ -40,3 +40,16 @@ def test_verify_tells_failures_apart(
     (folder / "app.journal").write_text(journal.replace(",", "\n"))
     result = trial("seq 2 | kcat -b kafka:9092 -P -t orders -p 0", feed=False, verify="sh judge.sh reader")
     result.expect("FAIL" if failure else "PASS", failure or "")
+
+
+@pytest.mark.parametrize(
+    ("stored", "failure"), [("a/9 b/1 a/10 a/9 a/8", None), ("a/10 b/1 a/9 a/10", "out of order: a/9")]
+)
+def test_verify_orders_the_first_copies_of_acknowledged_payments(
+    trial: Callable[..., Any], folder: Path, stored: str, failure: str | None
+) -> None:
+    shutil.copy(BUGS / "programs/verify.sh", folder / "judge.sh")
+    (folder / "app.journal").write_text("".join(f"acknowledged {it} .\n" for it in ("a/9", "a/10", "b/1")))
+    writer = f"echo {stored} | xargs -n 1 | kcat -b kafka:9092 -P -t payments -p 0"
+    result = trial(writer, feed=False, verify="sh judge.sh writer ordered")
+    result.expect("FAIL" if failure else "PASS", failure or "")

@@ -28,7 +28,7 @@ while service.is_running:
     if order is None:
         continue
     if error := order.error():
-        if error.fatal():
+        if error.fatal() or error.code() == KafkaError._FATAL:
             raise KafkaException(error)
         print("poll:", error)
         continue

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log"
 	"os"
@@ -11,11 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+var timeout = flag.Duration("timeout", 0, "the delivery timeout of an invoice; default: none")
+
 func relay(running context.Context) error {
 	host, _ := os.Hostname()
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(os.Getenv("BOOTSTRAP")), kgo.TransactionalID(host),
 		kgo.ConsumerGroup("app"), kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.DefaultProduceTopic("invoices"), kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(30*time.Second))
+		kgo.DefaultProduceTopic("invoices"), kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(30*time.Second),
+		kgo.RecordDeliveryTimeout(*timeout))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -49,6 +53,7 @@ func relay(running context.Context) error {
 }
 
 func main() {
+	flag.Parse()
 	running := start()
 	retry(func() error { return relay(running) })
 }

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"log"
 	"os"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/IBM/sarama"
 )
+
+var commits = flag.Bool("commit", false, "also commit whenever a partition has no more orders waiting")
 
 type handler struct{}
 
@@ -24,6 +27,9 @@ func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 			}
 			note("handled", fmt.Sprintf("%d/%d", order.Partition, order.Offset))
 			session.MarkMessage(order, "")
+			if *commits && len(claim.Messages()) == 0 {
+				session.Commit()
+			}
 		case <-session.Context().Done():
 			return nil
 		}
@@ -31,6 +37,7 @@ func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 }
 
 func main() {
+	flag.Parse()
 	running := start()
 	sarama.Logger = log.Default()
 	config := sarama.NewConfig()

@@ -1,8 +1,8 @@
 #!/bin/sh
-# verify.sh reader|relay|writer [once]: compares the journals and the topics.
+# verify.sh reader|relay|writer [once|ordered]: compares the journals and the topics.
 set -eu
 export LC_ALL=C
-kind=$1 once=${2:-} work=$(mktemp -d)
+kind=$1 demand=${2:-} work=$(mktemp -d)
 
 fail() {
   echo "FAIL $*"
@@ -34,9 +34,18 @@ fail_for_orders() {
 }
 
 check_duplicates() {
-  [ -n "$once" ] || return 0
+  [ "$demand" = once ] || return 0
   twice=$(awk 'seen[$0]++ { print; exit }' "$work/$1")
   [ -z "$twice" ] || fail "records are stored twice: $twice"
+}
+
+# A payment is SENDER/NUMBER. Only the first copy of an acknowledged one counts.
+check_order() {
+  [ "$demand" = ordered ] || return 0
+  records payments %s/%p
+  late=$(awk -F/ 'FILENAME == ARGV[1] { wanted[$0]; next } !(($1 "/" $2) in wanted) || seen[$0]++ { next }
+    $2 < last[$1, $3] { print $1 "/" $2; exit } { last[$1, $3] = $2 }' "$work/acknowledged" "$work/payments")
+  [ -z "$late" ] || fail "payments are out of order: $late"
 }
 
 case $kind in
@@ -68,6 +77,7 @@ writer)
   records payments %s
   if missing acknowledged payments; then fail "acknowledged payments are lost: $(head -n 1 "$work/missing")"; fi
   check_duplicates payments
+  check_order
   ;;
 *) fail "unknown kind of program: $kind" ;;
 esac
