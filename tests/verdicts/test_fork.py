@@ -31,7 +31,8 @@ def test_each_branch_finds_the_image_and_the_volumes_of_its_trunk(it: Project) -
     programs = [sh(line, name=name, image="./app.tar", volumes=volumes) for name, line in (("a", loop), ("b", reader))]
     it.write(*programs, nemesis=NEMESIS, verify={"run": ["true"], "quiet": "1s"})
     text = it.trial(*FUZZ, "--seeds=3")
-    assert text.count(" same") == 3, text
+    # The run without faults is a branch, too.
+    assert text.count(" same") == 4, text
 
 
 def test_what_cannot_be_copied_runs_without_a_fork(it: Project) -> None:
