@@ -31,3 +31,11 @@ def test_a_client_with_a_long_timeout_recovers_from_a_lost_request(tmp_path: Pat
     file.write_text(json.dumps({**json.loads(file.read_text()), "verify": {"run": ["sh", "-c", verify]}}))
     # A restart would empty the file.
     assert "no failures in 30 runs" in trial(tmp_path, f'{FUZZ} --seeds 30 --set nemesis.except=["kills"]')
+
+
+@pytest.mark.parametrize(("themes", "seeds"), [(["quotas", "races"], 20), (True, 60)])
+def test_each_plan_is_a_valid_scenario(tmp_path: Path, themes: object, seeds: int) -> None:
+    write(tmp_path, f"exec {READER} -u > read", explore=themes, keep={"brokers": "nothing"})
+    for seed in range(seeds):
+        trial(tmp_path, f"run app --seed {seed} --until 1ms --set workload.1.program.max_count=5 --out out{seed}")
+        assert "identical to the recording" in trial(tmp_path, f"replay --out out{seed}"), seed

@@ -70,7 +70,7 @@ pub fn begin(targets: &[&ProgramUsage], dice: &mut Dice, schedule: &mut Schedule
     let reset = BetweenNodes { from: node.clone(), to: Selector::Any(NodeKind::Brokers) };
     schedule.at(now + dice.duration(lasts / 4, lasts), Action::Reset(reset), Duration::ZERO);
     if schedule.allows(ThemeName::Races) && program.threads.has_several && dice.one_in(2) {
-        schedule.at(now, races::preempt(node, dice.duration(millis(100), secs(2)), 30_000), lasts);
+        schedule.at(now, races::preempt(node, dice.duration(millis(100), secs(1)), 30_000), lasts);
     }
     schedule.now = now + lasts + secs(1);
     schedule.wait_until(schedule.now);

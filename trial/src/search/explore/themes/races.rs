@@ -63,7 +63,12 @@ fn draw_for_workers(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Sche
 }
 
 pub(super) fn preempt(node: Selector, by: Duration, steps: u32) -> Action {
-    Action::Preempt(Preempt { node, by: Span(by), steps: Some(steps), only: None })
+    Action::Preempt(Preempt {
+        node,
+        by: Span(by).clamp(Preempt::SHORTEST, Preempt::LONGEST),
+        steps: Some(steps),
+        only: None,
+    })
 }
 
 /// Two more records arrive during the longest stall.
