@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 from test_explore import FUZZ, READER, WRITER, runs, trial, write
@@ -39,3 +40,36 @@ def test_each_plan_is_a_valid_scenario(tmp_path: Path, themes: object, seeds: in
     for seed in range(seeds):
         trial(tmp_path, f"run app --seed {seed} --until 1ms --set workload.1.program.max_count=5 --out out{seed}")
         assert "identical to the recording" in trial(tmp_path, f"replay --out out{seed}"), seed
+
+
+def plans(folder: Path, seeds: range) -> list[list[dict[str, Any]]]:
+    """The faults of each seed."""
+    for seed in seeds:
+        trial(folder, f"run app --seed {seed} --until 1ms --set workload.1.program.max_count=2 --out out{seed}")
+    return [json.loads((folder / f"out{it}/latest/scenario.json").read_text()).get("faults", []) for it in seeds]
+
+
+def test_the_first_family_has_an_outage_and_a_rebalance_with_a_dead_leader(tmp_path: Path) -> None:
+    write(tmp_path, f"exec {READER}", explore=True, keep={"brokers": "nothing"})
+    outage, machine = plans(tmp_path, range(9, 16, 6))
+    assert outage[0]["do"]["crash"]["node"] == "all:brokers"
+    assert [next(iter(it["do"])) for it in machine] == ["crash", "add_instance"]
+
+
+POOL = """
+import os, sys
+from concurrent.futures import ThreadPoolExecutor
+from time import sleep
+journal, pool = os.open("journal", os.O_WRONLY | os.O_CREAT), ThreadPoolExecutor(4)
+list(pool.map(sleep, [0.1] * 4))
+for line in sys.stdin:
+    pool.submit(os.write, journal, b"done")
+"""
+
+
+def test_workers_stall_before_each_opening(tmp_path: Path) -> None:
+    (tmp_path / "pool.py").write_text(POOL)
+    write(tmp_path, f"{READER} -u -f '%o\\n' | python3 pool.py", explore=True, between=["5s", "25s"])
+    file = tmp_path / "app.scenario.json"
+    file.write_text(json.dumps({**json.loads(file.read_text()), "phases": {"chaos": "30s"}}))
+    assert [it[0]["id"] for it in plans(tmp_path, range(2, 5))] == ["worker_races-1"] * 3

@@ -9,8 +9,9 @@ use trial_sim::{family, scenario::faults::explore::Explore};
 use super::{
     Dice, Occasion, ProgramUsage, Schedule, Theme, ThemeName, secs,
     themes::{
-        errors, kills,
+        all_brokers_down, errors, kills,
         overlaps::{self, interruptions, waits},
+        races,
     },
 };
 
@@ -23,6 +24,10 @@ enum Opening {
     Overlaps,
     /// A coordinator or leader stays away, and no other fault cures a client that waits for it.
     LostBroker,
+    /// The group rebalances while the metadata still names a dead leader.
+    LostMachine,
+    /// All brokers crash at once.
+    Outage,
     /// The program is killed while it has unfinished work.
     BusyKill,
     /// The run has only episodes of [`interruptions`].
@@ -40,16 +45,21 @@ enum Opening {
 impl Opening {
     /// The seeds that compete for a run of a family have the same.
     fn of(seed: u64) -> Option<Opening> {
-        use Opening::{BusyKill, ErrorSweep, Hang, Idle, Interruptions, LostBroker, Overlaps, Standby};
+        use Opening::{
+            BusyKill, ErrorSweep, Hang, Idle, Interruptions, LostBroker, LostMachine, Outage, Overlaps,
+            Standby,
+        };
         // Siblings differ from this bit on.
         let member = family::seed_in_families(0, 0, Duration::ZERO);
         // The first two families have only the places 1 to 15.
         match seed % (member ^ family::sibling(member, 1)) {
-            2 | 8 | 12 | 18 | 22 | 28 => Some(Overlaps),
-            3 | 11 | 15 | 19 | 23 | 27 | 31 => Some(Interruptions),
+            2 | 8 | 12 | 18 | 22 => Some(Overlaps),
+            3 | 11 | 19 | 23 | 27 | 31 => Some(Interruptions),
             4 | 24 => Some(BusyKill),
             6 | 26 => Some(LostBroker),
             7 | 20 => Some(Standby),
+            9 | 25 => Some(Outage),
+            15 | 28 => Some(LostMachine),
             10 | 30 => Some(ErrorSweep),
             14 => Some(Hang),
             16 => Some(Idle),
@@ -68,7 +78,14 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
     let themes: Vec<ThemeName> = own.map(|it| it.0.name).collect();
     let (begins, faults) = (schedule.now, schedule.scenario.faults.len());
     let window = schedule.nemesis.between[1].0.saturating_sub(begins);
-    schedule.now += WARM_UP.min(window / 2) + dice.duration(window / 64, window / 8);
+    // Workers race only while they have work, which the faults of an opening take away.
+    if themes.contains(&ThemeName::WorkerRaces) {
+        schedule.theme = ThemeName::WorkerRaces;
+        (races::OF_WORKERS.draw)(program, dice, schedule);
+    }
+    let with_stalls = schedule.scenario.faults.len();
+    schedule.now =
+        schedule.ends.max(begins + WARM_UP.min(window / 2)) + dice.duration(window / 64, window / 8);
     match opening {
         Opening::Overlaps => {
             // A consumer that resumes at committed offsets has another state than a new one.
@@ -84,6 +101,17 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
             }
         }
         Opening::LostBroker => lose_broker(program, &themes, dice, schedule),
+        Opening::LostMachine => {
+            let ends = schedule.now + window;
+            while schedule.now < ends {
+                overlaps::lose_machine(program, &themes, dice, schedule);
+                schedule.now = schedule.now.max(schedule.ends).max(schedule.brokers_return) + secs(1);
+            }
+        }
+        Opening::Outage if themes.contains(&ThemeName::AllBrokersDown) => {
+            schedule.theme = ThemeName::AllBrokersDown;
+            all_brokers_down::at_once(dice.duration(secs(8), secs(35)), schedule);
+        }
         Opening::BusyKill if themes.contains(&ThemeName::Kills) => {
             schedule.theme = ThemeName::Kills;
             kills::after_commit(program, dice, schedule);
@@ -102,17 +130,17 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
         Opening::Standby => waits::for_partition(program, &themes, dice, schedule),
         Opening::Hang => waits::for_disk(program, &themes, dice, schedule),
         Opening::Idle => waits::for_input(program, &themes, dice, schedule),
-        Opening::BusyKill | Opening::ErrorSweep => {}
+        Opening::BusyKill | Opening::ErrorSweep | Opening::Outage => {}
     }
-    if schedule.scenario.kafka.is_some() && !schedule.scenario.impossible_on_kafka().is_empty() {
+    let is_impossible =
+        schedule.scenario.kafka.is_some() && !schedule.scenario.impossible_on_kafka().is_empty();
+    if is_impossible || schedule.scenario.faults.len() == with_stalls {
         schedule.scenario.faults.truncate(faults);
-    }
-    if schedule.scenario.faults.len() == faults {
         (schedule.now, schedule.ends, schedule.brokers_return) = (begins, begins, begins);
         return false;
     }
     schedule.now = secs(schedule.ends.as_secs() + 1);
-    !matches!(opening, Opening::LostBroker | Opening::BusyKill)
+    !matches!(opening, Opening::LostBroker | Opening::BusyKill | Opening::Outage)
 }
 
 fn lose_broker(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, schedule: &mut Schedule<'_>) {

@@ -28,9 +28,11 @@ fn draw(program: &ProgramUsage, dice: &mut Dice, schedule: &mut Schedule<'_>) {
         1 | 2 => dice.duration(secs(15), secs(35)),
         _ => dice.duration(secs(1), secs(15)),
     };
-    if !dice.one_in(3) {
-        return cascade(lasts, dice, schedule);
-    }
+    if dice.one_in(3) { at_once(lasts, schedule) } else { cascade(lasts, dice, schedule) }
+}
+
+/// No broker is left to tell the clients.
+pub fn at_once(lasts: Duration, schedule: &mut Schedule<'_>) {
     let Some(begins) = schedule.claim_broker(lasts) else { return };
     schedule.at(
         begins,

@@ -5,7 +5,7 @@ mod elections;
 mod broker_rolls;
 mod coordinators;
 mod stale_metadata;
-mod all_brokers_down;
+pub(super) mod all_brokers_down;
 pub(super) mod added_partitions;
 
 // The network.
@@ -29,7 +29,7 @@ pub(super) mod kills;
 mod pauses;
 mod hangs;
 mod files;
-mod races;
+pub(super) mod races;
 
 // Load and instances.
 pub(super) mod instances;

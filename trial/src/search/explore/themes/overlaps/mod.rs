@@ -81,6 +81,23 @@ pub fn draw(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, sched
     add_change(&overlap, dice, schedule);
 }
 
+/// A leader dies, and a member joins before the election. That happens when an orchestrator replaces the pods of a dead machine.
+pub fn lose_machine(
+    program: &ProgramUsage,
+    themes: &[ThemeName],
+    dice: &mut Dice,
+    schedule: &mut Schedule<'_>,
+) {
+    if [ThemeName::Elections, ThemeName::Instances].iter().all(|it| themes.contains(it)) {
+        let overlap = Overlap::draw(program, dice, schedule);
+        schedule.theme = ThemeName::Elections;
+        dead_leader(&overlap, dice, schedule);
+        schedule.theme = ThemeName::Instances;
+        let joins = schedule.now + dice.duration(millis(100), secs(3));
+        instances::add(program, joins, dice.duration(secs(4), secs(8)), schedule);
+    }
+}
+
 impl<'a> Overlap<'a> {
     fn draw(program: &'a ProgramUsage, dice: &mut Dice, schedule: &Schedule<'_>) -> Overlap<'a> {
         let (node, leader) = (schedule.instance(program, dice), schedule.leader(program, dice));
