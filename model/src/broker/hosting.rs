@@ -201,7 +201,8 @@ impl Broker {
             let Some(replica) = self.replicas.get(slot) else { return };
             let Some(end) = C::loads_until(&replica.partition, museum) else { return };
             let Some(coordinator) = C::all(self).by_slot.get(&slot) else { return };
-            if replica.partition.high_watermark() < end {
+            // Before the registration it answers no request, so there is nothing to wait for.
+            if replica.partition.high_watermark() < end && !self.has_former_roles() {
                 return;
             }
             let from = coordinator.applied().max(replica.partition.log.start());

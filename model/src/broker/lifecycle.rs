@@ -50,6 +50,8 @@ pub struct Lifecycle {
     state: BrokerState,
     /// The broker epoch, which the controller gives at registration.
     epoch: Option<BrokerEpoch>,
+    /// Whether a request was rejected or has timed out.
+    has_failed: bool,
     /// Whether the broker asks to be unfenced.
     ready_to_unfence: bool,
     /// Whether loading the logs takes so long that heartbeats have their usual interval meanwhile.
@@ -103,6 +105,7 @@ impl Lifecycle {
             interval,
             state: BrokerState::Recovery,
             epoch: None,
+            has_failed: false,
             ready_to_unfence: false,
             loads_for_long: false,
             next: None,
@@ -127,6 +130,11 @@ impl Lifecycle {
     /// The broker epoch. `None` until the broker is registered.
     pub fn epoch(&self) -> Option<BrokerEpoch> {
         self.epoch
+    }
+
+    /// Whether a request was rejected or has timed out.
+    pub fn has_failed(&self) -> bool {
+        self.has_failed
     }
 
     /// The broker may register from now on, because the root of its log directory has been read.
@@ -349,6 +357,7 @@ impl Lifecycle {
 
     /// A request has failed for good. The next one is not urgent.
     fn failed(&mut self, now: Instant) {
+        self.has_failed = true;
         if self.state != BrokerState::ShuttingDown {
             self.next_at_once = false;
             self.schedule_next(now, self.interval);

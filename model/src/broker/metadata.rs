@@ -2,9 +2,6 @@
 //!
 //! A broker is an observer of the metadata quorum. It applies committed records to its image, and then
 //! `reconcile` brings each replica in line with the image.
-//!
-//! After a start, the image may still name this broker as the leader of partitions that it led before. So no
-//! replica changes until the broker has applied its own registration.
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -42,8 +39,10 @@ pub struct Metadata {
     pub image: Image,
     /// One past the offset of the last record applied.
     pub end: Offset,
-    /// Whether the image contains the registration of this process. Only then do replicas follow the image.
+    /// Whether the image contains the registration of this process. Only then does the broker serve.
     pub has_own_registration: bool,
+    /// Under KRaft, whether replicas follow the image. That may begin before the registration: see `unregistered.rs`.
+    pub is_published: bool,
     /// The partitions of each topic as Metadata responses show them, until the image changes. Many clients
     /// ask for the same topic.
     pub described: FlatMap<TopicId, Arc<[PartitionMetadata]>>,
@@ -86,7 +85,7 @@ impl Broker {
                     let changes = self.apply(range.start, &values, &mut acls);
                     self.metadata.end = range.end;
                     self.note_applied(epoch, false, effects);
-                    if self.metadata.has_own_registration {
+                    if self.metadata.is_published {
                         self.apply_changes(now, changes, effects);
                     }
                 }
@@ -99,7 +98,7 @@ impl Broker {
                     acls.clear();
                     self.access.iter_mut().for_each(|access| access.load(&self.metadata.image, end));
                     self.note_applied(epoch, true, effects);
-                    if self.metadata.has_own_registration {
+                    if self.metadata.is_published {
                         self.reconcile_everything(now, effects);
                     }
                 }
@@ -112,16 +111,33 @@ impl Broker {
             access.apply(acls, self.metadata.end);
         }
         self.take_snapshot(now, effects);
-        if !self.metadata.has_own_registration && self.contains_own_registration() {
-            if self.has_too_small_segments() {
-                return self.halt(HaltReason::SegmentsTooSmall, effects);
-            }
+        if !self.metadata.has_own_registration {
+            self.publish_if_ready(now, effects);
+        }
+    }
+
+    /// Gives the replicas their roles after a start. With its own registration, the broker begins to serve.
+    fn publish_if_ready(&mut self, now: Now, effects: &mut Effects) {
+        let is_registered = self.contains_own_registration();
+        if !is_registered && (self.metadata.is_published || !self.takes_former_roles()) {
+            return;
+        }
+        if self.has_too_small_segments() {
+            return self.halt(HaltReason::SegmentsTooSmall, effects);
+        }
+        let was_published = core::mem::replace(&mut self.metadata.is_published, true);
+        if was_published {
+            self.end_former_roles(effects);
+        }
+        self.metadata.has_own_registration = is_registered;
+        self.reconcile_everything(now, effects);
+        if !was_published {
+            self.start_timers(now);
+        }
+        if is_registered {
             if self.has_unassigned_candidate() {
                 self.lifecycle.assigns_new_disks_at(now.monotonic + super::log_dirs::ASSIGN_BACKOFF);
             }
-            self.metadata.has_own_registration = true;
-            self.reconcile_everything(now, effects);
-            self.start_timers(now);
             self.connections.serve();
             self.lifecycle.ready_to_unfence(now.monotonic);
         }
@@ -339,7 +355,9 @@ impl Broker {
         // BUG(leads-while-nobody-does, none: a mutant): keeps leading although the metadata names no leader.
         let goes_on = image.leader.is_none() && self.museum().has(Bug::LeadsWhileNobodyDoes);
         let led = || self.replicas.get(slot).is_some_and(|replica| replica.partition.leader().is_some());
-        if image.leader == Some(me) || goes_on && led() {
+        if image.leader == Some(me) && self.has_former_roles() {
+            self.lead_unregistered(now, slot, &image, effects);
+        } else if image.leader == Some(me) || goes_on && led() {
             self.lead(now, slot, &image, effects);
         } else {
             self.follow(now, slot, &image, effects);

@@ -20,6 +20,7 @@
 //! | `isr_proposals.rs` | ISR changes on their way to the controller |
 //! | `metadata.rs` | the metadata log, and how replicas become leaders and followers |
 //! | `lifecycle.rs` | registration, heartbeats and fencing |
+//! | `unregistered.rs` | the roles that a restarted broker takes before its registration |
 //! | `controller_channel.rs`, `forwarding.rs`, `producer_ids.rs` | requests to the controller |
 //! | `hosting.rs` | coordinators: how they start, load their log and stop |
 //! | `peers.rs` | requests of coordinators and leaders to other brokers |
@@ -54,6 +55,7 @@ mod isr_proposals;
 mod metadata;
 mod nearest;
 mod lifecycle;
+mod unregistered;
 mod controller_channel;
 mod forwarding;
 mod producer_ids;

@@ -131,6 +131,9 @@ impl Broker {
 
     /// Moves a leader's high watermark as far as it may go. Wakes the requests that waited for it.
     pub(super) fn advance_high_watermark(&mut self, now: Now, slot: Slot, effects: &mut Effects) {
+        if self.has_former_roles() {
+            return;
+        }
         let (museum, max_lag) = (self.museum(), self.config.replica_lag_time_max_ms);
         let Some(replica) = self.replicas.get_mut(slot) else { return };
         let image = &self.metadata.image;
@@ -292,6 +295,10 @@ impl Broker {
 
     /// Proposes an ISR to the controller.
     fn propose_isr(&mut self, slot: Slot, isr: NodeSet, effects: &mut Effects) {
+        // The controller would reject it.
+        if self.has_former_roles() {
+            return;
+        }
         let (museum, own_epoch) = (self.museum(), self.lifecycle.epoch());
         let Some(replica) = self.replicas.get_mut(slot) else { return };
         let partition = replica.partition.id();

@@ -196,6 +196,12 @@ impl Log {
         if self.must_roll(now, &batch) {
             self.roll(disk, events);
         }
+        // A leader that has lost records in a restart has begun its epoch too early.
+        if self.epochs.latest() > Some(header.leader_epoch)
+            && self.epochs.truncate_from_end(header.base_offset)
+        {
+            self.save_epochs(disk);
+        }
         // The epochs file may be written after the batch: recovery rebuilds it from the batches.
         if self.epochs.latest() != Some(header.leader_epoch)
             && self.epochs.assign(header.leader_epoch, header.base_offset)

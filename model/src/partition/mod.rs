@@ -162,6 +162,11 @@ impl Partition {
         Ok(())
     }
 
+    /// Gives up its role, until the metadata is applied again.
+    pub(crate) fn resign(&mut self) {
+        self.role = Role::Offline;
+    }
+
     /// Applies metadata that names `me` as the leader.
     ///
     /// A new leader does not know the positions of the followers until they fetch. A broker that leads already keeps

@@ -455,6 +455,12 @@ impl Quorum {
         self.high_watermark.unwrap_or(Offset::ZERO)
     }
 
+    /// As follower, the high watermark that its leader has last sent.
+    pub(crate) fn leader_high_watermark(&self) -> Option<Offset> {
+        let Role::Follower(follower) = &self.role else { return None };
+        follower.leader_high_watermark
+    }
+
     /// One past the last record, flushed or not.
     pub fn log_end(&self) -> Offset {
         self.log.end()

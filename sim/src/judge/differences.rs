@@ -71,18 +71,6 @@ pub const DIFFERENCES: &[Difference] = &[
         },
     },
     Difference {
-        name: "unregistered_followers",
-        case: "a follower restarts, and is still in the ISR",
-        kafka: "on Kafka it fetches before it registers, so writes wait less",
-        shows: |_, scene| scene.history.touched.has_restarted_follower,
-    },
-    Difference {
-        name: "unregistered_coordinators",
-        case: "a coordinator loses records, and is back before it is fenced",
-        kafka: "on Kafka it may write in its old leader epoch",
-        shows: |_, scene| scene.history.touched.has_restarted_coordinator,
-    },
-    Difference {
         name: "late_timeouts",
         case: "a `drop` names `ADD_PARTITIONS_TO_TXN`",
         kafka: "on Kafka a broker notices the timeout of its verification later",
@@ -116,10 +104,6 @@ pub(super) struct Touched {
     flushing: Option<(NodeId, Instant)>,
     has_awaited_flush: bool,
     has_fenced_running: bool,
-    has_restarted_follower: bool,
-    /// The followers that have restarted within the ISR, and have not loaded their logs yet.
-    loading_followers: trial_model::units::NodeSet,
-    has_restarted_coordinator: bool,
     has_damaged_checkpoint: bool,
 }
 
@@ -135,24 +119,6 @@ impl Touched {
             Event::QuorumHighWatermarkAdvanced { leader: true, .. } => {
                 self.has_awaited_flush |=
                     self.flushing.take().is_some_and(|(_, since)| now.since(since) > SLOW_FLUSH);
-            }
-            Event::Recovered { partition: id, .. } => {
-                let Some(partition) = cluster.partition(id) else { return };
-                let Some(state) = &partition.truth else { return };
-                if state.isr.contains(node) && state.leader.is_some_and(|leader| leader != node) {
-                    self.loading_followers.insert(node);
-                }
-                self.has_restarted_coordinator |= state.leader == Some(node)
-                    && cluster.is_internal(id.topic)
-                    && partition.replica(node).is_some_and(|replica| replica.lost_to.is_some());
-            }
-            // After a long recovery, it has left the ISR.
-            Event::BrokerStateChanged { state: BrokerState::Starting }
-                if self.loading_followers.contains(node) =>
-            {
-                self.loading_followers.remove(node);
-                self.has_restarted_follower |=
-                    !cluster.pods.has_setback(node) || cluster.broker(node).is_some_and(|it| !it.fenced);
             }
             Event::BrokerFenced { broker, .. } => {
                 self.has_fenced_running |= cluster

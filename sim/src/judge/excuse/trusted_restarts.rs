@@ -32,15 +32,17 @@ impl Cluster {
         node: NodeId,
         event: &Event,
     ) -> Option<TopicPartition> {
-        let Event::Appended { partition: id, role: ReplicaRole::Leader, base, .. } = *event else {
+        let Event::Appended { partition: id, role: ReplicaRole::Leader, base, epoch, .. } = *event else {
             return None;
         };
         if self.broker(node)?.epoch.is_some() || !self.is_internal(id.topic) {
             return None;
         }
         let partition = self.partitions.iter_mut().find(|it| it.id == id)?;
+        partition.begins(node, base);
+        let has_led = partition.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch));
         let has_lost = partition.replica(node)?.lost_to.is_some_and(|to| to > base);
-        (has_lost && !std::mem::replace(&mut partition.trusts_restarted, true)).then_some(id)
+        (has_led && has_lost && !std::mem::replace(&mut partition.trusts_restarted, true)).then_some(id)
     }
 
     /// After an event in a cluster on ZooKeeper: the partitions that now count on a broker which has lost records.

@@ -571,7 +571,7 @@ impl Partition {
 
     /// A broker begins to lead or follow. If the new process has not recovered a log of this replica, the old log had
     /// not reached the disk when the old process died, and this log is a new one.
-    pub(super) fn begins(&mut self, node: NodeId, log_end: Offset) {
+    pub(in crate::judge) fn begins(&mut self, node: NodeId, log_end: Offset) {
         let (committed_log, known) =
             (&self.committed_log, self.replicas.iter_mut().find(|replica| replica.node == node));
         if let Some(replica) = known.filter(|replica| !replica.open && log_end < replica.end) {
