@@ -2,13 +2,14 @@
 //! short way.
 
 use alloc::{collections::VecDeque, vec::Vec};
+use core::time::Duration;
 
 use super::{Broker, Timer, transactions::SentMarker};
 use crate::{
     flat::FlatMap,
     machine::{Caller, Channel, ConnectionId, Effects, Outgoing},
     protocol::{ErrorCode, Request, Response},
-    time::Now,
+    time::{Instant, Now},
     units::{CorrelationId, NodeId},
 };
 
@@ -40,6 +41,11 @@ pub(super) struct Peers {
     /// Requests from this broker to itself, and their responses.
     to_self: VecDeque<(CorrelationId, Request)>,
     from_self: VecDeque<(CorrelationId, Response)>,
+    /// When a verification last began or ended. Kafka's thread for them looks for timeouts only then, or after it has slept
+    /// for `request.timeout.ms` (`InterBrokerSendThread.pollOnce`).
+    verifier_woke: Instant,
+    /// The verifications that have timed out while that thread sleeps.
+    unnoticed: Vec<CorrelationId>,
 }
 
 impl Peers {
@@ -133,10 +139,31 @@ impl Broker {
         else {
             return;
         };
+        if matches!(self.peers.sent.get(&correlation), Some((_, Purpose::Verification(_))))
+            && !self.peers.unnoticed.contains(&correlation)
+        {
+            // A request that has waited for exactly its timeout has not expired yet.
+            let timeout = self.config.request_timeout_ms;
+            let wakes = self.peers.verifier_woke + timeout;
+            let wakes = if wakes > now.monotonic { wakes } else { wakes + timeout };
+            self.peers.unnoticed.push(correlation);
+            return self.timers.set(wakes, Timer::PeerRequest(correlation));
+        }
         if peer != self.setup.id {
             effects.mail.push(Outgoing::Disconnect { peer, channel });
         }
         self.on_peer_lost(now, peer, channel, effects);
+    }
+
+    /// A verification begins or ends: the broker notices those that have timed out.
+    pub(super) fn wake_verifier(&mut self, now: Now) {
+        self.peers.verifier_woke = now.monotonic;
+        self.peers.unnoticed.retain(|it| self.peers.sent.contains_key(it));
+        for timer in self.peers.unnoticed.iter().map(|it| Timer::PeerRequest(*it)) {
+            let soon = now.monotonic + Duration::from_millis(1);
+            let at = self.timers.get(&timer).map_or(soon, |at| at.min(soon));
+            self.timers.set(at, timer);
+        }
     }
 
     fn request_failed(&mut self, now: Now, peer: NodeId, purpose: Purpose, effects: &mut Effects) {

@@ -88,7 +88,8 @@ impl Timeouts {
             // A JoinGroup may take as long as a rebalance.
             if let Some(sent) = open.iter().find(|it| it.api != ApiKey::JoinGroup)
                 && let Some((timeout, key, _)) = self.of(*route)
-                && deadline.since(sent.at) > timeout + ROUNDING
+                && deadline.since(sent.at)
+                    > timeout * (1 + u32::from(is_verification(*route, sent))) + ROUNDING
             {
                 let but =
                     format!("its {} request to {} must time out after {timeout:?}", sent.api.name(), route.0);
@@ -101,6 +102,11 @@ impl Timeouts {
     fn lose(&mut self, (peer, channel): Route) {
         self.controller.take_if(|it| *it == peer && channel == Channel::HEARTBEAT);
     }
+}
+
+/// Kafka may notice the timeout of a verification another timeout later.
+fn is_verification((_, channel): Route, sent: &Sent) -> bool {
+    channel == Channel::TRANSACTIONS && sent.api == ApiKey::AddPartitionsToTxn
 }
 
 impl Monitor for Timeouts {

@@ -6,7 +6,6 @@ use std::{fmt, time::Duration};
 
 use trial_model::{
     event::{BrokerState, Event, ReplicaRole},
-    protocol::ApiKey,
     time::Instant,
     units::NodeId,
 };
@@ -68,17 +67,6 @@ pub const DIFFERENCES: &[Difference] = &[
         shows: |scenario, scene| {
             scene.history.touched.has_fenced_running
                 && scenario.faults.iter().any(|it| matches!(it.act, Action::Cut(_)))
-        },
-    },
-    Difference {
-        name: "late_timeouts",
-        case: "a `drop` names `ADD_PARTITIONS_TO_TXN`",
-        kafka: "on Kafka a broker notices the timeout of its verification later",
-        shows: |scenario, _| {
-            scenario.faults.iter().any(|fault| match &fault.act {
-                Action::Drop(it) => it.api.as_ref().is_some_and(|api| api.0 == ApiKey::AddPartitionsToTxn),
-                _ => false,
-            })
         },
     },
 ];

@@ -30,6 +30,7 @@ pub(super) struct Unsent {
 impl Broker {
     /// Sends a verification, or holds it back. Only the newest one of a transactional id is held.
     pub(super) fn send_or_hold(&mut self, now: Now, new: Unsent, effects: &mut Effects) {
+        self.wake_verifier(now);
         let is_blocked = (self.peers.verifications_at(new.coordinator))
             .filter_map(|number| self.transactions.verifying.get(&number))
             .any(|it| now.monotonic.since(it.since) >= OVERDUE);
@@ -52,6 +53,7 @@ impl Broker {
 
     /// Sends what is held for a coordinator, once no verification is in flight to it.
     pub(in crate::broker) fn send_held(&mut self, now: Now, coordinator: NodeId, effects: &mut Effects) {
+        self.wake_verifier(now);
         if self.transactions.held.is_empty()
             || self.shutdown.is_some()
             || self.peers.verifications_at(coordinator).next().is_some()
