@@ -44,6 +44,8 @@ pub struct Coordinators {
     pub(super) hosted: Hosted<Coordinator>,
     /// DeleteGroups requests that are not finished.
     deleting: FlatMap<Caller, GroupDeletions>,
+    /// OffsetFetch requests that are not finished: each group, with its result once it has one.
+    fetching: FlatMap<Caller, Vec<(GroupId, Option<GroupOffsets>)>>,
 }
 
 /// A DeleteGroups request. Its groups are deleted one after the other.
@@ -206,7 +208,7 @@ impl HostedCoordinator for Coordinator {
         Some(done)
     }
 
-    /// Sends the response, or adds it to the DeleteGroups request that it is a part of.
+    /// Sends the response, or adds it to the DeleteGroups or OffsetFetch request that it is a part of.
     fn answer(broker: &mut Broker, caller: Caller, response: Response, effects: &mut Effects) {
         if let Response::DeleteGroups(part) = &response
             && let Some(deleting) = broker.coordinators.deleting.get_mut(&caller)
@@ -214,7 +216,10 @@ impl HostedCoordinator for Coordinator {
             deleting.response.groups.extend(part.groups.iter().cloned());
             return;
         }
-        broker.answer(caller, response, effects);
+        match response {
+            Response::OffsetFetch(part) => broker.add_fetched_offsets(caller, part.groups, effects),
+            response => broker.answer(caller, response, effects),
+        }
     }
 }
 
@@ -333,26 +338,45 @@ impl Broker {
 
     pub(super) fn fetch_offsets(
         &mut self,
+        now: Now,
         caller: Caller,
         request: &OffsetFetchRequest,
         effects: &mut Effects,
     ) {
-        let each = request.groups.iter().map(|wanted| {
-            let slot = self.coordinator_of(&wanted.group);
-            match slot.map(|slot| self.coordinators.hosted.by_slot.get(&slot)) {
-                Ok(Some(coordinator)) => {
-                    let mut offsets = coordinator.fetch(wanted, &self.metadata.image);
-                    if request.require_stable {
-                        coordinator.hide_unstable(&mut offsets);
-                    }
-                    offsets
+        self.coordinators
+            .fetching
+            .insert(caller, request.groups.iter().map(|it| (it.group.clone(), None)).collect());
+        let mut known = Vec::new();
+        for wanted in &request.groups {
+            match self.coordinator_of(&wanted.group) {
+                Ok(slot) if request.require_stable => {
+                    self.with_coordinator(now, slot, effects, |it, cx| it.fetch_stable(caller, wanted, cx));
                 }
-                Ok(None) => refused_offsets(wanted, ErrorCode::NotCoordinator),
-                Err(error) => refused_offsets(wanted, error),
+                Ok(slot) => {
+                    let coordinator = self.coordinators.hosted.by_slot.get(&slot);
+                    known.extend(coordinator.map(|it| it.fetch(wanted, &self.metadata.image)));
+                }
+                Err(error) => known.push(refused_offsets(wanted, error)),
             }
-        });
-        let response = OffsetFetchResponse { groups: each.collect() };
-        self.answer(caller, Response::OffsetFetch(response), effects);
+        }
+        self.add_fetched_offsets(caller, known, effects);
+    }
+
+    /// Answers an OffsetFetch once each of its groups has a result.
+    fn add_fetched_offsets(&mut self, caller: Caller, results: Vec<GroupOffsets>, effects: &mut Effects) {
+        let Some(groups) = self.coordinators.fetching.get_mut(&caller) else { return };
+        for result in results {
+            if let Some((_, place)) =
+                groups.iter_mut().find(|(group, it)| it.is_none() && *group == result.group)
+            {
+                *place = Some(result);
+            }
+        }
+        if groups.iter().all(|(_, result)| result.is_some()) {
+            let groups = groups.drain(..).filter_map(|(_, result)| result).collect();
+            self.coordinators.fetching.remove(&caller);
+            self.answer(caller, Response::OffsetFetch(OffsetFetchResponse { groups }), effects);
+        }
     }
 
     pub(super) fn describe_groups(&mut self, caller: Caller, groups: &[GroupId], effects: &mut Effects) {

@@ -475,7 +475,7 @@ impl Broker {
             | Request::DescribeShareGroupOffsets(_)
             | Request::AlterShareGroupOffsets(_)
             | Request::DeleteShareGroupOffsets(_) => self.serve_shares(now, caller, request, effects),
-            Request::OffsetFetch(request) => self.fetch_offsets(caller, &request, effects),
+            Request::OffsetFetch(request) => self.fetch_offsets(now, caller, &request, effects),
             Request::DescribeGroups(request) => self.describe_groups(caller, &request.groups, effects),
             Request::ConsumerGroupDescribe(request) => {
                 let response = self.described_by(Coordinator::describe_consumer, &request.groups);

@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::{
     Coordinator, CoordinatorContext, Timer,
     classic::joining::check_classic_member,
-    image::{AfterCommit, GroupWrite},
+    image::{AfterCommit, GroupWrite, Groups},
     modern::ModernGroup,
     record::{GroupRecord, StoredOffset},
 };
@@ -19,7 +19,7 @@ use crate::{
         ErrorCode, NamedPartition, Response, TopicName,
         offsets::{
             CommittedOffset, GroupOffsetFetch, GroupOffsets, OffsetCommitRequest, OffsetCommitResponse,
-            OffsetDeleteRequest, OffsetDeleteResponse,
+            OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchResponse,
         },
     },
     time::{Now, Timestamp},
@@ -237,13 +237,38 @@ impl Coordinator {
     /// Members of KIP-848 groups name topics by id. So they do not get an offset that was committed before the topic
     /// was deleted and created again. Other clients name topics only by name, and may get it.
     pub fn fetch(&self, wanted: &GroupOffsetFetch, metadata: &Image) -> GroupOffsets {
+        self.offsets_in(self.shard.committed(), wanted, metadata)
+    }
+
+    /// Serves OffsetFetch with `require_stable` for one group. It reads all appended records, and responds once they are
+    /// committed.
+    pub fn fetch_stable(
+        &mut self,
+        caller: Caller,
+        wanted: &GroupOffsetFetch,
+        cx: &mut CoordinatorContext<'_>,
+    ) {
+        let mut offsets =
+            self.offsets_in(self.shard.state().unwrap_or(self.shard.committed()), wanted, cx.metadata);
+        self.hide_unstable(&mut offsets);
+        let is_rejected = offsets.error.is_some();
+        let response = Response::OffsetFetch(OffsetFetchResponse { groups: [offsets].into() });
+        if is_rejected {
+            return cx.answer(caller, response);
+        }
+        let wait = GroupWrite::Append { records: Vec::new(), then: AfterCommit::Respond(response.clone()) };
+        if let Err(error) = self.write(Some(caller), &wait, cx) {
+            cx.answer(caller, response.refused(error));
+        }
+    }
+
+    fn offsets_in(&self, state: &Groups, wanted: &GroupOffsetFetch, metadata: &Image) -> GroupOffsets {
         let group = wanted.group.clone();
         if !self.active {
             let error = Some(ErrorCode::CoordinatorLoadInProgress);
             return GroupOffsets { group, error, partitions: Vec::new() };
         }
-        let committed = self.shard.committed();
-        if let Some(modern) = committed.consumer(&group)
+        if let Some(modern) = state.consumer(&group)
             && let Err(error) = modern.may_fetch(wanted.member.as_ref(), wanted.epoch)
         {
             return GroupOffsets { group, error: Some(error), partitions: Vec::new() };
@@ -255,14 +280,13 @@ impl Coordinator {
         let is_pending = |it: &NamedPartition| self.leaked.contains(&(group.clone(), it.clone()));
         let committed_offset = |it: &NamedPartition| match is_pending(it) {
             true => Err(ErrorCode::UnstableOffsetCommit),
-            false => Ok(committed
-                .offset(&group, it)
-                .filter(|found| fits(it, found))
-                .map(|it| it.committed.clone())),
+            false => {
+                Ok(state.offset(&group, it).filter(|found| fits(it, found)).map(|it| it.committed.clone()))
+            }
         };
         let partitions = match &wanted.partitions {
             Some(wanted) => wanted.iter().map(|it| (it.clone(), committed_offset(it))).collect(),
-            None => committed
+            None => state
                 .offsets(&group)
                 .map(|(partition, it)| (partition.clone(), Ok(Some(it.committed.clone()))))
                 .collect(),

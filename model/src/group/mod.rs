@@ -3,7 +3,7 @@
 //! Every group belongs to one partition of `__consumer_offsets`. The broker that leads this partition runs a
 //! [`Coordinator`] for its groups. The coordinator replays the partition's log into [`image::Groups`] and
 //! appends every change to the same log. It decides on the latest appended state, and sends a response only
-//! when the records that the response depends on are committed. OffsetFetch reads committed records only.
+//! when the records that the response depends on are committed.
 //!
 //! A group is either `classic` or `modern` (KIP-848). The members of a classic group elect a leader, and the
 //! leader computes the assignment. In a modern group the coordinator computes it.

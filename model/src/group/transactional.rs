@@ -314,7 +314,7 @@ impl Coordinator {
             return;
         }
         for (partition, result) in &mut offsets.partitions {
-            if self.pending_offsets.contains(&offsets.group, partition) {
+            if self.pending_offsets.is_open(&offsets.group, partition) {
                 *result = Err(ErrorCode::UnstableOffsetCommit);
             }
         }

@@ -175,6 +175,7 @@ fn at_broker(
         | Request::AddOffsetsToTxn(_)
         | Request::EndTxn(_)
         | Request::WriteTxnMarkers(_) => is_committed().then_some(COMMITTED),
+        Request::OffsetFetch(it) if it.require_stable => is_committed().then_some(COMMITTED),
         Request::DeleteGroups(it) if !it.groups.iter().any(is_shared) => is_committed().then_some(COMMITTED),
         Request::ShareFetch(it) if it.session.partitions.iter().all(|(_, said)| said.is_empty()) => {
             after(it.limits.max_wait + broker.config().replica_fetch_wait_max_ms)

@@ -31,7 +31,7 @@ pub struct GroupOffsetFetch {
 pub struct OffsetFetchRequest {
     /// The groups.
     pub groups: Vec<GroupOffsetFetch>,
-    /// Whether to wait for offsets of open transactions (KIP-447).
+    /// Whether to wait for offsets of open transactions (KIP-447), and for commits that are not replicated yet.
     pub require_stable: bool,
 }
 
@@ -64,6 +64,15 @@ impl Exchange for OffsetFetch {
             partitions: Vec::new(),
         };
         OffsetFetchResponse { groups: request.groups.iter().map(refused).collect() }
+    }
+
+    /// Consumers before 3.9 do not retry after `CoordinatorNotAvailable`, so a timeout is `NotCoordinator`, too.
+    fn refuse(response: &mut OffsetFetchResponse, error: ErrorCode) {
+        let error =
+            if error == ErrorCode::CoordinatorNotAvailable { ErrorCode::NotCoordinator } else { error };
+        for group in &mut response.groups {
+            (group.error, group.partitions) = (Some(error), Vec::new());
+        }
     }
 
     fn size_of_response(response: &OffsetFetchResponse) -> usize {
