@@ -200,6 +200,14 @@ pub enum Outgoing {
         /// Whether it is muted from now on.
         muted: bool,
     },
+    /// Gives up the requests of a connection that this node opened. An open connection is closed, as by `Disconnect`. A
+    /// connection attempt may go on without them, for the next request.
+    Withdraw {
+        /// The peer.
+        peer: NodeId,
+        /// The connection.
+        channel: Channel,
+    },
 }
 
 /// What a mirror and its relay hand to each other. The world delivers it as [`NodeCommand::Relayed`].

@@ -476,7 +476,9 @@ impl TcpWorld {
                 let message = self.pass_incoming(connection, Half::Response, peer, api, message);
                 message.and_then(|message| self.deliver(message));
             }
-            Outgoing::Disconnect { peer, channel } => self.close_outgoing(peer, channel),
+            Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
+                self.close_outgoing(peer, channel)
+            }
             Outgoing::Mute { connection, muted } => {
                 if let Some(incoming) = self.connections.get(&connection) {
                     let _ = incoming.commands.send(ConnectionCommand::Mute(muted));

@@ -109,7 +109,12 @@ impl Broker {
     fn time_out_requests(&mut self, now: Now, effects: &mut Effects) {
         let late = |sent: &RequestInFlight| sent.until <= now.monotonic;
         if let Some(sent) = self.controller_channel.lifecycle.filter(late) {
-            effects.mail.push(Outgoing::Disconnect { peer: sent.to, channel: Channel::HEARTBEAT });
+            // In Kafka a connection attempt outlives its request, so the broker waits until TCP repeats the SYN.
+            let (peer, channel) = (sent.to, Channel::HEARTBEAT);
+            effects.mail.push(match self.controller_channel.connected_to == Some(peer) {
+                true => Outgoing::Disconnect { peer, channel },
+                false => Outgoing::Withdraw { peer, channel },
+            });
             self.on_controller_lost(now, sent.to, Channel::HEARTBEAT, effects);
         }
         if let Some(sent) = self.controller_channel.proposals.filter(late) {

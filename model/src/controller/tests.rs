@@ -208,7 +208,10 @@ impl World {
                     self.replies.insert(correlation.0, *response);
                 }
             },
-            Outgoing::Disconnect { .. } | Outgoing::Close { .. } | Outgoing::Mute { .. } => {}
+            Outgoing::Disconnect { .. }
+            | Outgoing::Withdraw { .. }
+            | Outgoing::Close { .. }
+            | Outgoing::Mute { .. } => {}
         }
     }
 

@@ -462,7 +462,7 @@ impl World {
                 let input = Input::Response { from, channel, correlation, response };
                 self.carry(SentMessage { from, to, api, answer: true, connection, input });
             }
-            Outgoing::Disconnect { peer, channel } => {
+            Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
                 if let Some(connection) = self.links.get(&(from, peer, channel)).copied() {
                     self.disconnect(connection, Some(from));
                 }

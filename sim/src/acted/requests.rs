@@ -103,7 +103,7 @@ impl SettingWatch {
             Outgoing::Request { to, channel, correlation, request } if !to.is_zookeeper() => {
                 self.asks(index, input, (*to, *channel), *correlation, request);
             }
-            Outgoing::Disconnect { peer, channel } => {
+            Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
                 self.gives_up(index, (*peer, *channel));
             }
             _ => {}

@@ -200,7 +200,9 @@ impl Monitor for Limits {
                 Outgoing::Request { to, channel, request, .. } => {
                     self.sends(step.now, (*to, *channel), request, in_flight)?
                 }
-                Outgoing::Disconnect { peer, channel } => self.lose(step.now, (*peer, *channel)),
+                Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
+                    self.lose(step.now, (*peer, *channel))
+                }
                 _ => {}
             }
         }

@@ -12,7 +12,7 @@ use trial_model::{
 
 use super::{scene::Scene, state::Cluster};
 use crate::{
-    scenario::{Scenario, damage::Damage, faults::Action},
+    scenario::{Scenario, damage::Damage},
     trace::world_event::{Stop, WorldEvent},
 };
 
@@ -58,15 +58,6 @@ pub const DIFFERENCES: &[Difference] = &[
         kafka: "Kafka's own servers compute in no simulated time",
         shows: |scenario, scene| {
             scenario.topology.request_costs.is_some() && scene.history.touched.has_fenced_running
-        },
-    },
-    Difference {
-        name: "slow_reconnects",
-        case: "a running broker is fenced in a run with a `cut`",
-        kafka: "on Kafka it may return seconds later",
-        shows: |scenario, scene| {
-            scene.history.touched.has_fenced_running
-                && scenario.faults.iter().any(|it| matches!(it.act, Action::Cut(_)))
         },
     },
 ];

@@ -300,7 +300,7 @@ impl Cluster {
                     self.post(MESSAGE, to, Input::Response { from, channel, correlation, response });
                 }
             }
-            Outgoing::Disconnect { peer, channel } => {
+            Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
                 if let Some(connection) = self.connections.get(&(from, peer, channel)).copied() {
                     self.disconnect(connection, Some(from));
                 }

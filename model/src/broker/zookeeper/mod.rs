@@ -123,7 +123,8 @@ impl Broker {
             let is_own = |mail: &mut Outgoing| match *mail {
                 Outgoing::Request { to, .. }
                 | Outgoing::Reply { to, .. }
-                | Outgoing::Disconnect { peer: to, .. } => to == me,
+                | Outgoing::Disconnect { peer: to, .. }
+                | Outgoing::Withdraw { peer: to, .. } => to == me,
                 Outgoing::Close { connection } | Outgoing::Mute { connection, .. } => {
                     connection.0 >= OWN_CONNECTIONS
                 }
@@ -269,6 +270,6 @@ fn arrival(me: NodeId, mail: Outgoing) -> Option<Input> {
             channel: channel_of(connection),
             why: crate::machine::DisconnectReason::Closed,
         }),
-        Outgoing::Disconnect { .. } | Outgoing::Mute { .. } => None,
+        Outgoing::Disconnect { .. } | Outgoing::Withdraw { .. } | Outgoing::Mute { .. } => None,
     }
 }

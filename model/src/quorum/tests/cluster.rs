@@ -409,7 +409,7 @@ impl Cluster {
                 let due = Scheduled::Response { to, connection, correlation, response: *response };
                 self.send((id, to), connection, true, due);
             }
-            Outgoing::Disconnect { peer, channel } => {
+            Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
                 for c in self.connections.values_mut() {
                     c.open &= !(c.client.0 == id && c.server.0 == peer && c.channel == channel);
                 }

@@ -62,7 +62,9 @@ impl Guarded {
                     self.send(now, (to, channel), mail, effects);
                     continue;
                 }
-                Outgoing::Disconnect { peer, channel } => self.client.forget((peer, channel)),
+                Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
+                    self.client.forget((peer, channel))
+                }
                 Outgoing::Close { connection } => self.server.forget(connection),
                 Outgoing::Reply { .. } | Outgoing::Mute { .. } => {}
             }

@@ -73,7 +73,7 @@ impl InFlight {
                         None => self.open.push(((*to, *channel), VecDeque::from([sent]))),
                     }
                 }
-                Outgoing::Disconnect { peer, channel } => {
+                Outgoing::Disconnect { peer, channel } | Outgoing::Withdraw { peer, channel } => {
                     let oldest = self.on((*peer, *channel)).and_then(|open| open.drain(..).next());
                     self.closed.push(((*peer, *channel), oldest));
                 }

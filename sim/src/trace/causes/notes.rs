@@ -156,7 +156,10 @@ impl Notes {
                 Outgoing::Reply { to, connection, correlation, response } => {
                     (InFlight::Reply(node, *to, channel_of(*connection), *correlation), response.api())
                 }
-                Outgoing::Disconnect { .. } | Outgoing::Close { .. } | Outgoing::Mute { .. } => continue,
+                Outgoing::Disconnect { .. }
+                | Outgoing::Withdraw { .. }
+                | Outgoing::Close { .. }
+                | Outgoing::Mute { .. } => continue,
             };
             notes.push_back(Note::Leaves(message, Some(api)));
         }

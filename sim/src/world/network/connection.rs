@@ -219,6 +219,18 @@ impl Link {
         }
     }
 
+    /// Drops the requests that wait for a connection attempt, which goes on. Closes any other connection.
+    pub(super) fn withdraw(&mut self, wire: &mut Wire<'_>, channel: Channel) {
+        let Some(at) = self.ours(channel) else { return };
+        let connection = &mut self.connections[at];
+        if matches!(connection.state, State::Connecting { .. }) {
+            connection.waiting.clear();
+            connection.end = None;
+        } else {
+            self.close(wire, at);
+        }
+    }
+
     /// Closes a connection that the peer opened.
     pub(super) fn close_accepted(&mut self, wire: &mut Wire<'_>, connection: ConnectionId) {
         if let Some(at) = self.find(connection, true) {

@@ -263,7 +263,7 @@ impl Network {
     pub fn send(&mut self, now: Instant, from: NodeId, message: Outgoing) {
         let peer = match &message {
             Outgoing::Request { to, .. } | Outgoing::Reply { to, .. } => *to,
-            Outgoing::Disconnect { peer, .. } => *peer,
+            Outgoing::Disconnect { peer, .. } | Outgoing::Withdraw { peer, .. } => *peer,
             Outgoing::Close { connection } => client_of(*connection),
             // Connections have no windows, so requests arrive nevertheless. They wait in the node.
             Outgoing::Mute { .. } => return,
@@ -280,6 +280,7 @@ impl Network {
             Outgoing::Reply { connection, correlation, response, .. } => {
                 link.respond(&mut wire, connection, correlation, response);
             }
+            Outgoing::Withdraw { channel, .. } => link.withdraw(&mut wire, channel),
             Outgoing::Disconnect { channel, .. } => link.disconnect(&mut wire, channel),
             Outgoing::Close { connection } => link.close_accepted(&mut wire, connection),
             Outgoing::Mute { .. } => {}
