@@ -143,15 +143,20 @@ fn variant_seed(scenario: &Scenario, seed: u64) -> Option<u64> {
 /// The world with its inputs, programs and real servers.
 fn populated(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNames) -> World {
     let mut world = build(scenario, seed, options, names);
-    let (seed, variant) = (scenario.first_seed(seed), variant_seed(scenario, seed));
+    let first = scenario.first_seed(seed);
     if scenario.has_input() {
-        world.add_inputs(scenario, seed);
+        world.add_inputs(scenario, first);
     }
     if scenario.starts_commands() {
-        world.add_programs(scenario, seed, options.keep_files.as_deref());
+        world.add_programs(scenario, first, options.keep_files.as_deref());
     }
+    with_real_servers(world, scenario, seed, options)
+}
+
+fn with_real_servers(mut world: World, scenario: &Scenario, seed: u64, options: &Options) -> World {
     if scenario.kafka.is_some() {
-        world.add_kafka(scenario, variant.unwrap_or(seed), options.keep_files.as_deref());
+        let seed = variant_seed(scenario, seed).unwrap_or(scenario.first_seed(seed));
+        world.add_kafka(scenario, scenario.cluster_seed(seed), options.keep_files.as_deref());
     }
     world
 }
@@ -160,12 +165,17 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
     let unplanned = nemesis::lacks_planner(scenario);
     let (scenario, names) = (&resolved(scenario, seed, options), SharedNames::default());
     let mut world = populated(scenario, seed, options, &names);
-    let other =
-        scenario.of_other_cluster().map(|it| (nemesis::written_out(&it, seed), SharedNames::default()));
-    if let Some((other, names)) = &other {
-        let theirs = build(other, seed, &mut two_clusters::options_of_other(options), names);
-        world.join(theirs, two_clusters::mirror_ends([scenario, other]));
-    }
+    let other = scenario.of_other_cluster().map(|other| {
+        let (options, names) =
+            (&mut two_clusters::options_of_other(scenario, options), SharedNames::default());
+        let other = resolved(&other, seed, options);
+        let theirs = build(&other, seed, options, &names);
+        world.join(
+            with_real_servers(theirs, &other, seed, options),
+            two_clusters::mirror_ends([scenario, &other]),
+        );
+        (other, names)
+    });
     prepare(&mut world);
     let world = Arc::new(Mutex::new(world));
     let engine = options.engine;

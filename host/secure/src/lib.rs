@@ -32,6 +32,7 @@ mod folder;
 mod served;
 pub mod simulated;
 mod simulated_client;
+pub mod tunnel;
 mod client;
 #[cfg(test)]
 mod tests;

@@ -63,7 +63,10 @@ fn root(name: &AuthorityName) -> Result<Owner, String> {
     Owner::authority(&format!("{name} root"), key(&format!("root/{name}"))?)
 }
 
-fn chain(of: &Certificate, hosts: &[String]) -> Result<(Owner, Vec<CertificateDer<'static>>), String> {
+pub(crate) fn chain(
+    of: &Certificate,
+    hosts: &[String],
+) -> Result<(Owner, Vec<CertificateDer<'static>>), String> {
     let issuer = Owner::authority(of.issuer.as_str(), key(&format!("authority/{}", of.issuer))?)?
         .valid(None, of.issuer_expires);
     let own_key = if hosts.is_empty() { client_key } else { key };
@@ -139,17 +142,20 @@ pub fn alert(own: &Certificate, hosts: &[String], mut sent: &[u8]) -> Result<Vec
     Ok(last.into())
 }
 
-fn session_that(
+pub(crate) fn fixed_provider() -> CryptoProvider {
+    CryptoProvider { kx_groups: vec![&Fixed], secure_random: &Fixed, ..crate::tls::provider() }
+}
+
+pub(crate) fn session_that(
     refuses: bool,
     own: &Certificate,
     hosts: &[String],
     auth: ClientAuth,
 ) -> Result<ServerConnection, String> {
     let failed = |error: Error| error.to_string();
-    let provider =
-        CryptoProvider { kx_groups: vec![&Fixed], secure_random: &Fixed, ..crate::tls::provider() };
+    let provider = fixed_provider();
     let verifier =
-        Arc::new(AnyClient { auth, algorithms: provider.signature_verification_algorithms, refuses });
+        Arc::new(AnyPeer { auth, algorithms: provider.signature_verification_algorithms, refuses });
     let builder = ServerConfig::builder_with_details(provider.into(), Arc::new(Fixed))
         .with_safe_default_protocol_versions();
     let (owner, chain) = chain(own, hosts)?;
@@ -167,7 +173,7 @@ fn session_that(
 
 /// Takes the place of chance and of the clock.
 #[derive(Debug)]
-struct Fixed;
+pub(crate) struct Fixed;
 
 impl SecureRandom for Fixed {
     fn fill(&self, bytes: &mut [u8]) -> Result<(), GetRandomFailed> {
@@ -215,13 +221,13 @@ impl ActiveKeyExchange for Exchange {
 }
 
 #[derive(Debug)]
-struct AnyClient {
-    auth: ClientAuth,
-    algorithms: WebPkiSupportedAlgorithms,
-    refuses: bool,
+pub(crate) struct AnyPeer {
+    pub(crate) auth: ClientAuth,
+    pub(crate) algorithms: WebPkiSupportedAlgorithms,
+    pub(crate) refuses: bool,
 }
 
-impl ClientCertVerifier for AnyClient {
+impl ClientCertVerifier for AnyPeer {
     fn offer_client_auth(&self) -> bool {
         self.auth != ClientAuth::None
     }

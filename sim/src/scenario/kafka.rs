@@ -29,6 +29,12 @@ pub struct Kafka {
     /// The times and the placement of the cluster's start. Written by `trial confirm`. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<PlannedStart>,
+    /// `first_election` for the second cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second_cluster_election: Option<FirstElection>,
+    /// `start` for the second cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second_cluster_start: Option<PlannedStart>,
 }
 
 /// The start of a cluster, as a run of the model had it.
@@ -41,7 +47,7 @@ pub struct PlannedStart {
     /// When each topic is first requested in a start under load. Default: at once.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub topics: BTreeMap<String, Span>,
-    /// The replicas of each partition of the internal topics that brokers create. Default: random, as in Kafka.
+    /// The replicas of each partition of the topics that are created without an assignment. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assignments: BTreeMap<String, Vec<Vec<u32>>>,
     /// The earliest time for clients that wait for the cluster. Default: when it runs.
@@ -75,6 +81,8 @@ impl Kafka {
             variant: None,
             first_election: None,
             start: None,
+            second_cluster_election: None,
+            second_cluster_start: None,
         }
     }
 
@@ -118,6 +126,17 @@ impl Scenario {
     /// The start that is planned for Kafka's servers.
     pub fn planned_start(&self) -> Option<&PlannedStart> {
         self.kafka.as_ref()?.start.as_ref()
+    }
+
+    /// The topics for which a planned start may have the replicas.
+    pub fn topics_without_assignment(&self) -> Vec<String> {
+        let declared = &self.topology.topics;
+        let mut all =
+            ["__consumer_offsets", "__transaction_state", "__share_group_state"].map(String::from).to_vec();
+        all.extend(self.topics_of_clients().into_iter().map(|it| it.name));
+        all.retain(|name| declared.iter().all(|it| it.name != *name));
+        all.extend(declared.iter().filter(|it| it.assignment.is_none()).map(|it| it.name.clone()));
+        all
     }
 
     /// Names the features that are off by default in an older Kafka, so that the checks and the clients know.

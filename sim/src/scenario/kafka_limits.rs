@@ -2,7 +2,7 @@
 
 use super::{
     Scenario,
-    file::{Action, ClusterChange, ClusterStart, Config, DiskErrorKind, Expect, Kafka},
+    file::{Action, ClusterChange, ClusterStart, Config, Expect, Kafka},
     values::{Setting, TriggerKind},
 };
 use crate::check::not_judged_on_kafka;
@@ -36,6 +36,12 @@ pub struct Refused {
 
 pub(super) fn refused(path: &[&str], what: impl Into<String>, why: impl Into<String>) -> Refused {
     Refused { path: path.iter().map(|it| (*it).into()).collect(), what: what.into(), why: why.into() }
+}
+
+fn in_second_cluster(mut it: Refused) -> Refused {
+    it.path.insert(0, "second_cluster".into());
+    it.what += " in the second cluster";
+    it
 }
 
 fn is_hidden(kind: TriggerKind) -> bool {
@@ -77,6 +83,15 @@ fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &
 impl Scenario {
     /// Leaves out what only the model has, and what a run can do without. Returns these parts.
     pub fn fit_to_kafka(&mut self) -> Vec<Refused> {
+        let mut left_out = self.fit_first_cluster();
+        if self.swap_clusters().is_some() {
+            left_out.extend(self.fit_first_cluster().into_iter().map(in_second_cluster));
+            self.swap_clusters();
+        }
+        left_out
+    }
+
+    fn fit_first_cluster(&mut self) -> Vec<Refused> {
         let mut left_out = self.leave_out_tls();
         for bug in std::mem::take(&mut self.plant) {
             left_out.push(refused(
@@ -117,14 +132,16 @@ impl Scenario {
 
     /// What real servers cannot have, and a run cannot do without.
     pub fn impossible_on_kafka(&self) -> Vec<Refused> {
+        let of_second = self.of_other_cluster().into_iter().flat_map(|it| it.impossible_in_first_cluster());
+        self.impossible_in_first_cluster().into_iter().chain(of_second.map(in_second_cluster)).collect()
+    }
+
+    fn impossible_in_first_cluster(&self) -> Vec<Refused> {
         let topology = &self.topology;
         let mut all: Vec<Refused> = [
             topology
                 .has_zookeeper()
                 .then(|| refused(&["topology", "coordination"], "ZooKeeper", "Trial runs Kafka with KRaft")),
-            self.second_cluster
-                .as_ref()
-                .map(|_| refused(&["second_cluster"], "a second cluster", "Trial runs one real cluster")),
             topology.pods.as_ref().map(|_| {
                 refused(
                     &["topology", "pods"],
@@ -158,14 +175,6 @@ impl Scenario {
         }
         for (nth, fault) in self.faults.iter().enumerate() {
             let (nth, id) = (nth.to_string(), &fault.id);
-            if matches!(&fault.act, Action::DiskError(it) if it.kind == DiskErrorKind::Read && !self.names_program(&it.node))
-            {
-                all.push(refused(
-                    &["faults", &nth, "do"],
-                    format!("the read errors of `{id}`"),
-                    "only writes and flushes can fail",
-                ));
-            }
             if matches!(fault.act, Action::FailRequest(_)) {
                 let why = "Trial leaves the responses of real servers as they are; use drop, delay or reset";
                 all.push(refused(&["faults", &nth, "do"], format!("the failed requests of `{id}`"), why));

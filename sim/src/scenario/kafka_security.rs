@@ -1,4 +1,4 @@
-//! What Apache Kafka's own servers cannot have of a scenario's security. They have SASL, and no TLS.
+//! What Apache Kafka's own servers cannot have of a scenario's security.
 
 use trial_model::security::{Mechanism, SecurityProtocol};
 
@@ -11,7 +11,7 @@ use super::{
     values::{NodeKind, Selector},
 };
 
-const NO_TLS: &str = "Trial runs Kafka without TLS";
+const NO_TLS: &str = "on Kafka, TLS needs built-in clients, and with quotas their login";
 
 fn rotates(fault: &Fault) -> bool {
     matches!(fault.act, Action::RotateCertificate(_) | Action::ChangeTruststore(_))
@@ -28,8 +28,20 @@ fn names_clients(node: &Selector) -> bool {
 }
 
 impl Scenario {
-    /// Leaves out TLS and the rotation of certificates. Where a certificate names the user, PLAIN does. Returns these parts.
+    /// Whether some listener has TLS, and keeps it on Kafka.
+    pub fn has_tls_on_kafka(&self) -> bool {
+        let listeners = self.topology.security.as_ref().map(|it| it.listeners()).unwrap_or_default();
+        let clients = listeners[0];
+        let needs_login = clients.tls.is_some() && !clients.identifies() && self.quotas().next().is_some();
+        listeners.iter().any(|it| it.tls.is_some()) && !self.starts_commands() && !needs_login
+    }
+
+    /// Leaves out TLS that Kafka cannot have, and the rotation of certificates. Where a certificate names the user, PLAIN
+    /// does. Returns these parts.
     pub(super) fn leave_out_tls(&mut self) -> Vec<Refused> {
+        if self.has_tls_on_kafka() {
+            return Vec::new();
+        }
         let Some(security) = self.topology.security.as_deref_mut() else { return Vec::new() };
         let (wanted, mut left_out) = (security.listeners(), Vec::new());
         let listeners = [
@@ -75,7 +87,11 @@ impl Scenario {
             ));
         }
         let Some(security) = &self.topology.security else { return all };
-        if !security.certificates.is_empty() || security.authorities.iter().any(|it| it.expires.is_some()) {
+        let lacks_tls = !self.has_tls_on_kafka();
+        if lacks_tls
+            && (!security.certificates.is_empty()
+                || security.authorities.iter().any(|it| it.expires.is_some()))
+        {
             all.push(refused(&["topology", "security"], "certificates that differ or expire", NO_TLS));
         }
         let has_tls = [clients, brokers, controllers].iter().any(|it| it.tls.is_some());
@@ -87,7 +103,7 @@ impl Scenario {
         };
         for (nth, fault) in self.faults.iter().enumerate() {
             let why = match &fault.act {
-                Action::ExpireCertificate(_) | Action::ExpireAuthority(_) => NO_TLS,
+                Action::ExpireCertificate(_) | Action::ExpireAuthority(_) if lacks_tls => NO_TLS,
                 _ if rotates(fault) && !has_tls => NO_TLS,
                 Action::UsePassword(it) if !names_clients(&it.node) && servers_have(false) => {
                     "a real server keeps its password"

@@ -115,16 +115,26 @@ impl Scenario {
     /// and pages are about that cluster. The clients that a failover brings to it are written out.
     pub fn of_other_cluster(&self) -> Option<Scenario> {
         let mut other = self.clone();
-        let second = other.second_cluster.as_mut()?;
-        std::mem::swap(&mut other.topology, &mut second.topology);
-        std::mem::swap(&mut other.workload, &mut second.workload);
-        std::mem::swap(&mut other.faults, &mut second.faults);
-        std::mem::swap(&mut other.nemesis, &mut second.nemesis);
-        second.is_source = !second.is_source;
+        other.swap_clusters()?;
         if other.is_target() {
             super::failover::receive_clients(&mut other, self);
         }
         Some(other)
+    }
+
+    /// Puts each cluster in the place of the other, and adds nothing. `None` if there is only one.
+    pub fn swap_clusters(&mut self) -> Option<()> {
+        let second = self.second_cluster.as_mut()?;
+        std::mem::swap(&mut self.topology, &mut second.topology);
+        std::mem::swap(&mut self.workload, &mut second.workload);
+        std::mem::swap(&mut self.faults, &mut second.faults);
+        std::mem::swap(&mut self.nemesis, &mut second.nemesis);
+        second.is_source = !second.is_source;
+        if let Some(kafka) = &mut self.kafka {
+            std::mem::swap(&mut kafka.first_election, &mut kafka.second_cluster_election);
+            std::mem::swap(&mut kafka.start, &mut kafka.second_cluster_start);
+        }
+        Some(())
     }
 
     /// The topics that the mirror creates in the first cluster: its own, and in the target the copies.

@@ -60,7 +60,7 @@ pub(super) fn mirror_ends(both: [&Scenario; 2]) -> Instant {
 }
 
 /// The options of the second world. Readers see only the first one.
-pub(super) fn options_of_other(options: &Options) -> Options {
+pub(super) fn options_of_other(scenario: &Scenario, options: &Options) -> Options {
     let Options { museum, until, stop_at_first, unjudged, reseed, .. } = *options;
     Options {
         museum,
@@ -69,6 +69,11 @@ pub(super) fn options_of_other(options: &Options) -> Options {
         unjudged,
         reseed,
         acted: options.acted,
+        keep_files: options
+            .keep_files
+            .as_ref()
+            .zip(scenario.aliases())
+            .map(|(it, [_, alias])| it.join(alias)),
         without: options.without.clone(),
         ..Options::default()
     }
@@ -101,6 +106,8 @@ pub(super) fn add_other(
     run.digest = Digest(*blake3::hash(digests.map(|it| it.0).as_flattened()).as_bytes());
     run.chains.extend(other.chains.into_iter().map(|(node, chain)| (format!("{alias}/{node}"), chain)));
     run.steps += other.steps;
+    run.cpu += other.programs.cpu;
+    run.programs.unkept = run.programs.unkept.take().or(other.programs.unkept);
     run.complete &= other.complete;
     run.goals.iter_mut().zip(other.goals).for_each(|(goal, other)| goal.seen += other.seen);
     run.unshown.extend(other.unshown);

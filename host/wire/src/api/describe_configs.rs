@@ -176,14 +176,23 @@ impl Codec for DescribeConfigs {
         data: DescribeConfigsResponseData,
         _: &mut Call,
     ) -> Result<DescribeConfigsResponse, FrameError> {
+        // Apache Kafka has more keys than the model, and one of its own for small segments.
+        let known = |name: &KafkaString| match name.as_str() {
+            "internal.segment.bytes" => known(&string("segment.bytes")),
+            _ => known(name),
+        };
         let said = |reported: &DescribeConfigsSynonym| {
             let value = reported.value.as_ref().map_or("", KafkaString::as_str).to_owned();
             Ok(ConfigSynonym { key: known(&reported.name)?.0, value, by: source(reported.source)? })
         };
         let setting = |reported: &DescribeConfigsResourceResult| {
             let (name, key) = known(&reported.name)?;
-            let mut said: Vec<ConfigSynonym> =
-                reported.synonyms.iter().map(said).collect::<Result<_, FrameError>>()?;
+            let mut said: Vec<ConfigSynonym> = reported
+                .synonyms
+                .iter()
+                .filter(|it| known(&it.name).is_ok())
+                .map(said)
+                .collect::<Result<_, FrameError>>()?;
             if let (true, Some(value)) = (said.is_empty(), &reported.value) {
                 let value = value.as_str().to_owned();
                 said.push(ConfigSynonym { key: name, value, by: source(reported.config_source)? });
@@ -198,7 +207,10 @@ impl Codec for DescribeConfigs {
         };
         let resources = data.results.iter().map(|reported| {
             let of_nodes = reported.configs.iter().filter(|it| !served::is_added(it.name.as_str()));
-            let settings = of_nodes.map(setting).collect::<Result<_, FrameError>>()?;
+            let settings = of_nodes
+                .filter(|it| known(&it.name).is_ok())
+                .map(setting)
+                .collect::<Result<_, FrameError>>()?;
             let of = resource(reported.resource_type, &reported.resource_name)
                 .map_err(|_| FrameError::Malformed)?;
             Ok((of, result(reported.error_code, settings)))

@@ -63,7 +63,7 @@ impl CombinedController {
             self.is_listening = true;
             around.network.process_started(around.now, self.node);
         }
-        if self.connections.learn_versions(sockets, &around.shared.installations[&installed]) {
+        if self.connections.learn_versions(sockets, &around.shared.installations[&installed], around.shared) {
             self.connections.pass_on(sockets, now, &mut self.effects, around);
         }
         // After any other halt the world kills this role, as it does in the model.

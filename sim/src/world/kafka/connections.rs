@@ -6,12 +6,20 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     net::SocketAddrV4,
+    time::Duration,
 };
 
+use bytes::Bytes;
 use trial_kafka::{ClientLink, Conversation, Frame, Installation, Overheard, PORT, Versions, Witness};
 use trial_model::{
+    event::Event,
     machine::{Channel, ConnectionId, Effects, Input, Outgoing},
-    protocol::{ApiKey, ErrorCode, Request, Response, quotas::Requester},
+    protocol::{
+        ApiKey, ErrorCode, Request, Response,
+        quotas::Requester,
+        security::{AuthenticateRequest, AuthenticateResponse},
+    },
+    security::{AuthFailure, ListenerSecurity},
     time::Now,
     units::{CorrelationId, NodeId, NodeRole, UserName},
 };
@@ -20,7 +28,9 @@ use trial_wire::Listener;
 
 use super::{
     Shared, Surroundings,
+    listeners::INTERNAL,
     login::{Login, with_real_credentials},
+    tls::{Decrypted, HELLO, TlsSockets},
 };
 use crate::world::{
     network::{Arrival, MessageSide, Segment, StreamEnd, client_of},
@@ -34,6 +44,7 @@ pub struct Connections {
     /// The real port behind the node's `PORT`.
     port: u16,
     all: BTreeMap<Key, Connection>,
+    tls: TlsSockets,
     last_port: u16,
     /// What built-in clients have sent, until the server listens and its versions are known.
     waiting: VecDeque<Input>,
@@ -71,10 +82,42 @@ fn route(shared: &Shared, from: NodeId, to: NodeId) -> (u16, Option<UserName>) {
     shared.listeners.as_ref().map_or((PORT, None), |it| it.route(from, to))
 }
 
+fn security(shared: &Shared, server: NodeId, port: u16) -> ListenerSecurity {
+    shared.listeners.as_ref().map(|it| it.security(server, port)).unwrap_or_default()
+}
+
+fn handshake_reply(
+    to: NodeId,
+    connection: ConnectionId,
+    correlation: CorrelationId,
+    answer: AuthenticateResponse,
+) -> Outgoing {
+    Outgoing::Reply { to, connection, correlation, response: Box::new(Response::Authenticate(answer)) }
+}
+
+/// Gives new topics their planned replicas, unless the controller would reject these.
+fn with_planned_replicas(mut request: Request, server: NodeId, shared: &Shared) -> Request {
+    let Request::CreateTopics(create) = &mut request else { return request };
+    let Some(image) = shared.witness.shown(server).map(|it| it.image) else { return request };
+    let is_valid = |replicas: &Vec<NodeId>| {
+        let known: Vec<_> = replicas.iter().filter_map(|it| image.broker(*it)).collect();
+        known.len() == replicas.len() && known.iter().any(|it| !it.fenced)
+    };
+    for topic in create.topics.iter_mut().filter(|it| it.assignment.is_empty()) {
+        let planned = shared.assignments.get(topic.name.as_str()).into_iter().flatten();
+        let planned: Vec<Vec<NodeId>> =
+            planned.map(|it| it.iter().copied().map(NodeId::broker).collect()).collect();
+        if planned.len() == topic.partitions as usize && planned.iter().all(is_valid) {
+            topic.assignment = planned;
+        }
+    }
+    request
+}
+
 impl Connections {
     pub fn new(node: NodeId, port: u16) -> Connections {
-        let (all, waiting, asking, versions, trouble) = Default::default();
-        Connections { node, port, all, last_port: 0, waiting, asking, versions, clock_ms: 0, trouble }
+        let (all, tls, waiting, asking, versions, trouble) = Default::default();
+        Connections { node, port, all, tls, last_port: 0, waiting, asking, versions, clock_ms: 0, trouble }
     }
 
     /// A new connection from a machine, unless nothing listens.
@@ -82,6 +125,24 @@ impl Connections {
         self.last_port = (self.last_port + 1) % 28_000;
         let port = if port == PORT { self.port } else { port };
         sockets.incoming(port, SocketAddrV4::new(address_of(peer), 32_768 + self.last_port))
+    }
+
+    /// The same for a built-in client. On the listener for servers, it has no handshake of its own.
+    fn accept_client(
+        &mut self,
+        peer: NodeId,
+        port: u16,
+        sockets: &mut Sockets,
+        shared: &Shared,
+    ) -> Option<SocketId> {
+        let socket = self.accept(peer, port, sockets)?;
+        if port == PORT
+            && security(shared, self.node, port).tls.is_some()
+            && let Err(why) = self.tls.begin(socket, INTERNAL, None)
+        {
+            self.trouble = Some(why);
+        }
+        Some(socket)
     }
 
     /// Sends the server a request, and ignores the response.
@@ -103,16 +164,22 @@ impl Connections {
             }
             _ => return,
         };
-        self.all.remove(&key).into_iter().for_each(|it| sockets.end(it.socket, ending));
+        if let Some(it) = self.all.remove(&key) {
+            self.tls.forget(it.socket);
+            sockets.end(it.socket, ending);
+        }
     }
 
     /// Asks for the server's versions, if a request needs them. Returns whether they are known.
-    pub fn learn_versions(&mut self, sockets: &mut Sockets, kafka: &Installation) -> bool {
+    pub fn learn_versions(&mut self, sockets: &mut Sockets, kafka: &Installation, shared: &Shared) -> bool {
         match &self.asking {
             _ if self.versions.is_some() || self.waiting.is_empty() => {}
             None => {
-                self.asking = self.accept(self.node, PORT, sockets).map(|socket| (socket, Vec::new()));
-                self.asking.iter().for_each(|(socket, _)| sockets.receive(*socket, Versions::REQUEST));
+                self.asking =
+                    self.accept_client(self.node, PORT, sockets, shared).map(|socket| (socket, Vec::new()));
+                self.asking
+                    .iter()
+                    .for_each(|(socket, _)| self.tls.write(*socket, Versions::REQUEST, sockets));
             }
             Some((socket, answer)) => {
                 self.versions = Versions::read(answer, kafka);
@@ -139,7 +206,7 @@ impl Connections {
             let key = (from, StreamEnd::Server(connection));
             if !self.all.contains_key(&key) {
                 let (port, user) = route(around.shared, from, self.node);
-                let Some(socket) = self.accept(from, port, sockets) else {
+                let Some(socket) = self.accept_client(from, port, sockets, around.shared) else {
                     effects.mail.extend((from != self.node).then_some(Outgoing::Close { connection }));
                     continue;
                 };
@@ -156,7 +223,26 @@ impl Connections {
                 continue;
             };
             if let Request::Authenticate(step) = &*request {
-                sockets.receive(*socket, &login.write(Some(correlation), step.clone()));
+                let (node, shared, now) = (self.node, &*around.shared, around.now);
+                match step {
+                    AuthenticateRequest::Hello => {
+                        effects.mail.extend(shared.credentials.certificate(node).map(|own| {
+                            let answer = AuthenticateResponse::Certificate(Box::new(own.clone()));
+                            handshake_reply(from, connection, correlation, answer)
+                        }))
+                    }
+                    AuthenticateRequest::Certificate(shown) => {
+                        let shown = shown.as_deref();
+                        let failure = shown.and_then(|it| shared.credentials.rejection(node, it, false, now));
+                        let user = shown.map_or(Requester::ANONYMOUS, |it| it.subject.as_str());
+                        if let Err(why) = self.tls.begin(*socket, user, failure) {
+                            self.trouble = Some(why);
+                        }
+                        let has_sasl = security(shared, node, route(shared, from, node).0).sasl.is_some();
+                        self.tls.write(*socket, login.after_tls(correlation, has_sasl), sockets);
+                    }
+                    _ => self.tls.write(*socket, &login.write(Some(correlation), step.clone()), sockets),
+                }
                 continue;
             }
             around.shared.witness.asked(self.node, from, &request);
@@ -164,11 +250,15 @@ impl Connections {
             match link.write(
                 client_id,
                 correlation,
-                with_real_credentials(Request::clone(&request)),
+                with_planned_replicas(
+                    with_real_credentials(Request::clone(&request)),
+                    self.node,
+                    around.shared,
+                ),
                 versions,
                 &around.shared.witness.book,
             ) {
-                Ok(frame) => sockets.receive(*socket, &frame),
+                Ok(frame) => self.tls.write(*socket, &frame, sockets),
                 // So does Kafka's client, if the broker is too old.
                 Err(_) if from != self.node => {
                     let response = Box::new(request.refused(ErrorCode::UnsupportedVersion));
@@ -185,9 +275,11 @@ impl Connections {
     pub fn arrive(&mut self, arrival: Arrival, sockets: &mut Sockets, around: &mut Surroundings<'_>) {
         let Arrival { from: peer, end, segment, .. } = arrival;
         if let (StreamEnd::Server(connection), false) = (end, self.all.contains_key(&(peer, end))) {
-            let Some(socket) = self.accept(peer, route(around.shared, peer, self.node).0, sockets) else {
+            let port = route(around.shared, peer, self.node).0;
+            let Some(socket) = self.accept(peer, port, sockets) else {
                 return around.network.send(around.now, self.node, Outgoing::Close { connection });
             };
+            self.tls.await_hello(socket, security(around.shared, self.node, port).tls);
             self.all.insert(
                 (peer, end),
                 Connection { socket, content: Content::Frames(Default::default(), Default::default()) },
@@ -200,12 +292,19 @@ impl Connections {
         };
         match segment {
             Segment::Opened => sockets.opened(*socket),
+            Segment::Frame(..) if self.tls.awaits_hello(*socket) => {
+                let (own, credentials) = (self.node, &around.shared.credentials);
+                let ends = if let StreamEnd::Server(_) = end { [peer, own] } else { [own, peer] };
+                if let Err(why) = self.tls.take_hello(*socket, own, ends, credentials, around.now, sockets) {
+                    self.trouble = Some(why);
+                }
+            }
             Segment::Frame(about, bytes) => {
                 let creates = matches!(about, Some((ApiKey::CreateTopics, MessageSide::Request)));
                 let placed = creates
                     .then(|| trial_kafka::with_assignment(&bytes, &around.shared.assignments))
                     .flatten();
-                sockets.receive(*socket, placed.as_deref().unwrap_or(&bytes[..]));
+                self.tls.write(*socket, placed.as_deref().unwrap_or(&bytes[..]), sockets);
                 let requests =
                     if let StreamEnd::Server(_) = end { conversation.requests(&bytes) } else { Vec::new() };
                 let is_wanted =
@@ -245,14 +344,23 @@ impl Connections {
         };
         let key = self.all.iter().find(|(_, it)| it.socket == socket).map(|(key, _)| *key);
         match (report, key) {
-            (Report::Sent(_, bytes), Some(key)) => self.send(key, &bytes, effects, around),
-            (Report::Sent(_, bytes), None) => {
-                self.asking.iter_mut().filter(|it| it.0 == socket).for_each(|it| it.1.extend(&bytes))
-            }
+            (Report::Sent(_, bytes), _) => match (self.tls.read(socket, bytes, sockets), key) {
+                (Decrypted::Plain(bytes), Some(key)) => self.send(key, &bytes, effects, around),
+                (Decrypted::Plain(bytes), None) => {
+                    self.asking.iter_mut().filter(|it| it.0 == socket).for_each(|it| it.1.extend(&bytes))
+                }
+                (Decrypted::Hello, Some((peer, end))) => {
+                    let hello = Segment::Frame(None, Bytes::from_static(HELLO));
+                    around.network.send_segment(around.now, self.node, peer, end, hello);
+                }
+                (Decrypted::Failed(why), Some(key)) => self.fail_handshake(key, Box::new(why), effects),
+                (_, None) => {}
+            },
             (_, None) => drop(self.asking.take_if(|it| it.0 == socket)),
             (_, Some(key @ (peer, end))) => {
                 sockets.end(socket, Ending::Closed);
                 self.all.remove(&key);
+                self.tls.forget(socket);
                 match end {
                     _ if peer == self.node => {}
                     // The responses of this step go first.
@@ -262,6 +370,28 @@ impl Connections {
                     }
                 }
             }
+        }
+    }
+
+    /// The node that has opened the connection reports the failure.
+    fn fail_handshake(&mut self, key @ (peer, end): Key, why: Box<AuthFailure>, effects: &mut Effects) {
+        match (self.all.get_mut(&key).map(|it| &mut it.content), end) {
+            (Some(Content::Values(_, login)), StreamEnd::Server(connection)) => {
+                let answer = AuthenticateResponse::Refused(why);
+                effects
+                    .mail
+                    .extend(login.take_unanswered().map(|it| handshake_reply(peer, connection, it, answer)));
+            }
+            (_, StreamEnd::Client(_)) => {
+                let user = UserName::from(self.node.to_string().as_str());
+                effects.events.push(Event::AuthenticationFailed {
+                    server: peer,
+                    user,
+                    why,
+                    took: Duration::ZERO,
+                });
+            }
+            _ => {}
         }
     }
 
@@ -280,6 +410,7 @@ impl Connections {
             return sockets.end(socket, Ending::Refused);
         };
         around.network.connect(around.now, self.node, peer, channel, None);
+        self.tls.await_hello(socket, security(around.shared, peer, PORT).tls);
         let content = Content::Frames(Default::default(), Default::default());
         self.all.insert((peer, StreamEnd::Client(channel)), Connection { socket, content });
     }
@@ -330,8 +461,7 @@ impl Connections {
             (Content::Values(link, login), StreamEnd::Server(connection)) if peer != node => {
                 let (steps, bytes) = login.read(bytes);
                 for (correlation, answer) in steps {
-                    let response = Box::new(Response::Authenticate(answer));
-                    effects.mail.push(Outgoing::Reply { to: peer, connection, correlation, response });
+                    effects.mail.push(handshake_reply(peer, connection, correlation, answer));
                 }
                 match link.read(&bytes) {
                     Ok(answers) => {

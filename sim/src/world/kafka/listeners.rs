@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use trial_kafka::{FirstRecord, PORT};
 use trial_model::{
     protocol::quotas::Requester,
-    security::{AuthSetup, Mechanism, ScramMechanism},
+    security::{AuthSetup, ClientAuth, ListenerSecurity, Mechanism, ScramMechanism},
     units::{NodeId, NodeRole, UserName},
 };
 use trial_secure::simulated::{self, password};
@@ -25,6 +25,8 @@ pub struct Listeners {
     /// The clients that log in without knowing it.
     logins: BTreeMap<NodeId, UserName>,
     super_users: String,
+    /// The listeners that have SASL only on Kafka. Their sessions never end.
+    with_added_login: Vec<&'static str>,
 }
 
 fn quoted(text: &str) -> String {
@@ -44,13 +46,18 @@ impl Listeners {
         }
         let mut super_users: Vec<String> = auth.config.super_users().map(String::from).collect();
         super_users.push(format!("User:{INTERNAL}"));
+        let mut with_added_login = vec!["login"];
         if auth.trusts_servers && auth.config.has_authorizer() {
             // The authorizer must tell servers from anonymous clients.
-            auth.brokers.sasl.get_or_insert(Mechanism::Plain);
-            auth.controllers.sasl.get_or_insert(Mechanism::Plain);
+            for (name, listener) in [("brokers", &mut auth.brokers), ("controller", &mut auth.controllers)] {
+                if !listener.identifies() {
+                    listener.sasl = Some(Mechanism::Plain);
+                    with_added_login.push(name);
+                }
+            }
             super_users.extend(scenario.servers().map(|it| format!("User:{it}")));
         }
-        Some(Listeners { auth, logins, super_users: super_users.join(";") })
+        Some(Listeners { auth, logins, super_users: super_users.join(";"), with_added_login })
     }
 
     /// The port that takes a connection, and the user that must be logged in first.
@@ -61,6 +68,16 @@ impl Listeners {
             Some(user) => (LOGIN_PORT, Some(user.clone())),
             None if from.role() == NodeRole::Client => (CLIENTS_PORT, None),
             None => (PORT, None),
+        }
+    }
+
+    /// What a server wants on one of its ports.
+    pub fn security(&self, server: NodeId, port: u16) -> ListenerSecurity {
+        match port {
+            _ if server.role() == NodeRole::Controller => self.auth.controllers,
+            CLIENTS_PORT => self.auth.clients,
+            LOGIN_PORT => ListenerSecurity { tls: None, sasl: Some(Mechanism::Plain) },
+            _ => self.auth.brokers,
         }
     }
 
@@ -83,19 +100,18 @@ impl Listeners {
     }
 
     /// The keys of a server.
-    pub fn keys(&self, node: NodeId) -> Vec<(String, String)> {
+    pub fn keys(&self, node: NodeId) -> Result<Vec<(String, String)>, String> {
         let auth = &self.auth;
-        let of_brokers = [
-            ("BROKERS", PORT, auth.brokers.sasl),
-            ("CLIENTS", CLIENTS_PORT, auth.clients.sasl),
-            ("LOGIN", LOGIN_PORT, Some(Mechanism::Plain)),
-        ];
+        let of_brokers = [("BROKERS", PORT), ("CLIENTS", CLIENTS_PORT), ("LOGIN", LOGIN_PORT)]
+            .map(|(name, port)| (name, port, self.security(NodeId::broker(1), port)));
         let (mut keys, mut protocols) = (Vec::new(), vec!["PLAINTEXT:PLAINTEXT".to_owned()]);
         let mut set = |key: &str, value: &str| keys.push((key.to_owned(), value.to_owned()));
-        for (name, port, sasl) in of_brokers.into_iter().chain([("CONTROLLER", PORT, auth.controllers.sasl)])
-        {
-            protocols.push(format!("{name}:{}PLAINTEXT", if sasl.is_some() { "SASL_" } else { "" }));
-            if let Some(mechanism) = sasl {
+        for (name, port, it) in of_brokers.into_iter().chain([("CONTROLLER", PORT, auth.controllers)]) {
+            protocols.push(format!("{name}:{}", it.protocol().name()));
+            if it.tls == Some(ClientAuth::Required) {
+                set(&format!("listener.name.{name}.ssl.client.auth").to_lowercase(), "required");
+            }
+            if let Some(mechanism) = it.sasl {
                 set(
                     &format!("listener.name.{name}.sasl.enabled.mechanisms").to_lowercase(),
                     mechanism.name(),
@@ -105,6 +121,9 @@ impl Listeners {
             }
         }
         set("listener.security.protocol.map", &protocols.join(","));
+        for name in &self.with_added_login {
+            set(&format!("listener.name.{name}.plain.connections.max.reauth.ms"), "0");
+        }
         set("super.users", &self.super_users);
         auth.controllers.sasl.into_iter().for_each(|it| set("sasl.mechanism.controller.protocol", it.name()));
         if node.role() == NodeRole::Broker {
@@ -114,13 +133,15 @@ impl Listeners {
                 &of_brokers.map(|(name, ..)| format!("{name}://{node}:{PORT}")).join(","),
             );
             set("inter.broker.listener.name", "BROKERS");
-            set("listener.name.login.plain.connections.max.reauth.ms", "0");
             auth.brokers
                 .sasl
                 .into_iter()
                 .for_each(|it| set("sasl.mechanism.inter.broker.protocol", it.name()));
         }
-        keys
+        if [auth.clients, auth.brokers, auth.controllers].iter().any(|it| it.tls.is_some()) {
+            keys.extend(trial_secure::tunnel::store_configs(&node.to_string())?);
+        }
+        Ok(keys)
     }
 
     fn jaas(&self, node: NodeId, mechanism: Mechanism, port: u16) -> String {

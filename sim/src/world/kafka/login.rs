@@ -21,6 +21,8 @@ pub struct Login {
     unread: Vec<u8>,
     mechanism: Option<Mechanism>,
     scram: Option<ScramClient>,
+    /// Whether SASL follows TLS.
+    has_sasl: bool,
 }
 
 /// Gives a request real credentials in place of the model's.
@@ -42,6 +44,18 @@ impl Login {
         let steps =
             [AuthenticateRequest::Mechanism(Mechanism::Plain), AuthenticateRequest::Password(user, 1)];
         steps.map(|step| self.write(None, step)).concat()
+    }
+
+    /// The frame whose response shows that the server has accepted the client's certificate.
+    pub fn after_tls(&mut self, correlation: CorrelationId, has_sasl: bool) -> &'static [u8] {
+        self.has_sasl = has_sasl;
+        self.unanswered.push_back((Some(correlation), AuthenticateRequest::Certificate(None)));
+        trial_kafka::Versions::REQUEST
+    }
+
+    /// Takes the step whose response the client awaits.
+    pub fn take_unanswered(&mut self) -> Option<CorrelationId> {
+        self.unanswered.pop_front()?.0
     }
 
     /// The frame of a step.
@@ -83,6 +97,13 @@ impl Login {
     }
 
     fn answer(&mut self, step: &AuthenticateRequest, frame: Vec<u8>) -> AuthenticateResponse {
+        if let AuthenticateRequest::Certificate(_) = step {
+            return if self.has_sasl {
+                AuthenticateResponse::Continue
+            } else {
+                AuthenticateResponse::Accepted(None)
+            };
+        }
         // The last field of SaslAuthenticate.
         let lifetime = frame.last_chunk().map(|it| i64::from_be_bytes(*it)).filter(|it| *it > 0);
         let message = on_wire(step, "").read_response(frame.into()).ok().and_then(Result::ok);

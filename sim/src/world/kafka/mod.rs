@@ -7,6 +7,7 @@
 //! - `combined`: its controller, if it is a broker, too.
 //! - `connections`: its sockets on the simulated network.
 //! - `listeners`, `login`: SASL, for servers and for built-in clients.
+//! - `tls`: the other end of its TLS sessions.
 //! - `disk`: the faults of its disks.
 //! - `inspection`: what checks see of it.
 //! - `missing_lines`: the checks that a Kafka with other log lines cannot have.
@@ -18,6 +19,7 @@ mod combined;
 mod connections;
 mod listeners;
 mod login;
+mod tls;
 mod disk;
 mod inspection;
 mod missing_lines;
@@ -54,11 +56,12 @@ pub(super) struct Cluster {
 struct Shared {
     stage: Stage,
     witness: Witness,
-    /// The planned replicas of internal topics.
+    /// The planned replicas of the topics that are created without an assignment.
     assignments: BTreeMap<String, Vec<Vec<u32>>>,
     installations: BTreeMap<Option<Release>, Installation>,
     kafka: crate::scenario::kafka::Kafka,
     listeners: Option<listeners::Listeners>,
+    credentials: tls::ServerCredentials,
     /// The names of each built-in client: when it writes records or transactions, and otherwise.
     clients: BTreeMap<NodeId, [Requester; 2]>,
 }
@@ -154,6 +157,7 @@ impl World {
             let (kind, node) = (InputKind::from(&input), self.slots[index].id);
             self.visit_before_step(index, None);
             self.note_input(index, &input);
+            self.track_credentials(index, &input);
             let done =
                 self.with_server(index, |server, around| server.step(node, now, input, &mut effects, around));
             self.inspect_server(main, now, &effects);

@@ -223,7 +223,7 @@ impl Server {
             self.plan.first_requests.drain(..).for_each(|request| self.connections.ask_itself(request));
         }
         let kafka = &around.shared.installations[&self.plan.installed];
-        let versions = self.connections.learn_versions(&mut self.machine.sockets, kafka);
+        let versions = self.connections.learn_versions(&mut self.machine.sockets, kafka, around.shared);
         if versions {
             self.connections.pass_on(&mut self.machine.sockets, now, effects, around);
         }

@@ -163,17 +163,18 @@ pub fn cluster(
         installations,
         kafka,
         listeners: Listeners::of(scenario),
+        credentials: Default::default(),
         clients,
     };
     // The start of a family must not depend on the faults of one run.
     let is_in_family = crate::family::branch_time(seed).is_some();
     let longer = |of: fn(&Disk) -> Duration| of(&topology.disk).saturating_sub(of(&Disk::default()));
     let combined = topology.combined_nodes();
-    let server = |node: &NodeId| {
+    let server = |node: &NodeId| -> Result<Server, String> {
         let mut settings = settings(topology, *node);
         settings.keys.extend(security_keys(scenario));
         if let Some(listeners) = &shared.listeners {
-            settings.keys.extend(listeners.keys(*node));
+            settings.keys.extend(listeners.keys(*node)?);
             settings.first_records = [first_acls(scenario), listeners.credentials()].concat();
         }
         // The release may be older than any that the model knows.

@@ -1,7 +1,7 @@
 //! Checks a scenario that runs on Apache Kafka's own servers.
 
 use super::Checker;
-use crate::scenario::file::Kafka;
+use crate::scenario::file::{Kafka, Scenario};
 
 pub fn check(it: &mut Checker<'_>) {
     let (scenario, root) = (it.scenario, it.root);
@@ -13,22 +13,6 @@ pub fn check(it: &mut Checker<'_>) {
             .fold(root, |at, step| step.parse().map_or_else(|_| at.key(step), |nth| at.nth(nth)));
         it.report_at(at, format!("Apache Kafka's servers cannot have {}", refused.what), refused.why);
     }
-    if let Some(start) = &kafka.start {
-        let brokers: Vec<String> =
-            (1..=scenario.topology.brokers).map(|nth| format!("broker-{nth}")).collect();
-        let topics: Vec<String> = scenario.topology.topics.iter().map(|it| it.name.clone()).collect();
-        let internal = ["__consumer_offsets", "__transaction_state", "__share_group_state"].map(String::from);
-        for (key, named, known) in [
-            ("brokers", Vec::from_iter(start.brokers.keys()), &brokers[..]),
-            ("topics", Vec::from_iter(start.topics.keys()), &topics[..]),
-            ("assignments", Vec::from_iter(start.assignments.keys()), &internal[..]),
-        ] {
-            for name in named.into_iter().filter(|name| !known.contains(name)) {
-                let at = root.key("kafka").key("start").key(key).key(name);
-                it.report_at(at, format!("unknown name {name:?}"), format!("one of {}", known.join(", ")));
-            }
-        }
-    }
     if kafka.upgrade_from.as_deref().is_some_and(|it| Kafka::numbers_of(it).is_none()) {
         it.report_at(
             root.key("kafka").key("upgrade_from"),
@@ -36,9 +20,40 @@ pub fn check(it: &mut Checker<'_>) {
             "such as \"3.9.1\"",
         );
     }
+    check_start(it, scenario, ["start", "first_election"]);
+    let of_second = ["second_cluster_start", "second_cluster_election"];
+    match scenario.of_other_cluster() {
+        Some(other) => check_start(it, &other, of_second),
+        None => {
+            for at in of_second.map(|key| root.key("kafka").key(key)).into_iter().filter(|at| at.exists()) {
+                it.report_at(at, "the scenario has no `second_cluster`", "remove this");
+            }
+        }
+    }
+}
+
+/// Checks the planned start of the first cluster of `scenario`.
+fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_key]: [&str; 2]) {
+    let (root, Some(kafka)) = (it.root, &scenario.kafka) else { return };
+    if let Some(start) = &kafka.start {
+        let brokers: Vec<String> =
+            (1..=scenario.topology.brokers).map(|nth| format!("broker-{nth}")).collect();
+        let topics: Vec<String> = scenario.topology.topics.iter().map(|it| it.name.clone()).collect();
+        let unplaced = scenario.topics_without_assignment();
+        for (key, named, known) in [
+            ("brokers", Vec::from_iter(start.brokers.keys()), &brokers[..]),
+            ("topics", Vec::from_iter(start.topics.keys()), &topics[..]),
+            ("assignments", Vec::from_iter(start.assignments.keys()), &unplaced[..]),
+        ] {
+            for name in named.into_iter().filter(|name| !known.contains(name)) {
+                let at = root.key("kafka").key(start_key).key(key).key(name);
+                it.report_at(at, format!("unknown name {name:?}"), format!("one of {}", known.join(", ")));
+            }
+        }
+    }
     let controllers = scenario.topology.controllers;
     if let Some(first) = kafka.first_election.filter(|it| !(1..=controllers).contains(&it.controller)) {
-        let at = root.key("kafka").key("first_election").key("controller");
+        let at = root.key("kafka").key(election_key).key("controller");
         it.report_at(
             at,
             format!("there is no controller-{}", first.controller),
