@@ -21,6 +21,7 @@ use trial_sim::{
 };
 
 use super::{
+    faults::ModelFaults,
     figures::{Figures, Outages},
     staging::{Start, is_placed},
     victims::{FaultStart, Hit, hits},
@@ -212,6 +213,11 @@ impl Watched {
 
     pub(super) fn start(&self) -> Start {
         self.heard().start.clone()
+    }
+
+    pub(super) fn faults<'a>(&self, run: &'a Run) -> ModelFaults<'a> {
+        let heard = self.heard();
+        ModelFaults { run, starts: heard.faults.clone(), first_controller: heard.start.winner }
     }
 
     /// Whether a handshake has failed because of a certificate.

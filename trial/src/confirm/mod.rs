@@ -4,6 +4,7 @@
 //! more seeds. These show what depends on chance.
 //!
 //! - `staging`: the scenario that plays the run on Kafka.
+//! - `faults`: the faults of that scenario.
 //! - `facts`: the findings and the final state of a run.
 //! - `figures`: its counts and times.
 //! - `victims`: the roles that its faults hit.
@@ -12,6 +13,7 @@
 //! - `cure`: whether a remedy works on Kafka.
 
 mod staging;
+mod faults;
 mod facts;
 mod figures;
 mod victims;
@@ -71,6 +73,21 @@ fn watched(
     (watched.facts(scenario, &run), watched, run)
 }
 
+/// Gives the second cluster the start and the faults of the model's run. Returns what is left out there.
+fn stage_second_cluster(scenario: &Scenario, seed: u64, for_kafka: &mut Scenario) -> Option<Vec<String>> {
+    let mut other = nemesis::written_out(&scenario.of_other_cluster()?, seed);
+    let (_, heard, run) = watched(&other, seed, None, &[]);
+    let mut left_out = heard.faults(&run).stage(&mut other, &mut []);
+    left_out.extend(staging::advance_retention(&mut other));
+    let (kafka, second) = (for_kafka.kafka.as_mut()?, for_kafka.second_cluster.as_deref_mut()?);
+    let other = heard.start().on_kafka(other, &run, &kafka.version);
+    let planned = other.kafka?;
+    (kafka.second_cluster_election, kafka.second_cluster_start) = (planned.first_election, planned.start);
+    (second.faults, second.nemesis) = (other.faults, None);
+    second.topology.broker_config = other.topology.broker_config;
+    Some(left_out.into_iter().map(|it| format!("{it} (second cluster)")).collect())
+}
+
 impl Staged {
     /// Runs the model, and makes the scenario for `version` of Kafka.
     pub fn of(scenario: &Scenario, seed: u64, version: &str) -> Staged {
@@ -83,15 +100,17 @@ impl Staged {
             false => whole.clone(),
         };
         let start = heard.start();
-        let placed = start.placed(&scenario);
+        let mut placed = start.placed(&scenario);
+        let mut left_out = heard.faults(&run).stage(&mut placed, &mut facts.hits);
         let mut for_kafka = start.on_kafka(placed.clone(), &run, version);
-        let mut left_out: Vec<String> =
-            for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)).collect();
+        left_out.extend(stage_second_cluster(&scenario, seed, &mut for_kafka).unwrap_or_default());
+        left_out.extend(for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)));
         facts.hits.retain(|hit| for_kafka.faults.iter().any(|it| it.id == hit.id));
         left_out.extend(staging::advance_retention(&mut for_kafka));
         let impossible = for_kafka.impossible_on_kafka().first().map(|it| format!("{}: {}", it.what, it.why));
         let impossible = impossible.or_else(|| {
-            heard.has_tls_failure().then(|| "a rejected certificate: Trial runs Kafka without TLS".into())
+            (heard.has_tls_failure() && !for_kafka.has_tls_on_kafka())
+                .then(|| "a rejected certificate: this run has no TLS on Kafka".into())
         });
         let more = (1..=OTHER_SEEDS).map(move |nth| watched(&placed, seed, Some(nth), &blind).0);
         Staged {

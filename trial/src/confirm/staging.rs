@@ -57,7 +57,7 @@ pub struct Start {
     topics: BTreeMap<TopicId, (String, BTreeMap<u32, Vec<u32>>)>,
     /// When each controller has last begun to ask for votes, before the first election.
     campaigns: BTreeMap<NodeId, Instant>,
-    winner: Option<NodeId>,
+    pub winner: Option<NodeId>,
     /// When each broker has first registered.
     registered: BTreeMap<NodeId, Instant>,
     /// When each topic was first created.
@@ -135,11 +135,12 @@ impl Start {
         let brokers = self.registered.iter().filter(|it| winner.is_some() && is_undisturbed(it.1));
         let is_under_load = scenario.phases.start == ClusterStart::UnderLoad;
         let topics = self.created.iter().filter(|it| is_under_load && is_declared(it.0));
-        let internal = self.topics.values().filter(|it| is_internal(&it.0) && !is_declared(&it.0));
+        let unplaced = scenario.topics_without_assignment();
+        let unplaced = self.topics.values().filter(|it| unplaced.contains(&it.0));
         let start = Some(PlannedStart {
             brokers: brokers.map(|(node, at)| (node.to_string(), before(*at, REGISTRATION))).collect(),
             topics: topics.map(|(name, at)| (name.clone(), before(*at, CREATION))).collect(),
-            assignments: internal.map(|it| (it.0.clone(), it.1.values().cloned().collect())).collect(),
+            assignments: unplaced.map(|it| (it.0.clone(), it.1.values().cloned().collect())).collect(),
             clients: run.clients_began.filter(is_undisturbed).map(|at| before(at, Duration::ZERO)),
         });
         Scenario {

@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::units::{NodeId, NodeRole, NodeSet, TopicPartition};
-use trial_sim::{Run, Scenario, director::view::ClusterView};
+use trial_sim::{Run, Scenario, director::view::ClusterView, run::FaultRecord};
 
 use super::staging::is_placed;
 use crate::report::words::trigger;
 
 /// A fault, and the roles in the cluster when it began.
+#[derive(Clone)]
 pub(super) struct FaultStart {
     id: String,
     nodes: NodeSet,
-    controller: Option<NodeId>,
+    pub controller: Option<NodeId>,
     leaders: Vec<(TopicPartition, NodeId)>,
 }
 
@@ -33,6 +34,12 @@ impl FaultStart {
         FaultStart { id: id.into(), nodes, controller: view.controller(), leaders }
     }
 
+    /// The nodes on each side.
+    pub fn sides<'a>(&'a self, record: &'a FaultRecord) -> Vec<&'a NodeSet> {
+        let sides: Vec<&NodeSet> = record.sides.iter().chain(&record.ends).collect();
+        if sides.is_empty() { vec![&self.nodes] } else { sides }
+    }
+
     fn roles(&self, node: NodeId, is_exact: bool, scenario: &Scenario, run: &Run) -> Vec<String> {
         let led = self.leaders.iter().filter(|it| it.1 == node && is_placed(it.0, scenario, &run.names));
         let leads = led.filter_map(|(partition, _)| match is_exact {
@@ -49,15 +56,23 @@ impl FaultStart {
 }
 
 /// The faults of a run, in the order in which they began.
+pub(super) fn beginnings<'a>(
+    starts: &'a [FaultStart],
+    run: &'a Run,
+) -> impl Iterator<Item = (&'a FaultRecord, &'a FaultStart)> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    run.faults.iter().filter_map(move |record| {
+        let count = counts.entry(&record.id).or_default();
+        *count += 1;
+        Some((record, starts.iter().filter(|it| it.id == record.id).nth(*count - 1)?))
+    })
+}
+
+/// What they have hit.
 pub(super) fn hits(starts: &[FaultStart], scenario: &Scenario, run: &Run) -> Vec<Hit> {
-    let mut starts = starts.iter();
-    let hits = run.faults.iter().filter_map(|record| {
+    let hits = beginnings(starts, run).filter_map(|(record, start)| {
         let fault = scenario.faults.iter().find(|it| it.id == record.id)?;
-        let start = starts.find(|it| it.id == record.id)?;
-        let mut sides: Vec<&NodeSet> = record.sides.iter().chain(&record.ends).collect();
-        if sides.is_empty() {
-            sides.push(&start.nodes);
-        }
+        let sides = start.sides(record);
         let roles = |is_exact: bool| -> Vec<BTreeSet<String>> {
             let hit = sides.iter().filter(|_| record.hit);
             hit.map(|side| side.iter().flat_map(|it| start.roles(it, is_exact, scenario, run)).collect())
