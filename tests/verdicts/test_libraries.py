@@ -1,5 +1,6 @@
 """The verdicts about defaults and public bugs of other client libraries."""
 
+import json
 import os
 import subprocess
 from pathlib import Path
@@ -30,3 +31,14 @@ def test_a_stall_of_aiokafka_is_not_blamed_on_a_healthy_leader(trial):
     crash = {"id": "it", "when": {"at": "8s"}, "do": {"crash": {"node": "leader:__transaction_state-0"}}, "for": "60s"}
     result = trial("libraries.py keeps_a_dead_coordinator", faults=[crash], phases={"chaos": "70s", "settle": "20s"})
     result.expect("PASS but", "because unknown", "Failed connections of app to", without=["waited for a fetch"])
+
+
+def test_the_fixed_example_survives_a_failed_offset_fetch(folder):
+    example = Path(__file__).parents[2] / "examples/programs/python"
+    scenario = json.loads((example / "mended.scenario.json").read_text())
+    del scenario["nemesis"]
+    error = {"node": "ledger", "api": "OFFSET_FETCH", "error": "NOT_COORDINATOR", "count": 1}
+    faults = [{"id": "it", "when": {"at": "0s"}, "do": {"fail_request": error}, "for": "20s"}]
+    (folder / "it.scenario.json").write_text(json.dumps({**scenario, "folder": str(example), "faults": faults}))
+    ended = subprocess.run([os.environ["TRIAL"], "run", "it"], cwd=folder, capture_output=True, text=True, check=False)
+    assert ended.returncode == 0, ended.stdout + ended.stderr
