@@ -132,8 +132,13 @@ impl Scenario {
 
     /// What real servers cannot have, and a run cannot do without.
     pub fn impossible_on_kafka(&self) -> Vec<Refused> {
-        let of_second = self.of_other_cluster().into_iter().flat_map(|it| it.impossible_in_first_cluster());
-        self.impossible_in_first_cluster().into_iter().chain(of_second.map(in_second_cluster)).collect()
+        let mut all = self.impossible_in_first_cluster();
+        if self.second_cluster.is_some() {
+            let mut other = self.clone();
+            other.swap_clusters();
+            all.extend(other.impossible_in_first_cluster().into_iter().map(in_second_cluster));
+        }
+        all
     }
 
     fn impossible_in_first_cluster(&self) -> Vec<Refused> {

@@ -57,6 +57,7 @@ mod secure_file;
 mod security;
 mod serve;
 mod shrink;
+mod staging;
 mod start;
 mod strategies;
 mod terminal;

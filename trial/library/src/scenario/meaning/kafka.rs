@@ -21,6 +21,10 @@ pub fn check(it: &mut Checker<'_>) {
         );
     }
     check_start(it, scenario, ["start", "first_election"]);
+    // The second cluster gets clients of the first, which must be valid.
+    if !it.problems.is_empty() {
+        return;
+    }
     let of_second = ["second_cluster_start", "second_cluster_election"];
     match scenario.of_other_cluster() {
         Some(other) => check_start(it, &other, of_second),

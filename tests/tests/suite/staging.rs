@@ -1,0 +1,63 @@
+//! The scenario that `trial confirm` makes for Kafka from a run of the model.
+
+use serde_json::{Value, json};
+use trial::{Options, Scenario, confirm::Staged, simulate};
+
+fn case(name: &str) -> Scenario {
+    trial_tests::load(&trial_tests::root().join(format!("tests/kafka/cases/{name}.scenario.json")))
+}
+
+fn with_faults(faults: Value) -> Scenario {
+    Scenario { faults: serde_json::from_value(faults).unwrap(), ..case("certificates-expire") }
+}
+
+/// The scenario as a replay reads it, and what it leaves out.
+fn staged(scenario: &Scenario) -> (Scenario, String) {
+    let staged = Staged::of(scenario, 1, "4.3.1");
+    let text = serde_json::to_string(staged.scenario.as_ref().unwrap()).unwrap();
+    (trial::scenario::load(&text, &[]).unwrap(), staged.left_out.join("\n"))
+}
+
+#[test]
+fn certificates_that_expire_are_played() {
+    let scenario = case("certificates-expire");
+    let (for_kafka, _) = staged(&scenario);
+    assert_eq!(for_kafka.faults, scenario.faults);
+    assert_eq!(for_kafka.topology.security, scenario.topology.security);
+}
+
+#[test]
+fn the_copies_in_a_second_cluster_have_the_replicas_of_the_model() {
+    let start = staged(&case("two-clusters")).0.kafka.unwrap().second_cluster_start.unwrap();
+    assert!(start.assignments.keys().any(|it| it.ends_with(".orders")), "{start:?}");
+}
+
+#[test]
+fn a_fault_without_effect_is_named_and_left_out_unless_another_follows_it() {
+    let restart = json!({ "restart": { "node": "broker-1" } });
+    let (for_kafka, left_out) = staged(&with_faults(json!([
+        { "id": "never", "when": { "event": { "kind": "snapshot.write", "nth": 99 } }, "do": restart },
+        { "id": "idle", "when": { "at": "4s" }, "do": restart },
+        { "id": "mark", "when": { "at": "5s" }, "do": restart },
+        { "id": "kill", "when": { "step": "mark" }, "do": { "crash": { "node": "any:broker" } }, "for": "1s" },
+    ])));
+    assert_eq!(for_kafka.faults.iter().map(|it| it.id.as_str()).collect::<Vec<_>>(), ["mark", "kill"]);
+    assert!(left_out.contains("snapshot.write): it never came"), "{left_out}");
+    assert!(left_out.contains("`idle` (at 4s): it hit nothing"), "{left_out}");
+    assert!(for_kafka.faults[1].act.clone().nodes()[0].to_string().starts_with("broker-"));
+}
+
+#[test]
+fn a_trigger_that_kafka_does_not_show_gets_the_times_of_the_model() {
+    let scenario = with_faults(json!([{
+        "id": "stop", "when": { "event": { "kind": "auth.ok", "every": 2 } },
+        "do": { "pause": { "node": "broker-1" } }, "for": "1ms", "times": 2,
+    }]));
+    let (for_kafka, left_out) = staged(&scenario);
+    let began: Vec<u64> =
+        simulate(&scenario, 1, Options::default()).faults.iter().map(|it| it.at.0).collect();
+    let planned: Vec<_> =
+        for_kafka.faults.iter().map(|it| (it.id.as_str(), it.when.at.unwrap().nanos())).collect();
+    assert_eq!(planned, [("stop", began[0]), ("stop-2", began[1])]);
+    assert!(left_out.contains("the trigger of `stop`"), "{left_out}");
+}
