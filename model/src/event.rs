@@ -1507,7 +1507,7 @@ pub enum Event {
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
-        /// Which attempt of this call it is, from 1. Kafka's own servers do not show that.
+        /// Which attempt of this call it is, from 1. On Kafka, the call's record is 1, and its requests have no number.
         attempt: Option<u32>,
     } = 224,
     /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.

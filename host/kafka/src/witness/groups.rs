@@ -12,6 +12,7 @@ use trial_model::{
         image::Groups,
         modern::record::{CurrentAssignment, MemberState},
         record::{GroupMetadata, GroupRecord},
+        share::record::ShareRecord,
     },
     record::batch::Batch,
     replicated::Replicated,
@@ -29,6 +30,8 @@ pub struct Coordinator {
     pub stored: Groups,
     /// The groups with offsets in each producer's open transaction.
     pending: BTreeMap<ProducerId, BTreeSet<GroupId>>,
+    /// The partitions whose state each share group is initialising.
+    initializing: BTreeMap<GroupId, BTreeSet<TopicPartition>>,
 }
 
 struct Group {
@@ -72,6 +75,7 @@ impl Coordinator {
             groups: BTreeMap::new(),
             stored: Groups::default(),
             pending: BTreeMap::new(),
+            initializing: BTreeMap::new(),
         };
         for batch in log {
             it.replay(batch, &mut Around { events: &mut Vec::new(), ..*around });
@@ -346,10 +350,49 @@ impl Coordinator {
                 group.modern.get_or_insert_default().1.insert(member.clone(), now.clone());
                 around.events.push(self.reconciled(&id, &member, &now));
             }
+            // Only a new call adds a partition to this list. A retry writes nothing.
+            GroupRecord::Share { record, .. } => {
+                let ShareRecord::Partitions(listed) = *record else { return };
+                let now: BTreeSet<_> = listed.iter().flat_map(|it| it.initializing.iter().copied()).collect();
+                let before = self.initializing.insert(id.clone(), now.clone()).unwrap_or_default();
+                let begins =
+                    |partition| Event::ShareInitializing { group: id.clone(), partition, attempt: Some(1) };
+                around.events.extend(now.difference(&before).copied().map(begins));
+            }
             GroupRecord::Current { member, value: None, .. } => {
                 drop(group.modern.as_mut().map(|it| it.1.remove(&member)))
             }
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{group::share::record::StatePartitions, units::TopicId};
+
+    use super::*;
+
+    #[test]
+    fn an_initialization_begins_when_the_log_lists_its_partition_anew() {
+        let (metadata, members, partition) =
+            (Metadata::default(), Members::default(), TopicPartition::new(TopicId(7), 0));
+        let mut around = Around { metadata: &metadata, members: &members, events: &mut Vec::new() };
+        let mut coordinator =
+            Coordinator::load(NodeId::broker(1), partition, LeaderEpoch(0), &[], &mut around);
+        let calls = [true, true, false, true].map(|is_listed| {
+            let initializing = is_listed.then_some(partition).into_iter().collect();
+            let record = Box::new(ShareRecord::Partitions(Some(StatePartitions {
+                initializing,
+                ..StatePartitions::default()
+            })));
+            coordinator.replay_group(GroupRecord::Share { group: "workers".into(), record }, &mut around);
+            around
+                .events
+                .drain(..)
+                .filter(|it| matches!(it, Event::ShareInitializing { attempt: Some(1), .. }))
+                .count()
+        });
+        assert_eq!(calls, [1, 0, 0, 1]);
     }
 }

@@ -172,4 +172,21 @@ mod tests {
             assert_eq!(bench.wait(60).fired(), fired, "a file of broker {damaged} is damaged");
         }
     }
+
+    /// Broker 1 has loaded the log of its groups, and then loses a file of it.
+    #[test]
+    fn damage_takes_only_older_state_from_a_coordinator_that_loads_it() {
+        let mut bench = Bench::of("generations_only_grow").begun();
+        let before = bench.hosts(1, 1).replicated(0, 1, 7, &[2, 3]).wait(1).now();
+        let hit = Some((FileName::of_log(P, FileKind::Segment(Offset(0))), 0));
+        let done = Some(DamageDone { damage: Damage::FileMissing, records: Some((Offset(0), Offset(1))) });
+        let after = bench.wait(1).world(WorldEvent::DiskDamaged { node: b(1), hit, done }).wait(1).now();
+        let may_lack = |bench: &Bench| {
+            [before, after]
+                .map(|written| bench.judge.cluster().partition(P).unwrap().has_damaged_leader(written))
+        };
+        assert_eq!(may_lack(&bench), [false, false]);
+        assert_eq!(may_lack(bench.elect(2, 2, &[1, 2, 3]).leads(2, 2).hosts(2, 2)), [false, false]);
+        assert_eq!(may_lack(bench.elect(1, 3, &[1, 2, 3]).leads(1, 3).hosts(1, 3)), [true, false]);
+    }
 }

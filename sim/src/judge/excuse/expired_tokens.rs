@@ -24,6 +24,15 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/wrong-clock-ends-every-session"),
 };
 
+/// The checks of work that brokers do among themselves. Others may need a new topic, producer ids or an operator.
+const WITHOUT_CONTROLLER: [&str; 5] = [
+    "coordinators_are_there",
+    "no_hanging_transactions",
+    "share_locks_end",
+    "acknowledgements_get_outcomes",
+    "share_state_is_pruned",
+];
+
 impl Scene<'_> {
     /// Whether a server takes valid tokens for expired on this listener. A token is refreshed when a fifth of its
     /// lifetime is left.
@@ -40,11 +49,24 @@ impl Scene<'_> {
         self.grants(&EXCUSE, self.is_over() && self.rejects_tokens(leader, |it| it.brokers))
     }
 
-    /// Whether this controller rejects valid tokens, and no other one is active.
+    /// Whether this controller rejects valid tokens, and no other one is active. A wrong clock alone does no harm:
+    /// without `connections.max.reauth.ms`, open connections stay.
     fn blocks_metadata(&self, node: NodeId) -> bool {
         node.role() == NodeRole::Controller
             && self.rejects_tokens(node, |it| it.controllers)
             && self.controller().is_none_or(|it| it == node)
+            && self.cluster.alive(node)
+            && self.cluster.access.has_rejected.get(&node) != Some(&false)
+    }
+
+    /// Whether a broker or a partition waits for the controller.
+    fn waits_for_metadata(&self) -> bool {
+        let is_whole = |it: &Partition| {
+            is_led(*self, it)
+                && it.truth.as_ref().is_some_and(|state| state.isr.len() == state.replicas.len())
+        };
+        self.cluster.brokers().any(|(_, it)| !it.serves() || it.process.applied <= self.cluster.truth.0)
+            || self.cluster.partitions.iter().any(|it| !it.deleted && !is_whole(it))
     }
 
     /// Whether a partition needs such a controller to get a leader.
@@ -61,7 +83,10 @@ impl Scene<'_> {
         };
         let needs_brokers = check.waits_for_clients || check.name == "reassignments_end";
         let is_needed = |node: NodeId| match node.role() {
-            NodeRole::Controller => self.blocks_metadata(node),
+            NodeRole::Controller => {
+                self.blocks_metadata(node)
+                    && (!WITHOUT_CONTROLLER.contains(&check.name) || self.waits_for_metadata())
+            }
             _ => {
                 (needs_brokers && self.rejects_tokens(node, |it| it.brokers)
                     || check.waits_for_clients && self.rejects_tokens(node, |it| it.clients))
@@ -83,6 +108,11 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
+
+    use trial_model::{
+        event::Event,
+        units::{LeaderEpoch, Offset},
+    };
 
     use super::{AuthSetup, ListenerSecurity, Mechanism};
     use crate::{judge::testing::*, trace::world_event::WorldEvent};
@@ -113,5 +143,61 @@ mod tests {
             bench.world(WorldEvent::FaultEnded { id: "jump".into() }).send(P1, 0).wait(100);
             assert_eq!(bench.fired(), fired, "{mechanism:?}, and broker {broker} is {seconds} s ahead");
         }
+    }
+
+    /// The clock of the active controller is 20 s ahead.
+    fn with_wrong_controller() -> Bench {
+        let mut bench = Bench::with("writes_are_available", |setup| {
+            let controllers = ListenerSecurity { tls: None, sasl: Some(Mechanism::OAuthBearer) };
+            let token_lifetime = Duration::from_secs(10);
+            setup.security =
+                Some(Box::new(AuthSetup { controllers, token_lifetime, ..AuthSetup::default() }));
+            setup.clock_jumps = vec![("jump".into(), 20_000_000_000)];
+        })
+        .begun();
+        bench.world(WorldEvent::FaultBegan { id: "jump".into(), nodes: Some(voters(&[1])) });
+        bench
+    }
+
+    fn is_excused(bench: &Bench, check: &str) -> bool {
+        bench.judge.scene().waits_for_tokens(&crate::check::info(check).unwrap())
+    }
+
+    #[test]
+    fn a_controller_that_shows_its_handshakes_must_have_rejected_one() {
+        let (mut bench, client, principal) = (with_wrong_controller(), b(1), "User:broker-1");
+        assert!(is_excused(&bench, "isr_is_full"));
+        bench.say(
+            c(1),
+            Event::Authenticated {
+                client,
+                connection: 0,
+                principal: principal.into(),
+                token_left: None,
+                lifetime: None,
+            },
+        );
+        assert!(!is_excused(&bench, "isr_is_full"));
+        bench.say(c(1), Event::SessionEnded { client, principal: principal.into(), age: Duration::ZERO });
+        assert!(is_excused(&bench, "isr_is_full"));
+        assert!(!is_excused(bench.crash(c(1)), "isr_is_full"));
+    }
+
+    #[test]
+    fn transactions_must_end_while_no_broker_waits_for_the_controller() {
+        let mut bench = with_wrong_controller();
+        for nth in 1..=3 {
+            bench.say(
+                b(nth),
+                Event::MetadataApplied {
+                    end: Offset(1_000),
+                    epoch: LeaderEpoch(1),
+                    fingerprint: 0,
+                    from_snapshot: false,
+                },
+            );
+        }
+        assert!(!is_excused(&bench, "no_hanging_transactions"));
+        assert!(is_excused(bench.fence(1), "no_hanging_transactions"));
     }
 }

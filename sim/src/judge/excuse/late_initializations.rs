@@ -16,7 +16,8 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether a state was replaced by a call that was begun before its first use.
     pub(crate) fn is_initialized_late(&self, check: &str, log: &SharedLog) -> bool {
-        let is_late = log.was_replaced() && log.initializations > 1 && !log.is_asked_in_use;
+        let attempts = log.initializations.max(log.unnumbered_initializations);
+        let is_late = log.was_replaced() && attempts > 1 && !log.is_asked_in_use;
         self.grants(&EXCUSE, is_late && !self.setup.demands(check))
     }
 }
@@ -29,16 +30,25 @@ mod tests {
 
     #[test]
     fn only_a_call_that_was_begun_before_the_first_use_may_replace_a_state() {
-        let asks =
-            |attempt| Event::ShareInitializing { group: GROUP.into(), partition: P, attempt: Some(attempt) };
-        for (attempt, result) in
-            [(Some(2), (0, vec!["late_initializations"])), (Some(1), (1, vec![])), (None, (1, vec![]))]
-        {
+        let asks = |attempt| Event::ShareInitializing { group: GROUP.into(), partition: P, attempt };
+        // On Kafka, a call shows as a first attempt, and each of its requests as one without a number.
+        let cases: [(&[_], &[_], _); 6] = [
+            (&[Some(1)], &[Some(2)], true),
+            (&[Some(1)], &[Some(1)], false),
+            (&[Some(1)], &[], false),
+            (&[Some(1), None], &[None], true),
+            (&[Some(1), None], &[Some(1), None], false),
+            (&[Some(1), None], &[], false),
+        ];
+        for (before, in_use, is_excused) in cases {
             let mut bench = Bench::of("share_groups_keep_their_start").begun();
-            bench.say(b(1), asks(1)).wait(1).loads_share(1, P, 0, false);
+            for attempt in before {
+                bench.say(b(1), asks(*attempt));
+            }
+            bench.wait(1).loads_share(1, P, 0, false);
             bench.replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]).wait(1);
-            if let Some(attempt) = attempt {
-                bench.say(b(1), asks(attempt));
+            for attempt in in_use {
+                bench.say(b(1), asks(*attempt));
             }
             let at = Some(Offset(5));
             bench.say(
@@ -46,7 +56,8 @@ mod tests {
                 Event::ShareSnapshotKept { group: GROUP.into(), partition: P, log: T, at, is_reset: true },
             );
             bench.wait(1).loads_share(2, P, 1, true);
-            assert_eq!((bench.fired(), bench.excuses()), result, "{attempt:?}");
+            let result = if is_excused { (0, vec!["late_initializations"]) } else { (1, vec![]) };
+            assert_eq!((bench.fired(), bench.excuses()), result, "{before:?}, then {in_use:?}");
         }
     }
 }

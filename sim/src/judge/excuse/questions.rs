@@ -103,7 +103,7 @@ impl Scene<'_> {
         Scene { hearing: None, ..*self }.excuses_losses_in(log)
             || log.losses.iter().any(is_later)
             || log.deleted
-            || log.has_damaged_leader()
+            || log.has_damaged_leader(since)
     }
 }
 

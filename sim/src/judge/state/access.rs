@@ -6,7 +6,7 @@ use trial_model::{
     config::SecurityConfig,
     event::{Event, MembershipEnd},
     protocol::ApiKey,
-    security::{Acl, Operation, PatternType, Peer, Permission, Resource, ResourceType},
+    security::{Acl, AuthFailure, Operation, PatternType, Peer, Permission, Resource, ResourceType},
     time::Instant,
     units::{NodeId, Offset},
 };
@@ -22,6 +22,9 @@ pub struct Access {
     pub refused: BTreeMap<NodeId, Refused>,
     /// How far `clock_jump` has moved each wall clock, in nanoseconds. Tokens expire by these clocks.
     pub clocks: BTreeMap<NodeId, i64>,
+    /// Whether each server has ended a session or rejected a token as expired. Kafka's servers do not show their
+    /// handshakes, and have no entry for an accepted one.
+    pub has_rejected: BTreeMap<NodeId, bool>,
 }
 
 /// How a process was refused.
@@ -60,8 +63,19 @@ impl Access {
                 }
                 None => return false,
             },
-            Event::AuthenticationFailed { .. } => (node, None),
-            Event::SessionEnded { client, .. } => (*client, None),
+            Event::Authenticated { .. } => {
+                self.has_rejected.entry(node).or_default();
+                return false;
+            }
+            Event::AuthenticationFailed { server, why, .. } => {
+                self.has_rejected
+                    .extend(matches!(**why, AuthFailure::TokenExpired).then_some((*server, true)));
+                (node, None)
+            }
+            Event::SessionEnded { client, .. } => {
+                self.has_rejected.insert(node, true);
+                (*client, None)
+            }
             _ => return false,
         };
         let known = self.refused.entry(refused).or_default();

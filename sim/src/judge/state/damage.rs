@@ -214,9 +214,26 @@ impl Partition {
         false
     }
 
-    /// Whether a replica has led since its files were damaged. What it has told may lack records.
-    pub fn has_damaged_leader(&self) -> bool {
-        self.damaged.iter().any(|it| it.replaced.is_some() || self.has_served_since(it.node, it.since))
+    /// Whether a replica has led since its files were damaged. What it has told may lack records from `written` or later.
+    pub fn has_damaged_leader(&self, written: Instant) -> bool {
+        let has_served =
+            |it: &&DamagedRecords| it.replaced.is_some() || self.has_served_since(it.node, it.since);
+        self.damaged
+            .iter()
+            .filter(has_served)
+            .any(|it| self.loads.is_empty() || self.harms_coordinator(it, written))
+    }
+
+    /// A coordinator reads its log only to load it. Afterwards, damage only matters if a follower cannot get past it.
+    fn harms_coordinator(&self, damage: &DamagedRecords, written: Instant) -> bool {
+        let elected = self.leaderships.iter().rfind(|it| it.node == damage.node).map(|it| it.at);
+        let loaded = self.loads.iter().rfind(|it| it.0 == damage.node).map(|it| it.1);
+        if loaded.is_some_and(|at| elected <= Some(at) && at < damage.since) {
+            let mut replicas = self.truth.iter().flat_map(|it| &it.replicas);
+            return damage.stops_readers
+                && replicas.any(|node| self.replica(*node).is_none_or(|it| it.end < damage.to));
+        }
+        damage.stops_readers || written <= damage.replaced.unwrap_or(damage.since)
     }
 
     /// Whether the replica on `node` has led since then, or consumers may have read from it as a follower.

@@ -335,6 +335,13 @@ impl Cluster {
         self.directories.apply(node, event);
         self.versions.apply(node, event);
         self.follow(now, node, event);
+        if let Event::CoordinatorLoaded { partition, .. }
+        | Event::TransactionsLoaded { partition, .. }
+        | Event::ShareCoordinatorLoaded { partition, .. } = event
+            && let Some(place) = self.place(*partition)
+        {
+            self.partitions[place].loads.push((node, now));
+        }
         self.calm_after(now, node, event);
         if self.setup.security.is_some() && self.access.apply(now, node, event) {
             self.calm.end();

@@ -193,6 +193,8 @@ pub struct Partition {
     pub lacks_marker: bool,
     /// The brokers that consumers have chosen to read from as followers (KIP-392).
     pub read_followers: Vec<NodeId>,
+    /// When coordinators have finished loading this log, and on which brokers.
+    pub loads: Vec<(NodeId, Instant)>,
     /// The brokers from which a producer snapshot was removed since they last opened this log, each with its offset.
     pub lack_snapshot: Vec<(NodeId, Offset)>,
     /// The replicas in whose `leader-epoch-checkpoint` a byte was changed.
@@ -243,6 +245,7 @@ impl Partition {
             transactions: LoggedTransactions::default(),
             lacks_marker: false,
             read_followers: Vec::new(),
+            loads: Vec::new(),
             lack_snapshot: Vec::new(),
             damaged_epochs: Vec::new(),
             may_forget_transactions: false,

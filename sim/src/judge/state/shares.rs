@@ -41,6 +41,8 @@ pub struct SharedLog {
     is_initialized_again: bool,
     /// How often a broker has tried to initialise its state.
     pub initializations: u32,
+    /// The same for Kafka's requests. They do not show to which call they belong.
+    pub unnumbered_initializations: u32,
     /// Whether a group coordinator has begun an initialisation after a leader had loaded the state.
     pub is_asked_in_use: bool,
     /// Whether its share coordinator knows a start.
@@ -155,6 +157,7 @@ impl Shares {
                     log.has_start &= at.is_some();
                 }
             }
+            Event::ShareInitializing { attempt: None, .. } => log.unnumbered_initializations += 1,
             Event::ShareInitializing { attempt, .. } => {
                 log.initializations += 1;
                 log.is_asked_in_use |= attempt == Some(1) && log.used.is_some();

@@ -111,16 +111,18 @@ impl Summary {
         told.concat()
     }
 
-    /// A line for each excuse, with its checks:
+    /// A line for each excuse, and each time from which it lasts, with its checks:
     /// `violation expected in Kafka (unclean_elections): no_duplicates (seen on Kafka 4.3.1)`.
     pub fn excuse_lines(&self) -> Vec<String> {
         let mut all: Vec<(&ExcusedCheck, Vec<&str>)> = Vec::new();
         for it in &self.excused {
-            match all.iter_mut().find(|(first, _)| first.excuse == it.excuse) {
+            match all.iter_mut().find(|(first, _)| first.opening() == it.opening()) {
                 Some((_, checks)) => checks.push(&it.first.check),
                 None => all.push((it, vec![&it.first.check])),
             }
         }
+        let rank = |of: &ExcusedCheck| self.excused.iter().position(|it| it.excuse == of.excuse);
+        all.sort_by_key(|(first, _)| (rank(first), first.first.at));
         let line = |(first, checks): &(&ExcusedCheck, Vec<&str>)| {
             let known = EXCUSES.iter().find(|it| it.name == first.excuse);
             let on_kafka = known.map(|it| format!(" ({})", it.on_kafka)).unwrap_or_default();
