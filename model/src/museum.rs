@@ -914,6 +914,18 @@ museum! {
     /// A mutant: a coordinator does not note whose SyncGroup request it waits for.
     UnsyncedMembersForgotten = "unsynced-members-forgotten", "none: a mutant", "group_state_is_valid",
         "a silent member holds up its group";
+    /// A mutant: a coordinator waits for two session timeouts.
+    SessionsLastTwice = "sessions-last-twice", "none: a mutant", "members_expire_on_time",
+        "the partitions of a dead member stay unread for longer";
+    /// A mutant: a member that is closed sends no LeaveGroup request.
+    MemberLeavesSilently = "member-leaves-silently", "none: a mutant", "members_follow_the_protocol",
+        "its partitions stay unread until its session expires";
+    /// A mutant: a producer does not wait for more records.
+    LingerIgnored = "linger-ignored", "none: a mutant", "batches_leave_on_time",
+        "brokers get many small batches";
+    /// A mutant: ZooKeeper's leader pings its followers once in two ticks.
+    ZooKeeperPingsLate = "zookeeper-pings-late", "none: a mutant", "zookeeper_keeps_in_touch",
+        "it hears late of the sessions at its followers";
 }
 
 /// The bugs that are switched on: a bit for each, in the order of [`Bug::ALL`].

@@ -79,6 +79,8 @@ impl Producer {
         } else if batch.is_full()
             || queue.waiting.len() > 1
             || self.closing
+            // BUG(linger-ignored, none: a mutant): takes every batch for full.
+            || self.museum.has(Bug::LingerIgnored)
             || self.transactions.as_ref().is_some_and(Transactions::is_ending)
             || self.waits_for_memory
             || self.flush_up_to >= Some(next)

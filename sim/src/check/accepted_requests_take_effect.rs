@@ -100,7 +100,9 @@ impl Inspect for AcceptedRequestsTakeEffect {
     fn answered(&mut self, inside: Inside<'_>, answer: Answer<'_>, found: &mut Found) {
         let api = answer.request.api();
         let (lacks, rivals) = match (inside.state, decided_from(inside, answer)) {
-            (Node::Broker(broker), _) if OF_GROUPS.contains(&api) => (in_groups(broker, answer), OF_GROUPS),
+            (Node::Broker(broker), _) if OF_GROUPS.contains(&api) => {
+                (in_groups(broker, answer).or_else(|| in_member(broker, answer)), OF_GROUPS)
+            }
             (Node::Broker(broker), _) if api == ApiKey::AlterReplicaLogDirs => {
                 (self.in_directories(broker, answer), OF_METADATA)
             }
@@ -352,6 +354,49 @@ fn in_groups(broker: &Broker, answer: Answer<'_>) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// A coordinator keeps what a member says about itself.
+fn in_member(broker: &Broker, answer: Answer<'_>) -> Option<String> {
+    fn keeps<T: PartialEq>(said: Option<&T>, kept: Option<&T>) -> bool {
+        said.is_none() || said == kept
+    }
+    let modern = |group: &GroupId, member: &MemberId| {
+        broker.coordinators().find_map(|it| it.state()?.consumer(group)?.members().get(member))
+    };
+    let (member, is_kept) = match (answer.request, answer.response) {
+        (Request::ConsumerGroupHeartbeat(it), Response::ConsumerGroupHeartbeat(done))
+            if done.error.is_none() && it.epoch >= 0 =>
+        {
+            let kept = modern(&it.group, &it.member)?;
+            let is_kept = kept.classic.is_none()
+                && kept.client == it.client
+                && keeps(it.instance.as_ref(), kept.instance.as_ref())
+                && keeps(it.rack.as_ref(), kept.rack.as_ref())
+                && keeps(it.assignor.as_ref(), kept.assignor.as_ref())
+                && keeps(it.rebalance_timeout.as_ref(), kept.rebalance_timeout.as_ref())
+                && it.topics.iter().flatten().all(|name| kept.topics.contains(name));
+            (&it.member, is_kept)
+        }
+        (Request::JoinGroup(it), Response::JoinGroup(done)) if done.error.is_none() => {
+            let classic =
+                broker.coordinators().find_map(|own| own.classic(&it.group)?.members.get(&done.member));
+            let is_kept = match (classic, modern(&it.group, &done.member)) {
+                // A member that repeats its protocols keeps its former timeouts.
+                (Some(kept), None) => kept.protocols == it.protocols,
+                (None, Some(kept)) => {
+                    kept.client == it.client
+                        && keeps(it.instance.as_ref(), kept.instance.as_ref())
+                        && kept.rebalance_timeout == Some(it.rebalance_timeout)
+                        && kept.classic.as_ref().is_some_and(|kept| kept.protocols == it.protocols)
+                }
+                _ => true,
+            };
+            (&done.member, is_kept)
+        }
+        _ => return None,
+    };
+    (!is_kept).then(|| format!("{member} has other settings than it has sent"))
 }
 
 fn tell(node: NodeId, api: ApiKey, client: NodeId, lacks: String, found: &mut Found) {

@@ -2,19 +2,23 @@
 //!
 //! Most checks judge events. An event that is missing would let them pass in silence.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use trial_model::{
-    event::Event,
+    broker::Broker,
+    event::{Event, GroupState},
     machine::Outgoing,
-    node::Role,
+    node::{Node, Role},
     protocol::{Request, Response},
+    units::{GroupId, MemberId},
 };
 
-use super::{Finding, Inspect, declare};
+use super::{Finding, Inspect, Rest, declare};
 use crate::judge::monitor::{Breach, InFlight, Monitor, Process, Step};
 
 declare! {
     safety(events_match_messages, "WB-Reported").early();
-    about "A broker reports each write that it acknowledges, each read and divergence that it returns, and each ISR that it proposes. With simulated threads it reports each response.";
+    about "A broker reports each write that it acknowledges, each read and divergence that it returns, each ISR that it proposes, and each change of a group. With simulated threads it reports each response.";
     judged_by Inspect: EventsMatchMessages;
     leads_to [];
     finds EventMissing "{node} does not report {detail}";
@@ -25,7 +29,10 @@ struct EventsMatchMessages;
 impl Inspect for EventsMatchMessages {
     fn monitor(&self, process: Process<'_>) -> Option<Box<dyn Monitor>> {
         let (Role::Broker(_) | Role::BrokerOnZooKeeper(..)) = process.role else { return None };
-        Some(Box::new(Reported { has_threads: process.has_threads, ..Reported::default() }))
+        Some(Box::new((
+            Reported { has_threads: process.has_threads, ..Reported::default() },
+            Rosters::default(),
+        )))
     }
 }
 
@@ -89,6 +96,77 @@ impl Monitor for Reported {
                 && let Request::AlterPartition(it) = &**request
             {
                 use_up(&mut self.proposals, it.partitions.len(), "an ISR proposal")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The groups of a broker, as its events since the last load describe them.
+#[derive(Default)]
+struct Rosters(BTreeMap<GroupId, Roster>);
+
+#[derive(PartialEq)]
+struct Roster {
+    members: BTreeSet<MemberId>,
+    /// With the generation, or the group epoch.
+    state: Option<(GroupState, i32)>,
+}
+
+/// `None` also for a group that a log with gaps has left with both protocols.
+fn roster(broker: &Broker, id: &GroupId) -> Option<Roster> {
+    broker.coordinators().find_map(|it| match (it.classic(id), it.state()?.consumer(id)) {
+        (Some(it), None) => Some(Roster {
+            members: it.members.keys().cloned().collect(),
+            state: Some((it.state, it.generation)),
+        }),
+        (None, Some(it)) => Some(Roster {
+            members: it.members().keys().cloned().collect(),
+            state: Some((it.state(), it.epoch())),
+        }),
+        _ => None,
+    })
+}
+
+impl Monitor for Rosters {
+    fn stepped(&mut self, step: &Step<'_>, _: &InFlight) -> Result<(), Breach> {
+        for event in step.events {
+            match event {
+                Event::MemberAdded { group, member, .. } => {
+                    _ = self.0.get_mut(group).map(|it| it.members.insert(member.clone()))
+                }
+                Event::MemberRemoved { group, member, .. } => {
+                    _ = self.0.get_mut(group).map(|it| it.members.remove(member))
+                }
+                Event::GroupStateChanged { group, state: GroupState::Dead, .. } => _ = self.0.remove(group),
+                Event::GroupStateChanged { group, state, generation, members, .. } => {
+                    let first = || Roster { members: members.iter().cloned().collect(), state: None };
+                    self.0.entry(group.clone()).or_insert_with(first).state = Some((*state, *generation));
+                }
+                Event::CoordinatorUnloaded { .. } => self.0.clear(),
+                // A group with both protocols is reported twice.
+                Event::CoordinatorLoaded { .. } => {
+                    self.0.retain(|id, _| matches!(step.state, Node::Broker(it) if roster(it, id).is_some()));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn at_rest(&mut self, step: &Step<'_>, _: &InFlight, _: Rest<'_>) -> Result<(), Breach> {
+        let Node::Broker(broker) = step.state else { return Ok(()) };
+        for (id, told) in &self.0 {
+            if roster(broker, id)
+                .is_some_and(|it| it != *told && !(it.members.is_empty() && told.members.is_empty()))
+            {
+                let but = format!("group {id} has other members or another state than its events say");
+                return Err(Breach::new(
+                    Finding::EventMissing,
+                    "does not report",
+                    "a change of a group",
+                    but,
+                ));
             }
         }
         Ok(())

@@ -6,23 +6,26 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{
+    client::cluster_view::is_internal,
     disk::{Dir, FileKind, FileName, Suffix},
     event::{Event, EventKind},
-    log::{Log, epochs::EpochHistory, producers::Producers},
+    log::{Log, Segment, epochs::EpochHistory, producers::Producers},
     node::Node,
+    protocol::TopicName,
     time::Instant,
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
 use super::{Finding, Found, Inside, Inspect, Label, Name, Rest, Violation, declare};
 use crate::{
+    judge::layouts::is_well_formed,
     trace::world_event::{Stop, WorldEvent},
     world::disk::Disk,
 };
 
 declare! {
     safety(files_match_logs, "WB-Files").early();
-    about "A server whose disk has nothing to do has a whole file for each segment, an index for each full one, its leader epochs and readable producer snapshots. It has removed the files that it no longer needs. It reports damage only after a crash or a fault of its disk.";
+    about "A server whose disk has nothing to do has a whole file for each segment, an index for each full one, its leader epochs and readable producer snapshots. Indexes fit the batches, and the records of internal topics have Kafka's layout. It has removed the files that it no longer needs. It reports damage only after a crash or a fault of its disk.";
     judged_by Inspect: FilesMatchLogs::default();
     leads_to [];
     finds FileMissing "{node} lacks a file: {detail}";
@@ -33,6 +36,9 @@ declare! {
 
 /// A look at a file costs about as much as a step. So a server with many files is looked at less often.
 const REST_PER_FILE: Duration = Duration::from_millis(10);
+
+/// How many of the newest batches of a log each look reads.
+const NEWEST: usize = 16;
 
 #[derive(Default)]
 struct FilesMatchLogs {
@@ -109,7 +115,11 @@ fn first_wrong(inside: Inside<'_>, rest: Rest<'_>, files: &[Vec<(FileName, u64)>
         let dir = Dir::Log(log.partition());
         let files =
             &files[files.partition_point(|it| it.0.dir < dir)..files.partition_point(|it| it.0.dir <= dir)];
-        missing(log, files).or_else(|| left_over(log, files, rest)).or_else(|| unreadable(log, files, disk))
+        missing(log, files)
+            .or_else(|| left_over(log, files, rest))
+            .or_else(|| unreadable(log, files, disk))
+            .or_else(|| misindexed(log))
+            .or_else(|| stale_index(log, disk))
     };
     match inside.state {
         Node::Controller(controller) if controller.quorum().is_loaded() => {
@@ -119,6 +129,7 @@ fn first_wrong(inside: Inside<'_>, rest: Rest<'_>, files: &[Vec<(FileName, u64)>
             let metadata = broker.quorum().and_then(|it| of_log(it.log(), inside.disk, &files[0]));
             let of_replica = |it: &trial_model::partition::Partition| {
                 of_log(&it.log, inside.disk_of(it.id()), &files[broker.disk_of(it.id()).index()])
+                    .or_else(|| malformed(&it.log, &broker.image().topic(it.id().topic)?.name))
             };
             let is_stray = |id: TopicPartition| !id.is_metadata() && broker.replica(id).is_none();
             let stray = || {
@@ -200,4 +211,56 @@ fn unreadable(log: &Log, files: Files<'_>, disk: &Disk) -> Option<Wrong> {
     })?;
     let is_readable = Producers::decode(&disk.read_raw(file)?, end).is_some();
     (!is_readable).then_some((Finding::FileDiffers, file, "the producer snapshot cannot be read"))
+}
+
+/// Compares the newest batches with what their segment says about them.
+fn misindexed(log: &Log) -> Option<Wrong> {
+    let segment = log.active().filter(|_| !log.is_truncating())?;
+    let mut position = segment.size;
+    let mut newest = log.cached().rev().take(NEWEST).take_while(|it| it.base_offset() >= segment.base);
+    let fits = newest.all(|batch| {
+        let (base, time, is_last) =
+            (batch.base_offset(), batch.header().max_timestamp, position == segment.size);
+        position = position.wrapping_sub(batch.size() as u32);
+        position < segment.size
+            && (!is_last || (segment.end, segment.last_epoch) == (batch.end_offset(), batch.leader_epoch()))
+            && (position > 0 || segment.first_timestamp == Some(time))
+            && segment.max_timestamp >= Some(time)
+            && segment.offset_before(time) <= base
+            && segment.position_before(base) <= position
+            && segment.position_of(base).is_none_or(|it| it == position)
+    });
+    let file = FileName::of_log(log.partition(), FileKind::Segment(segment.base));
+    (!fits).then_some((Finding::FileDiffers, file, "the indexes of the segment do not fit its batches"))
+}
+
+/// Reads the index files of the newest full segment. A start would silently rebuild wrong ones, or trust them.
+fn stale_index(log: &Log, disk: &Disk) -> Option<Wrong> {
+    let segment = log.whole_segments().iter().nth_back(1).filter(|it| it.sealed && it.size > 0)?;
+    let (base, name) = (segment.base, |kind| FileName::of_log(log.partition(), kind));
+    let [index, times, aborted] =
+        [FileKind::OffsetIndex(base), FileKind::TimeIndex(base), FileKind::TransactionIndex(base)]
+            .map(|kind| disk.read_raw(name(kind)));
+    let stored = Segment::decode(base, segment.size.into(), &index?, &times?, aborted.as_deref());
+    let summary = |it: &Segment| {
+        let searches = (it.position_before(it.end), it.max_timestamp.map(|time| it.offset_before(time)));
+        (it.end, it.gaps, it.last_epoch, it.last_crc, it.first_timestamp, it.newest_time(), searches)
+    };
+    let fits = stored.is_some_and(|it| summary(&it) == summary(segment) && it.aborted == segment.aborted);
+    (!fits).then_some((
+        Finding::FileDiffers,
+        name(FileKind::OffsetIndex(base)),
+        "the index files describe another segment",
+    ))
+}
+
+fn malformed(log: &Log, topic: &TopicName) -> Option<Wrong> {
+    let base = log.active().filter(|_| is_internal(topic))?.base;
+    let newest = log.cached().rev().take(NEWEST).filter(|it| !it.is_control() && it.base_offset() >= base);
+    let mut records = newest.flat_map(|it| it.decode_records().map_while(Result::ok));
+    let fits = records.all(|it| {
+        it.key.zip(it.value).is_none_or(|(key, value)| is_well_formed(topic.as_str(), &key, &value))
+    });
+    let file = FileName::of_log(log.partition(), FileKind::Segment(base));
+    (!fits).then_some((Finding::FileDiffers, file, "a coordinator's record does not have Kafka's layout"))
 }

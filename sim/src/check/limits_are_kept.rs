@@ -5,10 +5,12 @@ use std::{collections::BTreeMap, fmt::Debug, time::Duration};
 use trial_model::{
     config::{ConsumerConfig, ProducerConfig},
     event::{Event, EventKind, MembershipEnd},
+    log::Log,
     machine::{Channel, Input, Outgoing, command::NodeCommand},
     node::{Node, Role},
     protocol::{ApiKey, Request},
-    time::Instant,
+    time::{Instant, Timestamp},
+    units::{Offset, Ratio},
 };
 
 use super::{Finding, Found, Inside, Inspect, declare};
@@ -16,7 +18,7 @@ use crate::judge::monitor::{Breach, InFlight, Monitor, Process, ROUNDING, Route,
 
 declare! {
     safety(limits_are_kept, "WB-Limit").early();
-    about "A client keeps its limits for requests in flight, their size, retries and polls. It sends nothing during a reconnect back-off or a throttle time. A broker keeps segment.bytes.";
+    about "A client keeps its limits for requests in flight, their size, retries and polls. It sends nothing during a reconnect back-off or a throttle time. A broker keeps segment.bytes, segment.ms and the thresholds of the cleaner.";
     judged_by Inspect: LimitsAreKept;
     leads_to [];
     finds LimitNotKept "{node} does not keep {detail}";
@@ -44,21 +46,70 @@ impl Inspect for LimitsAreKept {
     }
 
     fn inspects(&self) -> &'static [EventKind] {
-        &[EventKind::Appended]
+        &[EventKind::Appended, EventKind::LogCleaning]
     }
 
     fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
-        // An earlier append of the step may have had other settings.
-        if let Node::Broker(broker) = inside.state
-            && let Some(Event::Appended { partition, base, .. }) = inside.events.last()
-            && let Some(log) = broker.replica(*partition).map(|it| &it.log)
-            && let Some(active) = log.active()
-            && let Err(breach) = at_most("segment.bytes", u64::from(active.size), log.config().segment_bytes)
-            && log.cached().any(|earlier| (active.base..*base).contains(&earlier.base_offset()))
-        {
-            breach.in_partition(*partition).report(inside.node, None, found);
+        // An earlier event of the step may have had other settings.
+        let (Node::Broker(broker), Some(last)) = (inside.state, inside.events.last()) else { return };
+        let (Event::Appended { partition, .. } | Event::LogCleaning { partition, .. }) = *last else {
+            return;
+        };
+        let Some(log) = broker.replica(partition).map(|it| &it.log) else { return };
+        let kept = match *last {
+            Event::Appended { base, max_timestamp, .. } => appends(log, base, max_timestamp),
+            Event::LogCleaning { from, to, .. } => cleans(log, from, to, inside.now.wall),
+            _ => Ok(()),
+        };
+        if let Err(breach) = kept {
+            breach.in_partition(partition).report(inside.node, None, found);
         }
     }
+}
+
+fn age(time: Timestamp, now: Timestamp) -> Duration {
+    Duration::from_millis(now.0.saturating_sub(time.0).max(0).unsigned_abs())
+}
+
+/// A segment takes its first batch whatever the limits are.
+fn appends(log: &Log, base: Offset, time: Timestamp) -> Result<(), Breach> {
+    let Some(active) = log.active() else { return Ok(()) };
+    let span = active.first_timestamp.filter(|it| it.0 >= 0).map_or(Duration::ZERO, |first| age(first, time));
+    let kept = at_most("segment.bytes", u64::from(active.size), log.config().segment_bytes)
+        .and_then(|()| at_most("segment.ms", span, log.config().segment_ms));
+    if kept.is_err() && log.cached().any(|earlier| (active.base..base).contains(&earlier.base_offset())) {
+        kept
+    } else {
+        Ok(())
+    }
+}
+
+/// The cleaner leaves young records alone, and takes a log only if it is dirty enough or overdue.
+fn cleans(log: &Log, from: Offset, to: Offset, now: Timestamp) -> Result<(), Breach> {
+    let (config, segments) = (log.config(), log.whole_segments());
+    let (mut dirty, mut all) = (0_u128, 0_u128);
+    for it in segments.iter().filter(|it| it.base < to) {
+        all += u128::from(it.size);
+        if it.end > from {
+            dirty += u128::from(it.size);
+            if it.newest_time().is_some_and(|time| age(time, now) < config.min_compaction_lag_ms) {
+                return Err(breach(
+                    "min.compaction.lag.ms",
+                    format!("it cleans the younger segment @{}", it.base),
+                ));
+            }
+        }
+    }
+    let mut begins = segments.iter().filter(|it| it.end > from).filter_map(|it| it.first_timestamp);
+    let is_overdue = begins.any(|time| age(time, now) > config.max_compaction_lag_ms);
+    let Ratio(part, whole) = config.min_cleanable_dirty_ratio;
+    if from < to && (is_overdue || dirty * u128::from(whole) > all * u128::from(part)) {
+        return Ok(());
+    }
+    Err(breach(
+        "min.cleanable.dirty.ratio",
+        format!("it cleans a log of which {dirty} of {all} bytes are dirty"),
+    ))
 }
 
 /// Why a client must leave a connection alone.

@@ -165,6 +165,10 @@ mod fetches_are_served;
 mod events_match_messages;
 mod servers_do_their_duties;
 mod group_state_is_valid;
+mod members_expire_on_time;
+mod members_follow_the_protocol;
+mod batches_leave_on_time;
+mod zookeeper_keeps_in_touch;
 pub(crate) mod mirror_keeps_up;
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
@@ -420,6 +424,10 @@ checks! {
     events_match_messages
     servers_do_their_duties
     group_state_is_valid
+    members_expire_on_time
+    members_follow_the_protocol
+    batches_leave_on_time
+    zookeeper_keeps_in_touch
     programs_can_run
     programs_do_not_fail
     verify_passes

@@ -6,10 +6,11 @@ use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{
     broker::Broker,
-    event::{Event, ZooKeeperRole},
+    disk::DiskSet,
+    event::{BrokerState, Event, ZooKeeperRole},
     machine::{Channel, ConnectionId, Input, Outgoing},
     node::{Node, Role},
-    protocol::{Response, api::zookeeper::ZooKeeperResponse},
+    protocol::{Request, Response, api::zookeeper::ZooKeeperResponse},
     quorum::Quorum,
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
@@ -17,13 +18,13 @@ use trial_model::{
 
 use super::{Finding, Inspect, Rest, declare};
 use crate::judge::{
-    monitor::{Breach, InFlight, Monitor, Process, Sent, Step},
+    monitor::{Breach, InFlight, Monitor, Process, ROUNDING, Sent, Step},
     overdue::Overdue,
 };
 
 declare! {
     safety(servers_do_their_duties, "WB-Duty").early();
-    about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A ZooKeeper server without a leader disconnects its clients, and asks for votes.";
+    about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A broker sends its heartbeats by their interval, and one at once for a controlled shutdown. A ZooKeeper server without a leader disconnects its clients, and asks for votes.";
     judged_by Inspect: ServersDoTheirDuties;
     leads_to [];
     finds DutyUndone "{node} does not {detail}";
@@ -45,7 +46,7 @@ impl Inspect for ServersDoTheirDuties {
             }
             _ => return None,
         };
-        Some(Box::new(OfKafka { most_bytes, interval, ..OfKafka::default() }))
+        Some(Box::new((OfKafka { most_bytes, interval, ..OfKafka::default() }, Heartbeats::default())))
     }
 }
 
@@ -159,6 +160,68 @@ impl Monitor for OfKafka {
             }
             _ => Ok(()),
         }
+    }
+}
+
+/// The heartbeats of a broker.
+#[derive(Default)]
+struct Heartbeats {
+    state: Option<BrokerState>,
+    /// When the last one was accepted, unless the controller has changed since or the next one has left.
+    accepted: Option<Instant>,
+    has_asked_to_stop: bool,
+    /// How many in a row were early. One that has news may be.
+    early: u32,
+}
+
+const HEARTBEAT: &str = "send its heartbeats on time";
+
+impl Monitor for Heartbeats {
+    fn takes(&mut self, now: Instant, input: &Input, answered: Option<Sent>) {
+        if let Input::Response { channel: Channel::HEARTBEAT, response, .. } = input {
+            let is_accepted = matches!(&**response, Response::BrokerHeartbeat(it) if it.result.is_ok());
+            self.accepted = answered.filter(|_| is_accepted).map(|_| now);
+        }
+    }
+
+    fn stepped(&mut self, step: &Step<'_>, in_flight: &InFlight) -> Result<(), Breach> {
+        let Node::Broker(broker) = step.state else { return Ok(()) };
+        for (route, request) in step.requests() {
+            let Request::BrokerHeartbeat(it) = request else { continue };
+            let interval = broker.config().broker_heartbeat_interval_ms;
+            let is_early = self.accepted.take().is_some_and(|at| step.now + ROUNDING < at + interval);
+            let has_no_news =
+                matches!(self.state, Some(BrokerState::Running | BrokerState::PendingControlledShutdown))
+                    && *it.offline_log_dirs == DiskSet::default();
+            self.early = if is_early && has_no_news { self.early + 1 } else { 0 };
+            self.has_asked_to_stop = it.want_shutdown;
+            if self.early > 4 || in_flight.count(route, request.api()) > 1 {
+                return Err(undone(HEARTBEAT, "it does not wait for the response and the interval"));
+            } else if self.state == Some(BrokerState::ShuttingDown) {
+                return Err(undone(HEARTBEAT, "it goes on while it closes its logs"));
+            }
+        }
+        for event in step.events {
+            match event {
+                Event::BrokerStateChanged { state } => self.state = Some(*state),
+                Event::QuorumRoleChanged { .. } => self.accepted = None,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn at_rest(&mut self, step: &Step<'_>, _: &InFlight, _: Rest<'_>) -> Result<(), Breach> {
+        let (Node::Broker(broker), Some(accepted)) = (step.state, self.accepted) else { return Ok(()) };
+        let is_due = accepted + broker.config().broker_heartbeat_interval_ms + ROUNDING < step.now
+            || self.state == Some(BrokerState::PendingControlledShutdown) && !self.has_asked_to_stop;
+        if is_due
+            && self.state != Some(BrokerState::ShuttingDown)
+            && broker.quorum().and_then(Quorum::leader).is_some()
+        {
+            return Err(undone(HEARTBEAT, "one is due, and it knows the controller"));
+        }
+        Ok(())
     }
 }
 

@@ -48,6 +48,7 @@ pub mod end_state;
 pub mod counts;
 pub mod group_lag;
 pub(crate) mod replayed;
+pub(crate) mod layouts;
 pub(crate) mod setup;
 pub(crate) mod unread;
 pub mod unshown;

@@ -98,3 +98,16 @@ fn reports_name_the_excuse_and_an_option_refuses_it() {
     assert!(fuzz("--no-progress").1.contains("`--no-excuse replaced_moves`"));
     assert!(fuzz("--no-excuse all").1.contains("needs-excuse-replaced-moves-in-second-move-goes-back"));
 }
+
+#[test]
+fn each_check_is_not_judged_from_its_own_time() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_trial-under-test"));
+    command.current_dir(env!("CARGO_TARGET_TMPDIR")).args(["run", "excuses/expired-tokens-stop-the-audit"]);
+    let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+    for line in [
+        "from 10.0 s on, by expired_tokens: brokers_are_unfenced,",
+        "s on, by expired_tokens: acked_records_are_read (",
+    ] {
+        assert!(text.contains(line), "{text}");
+    }
+}

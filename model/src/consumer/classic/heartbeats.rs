@@ -150,6 +150,8 @@ impl Consumer {
         let is_known = !matches!(group.stage, MembershipStage::Unjoined) && !group.member.is_empty();
         if group.instance.is_none()
             && is_known
+            // BUG(member-leaves-silently, none: a mutant): does as a static member does.
+            && !self.museum.has(Bug::MemberLeavesSilently)
             && let Some(coordinator) = group.ready(now.monotonic)
         {
             let leaving = LeavingMember { member: group.member.clone(), instance: None };

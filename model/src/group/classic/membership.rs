@@ -50,7 +50,9 @@ impl Coordinator {
     pub(in crate::group) fn restart_session(&mut self, group_id: &GroupId, id: &MemberId, now: Now) {
         let Some(group) = self.classic.get_mut(group_id) else { return };
         let Some(member) = group.members.get_mut(id) else { return };
-        let due = now.monotonic + member.session_timeout;
+        // BUG(sessions-last-twice, none: a mutant): doubles the timeout.
+        let times = 1 + u32::from(self.museum.has(Bug::SessionsLastTwice));
+        let due = now.monotonic + member.session_timeout * times;
         self.timers.set(due, Timer::Session(group_id.clone(), id.clone()));
         self.cancel_sync_timeout_if_complete(group_id);
     }

@@ -367,6 +367,10 @@ impl ZooKeeperServer {
             return self.look(now, effects);
         }
         leader.pings_at = now.monotonic + self.config.tick_time / 2;
+        // BUG(zookeeper-pings-late, none: a mutant): multiplies instead of dividing.
+        if self.setup.museum.has(Bug::ZooKeeperPingsLate) {
+            leader.pings_at = now.monotonic + self.config.tick_time * 2;
+        }
         leader.learners.retain(|_, it| {
             let is_silent = it.gives_up_at <= now.monotonic;
             effects.mail.extend(is_silent.then_some(Outgoing::Close { connection: it.connection }));

@@ -142,6 +142,24 @@ pub trait Monitor: Send {
     }
 }
 
+/// Two monitors of one check.
+impl<A: Monitor, B: Monitor> Monitor for (A, B) {
+    fn takes(&mut self, now: Instant, input: &Input, answered: Option<Sent>) {
+        self.0.takes(now, input, answered);
+        self.1.takes(now, input, answered);
+    }
+
+    fn stepped(&mut self, step: &Step<'_>, in_flight: &InFlight) -> Result<(), Breach> {
+        self.0.stepped(step, in_flight)?;
+        self.1.stepped(step, in_flight)
+    }
+
+    fn at_rest(&mut self, step: &Step<'_>, in_flight: &InFlight, rest: Rest<'_>) -> Result<(), Breach> {
+        self.0.at_rest(step, in_flight, rest)?;
+        self.1.at_rest(step, in_flight, rest)
+    }
+}
+
 /// The monitors of one process.
 #[derive(Default)]
 pub(crate) struct Monitors {
