@@ -23,8 +23,6 @@ WORK = ROOT / "target/mutants"
 PROGRAM = WORK / "target/release/trial"
 # `switch.rs` has so many switches.
 MOST = 1 << 16
-# Random clusters run no code of these crates, so they are built without optimisation.
-IDLE = ("debug", "image", "import", "kafka", "pages", "programs", "secure", "serve", "services")
 
 
 def drawn(seed: str, count: int) -> list[Site]:
@@ -67,7 +65,6 @@ def build(mutants: list[Site]) -> None:
         if (ROOT / name).is_symlink() and not (tree / name).exists():
             (tree / name).symlink_to((ROOT / name).readlink())
     command = ["cargo", "build", "--release", "--locked", "-p", "trial", "--target-dir", str(WORK / "target")]
-    command += [f"--config=profile.release.package.trial-{it}.opt-level=0" for it in IDLE]
     done = subprocess.run([*command, "--message-format", "short"], cwd=tree, stderr=subprocess.PIPE, text=True)
     if done.returncode:
         errors = [line for line in done.stderr.splitlines() if "error" in line.lower()]
