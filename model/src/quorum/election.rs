@@ -163,7 +163,8 @@ impl Quorum {
 
     /// How long to wait before campaigning after EndQuorumEpoch. The first successor does not wait. From the
     /// third on, each successor waits twice as long as the one before it. The last one waits half of
-    /// `controller.quorum.election.backoff.max.ms`, and a voter that is no successor waits all of it.
+    /// `controller.quorum.election.backoff.max.ms`, and a voter that is no successor waits all of it. A leader
+    /// that has restarted names no successors, and then no voter waits. Kafka: `endEpochElectionBackoff`.
     fn campaign_delay(&self, successors: &[NodeId]) -> Duration {
         let longest = self.config.election_backoff_max;
         match successors.iter().position(|id| *id == self.id) {
@@ -172,6 +173,7 @@ impl Quorum {
                 let shortest = longest / 2u32.saturating_pow(successors.len() as u32 - 1);
                 longest.min(shortest * 2u32.saturating_pow(position as u32 - 1))
             }
+            None if successors.is_empty() => Duration::ZERO,
             None => longest,
         }
     }

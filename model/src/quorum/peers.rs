@@ -56,9 +56,9 @@ struct Peer {
     paused_until: Option<Instant>,
     /// Every request without a response and the time when it times out, including requests of former roles.
     ///
-    /// Suppose a response is lost on a dead connection. The follower suspects its leader, returns to it after
-    /// a failed pre-vote, and sends a new fetch on the same connection. If the change of role also removed
-    /// the old timeout, the dead connection would never be closed.
+    /// Suppose a response is lost on a dead connection. The follower suspects its leader, and returns to it
+    /// after a failed pre-vote. If the change of role also removed the old timeout, the dead connection would
+    /// never be closed.
     unanswered: Vec<(CorrelationId, Channel, Instant)>,
 }
 
@@ -90,8 +90,12 @@ impl Peers {
     }
 
     /// True if this member awaits no response from `peer`, and `peer` has no pause after a failure.
+    ///
+    /// Kafka has one connection to each voter, with one request in flight. So a fetch of a former role counts, too.
+    /// Suppose the leader loses power and is back at once: it gets no request until that fetch has timed out.
     pub(super) fn is_ready(&self, peer: NodeId) -> bool {
-        self.all.get(&peer).is_some_and(|p| p.awaited.is_none() && p.paused_until.is_none())
+        let has_fetch = |p: &Peer| p.unanswered.iter().any(|(_, channel, _)| *channel == Channel::FETCH);
+        self.all.get(&peer).is_some_and(|p| p.awaited.is_none() && p.paused_until.is_none() && !has_fetch(p))
     }
 
     /// True during the pause after a failure.
@@ -194,17 +198,13 @@ mod tests {
         let at = |ms: u64| Instant::ZERO + Duration::from_millis(ms);
         let mut peers = Peers::new(&voters, NodeId(1));
         peers.sent(leader, PeerRequest::Fetch, CorrelationId(1), at(2_000));
-        // The follower suspects its leader, loses the pre-vote and fetches again, on the same connection.
+        // The follower suspects its leader, and loses the pre-vote.
         peers.ignore_responses();
-        assert!(peers.is_ready(leader));
-        peers.sent(leader, PeerRequest::Fetch, CorrelationId(2), at(2_800));
+        assert!(!peers.is_ready(leader), "the fetch still occupies the connection");
         assert_eq!(peers.deadline(), Some(at(2_000)));
         assert_eq!(peers.expire(at(1_999), at(2_019)), None);
         assert_eq!(peers.expire(at(2_000), at(2_020)), Some((leader, Channel::FETCH)));
-        assert!(
-            peers.is_paused(leader) && !peers.is_fetching(),
-            "the second request was on the same connection"
-        );
+        assert!(peers.is_ready(leader));
         assert_eq!((peers.expire(at(2_020), at(2_040)), peers.deadline()), (None, None));
     }
 

@@ -56,6 +56,9 @@ impl Quorum {
             Inbound::Response { from, correlation, response } => {
                 if let Some(kind) = self.peers.received(from, correlation) {
                     self.handle_response(now, from, kind, response, cx);
+                } else if let (Role::Leader(leader), Response::Fetch(_)) = (&mut self.role, &response) {
+                    // BeginQuorumEpoch has waited behind this fetch.
+                    leader.announce_at = now.monotonic;
                 }
             }
         }
