@@ -17,3 +17,9 @@ pub fn bucket_of(text: &str) -> u32 {
     let hash = hash_of(text).cast_unsigned();
     (hash ^ (hash >> 16)) & 15
 }
+
+/// The bucket of a `TopicPartition` in a `HashMap` that `putAll` has sized for so many entries, with Java 17.
+pub fn bucket_of_partition(topic: &str, partition: u32, entries: usize) -> usize {
+    let hash = partition.wrapping_add(31).wrapping_mul(31).wrapping_add(hash_of(topic).cast_unsigned());
+    (hash ^ (hash >> 16)) as usize % (entries * 4 / 3 + 1).next_power_of_two()
+}

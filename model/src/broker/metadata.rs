@@ -237,7 +237,7 @@ impl Broker {
             self.delete_committed_offsets(now, (id, &name), effects);
             self.delete_share_states(now, id, effects);
         }
-        for partition in changes.partitions {
+        for partition in self.in_creation_order(changes.partitions) {
             self.reconcile(now, partition, effects);
         }
         self.start_cleaner(now);
@@ -262,7 +262,7 @@ impl Broker {
         for topic in topics {
             self.apply_topic_config(topic);
         }
-        for partition in partitions {
+        for partition in self.in_creation_order(partitions) {
             self.reconcile(now, partition, effects);
         }
         self.start_cleaner(now);

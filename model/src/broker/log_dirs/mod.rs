@@ -27,6 +27,7 @@ use crate::{
     disk::{Dir, DiskError, DiskId, DiskOp, DiskReply, DiskRequest, DiskSet, DiskTag, FileKind, FileName},
     flat::FlatMap,
     machine::Effects,
+    protocol::NamedPartition,
     time::Now,
     units::{Offset, TopicPartition},
 };
@@ -47,6 +48,8 @@ pub(super) struct LogDirs {
     places: FlatMap<TopicPartition, DiskId>,
     /// Where an operator wants a replica that the broker does not have yet, or whose move a restart has interrupted.
     wanted: FlatMap<TopicPartition, DiskId>,
+    /// The same for partitions that do not exist yet.
+    wanted_by_name: FlatMap<NamedPartition, DiskId>,
     /// The logs that move.
     copies: FlatMap<TopicPartition, LogCopy>,
     /// How many moves this process has begun.

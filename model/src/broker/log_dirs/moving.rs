@@ -64,7 +64,8 @@ impl Broker {
     }
 
     /// Refuses an unknown directory with `LogDirNotFound`, a failed one or an offline replica with `KafkaStorageError`, and a
-    /// partition without a replica here with `ReplicaNotAvailable`.
+    /// partition without a replica here with `ReplicaNotAvailable`. A later replica still gets the directory. While any directory
+    /// is offline, a new move fails with `KafkaStorageError`, too: that directory may have a copy (Kafka: `getOrCreateLog`).
     fn want_log_in(
         &mut self,
         named: &NamedPartition,
@@ -80,11 +81,22 @@ impl Broker {
             (Some(dirs), Some(name)) => {
                 let index = dirs.dirs.iter().position(|it| it.is_for_replicas && *it.name == *name);
                 let disk = DiskId(index.ok_or(ErrorCode::LogDirNotFound)? as u8);
-                if dirs.failed.contains(disk) || self.replicas.offline.contains(&partition?) {
+                if dirs.failed.contains(disk) || partition.is_ok_and(|it| self.replicas.offline.contains(&it))
+                {
                     return Err(ErrorCode::KafkaStorageError);
                 }
-                dirs.wanted.insert(partition?, disk);
+                if partition.is_err() {
+                    dirs.wanted_by_name.insert(named.clone(), disk);
+                }
+                let partition = partition?;
+                let is_blocked = !dirs.failed.is_empty() && !dirs.has_copy(disk, partition);
+                // A move to a third directory ends all the same.
+                let stays_on = dirs.places.get(&partition).copied().filter(|_| is_blocked);
+                dirs.wanted.insert(partition, stays_on.unwrap_or(disk));
                 self.continue_log_moves(effects);
+                if stays_on.is_some() {
+                    return Err(ErrorCode::KafkaStorageError);
+                }
             }
             _ => return Err(ErrorCode::LogDirNotFound),
         }

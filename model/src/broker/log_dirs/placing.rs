@@ -13,11 +13,12 @@ use crate::{
     broker::{Broker, Timer},
     disk::{DiskId, DiskOp, DiskRequest, FileKind, FileName, Suffix},
     event::Event,
-    flat::FlatMap,
+    flat::{FlatMap, FlatSet},
+    java,
     log::recovery::ListedFile,
     machine::Effects,
     museum::Bug,
-    protocol::{ApiKey, Request, api::assign_replicas_to_dirs::AssignReplicasToDirsRequest},
+    protocol::{ApiKey, NamedPartition, Request, api::assign_replicas_to_dirs::AssignReplicasToDirsRequest},
     time::Now,
     units::{Offset, TopicPartition},
 };
@@ -95,6 +96,31 @@ impl LogDirs {
 }
 
 impl Broker {
+    /// The order in which Kafka creates logs, which decides their directories: leaders before followers, each in the order
+    /// of a hash table. Partitions that need no new log come first.
+    pub(in crate::broker) fn in_creation_order(
+        &self,
+        partitions: FlatSet<TopicPartition>,
+    ) -> Vec<TopicPartition> {
+        let mut ordered: Vec<TopicPartition> = partitions.into_iter().collect();
+        let Some(dirs) = &self.log_dirs else { return ordered };
+        let follows = |partition: TopicPartition| {
+            let state = self.assigned_state(partition).filter(|it| it.replicas.contains(&self.setup.id))?;
+            Some(state.leader != Some(self.setup.id))
+        };
+        let counts =
+            [false, true].map(|role| ordered.iter().filter(|it| follows(**it) == Some(role)).count());
+        ordered.sort_by_cached_key(|it| {
+            let is_follower = follows(*it).filter(|_| !dirs.places.contains_key(it))?;
+            let topic = self.metadata.image.topic(it.topic)?.name.as_str();
+            Some((
+                is_follower,
+                java::bucket_of_partition(topic, it.partition, counts[usize::from(is_follower)]),
+            ))
+        });
+        ordered
+    }
+
     /// Chooses the directory for a log that the broker does not have: the one that the controller knows, or that an operator
     /// wants, or that with the fewest logs. Returns false if the log is, or may be, in a directory that has failed.
     pub(in crate::broker) fn place_new_log(
@@ -116,7 +142,11 @@ impl Broker {
             }
             return false;
         }
-        let mut chosen = [known, dirs.wanted.remove(&partition)].into_iter().flatten();
+        let by_name = self.metadata.image.topic(partition.topic).and_then(|topic| {
+            dirs.wanted_by_name
+                .remove(&NamedPartition { topic: topic.name.clone(), partition: partition.partition })
+        });
+        let mut chosen = [known, dirs.wanted.remove(&partition), by_name].into_iter().flatten();
         let emptiest =
             || dirs.usable().min_by_key(|disk| dirs.places.values().filter(|it| *it == disk).count());
         let disk =
