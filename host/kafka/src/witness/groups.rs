@@ -347,7 +347,12 @@ impl Coordinator {
             // The record does not say why.
             GroupRecord::Member { member, value: None, .. } => drop(group.members.remove(&member)),
             GroupRecord::Current { member, value: Some(now), .. } => {
-                group.modern.get_or_insert_default().1.insert(member.clone(), now.clone());
+                let (target, current) = group.modern.get_or_insert_default();
+                // A new group begins in epoch 1, which has no record.
+                if *target == 0 && now.epoch == 1 {
+                    (*target, group.generation) = (1, group.generation.max(1));
+                }
+                current.insert(member.clone(), now.clone());
                 around.events.push(self.reconciled(&id, &member, &now));
             }
             // Only a new call adds a partition to this list. A retry writes nothing.

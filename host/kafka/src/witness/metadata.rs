@@ -262,7 +262,7 @@ impl Metadata {
         Some([created].into_iter().chain(placed).collect())
     }
 
-    /// The directories of the replicas on brokers that have several.
+    /// The directories of the replicas on brokers that have several. Kafka's record repeats those that stay.
     fn placed(
         &self,
         partition: TopicPartition,
@@ -273,7 +273,9 @@ impl Metadata {
             |broker: NodeId| self.image.broker(broker).is_some_and(|it| !it.details.log_dirs.is_empty());
         let known = replicas.iter().zip(directories).filter(|(broker, _)| has_several(**broker));
         known
-            .filter_map(|(broker, id)| Some(Record::ReplicaDirectory(*broker, partition, disk_of(*id)?)))
+            .filter_map(|(broker, id)| Some((*broker, disk_of(*id)?)))
+            .filter(|(broker, disk)| self.image.directory(*broker, partition) != Some(*disk))
+            .map(|(broker, disk)| Record::ReplicaDirectory(broker, partition, disk))
             .collect()
     }
 

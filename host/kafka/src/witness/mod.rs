@@ -145,7 +145,9 @@ impl Witness {
     /// A process of a server starts. `directories` are its log directories, each with its real place. `replacements`
     /// counts its lost disks.
     pub fn started(&mut self, node: NodeId, replacements: u32, directories: Vec<(String, PathBuf)>) {
-        match directories.iter().any(|(_, real)| real.join(".kafka_cleanshutdown").exists()) {
+        // Each log directory must have the file. The first one may hold only the metadata log.
+        let is_clean = |(_, real): &(String, PathBuf)| real.join(".kafka_cleanshutdown").exists();
+        match directories.iter().any(is_clean) && directories.iter().skip(1).all(is_clean) {
             true => self.metadata.clean.insert(node),
             false => self.metadata.clean.remove(node),
         };
