@@ -41,7 +41,14 @@ pub struct Kafka {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedStart {
-    /// When each broker first starts, by its name. Default: at once.
+    /// How long the servers run before the clients start under load. The times of the workload, the faults, the phases and
+    /// `topics` count from then. Default: 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub head_start: Option<Span>,
+    /// Until then, the fetches of followers wait while brokers create logs. Default: they are rejected, and back off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fetches_wait_until: Option<Span>,
+    /// When each server first starts, by its name. Default: at once.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub brokers: BTreeMap<String, Span>,
     /// When each topic is first requested in a start under load. Default: at once.
@@ -137,6 +144,19 @@ impl Scenario {
         all.retain(|name| declared.iter().all(|it| it.name != *name));
         all.extend(declared.iter().filter(|it| it.assignment.is_none()).map(|it| it.name.clone()));
         all
+    }
+
+    /// Whether the servers can run before the scenario's times begin.
+    pub fn allows_head_start(&self) -> bool {
+        self.phases.start == super::file::ClusterStart::UnderLoad
+            && self.second_cluster.is_none()
+            && self.require.is_empty()
+            && !self.starts_commands()
+    }
+
+    /// How long they do.
+    pub(crate) fn head_start(&self) -> Option<std::time::Duration> {
+        Some(self.planned_start()?.head_start?.0)
     }
 
     /// Names the features that are off by default in an older Kafka, so that the checks and the clients know.

@@ -4,6 +4,7 @@
 //! more seeds. These show what depends on chance.
 //!
 //! - `staging`: the scenario that plays the run on Kafka.
+//! - `head_start`: its start under load.
 //! - `faults`: the faults of that scenario.
 //! - `facts`: the findings and the final state of a run.
 //! - `figures`: its counts and times.
@@ -13,6 +14,7 @@
 //! - `cure`: whether a remedy works on Kafka.
 
 mod staging;
+mod head_start;
 mod faults;
 mod facts;
 mod figures;
@@ -103,6 +105,7 @@ impl Staged {
         let mut placed = start.placed(&scenario);
         let mut left_out = heard.faults(&run).stage(&mut placed, &mut facts.hits);
         let mut for_kafka = start.on_kafka(placed.clone(), &run, version);
+        head_start::plan(&mut for_kafka, &start, &run);
         left_out.extend(stage_second_cluster(&scenario, seed, &mut for_kafka).unwrap_or_default());
         left_out.extend(for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)));
         facts.hits.retain(|hit| for_kafka.faults.iter().any(|it| it.id == hit.id));

@@ -34,7 +34,7 @@ pub fn is_placed(partition: TopicPartition, scenario: &Scenario, names: &RunName
 }
 
 /// The time of a scenario that is so long before `at`, in whole milliseconds.
-fn before(at: Instant, lead: Duration) -> Span {
+pub fn before(at: Instant, lead: Duration) -> Span {
     Span(Duration::from_millis(at.0 / 1_000_000).saturating_sub(lead))
 }
 
@@ -59,7 +59,9 @@ pub struct Start {
     campaigns: BTreeMap<NodeId, Instant>,
     pub winner: Option<NodeId>,
     /// When each broker has first registered.
-    registered: BTreeMap<NodeId, Instant>,
+    pub registered: BTreeMap<NodeId, Instant>,
+    /// When the first controller has become active.
+    pub activated: Option<Instant>,
     /// When each topic was first created.
     created: BTreeMap<String, Instant>,
 }
@@ -86,6 +88,7 @@ impl Start {
             Event::QuorumRoleChanged { role: QuorumRole::Prospective, .. } if self.winner.is_none() => {
                 self.campaigns.insert(node, at);
             }
+            Event::ControllerActivated { .. } => self.activated = self.activated.or(Some(at)),
             Event::QuorumLeaderElected { .. } => self.winner = self.winner.or(Some(node)),
             _ => {}
         }
@@ -142,6 +145,7 @@ impl Start {
             topics: topics.map(|(name, at)| (name.clone(), before(*at, CREATION))).collect(),
             assignments: unplaced.map(|it| (it.0.clone(), it.1.values().cloned().collect())).collect(),
             clients: run.clients_began.filter(is_undisturbed).map(|at| before(at, Duration::ZERO)),
+            ..PlannedStart::default()
         });
         Scenario {
             kafka: Some(Kafka { first_election, start, ..Kafka::of(version) }),

@@ -202,6 +202,8 @@ pub struct Director {
     phase: Phase,
     /// How long the stack took to get ready. The workload's clock is so far behind.
     delay: Duration,
+    /// Whether the first phase is a head start of Kafka's servers. It ends with the first look.
+    has_head_start: bool,
     ends: PhaseEnds,
     in_overtime: bool,
     /// When the kubelets or the operators of pods have work.
@@ -253,6 +255,7 @@ impl Director {
             phase: Phase::Chaos,
             ends,
             delay: Duration::ZERO,
+            has_head_start: false,
             in_overtime: false,
             pods_due: Instant::FOREVER,
             postponed: Duration::ZERO,

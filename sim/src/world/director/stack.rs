@@ -1,4 +1,4 @@
-//! The phase in which the programs start. Load, faults and the other phases count from its end.
+//! The phase in which the programs start, or Kafka's servers. Load, faults and the other phases count from its end.
 
 use trial_model::time::Instant;
 
@@ -12,7 +12,7 @@ use crate::{
 };
 
 impl Director {
-    /// The same run with this phase, if the scenario waits for its stack.
+    /// The same run with this phase, if the scenario waits for its stack or plans a head start.
     #[must_use]
     pub fn waiting_for_stack(mut self, scenario: &Scenario) -> Director {
         if scenario.waits_for_stack() {
@@ -20,6 +20,14 @@ impl Director {
             self.workload.suspend(load.map(|it| it.id));
             self.plan.suspend();
             (self.phase, self.next_look) = (Phase::Startup, Some(Instant::ZERO + LOOK_EVERY));
+        } else if let Some(head_start) = scenario.head_start() {
+            self.workload
+                .suspend_all(scenario.clients().into_iter().map(|it| it.id).chain([self.built_in.setup]));
+            // Triggers count the events of the servers' start, too.
+            self.plan.suspend();
+            self.plan.resume(head_start);
+            (self.phase, self.next_look) = (Phase::Startup, Some(Instant::ZERO + head_start));
+            self.has_head_start = true;
         }
         self
     }
@@ -43,7 +51,9 @@ impl Director {
         self.record(now, || PlanInput::StackReady);
         (self.phase, self.next_look, self.delay) = (Phase::Chaos, None, now.since(Instant::ZERO));
         (self.ends.chaos, self.ends.settle) = (self.ends.chaos + self.delay, self.ends.settle + self.delay);
-        self.plan.resume(self.delay);
+        if !self.has_head_start {
+            self.plan.resume(self.delay);
+        }
         self.workload.resume(now);
     }
 
@@ -55,6 +65,9 @@ impl Director {
     pub(super) fn await_stack(&mut self, now: Instant, names: &RunNames, out: &mut Vec<Control>) {
         self.advance_startup(now, Instant::ZERO + Ready::WITHIN, names, out);
         if self.next_look.is_some_and(|look| now >= look) {
+            if self.has_head_start {
+                return out.extend(self.begin_chaos(now, names));
+            }
             self.next_look = Some(now + LOOK_EVERY);
             out.extend(self.startup.is_none().then_some(Control::LookAtStack));
         }

@@ -104,6 +104,8 @@ struct Consumer {
     queue: VecDeque<(Instant, NodeCommand)>,
     /// Whether the last such step was `unsubscribe`. A process that starts again then joins no group.
     has_unsubscribed: bool,
+    /// How much later than the scenario says the records are sent.
+    head_start: Duration,
 }
 
 /// An admin client.
@@ -340,6 +342,12 @@ impl Workload {
         let setup = self.setup().0;
         let (of_setup, of_load): (Vec<_>, Vec<_>) = self.agenda.drain().partition(|it| it.0.1 == setup);
         (self.agenda, self.suspended) = (of_setup.into(), Some(of_load));
+    }
+
+    /// The same, and no topic is requested before.
+    pub(super) fn suspend_all(&mut self, clients: impl Iterator<Item = NodeId>) {
+        self.suspend(clients);
+        self.suspended.get_or_insert_default().extend(self.agenda.drain());
     }
 
     /// The load begins. From here on, all times of the workload count from `now`.
@@ -587,6 +595,7 @@ impl Consumer {
             steps: steps.into(),
             queue: VecDeque::new(),
             has_unsubscribed: false,
+            head_start: scenario.head_start().unwrap_or_default(),
         }
     }
 
@@ -615,7 +624,7 @@ impl Consumer {
             Start::Offset(offset) => {
                 partitions.iter().map(|p| NodeCommand::Seek(p.clone(), Offset(offset))).collect()
             }
-            Start::Time(time) => seek(OffsetSpec::Time(wall(time.0))).collect(),
+            Start::Time(time) => seek(OffsetSpec::Time(wall(time.0 + self.head_start))).collect(),
         };
         self.queue.push_back((at, NodeCommand::Assign(partitions.clone())));
         self.queue.extend(starts.into_iter().map(|start| (at, start)));
@@ -656,7 +665,9 @@ impl Consumer {
         };
         match action {
             ConsumerAction::Seek(it) => vec![NodeCommand::Seek(it.partition.named(), Offset(it.offset))],
-            ConsumerAction::SeekToTime(it) => seek(these(&it.partitions), OffsetSpec::Time(wall(it.time.0))),
+            ConsumerAction::SeekToTime(it) => {
+                seek(these(&it.partitions), OffsetSpec::Time(wall(it.time.0 + self.head_start)))
+            }
             ConsumerAction::SeekToBeginning(it) => seek(these(&it.partitions), OffsetSpec::Earliest),
             ConsumerAction::SeekToEnd(it) => seek(these(&it.partitions), OffsetSpec::Latest),
             ConsumerAction::Pause(it) => vec![NodeCommand::Pause(these(&it.partitions))],

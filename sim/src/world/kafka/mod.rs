@@ -8,6 +8,7 @@
 //! - `connections`: its sockets on the simulated network.
 //! - `listeners`, `login`: SASL, for servers and for built-in clients.
 //! - `tls`: the other end of its TLS sessions.
+//! - `new_logs`: the fetches that wait in a planned start.
 //! - `disk`: the faults of its disks.
 //! - `inspection`: what checks see of it.
 //! - `missing_lines`: the checks that a Kafka with other log lines cannot have.
@@ -20,6 +21,7 @@ mod connections;
 mod listeners;
 mod login;
 mod tls;
+mod new_logs;
 mod disk;
 mod inspection;
 mod missing_lines;
@@ -56,6 +58,7 @@ pub(super) struct Cluster {
 struct Shared {
     stage: Stage,
     witness: Witness,
+    new_logs: new_logs::NewLogs,
     /// The planned replicas of the topics that are created without an assignment.
     assignments: BTreeMap<String, Vec<Vec<u32>>>,
     installations: BTreeMap<Option<Release>, Installation>,

@@ -18,7 +18,7 @@ use trial_model::{
     protocol::Request,
     rng::Rng,
     time::{Instant, Now},
-    units::NodeId,
+    units::{NodeId, NodeRole},
 };
 use trial_programs::{Exit, Machine, Report, Trouble};
 
@@ -94,6 +94,9 @@ pub struct Server {
 #[derive(Default)]
 struct Process {
     is_listening: bool,
+    /// The fetches that wait for new logs, and when to look at them again.
+    held: Vec<Arrival>,
+    held_until: Option<Instant>,
     is_asked_to_end: bool,
     /// The first line about trouble with a file.
     disk_error: Option<String>,
@@ -147,10 +150,14 @@ impl Server {
         // Simulated time has whole microseconds.
         let turn =
             self.machine.due().map(|due| Instant(due.saturating_sub(self.ahead).div_ceil(1_000) * 1_000));
-        [turn, self.starts_at, self.campaigns_at].into_iter().flatten().min()
+        [turn, self.starts_at, self.campaigns_at, self.process.held_until].into_iter().flatten().min()
     }
 
     pub fn arrive(&mut self, arrival: Arrival, around: &mut Surroundings<'_>) {
+        if around.shared.new_logs.holds(around.now, &arrival) {
+            self.process.held_until = Some(Instant::ZERO);
+            return self.process.held.push(arrival);
+        }
         let controller = self.plan.controller.as_mut().filter(|it| it.node == arrival.to);
         let connections = controller.map_or(&mut self.connections, |it| &mut it.connections);
         connections.arrive(arrival, &mut self.machine.sockets, around);
@@ -179,9 +186,13 @@ impl Server {
             }
             Input::Deadline if self.starts_at.take_if(|at| now.monotonic >= *at).is_some() => {
                 self.start(effects, around).map_err(Failure::CannotRun)?;
-                // If the port opened a moment later than planned, a client would back off for a second.
-                if self.lives == 1 && self.plan.first_start.is_some() {
-                    around.network.process_started(around.now, self.node);
+            }
+            Input::Deadline if self.process.held_until.take_if(|at| now.monotonic >= *at).is_some() => {
+                match around.shared.new_logs.wait(around.now) {
+                    wait if !wait.is_zero() => self.process.held_until = Some(now.monotonic + wait),
+                    _ => std::mem::take(&mut self.process.held)
+                        .into_iter()
+                        .for_each(|it| self.arrive(it, around)),
                 }
             }
             Input::Deadline => self.take_turn(now, around),
@@ -215,6 +226,7 @@ impl Server {
             }
             self.machine.note_events(call, first..effects.events.len());
         }
+        around.shared.new_logs.hear(around.now, &effects.events);
         if !self.process.is_listening && self.machine.sockets.listens(PORT) {
             (self.process.is_listening, self.failed_starts) = (true, 0);
             around.network.process_started(around.now, self.node);
@@ -248,7 +260,10 @@ impl Server {
         self.campaigns_at = election
             .filter(|it| it.controller == self.node.nth())
             .map(|it| Instant::ZERO + it.at.0.max(START));
-        if self.plan.listens_at_once {
+        // In the model, the first requests of clients wait for a new broker. A closed port would make them back off.
+        let is_planned =
+            self.lives == 1 && self.plan.first_start.is_some() && self.node.role() == NodeRole::Broker;
+        if self.plan.listens_at_once || is_planned {
             around.network.process_started(around.now, self.node);
         }
     }

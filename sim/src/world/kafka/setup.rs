@@ -158,6 +158,7 @@ pub fn cluster(
     let assignments = scenario.planned_start().map(|it| it.assignments.clone()).unwrap_or_default();
     let shared = Shared {
         assignments,
+        new_logs: super::new_logs::NewLogs::of(scenario),
         stage,
         witness,
         installations,

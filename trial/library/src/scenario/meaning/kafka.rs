@@ -40,12 +40,13 @@ pub fn check(it: &mut Checker<'_>) {
 fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_key]: [&str; 2]) {
     let (root, Some(kafka)) = (it.root, &scenario.kafka) else { return };
     if let Some(start) = &kafka.start {
-        let brokers: Vec<String> =
-            (1..=scenario.topology.brokers).map(|nth| format!("broker-{nth}")).collect();
+        let brokers = (1..=scenario.topology.brokers).map(|nth| format!("broker-{nth}"));
+        let servers: Vec<String> =
+            brokers.chain(scenario.topology.voters().map(|it| it.to_string())).collect();
         let topics: Vec<String> = scenario.topology.topics.iter().map(|it| it.name.clone()).collect();
         let unplaced = scenario.topics_without_assignment();
         for (key, named, known) in [
-            ("brokers", Vec::from_iter(start.brokers.keys()), &brokers[..]),
+            ("brokers", Vec::from_iter(start.brokers.keys()), &servers[..]),
             ("topics", Vec::from_iter(start.topics.keys()), &topics[..]),
             ("assignments", Vec::from_iter(start.assignments.keys()), &unplaced[..]),
         ] {
@@ -54,6 +55,13 @@ fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_k
                 it.report_at(at, format!("unknown name {name:?}"), format!("one of {}", known.join(", ")));
             }
         }
+    }
+    if kafka.start.as_ref().is_some_and(|it| it.head_start.is_some()) && !scenario.allows_head_start() {
+        it.report_at(
+            root.key("kafka").key(start_key).key("head_start"),
+            "this scenario cannot have a head start",
+            "a start under load, without programs, `require` or a second cluster",
+        );
     }
     let controllers = scenario.topology.controllers;
     if let Some(first) = kafka.first_election.filter(|it| !(1..=controllers).contains(&it.controller)) {
