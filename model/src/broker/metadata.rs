@@ -361,6 +361,10 @@ impl Broker {
             self.lead(now, slot, &image, effects);
         } else {
             self.follow(now, slot, &image, effects);
+            // Kafka: `applyLocalFollowersDelta`. It could not join the ISR again before its restart.
+            if leaving && self.zookeeper.is_none() && !image.isr.contains(me) {
+                self.fetchers.unfollow(partition);
+            }
         }
     }
 
