@@ -55,7 +55,8 @@ impl Sessions {
     pub fn adopt(&mut self, now: Instant, broker: NodeId, epoch: BrokerEpoch, fenced: bool) {
         self.register(broker, fenced);
         if !fenced {
-            self.hear(now, broker, epoch);
+            // Kafka starts these sessions a moment before its looks. So the eighth look finds them expired.
+            self.ends.set(now + self.timeout.saturating_sub(Duration::from_nanos(1)), (broker, epoch));
         }
     }
 

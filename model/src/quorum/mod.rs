@@ -490,9 +490,9 @@ impl Quorum {
     }
 
     /// After `shut_down`: true once the process may end without leaving the quorum leaderless. That is so
-    /// when another voter leads, and for observers and single voters at once.
+    /// when the state file names another leader, and for observers and single voters at once.
     pub fn may_stop(&self) -> bool {
-        let other_leads = self.leader().is_some_and(|leader| leader != self.id);
+        let other_leads = self.leader().is_some_and(|leader| leader != self.id) && !self.state_file.is_busy();
         !self.is_loaded() || !self.is_voter() || self.voters.len() == 1 || other_leads
     }
 
