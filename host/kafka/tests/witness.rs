@@ -7,7 +7,10 @@
 use std::{fs, path::Path, process::Command, sync::LazyLock};
 
 use trial_kafka::{PHRASES, Phrase, Witness};
-use trial_model::{event::Event, units::NodeId};
+use trial_model::{
+    event::{BrokerState, Event},
+    units::NodeId,
+};
 
 const RELEASES: [&str; 4] = ["3.5.2", "3.9.2", "4.0.0", "4.3.1"];
 
@@ -172,4 +175,17 @@ fn the_topics_are_known_whichever_line_is_missing() {
         let events = replay("4.3.1", Some(*phrase));
         assert!(events.iter().any(|it| it.starts_with("controller-1 topic.create orders")), "{phrase:?}");
     }
+}
+
+#[test]
+fn a_broker_whose_start_fails_does_not_run() {
+    let (mut witness, mut events, node) = (Witness::default(), Vec::new(), NodeId::broker(1));
+    witness.started(node, 0, Vec::new());
+    for line in [
+        "INFO BrokerLifecycleManager - [BrokerLifecycleManager id=1] Transitioning from STARTING to SHUTTING_DOWN.",
+        "INFO BrokerServer - [BrokerServer id=1] Transition from STARTING to STARTED",
+    ] {
+        witness.printed(node, line, &mut events);
+    }
+    assert_eq!(events, [Event::BrokerStateChanged { state: BrokerState::ShuttingDown }]);
 }

@@ -145,8 +145,10 @@ impl Witness {
     /// A process of a server starts. `directories` are its log directories, each with its real place. `replacements`
     /// counts its lost disks.
     pub fn started(&mut self, node: NodeId, replacements: u32, directories: Vec<(String, PathBuf)>) {
-        // Each log directory must have the file. The first one may hold only the metadata log.
-        let is_clean = |(_, real): &(String, PathBuf)| real.join(".kafka_cleanshutdown").exists();
+        // Each log directory must have the file, with a broker epoch. The first one may hold only the metadata log.
+        let is_clean = |(_, real): &(String, PathBuf)| {
+            std::fs::read_to_string(real.join(".kafka_cleanshutdown")).is_ok_and(|it| !it.contains(":-1"))
+        };
         match directories.iter().any(is_clean) && directories.iter().skip(1).all(is_clean) {
             true => self.metadata.clean.insert(node),
             false => self.metadata.clean.remove(node),
@@ -219,6 +221,8 @@ impl Witness {
                     it.hear(&group.into(), said, around)
                 });
             }
+            // A start that has failed ends with the same line as one that succeeds.
+            Said::State(BrokerState::Running) if server.shuts_down => {}
             Said::State(state) => {
                 events.push(Event::BrokerStateChanged { state });
                 server.shuts_down |=

@@ -98,6 +98,8 @@ struct Process {
     held: Vec<Arrival>,
     held_until: Option<Instant>,
     is_asked_to_end: bool,
+    /// Whether `initial.broker.registration.timeout.ms` has passed.
+    has_given_up: bool,
     /// The first line about trouble with a file.
     disk_error: Option<String>,
     /// The last error, and the last exception that it has printed.
@@ -343,7 +345,8 @@ impl Server {
             Some(it) => around.shared.witness.printed(it.node, line, &mut it.effects.events),
             None => around.shared.witness.printed(self.node, line, &mut effects.events),
         }
-        let Process { disk_error, error, .. } = &mut self.process;
+        let Process { disk_error, error, has_given_up, .. } = &mut self.process;
+        *has_given_up |= line.starts_with("ERROR") && line.contains("unable to register with the controller");
         let said = || printable(line.split_once(" - ").map_or(line, |it| it.1)).to_string();
         if line.starts_with("ERROR LogDirFailureChannel") {
             disk_error.get_or_insert_with(said);
@@ -391,11 +394,11 @@ impl Server {
         };
         effects.events.extend(failed.into_iter().chain([Event::Halted { why }]));
         effects.halt = Some(why);
-        self.failed_starts += u32::from(!process.is_listening && !process.is_asked_to_end);
+        self.failed_starts +=
+            u32::from(!process.is_listening && !process.is_asked_to_end && !process.has_given_up);
         // A broker that finds no controller gives up, and one that is told to end while it starts says so with an error.
-        let gives_up = process.is_asked_to_end
-            || error.contains("unable to register")
-            || error.contains("CancellationException");
+        let gives_up =
+            process.is_asked_to_end || process.has_given_up || error.contains("CancellationException");
         match why {
             // After its first start, a server has accepted the settings of the scenario.
             _ if (error.contains("ConfigException") || error.contains("requirement failed"))
