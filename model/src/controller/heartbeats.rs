@@ -184,6 +184,8 @@ mod tests {
     #[test]
     fn a_session_lasts_from_the_last_heartbeat() {
         let mut sessions = sessions(&[ONE, TWO]);
+        assert_eq!(sessions.next_expiry(), Some(at(8_000)), "these sessions began before the looks");
+        sessions.hear(at(0), TWO, EPOCH);
         sessions.hear(at(2_500), ONE, EPOCH);
         assert!(sessions.has_valid_session(at(8_000), TWO, EPOCH));
         assert!(!sessions.has_valid_session(at(8_001), TWO, EPOCH));

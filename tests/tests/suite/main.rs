@@ -55,6 +55,7 @@ mod scenario_errors;
 mod schema;
 mod secure_file;
 mod security;
+mod seen_on_kafka;
 mod serve;
 mod shrink;
 mod staging;
