@@ -10,7 +10,10 @@ use trial_model::{
     flat::FlatMap,
     machine::{Input, command::NodeCommand},
     node::Role,
-    protocol::{Request, Response, produce::PartitionProduce},
+    protocol::{
+        Request, Response,
+        produce::{Acks, PartitionProduce},
+    },
     time::Instant,
     units::{TopicId, TopicPartition},
 };
@@ -114,7 +117,9 @@ impl Batches {
                 self.is_ready = true;
                 self.ends(partition);
             }
-            Event::RecordFailed { partition: None, .. } => self.blocked = self.blocked.saturating_sub(1),
+            Event::RecordFailed { partition: None, .. } => {
+                (self.blocked, self.hurried) = (self.blocked.saturating_sub(1), Some(now));
+            }
             Event::RecordFailed { partition: Some(partition), error, .. } => {
                 self.hindered_until = Instant::FOREVER;
                 let is_young =
@@ -206,7 +211,10 @@ impl Monitor for Batches {
         self.hurried =
             if self.blocked > 0 { Some(Instant::FOREVER) } else { self.hurried.min(Some(step.now)) };
         for (_, request) in step.requests() {
-            if let Request::Produce(it) = request {
+            // With `acks=0`, the events have ended these batches already.
+            if let Request::Produce(it) = request
+                && it.acks != Acks::None
+            {
                 it.partitions.iter().try_for_each(|it| self.sends(step.now, it))?;
             }
         }

@@ -114,6 +114,7 @@ fn renews_session(response: &Response) -> bool {
 
 impl Members {
     fn add(&mut self, broker: &Broker, key: MemberKey, now: Instant) {
+        self.all.remove(&key);
         if let Some(Stored { session, .. }) = stored(broker, &key) {
             self.all.insert(
                 key,
@@ -202,6 +203,8 @@ impl Monitor for Members {
                     Request::ConsumerGroupHeartbeat(it) => (&it.group, &it.member),
                     Request::JoinGroup(it) => (&it.group, &it.member),
                     Request::SyncGroup(it) => (&it.group, &it.member),
+                    // A commit renews the session in a classic group.
+                    Request::OffsetCommit(it) => (&it.group, &it.member),
                     _ => return,
                 };
                 self.open.push((*connection, *correlation, (group.clone(), member.clone()), now));
@@ -246,7 +249,12 @@ impl Monitor for Members {
                 && self.open.iter().all(|open| open.2 != *key)
                 && stored(broker, key).is_some_and(|it| !it.is_waiting)
             {
-                let but = format!("that of {} in group {} ended {:?} ago", key.1, key.0, step.now.since(due));
+                let but = format!(
+                    "the timeout of {} in group {} ended {:?} ago",
+                    key.1,
+                    key.0,
+                    step.now.since(due)
+                );
                 return Err(Breach::new(
                     Finding::MemberOutlivesTimeout,
                     "keeps a member beyond",
