@@ -2,7 +2,7 @@
 
 use super::{
     Scenario,
-    file::{Action, ClusterChange, ClusterStart, Config, Expect, Kafka},
+    file::{Action, ClusterChange, ClusterStart, Config, DiskErrorKind, Expect, Kafka},
     values::{Setting, TriggerKind},
 };
 use crate::check::not_judged_on_kafka;
@@ -180,6 +180,14 @@ impl Scenario {
         }
         for (nth, fault) in self.faults.iter().enumerate() {
             let (nth, id) = (nth.to_string(), &fault.id);
+            if matches!(&fault.act, Action::DiskError(it) if it.kind == DiskErrorKind::Read && !self.names_program(&it.node))
+            {
+                all.push(refused(
+                    &["faults", &nth, "do"],
+                    format!("the read errors of `{id}`"),
+                    "only writes and flushes can fail",
+                ));
+            }
             if matches!(fault.act, Action::FailRequest(_)) {
                 let why = "Trial leaves the responses of real servers as they are; use drop, delay or reset";
                 all.push(refused(&["faults", &nth, "do"], format!("the failed requests of `{id}`"), why));

@@ -90,11 +90,6 @@ impl Disks {
                     done: None,
                 }]);
             }
-            // Java's own files are on another disk.
-            Control::BeginDisk(_, id, fault @ DiskFault::Errors { on: OpKind::Read, .. }) => {
-                let real = self.real(fault)?;
-                self.directories.iter().for_each(|it| machine.disk.begin(id.0.into(), it.1.clone(), real));
-            }
             // A fault without a directory hits all disks.
             Control::BeginDisk(_, id, fault) => {
                 let of_log = |it: &FileName| matches!(fault, DiskFault::Slow { log: Some(log), .. } if it.dir == Dir::Log(log));
@@ -150,8 +145,10 @@ impl Disks {
     }
 
     fn real(&self, fault: DiskFault) -> Result<RealFault, String> {
-        machine_fault(fault)
-            .ok_or_else(|| format!("on Apache Kafka the disk of {} cannot have this fault", self.node))
+        let real = machine_fault(fault).filter(|it| !matches!(it, RealFault::ReadErrors { .. }));
+        real.ok_or_else(|| {
+            format!("on Apache Kafka the reads of {} cannot fail: leave that fault out", self.node)
+        })
     }
 
     /// The process has ended.
