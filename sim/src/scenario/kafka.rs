@@ -148,8 +148,10 @@ impl Scenario {
 
     /// Whether the servers can run before the scenario's times begin.
     pub fn allows_head_start(&self) -> bool {
+        let of = |start: &Option<PlannedStart>| start.as_ref().and_then(|it| it.head_start);
+        let is_shared = self.kafka.as_ref().is_none_or(|it| of(&it.start) == of(&it.second_cluster_start));
         self.phases.start == super::file::ClusterStart::UnderLoad
-            && self.second_cluster.is_none()
+            && (self.second_cluster.is_none() || is_shared)
             && self.require.is_empty()
             && !self.starts_commands()
     }

@@ -56,7 +56,8 @@ pub(super) fn mirror_ends(both: [&Scenario; 2]) -> Instant {
     let phases = both[0].phases;
     let waits = both.map(|it| overtime(it, &AllNodes::of(it))).into_iter().max().unwrap_or(Duration::ZERO);
     let stopped = both[0].failover().filter(|failover| !failover.keep_mirror);
-    Instant::ZERO + stopped.map_or(phases.chaos.0 + phases.settle.0 / 2 + waits, |failover| failover.done().0)
+    let origin = Instant::ZERO + both[0].head_start().unwrap_or_default();
+    origin + stopped.map_or(phases.chaos.0 + phases.settle.0 / 2 + waits, |failover| failover.done().0)
 }
 
 /// The options of the second world. Readers see only the first one.

@@ -33,6 +33,18 @@ fn the_copies_in_a_second_cluster_have_the_replicas_of_the_model() {
 }
 
 #[test]
+fn two_clusters_get_the_head_start_of_the_slower_one() {
+    let mut scenario = case("two-clusters");
+    scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;
+    scenario.second_cluster.as_mut().unwrap().topology.disk.flush =
+        serde_json::from_value(json!("20ms")).unwrap();
+    let kafka = staged(&scenario).0.kafka.unwrap();
+    let both =
+        [kafka.start, kafka.second_cluster_start].map(|it| it.unwrap().head_start.unwrap().0.as_millis());
+    assert_eq!(both, [1_000, 1_000]);
+}
+
+#[test]
 fn a_fault_without_effect_is_named_and_left_out_unless_another_follows_it() {
     let restart = json!({ "restart": { "node": "broker-1" } });
     let (for_kafka, left_out) = staged(&with_faults(json!([

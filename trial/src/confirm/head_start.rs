@@ -8,7 +8,7 @@ use trial_sim::{
     Run, Scenario,
     scenario::{
         file::{ClusterStart, Disk},
-        values::Span,
+        values::{Selector, Span},
     },
     simulate::controller_config,
 };
@@ -23,23 +23,47 @@ const REGISTRATION: (u64, u32) = (135, 8);
 /// A head start is a multiple of this, so that the times of both runs are easy to compare.
 const STEP: Duration = Duration::from_millis(500);
 
+/// When the first fault has hit more than clients.
+fn calm_until(scenario: &Scenario, run: &Run) -> Instant {
+    let spares_servers = |id: &str| {
+        scenario.faults.iter().find(|it| it.id == id).cloned().is_some_and(|mut it| {
+            let nodes = it.act.nodes();
+            nodes.len() == 1 && matches!(*nodes[0], Selector::Client(_))
+        })
+    };
+    let first_fault = run.faults.iter().find(|it| it.hit && !spares_servers(&it.id));
+    first_fault.map_or(Instant::ZERO + scenario.phases.chaos.0, |it| it.at)
+}
+
+/// How long [`ACTIVATION`] and [`REGISTRATION`] take.
+fn delays(scenario: &Scenario) -> (Duration, Duration) {
+    let flush = scenario.topology.disk.flush.mean.0.max(Disk::default().flush.mean.0);
+    let [activation, registration] =
+        [ACTIVATION, REGISTRATION].map(|(millis, flushes)| Duration::from_millis(millis) + flush * flushes);
+    let config = controller_config(&scenario.topology, NodeId::controller(1));
+    (activation, registration + config.controller_quorum_append_linger_ms)
+}
+
+/// The head start that the first cluster needs. `None` if it can have none.
+pub(super) fn needed(scenario: &Scenario, start: &Start, run: &Run) -> Option<Duration> {
+    let (calm_until, (activation, registration)) = (calm_until(scenario, run), delays(scenario));
+    let is_undisturbed = start.activated.is_some() && start.registered.values().all(|at| *at <= calm_until);
+    (scenario.allows_head_start() && is_undisturbed)
+        .then(|| STEP * (1 + (activation.max(registration).as_millis() / STEP.as_millis()) as u32))
+}
+
 /// Completes the planned start of a scenario for Kafka. `None` if it gets no head start.
-pub(super) fn plan(scenario: &mut Scenario, start: &Start, run: &Run) -> Option<()> {
-    let first_fault = run.faults.iter().find(|it| it.hit).map(|it| it.at);
-    let calm_until = first_fault.unwrap_or(Instant::ZERO + scenario.phases.chaos.0);
-    let is_possible = scenario.allows_head_start() && start.registered.values().all(|at| *at <= calm_until);
+pub(super) fn plan(
+    scenario: &mut Scenario,
+    start: &Start,
+    run: &Run,
+    head_start: Option<Duration>,
+) -> Option<()> {
+    let (calm_until, (activation, registration)) = (calm_until(scenario, run), delays(scenario));
     let kafka = scenario.kafka.as_mut().filter(|_| scenario.phases.start == ClusterStart::UnderLoad)?;
     let planned = kafka.start.as_mut()?;
     planned.fetches_wait_until = Some(before(calm_until, Duration::ZERO));
-    let activated = start.activated.filter(|_| is_possible)?;
-
-    let (topology, controller) = (&scenario.topology, NodeId::controller(1));
-    let flush = topology.disk.flush.mean.0.max(Disk::default().flush.mean.0);
-    let [activation, registration] =
-        [ACTIVATION, REGISTRATION].map(|(millis, flushes)| Duration::from_millis(millis) + flush * flushes);
-    let registration =
-        registration + controller_config(topology, controller).controller_quorum_append_linger_ms;
-    let head_start = STEP * (1 + (activation.max(registration).as_millis() / STEP.as_millis()) as u32);
+    let (head_start, activated, controller) = (head_start?, start.activated?, NodeId::controller(1));
     planned.head_start = Some(Span(head_start));
     planned.fetches_wait_until = Some(before(calm_until + head_start, Duration::ZERO));
     let brokers = start.registered.iter();

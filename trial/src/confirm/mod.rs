@@ -75,14 +75,23 @@ fn watched(
     (watched.facts(scenario, &run), watched, run)
 }
 
-/// Gives the second cluster the start and the faults of the model's run. Returns what is left out there.
-fn stage_second_cluster(scenario: &Scenario, seed: u64, for_kafka: &mut Scenario) -> Option<Vec<String>> {
+/// Gives the second cluster the start and the faults of the model's run. Both need the same head start, so this may
+/// change that of the first. Returns what is left out.
+fn stage_second_cluster(
+    scenario: &Scenario,
+    seed: u64,
+    for_kafka: &mut Scenario,
+    lead: &mut Option<Duration>,
+) -> Option<Vec<String>> {
     let mut other = nemesis::written_out(&scenario.of_other_cluster()?, seed);
     let (_, heard, run) = watched(&other, seed, None, &[]);
     let mut left_out = heard.faults(&run).stage(&mut other, &mut []);
     left_out.extend(staging::advance_retention(&mut other));
     let (kafka, second) = (for_kafka.kafka.as_mut()?, for_kafka.second_cluster.as_deref_mut()?);
-    let other = heard.start().on_kafka(other, &run, &kafka.version);
+    let start = heard.start();
+    let mut other = start.on_kafka(other, &run, &kafka.version);
+    *lead = lead.zip(head_start::needed(&other, &start, &run)).map(|(first, second)| first.max(second));
+    head_start::plan(&mut other, &start, &run, *lead);
     let planned = other.kafka?;
     (kafka.second_cluster_election, kafka.second_cluster_start) = (planned.first_election, planned.start);
     (second.faults, second.nemesis) = (other.faults, None);
@@ -105,8 +114,9 @@ impl Staged {
         let mut placed = start.placed(&scenario);
         let mut left_out = heard.faults(&run).stage(&mut placed, &mut facts.hits);
         let mut for_kafka = start.on_kafka(placed.clone(), &run, version);
-        head_start::plan(&mut for_kafka, &start, &run);
-        left_out.extend(stage_second_cluster(&scenario, seed, &mut for_kafka).unwrap_or_default());
+        let mut lead = head_start::needed(&for_kafka, &start, &run);
+        left_out.extend(stage_second_cluster(&scenario, seed, &mut for_kafka, &mut lead).unwrap_or_default());
+        head_start::plan(&mut for_kafka, &start, &run, lead);
         left_out.extend(for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)));
         facts.hits.retain(|hit| for_kafka.faults.iter().any(|it| it.id == hit.id));
         left_out.extend(staging::advance_retention(&mut for_kafka));

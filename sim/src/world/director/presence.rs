@@ -27,7 +27,8 @@ impl Presence {
         let clients =
             scenario.clients().into_iter().filter(|it| scenario.moves(&scenario.workload[it.actor]));
         let moving: Vec<NodeId> = clients.map(|client| client.id).collect();
-        let (at, done) = (Instant::ZERO + failover.at.0, Instant::ZERO + failover.done().0);
+        let origin = Instant::ZERO + scenario.head_start().unwrap_or_default();
+        let (at, done) = (origin + failover.at.0, origin + failover.done().0);
         let each =
             |at: Instant, control: fn(NodeId) -> Control| moving.iter().map(move |it| (at, control(*it)));
         let (here, agenda) = if scenario.is_target() {

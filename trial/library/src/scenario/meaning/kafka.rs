@@ -60,7 +60,7 @@ fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_k
         it.report_at(
             root.key("kafka").key(start_key).key("head_start"),
             "this scenario cannot have a head start",
-            "a start under load, without programs, `require` or a second cluster",
+            "a start under load, without programs or `require`; two clusters need the same one",
         );
     }
     let controllers = scenario.topology.controllers;
