@@ -3,7 +3,7 @@
 use trial_model::{
     consumer::protocol::Subscription,
     controller::image::Image,
-    event::GroupState,
+    event::{Event, GroupState},
     node::Node,
     protocol::{ApiKey, ErrorCode, Request, Response},
     units::NodeId,
@@ -14,17 +14,24 @@ use super::{
     accepted_requests_take_effect::{OF_GROUPS, OF_METADATA, decided_from, has_rival, partition, partitions},
     declare,
 };
+use crate::trace::world_event::WorldEvent;
 
 declare! {
     safety(refusals_have_a_cause, "WB-Refusal").early();
     about "A controller rejects an operator only for a reason that its metadata shows. A coordinator rejects the deletion of an offset exactly if its stable group reads the topic. No server calls a request of Trial's own servers, members or producers invalid.";
-    judged_by Inspect: RefusalsHaveACause;
+    judged_by Inspect: RefusalsHaveACause::default();
     leads_to [];
     finds RefusalWithoutCause "{node} answers {detail} without a cause";
     finds OffsetDeletionMisjudged "{node} misjudges whether an offset may be deleted";
 }
 
-struct RefusalsHaveACause;
+#[derive(Default)]
+struct RefusalsHaveACause {
+    /// The first of Kafka's controllers that was active.
+    first_active: Option<NodeId>,
+    /// Whether it has stopped or has a successor. A broker may then forward a request to a standby.
+    has_failed_over: bool,
+}
 
 impl Inspect for RefusalsHaveACause {
     fn judges(&self) -> &'static [ApiKey] {
@@ -63,13 +70,27 @@ impl Inspect for RefusalsHaveACause {
         tell(inside.node, answer, error, but, found);
     }
 
+    fn world(&mut self, event: &WorldEvent) {
+        self.has_failed_over |=
+            matches!(event, WorldEvent::NodeStopped { node, .. } if self.first_active == Some(*node));
+    }
+
     fn observes(&self) -> bool {
         true
     }
 
     fn observe(&mut self, outside: &Outside<'_>, callers: Callers<'_>, found: &mut Found) {
-        // Kafka refuses UnregisterBroker from metadata that may not be committed yet.
-        for exchange in outside.exchanges.iter().filter(|it| it.request.api() != ApiKey::UnregisterBroker) {
+        if outside.events.iter().any(|it| matches!(it, Event::ControllerActivated { .. })) {
+            self.has_failed_over |= *self.first_active.get_or_insert(outside.node) != outside.node;
+        }
+        let is_judged = |api: ApiKey| match api {
+            // Kafka refuses it from metadata that may not be committed yet.
+            ApiKey::UnregisterBroker => false,
+            // A standby looks the names up in what it has replayed so far (`QuorumController.findTopicIds`).
+            ApiKey::DeleteTopics => !self.has_failed_over,
+            _ => true,
+        };
+        for exchange in outside.exchanges.iter().filter(|it| is_judged(it.request.api())) {
             let answer = exchange.answer(callers);
             let untrue = || exchange.wrong_in_all(|image| untrue(image, answer));
             if let Some((error, but)) = undeserved(answer).or_else(untrue) {
