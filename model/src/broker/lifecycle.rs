@@ -252,7 +252,7 @@ impl Lifecycle {
 
     /// The registration or heartbeat that is due now, if any.
     pub fn due(&self, now: Instant, metadata_end: Offset) -> Option<Request> {
-        if self.next.is_none_or(|at| at > now) {
+        if self.state == BrokerState::ShuttingDown || self.next.is_none_or(|at| at > now) {
             return None;
         }
         Some(match self.epoch {

@@ -172,6 +172,12 @@ impl Log {
             self.restart_log_at(batch.base_offset(), disk);
             self.start = start;
         }
+        // A leader that had lost records in a restart has begun its epoch too early.
+        if (self.epochs.latest() > Some(batch.leader_epoch()) || batch.base_offset() > self.end)
+            && self.epochs.truncate_from_end(self.end)
+        {
+            self.save_epochs(disk);
+        }
         self.append(now, batch, ReplicaRole::Follower, disk, events);
         Ok(())
     }
@@ -195,12 +201,6 @@ impl Log {
         }
         if self.must_roll(now, &batch) {
             self.roll(disk, events);
-        }
-        // A leader that has lost records in a restart has begun its epoch too early.
-        if self.epochs.latest() > Some(header.leader_epoch)
-            && self.epochs.truncate_from_end(header.base_offset)
-        {
-            self.save_epochs(disk);
         }
         // The epochs file may be written after the batch: recovery rebuilds it from the batches.
         if self.epochs.latest() != Some(header.leader_epoch)

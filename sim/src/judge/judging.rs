@@ -174,6 +174,9 @@ impl Judge {
         let kind = event.kind() as usize;
         self.found.heard = Some(self.events);
         self.events += 1;
+        if self.cluster.is_unseen_group_state(node, event) && !self.setup.has_zookeeper() {
+            return;
+        }
         self.history.look_for_late_ends(&self.cluster.transactions, event);
         self.history.shared_epochs.hear(node, &self.cluster.transactions, event);
         self.history.producer_reloads.hear(at, node, event);

@@ -1,7 +1,7 @@
 //! A broker that has lost records in a restart is taken for the broker that it was.
 
 use trial_model::{
-    event::{Event, ReplicaRole},
+    event::{BrokerState, Event, GroupState, ReplicaRole},
     units::{NodeId, NodeSet, TopicPartition},
 };
 
@@ -15,15 +15,26 @@ pub(in crate::judge) const EXCUSE: Excuse = Excuse {
     name: "trusted_restarts",
     is_bug: true,
     lasts: true,
-    happens: "a broker loses records in a restart and stays in the ISR. With ZooKeeper, there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart. With KRaft, its coordinator writes before it has registered again",
+    happens: "a broker loses records in a restart and stays in the ISR. With ZooKeeper, there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart. With KRaft, its coordinator writes at a lost offset in its old leader epoch, before it has registered again",
     then: "nothing says that its shutdown was unclean. It may lead without committed records, even in its old leader epoch, and its followers then keep other records at the same offsets, or stop fetching. No check judges this partition any more",
     ticket: "KAFKA-14139, KIP-903, KIP-966",
-    on_kafka: OnKafka::NotConfirmed(
-        "only the model has ZooKeeper, and only Kafka's own coordinators write so early",
-    ),
+    on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
 };
 
 impl Cluster {
+    /// Whether a restarted coordinator reports a group before its registration. No member can see that state, and the next
+    /// coordinator reports what lasts of it, except for a deletion.
+    #[inline]
+    pub(in crate::judge) fn is_unseen_group_state(&self, node: NodeId, event: &Event) -> bool {
+        match event {
+            Event::GroupStateChanged { state: GroupState::Dead, .. } => false,
+            Event::GroupStateChanged { .. } | Event::MemberReconciled { .. } => self
+                .broker(node)
+                .is_some_and(|it| it.epoch.is_none() && it.state == Some(BrokerState::Starting)),
+            _ => false,
+        }
+    }
+
     /// Before an event in a cluster with KRaft: the partition in which a coordinator writes at an offset that it has lost,
     /// as the leader that its former process was.
     #[inline]
