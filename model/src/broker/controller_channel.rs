@@ -146,7 +146,7 @@ impl Broker {
                 let proposals = self.proposals.answered();
                 self.proposals_failed(now, proposals, ErrorCode::NetworkException, effects);
             }
-            FORWARDING => self.forwarding_lost(now, peer),
+            FORWARDING => self.forwarding_lost(now, peer, effects),
             _ => {}
         }
     }

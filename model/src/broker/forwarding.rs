@@ -104,8 +104,24 @@ impl Broker {
         self.timers.set(now.monotonic + BACKOFF, Timer::ForwardRetry);
     }
 
-    /// The connection to a controller is gone: its requests will be sent again.
-    pub(super) fn forwarding_lost(&mut self, now: Now, peer: NodeId) {
+    /// The connection to a controller is gone: its requests will be sent again. If its authentication has just failed,
+    /// those of clients fail with `UnknownServerError` (Kafka: `ForwardingManagerImpl`).
+    pub(super) fn forwarding_lost(&mut self, now: Now, peer: NodeId, effects: &mut Effects) {
+        if effects
+            .events
+            .iter()
+            .any(|it| matches!(it, Event::AuthenticationFailed { server, .. } if *server == peer))
+        {
+            let sent = self.forwarding.requests.iter().filter(|(_, it)| it.sent_to == Some(peer));
+            let failed: Vec<(CorrelationId, Caller)> =
+                sent.filter_map(|(id, it)| Some((*id, it.caller?))).collect();
+            for (id, caller) in failed {
+                self.timers.cancel(&Timer::Forwarded(id));
+                if let Some(forwarded) = self.forwarding.requests.remove(&id) {
+                    self.answer(caller, forwarded.request.refused(ErrorCode::UnknownServerError), effects);
+                }
+            }
+        }
         self.requeue(peer);
         if self.forwarding.ids_from == Some(peer) {
             self.forwarding.ids_from = None;
