@@ -41,8 +41,8 @@ pub struct Kafka {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedStart {
-    /// How long the servers run before the clients start under load. The times of the workload, the faults, the phases and
-    /// `topics` count from then. Default: 0.
+    /// How long the servers run before the clients start under load. The times of the workload, the faults, the phases,
+    /// `consumers` and `topics` count from then. Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub head_start: Option<Span>,
     /// Until then, the fetches of followers wait while brokers create logs. Default: they are rejected, and back off.
@@ -51,6 +51,9 @@ pub struct PlannedStart {
     /// When each server first starts, by its name. Default: at once.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub brokers: BTreeMap<String, Span>,
+    /// When consumers first start, by their names. Default: with the other clients.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub consumers: BTreeMap<String, Span>,
     /// When each topic is first requested in a start under load. Default: at once.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub topics: BTreeMap<String, Span>,

@@ -1,13 +1,13 @@
 //! A start under load on Kafka. Its servers need longer to start than the model's, so they get a head start. Otherwise the
 //! faults would meet clients that have done less.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{time::Instant, units::NodeId};
 use trial_sim::{
     Run, Scenario,
     scenario::{
-        file::{ClusterStart, Disk},
+        file::{Actor, ClusterStart, Disk},
         values::{Selector, Span},
     },
     simulate::controller_config,
@@ -22,6 +22,8 @@ const ACTIVATION: (u64, u32) = (40, 30);
 const REGISTRATION: (u64, u32) = (135, 8);
 /// A head start is a multiple of this, so that the times of both runs are easy to compare.
 const STEP: Duration = Duration::from_millis(500);
+/// A client has its first metadata at most so long after the brokers' registration, with two retries.
+const FIRST_METADATA: Duration = Duration::from_millis(400);
 
 /// When the first fault has hit more than clients.
 fn calm_until(scenario: &Scenario, run: &Run) -> Instant {
@@ -52,6 +54,20 @@ pub(super) fn needed(scenario: &Scenario, start: &Start, run: &Run) -> Option<Du
         .then(|| STEP * (1 + (activation.max(registration).as_millis() / STEP.as_millis()) as u32))
 }
 
+/// When the consumers with a pattern have found their topics with their first metadata. They start then on Kafka: an earlier
+/// response could lack the topics, and the next one comes after `metadata.max.age.ms`.
+fn pattern_consumers(scenario: &Scenario, start: &Start, run: &Run) -> BTreeMap<String, Span> {
+    let planned = scenario.clients().into_iter().filter_map(|client| {
+        let Actor::Consumer(consumer) = &scenario.workload[client.actor] else { return None };
+        let at = *start.informed.get(&client.id).filter(|_| consumer.pattern.is_some())?;
+        let is_first = at <= *start.registered.values().max()? + FIRST_METADATA
+            && run.faults.iter().all(|it| at < it.at)
+            && consumer.steps.iter().all(|it| at < Instant::ZERO + it.at.0);
+        is_first.then_some((client.name, before(at, Duration::ZERO)))
+    });
+    planned.collect()
+}
+
 /// Completes the planned start of a scenario for Kafka. `None` if it gets no head start.
 pub(super) fn plan(
     scenario: &mut Scenario,
@@ -60,11 +76,12 @@ pub(super) fn plan(
     head_start: Option<Duration>,
 ) -> Option<()> {
     let (calm_until, (activation, registration)) = (calm_until(scenario, run), delays(scenario));
+    let consumers = pattern_consumers(scenario, start, run);
     let kafka = scenario.kafka.as_mut().filter(|_| scenario.phases.start == ClusterStart::UnderLoad)?;
     let planned = kafka.start.as_mut()?;
     planned.fetches_wait_until = Some(before(calm_until, Duration::ZERO));
     let (head_start, activated, controller) = (head_start?, start.activated?, NodeId::controller(1));
-    planned.head_start = Some(Span(head_start));
+    (planned.head_start, planned.consumers) = (Some(Span(head_start)), consumers);
     planned.fetches_wait_until = Some(before(calm_until + head_start, Duration::ZERO));
     let brokers = start.registered.iter();
     planned.brokers =

@@ -62,6 +62,8 @@ pub struct Start {
     pub registered: BTreeMap<NodeId, Instant>,
     /// When the first controller has become active.
     pub activated: Option<Instant>,
+    /// When each client has first learned of a partition.
+    pub informed: BTreeMap<NodeId, Instant>,
     /// When each topic was first created.
     created: BTreeMap<String, Instant>,
 }
@@ -89,6 +91,9 @@ impl Start {
                 self.campaigns.insert(node, at);
             }
             Event::ControllerActivated { .. } => self.activated = self.activated.or(Some(at)),
+            Event::MetadataLearned { .. } => {
+                self.informed.entry(node).or_insert(at);
+            }
             Event::QuorumLeaderElected { .. } => self.winner = self.winner.or(Some(node)),
             _ => {}
         }

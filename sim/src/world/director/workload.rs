@@ -196,6 +196,8 @@ impl Workload {
                     (Behaviour::Admin(admin), first)
                 }
             };
+            let planned = scenario.planned_start().and_then(|it| it.consumers.get(&client.name));
+            workload.late.extend(planned.map(|at| (Instant::ZERO + at.0, client.id)));
             workload.add(client.id, &client.name, behaviour, first);
         }
         let planned =

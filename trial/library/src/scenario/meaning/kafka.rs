@@ -1,7 +1,7 @@
 //! Checks a scenario that runs on Apache Kafka's own servers.
 
 use super::Checker;
-use crate::scenario::file::{Kafka, Scenario};
+use crate::scenario::file::{Actor, Kafka, Scenario};
 
 pub fn check(it: &mut Checker<'_>) {
     let (scenario, root) = (it.scenario, it.root);
@@ -39,13 +39,18 @@ pub fn check(it: &mut Checker<'_>) {
 /// Checks the planned start of the first cluster of `scenario`.
 fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_key]: [&str; 2]) {
     let (root, Some(kafka)) = (it.root, &scenario.kafka) else { return };
-    if let Some(start) = &kafka.start {
+    if let Some(start) = kafka.start.as_ref().filter(|_| it.problems.is_empty()) {
         let brokers = (1..=scenario.topology.brokers).map(|nth| format!("broker-{nth}"));
         let servers: Vec<String> =
             brokers.chain(scenario.topology.voters().map(|it| it.to_string())).collect();
         let topics: Vec<String> = scenario.topology.topics.iter().map(|it| it.name.clone()).collect();
         let unplaced = scenario.topics_without_assignment();
+        let consumers: Vec<String> = (scenario.clients().into_iter())
+            .filter(|it| matches!(scenario.workload[it.actor], Actor::Consumer(_)))
+            .map(|it| it.name)
+            .collect();
         for (key, named, known) in [
+            ("consumers", Vec::from_iter(start.consumers.keys()), &consumers[..]),
             ("brokers", Vec::from_iter(start.brokers.keys()), &servers[..]),
             ("topics", Vec::from_iter(start.topics.keys()), &topics[..]),
             ("assignments", Vec::from_iter(start.assignments.keys()), &unplaced[..]),
