@@ -80,22 +80,19 @@ fn named(name: &str) -> Scenario {
     scenario::load(&text.expect("the file exists"), &[]).expect("the scenario is valid")
 }
 
+/// The session of its former process lasts until after the faults.
 #[test]
-fn a_fenced_broker_and_a_restarted_coordinator_are_known_differences() {
-    for (name, told) in [
-        ("regressions/old-request-reaches-forgetful-leader", "slow_reconnects"),
-        ("kafka/coordinator-writes-before-it-registers", "unregistered_coordinators"),
-    ] {
-        assert_eq!(Vec::from_iter(run(&named(name)).differences.iter().map(|it| it.name)), [told]);
-    }
+fn a_restarted_follower_fetches_before_it_is_registered() {
+    let run = run(&cluster(json!({}), json!({ "crash": { "node": "broker-2" } })));
+    assert_eq!(run.acked[5..8], [2, 2, 2]);
 }
 
+/// Kafka 4.3.1 has the same elections. At 8 s TCP repeats a heartbeat of the closed connection, and at 9 s the SYN.
 #[test]
-fn only_a_follower_that_restarts_in_the_isr_is_a_known_difference() {
-    for (node, told) in [("broker-2", &["unregistered_followers"][..]), ("broker-1", &[])] {
-        let run = run(&cluster(json!({}), json!({ "crash": { "node": node } })));
-        assert_eq!(Vec::from_iter(run.differences.iter().map(|it| it.name)), told);
-    }
+fn a_fenced_broker_returns_with_the_next_syn() {
+    let run = run(&named("kafka/heartbeat-waits-for-the-next-syn"));
+    let seconds = Vec::from_iter(run.elections.iter().map(|(at, _)| at.0 / 1_000_000_000));
+    assert_eq!(seconds, [2, 8, 8, 9]);
 }
 
 /// Later transactions do not begin at the coordinator meanwhile, so only the first one times out.
@@ -103,7 +100,8 @@ fn only_a_follower_that_restarts_in_the_isr_is_a_known_difference() {
 fn an_unanswered_verification_holds_later_ones_back() {
     let run = run(&named("regressions/lost-permission-outlasts-an-application"));
     assert_eq!(run.clients.producers[0].refused, 1);
-    assert_eq!(run.differences[0].name, "late_timeouts");
+    // It has timed out after 32 s. The broker notices that with the next verification.
+    assert_eq!(run.acked.iter().skip(5).position(|it| *it > 0).map(|it| it + 5), Some(34));
 }
 
 #[test]

@@ -184,3 +184,29 @@ fn an_unknown_partition_keeps_its_error_if_the_member_is_refused() {
     let partitions = vec![];
     assert_eq!(bench.answered(caller), Response::OffsetCommit(OffsetCommitResponse { partitions }));
 }
+
+#[test]
+fn a_stable_fetch_waits_for_a_commit_that_is_not_replicated() {
+    for (is_replicated, expected) in
+        [(true, (None, Some(7))), (false, (Some(ErrorCode::NotCoordinator), None))]
+    {
+        let mut bench = Bench::new();
+        bench.commit_at_once = false;
+        bench.commits(1, -1, &MemberId::default(), 7);
+        let partitions = Some(vec![orders(0)]);
+        let wanted = GroupOffsetFetch { group: GROUP.into(), member: None, epoch: -1, partitions };
+        let caller = bench.operator();
+        bench.act(|it, cx| it.fetch_stable(caller, &wanted, cx));
+        assert_eq!((bench.answers.len(), bench.fetched()), (0, None));
+        if is_replicated {
+            bench.commit_all();
+        }
+        bench.pass(6_000);
+        let Response::OffsetFetch(response) = bench.answered(caller) else {
+            panic!("expected an OffsetFetch response")
+        };
+        let group = &response.groups[0];
+        let offset = group.partitions.first().and_then(|(_, it)| it.clone().ok().flatten());
+        assert_eq!((group.error, offset.map(|it| it.offset.0)), expected);
+    }
+}
