@@ -170,7 +170,7 @@ impl Broker {
         match purpose {
             Purpose::Markers(markers) => self.on_markers_lost(now, peer, markers, effects),
             Purpose::Verification(number) => {
-                self.send_held(now, peer, effects);
+                self.fail_held(now, peer, effects);
                 self.verification_failed(now, number, ErrorCode::NetworkException, effects);
             }
             Purpose::Share => self.on_state_response(now, peer, None, effects),

@@ -3,6 +3,7 @@
 //! Kafka's `AddPartitionsToTxnManager` has one request in flight to each broker. A broker serves a connection in order, so
 //! that matters only if a response does not come.
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::super::{Broker, peers::Purpose};
@@ -66,6 +67,16 @@ impl Broker {
             } else {
                 self.transactions.held.push(it);
             }
+        }
+    }
+
+    /// The connection to a coordinator is lost. What is held for it meets the reconnect backoff, and fails, too.
+    pub(in crate::broker) fn fail_held(&mut self, now: Now, coordinator: NodeId, effects: &mut Effects) {
+        self.wake_verifier(now);
+        let held = self.transactions.held.extract_if(.., |it| it.coordinator == coordinator);
+        let numbers: Vec<u64> = held.map(|it| it.number).collect();
+        for number in numbers {
+            self.verification_failed(now, number, ErrorCode::NetworkException, effects);
         }
     }
 
