@@ -90,3 +90,9 @@ fn logs_get_the_directories_that_kafka_chooses() {
     }
     assert!(timeline.first(0, "to /data/a KAFKA_STORAGE_ERROR") >= 5_000);
 }
+
+#[test]
+fn a_forwarded_request_fails_with_the_authentication_of_its_connection() {
+    let timeline = Timeline::of(&scenario("regressions/forwarding-meets-an-expired-authority"));
+    assert!(timeline.first(0, "create topic clicks UNKNOWN_SERVER_ERROR") < 3_500);
+}

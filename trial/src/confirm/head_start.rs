@@ -17,7 +17,7 @@ use super::staging::{Start, before};
 
 /// Kafka's first controller is active so long after its campaign, in milliseconds and flushes. This includes a margin: a broker
 /// that misses it registers 100 ms later.
-const ACTIVATION: (u64, u32) = (40, 30);
+const ACTIVATION: (u64, u32) = (100, 30);
 /// The same from the start of a broker to its registration, without `controller.quorum.append.linger.ms`.
 const REGISTRATION: (u64, u32) = (135, 8);
 /// A head start is a multiple of this, so that the times of both runs are easy to compare.
