@@ -100,8 +100,8 @@ fn a_fenced_broker_returns_with_the_next_syn() {
 fn an_unanswered_verification_holds_later_ones_back() {
     let run = run(&named("regressions/lost-permission-outlasts-an-application"));
     assert_eq!(run.clients.producers[0].refused, 1);
-    // It has timed out after 32 s. The broker notices that with the next verification.
-    assert_eq!(run.acked.iter().skip(5).position(|it| *it > 0).map(|it| it + 5), Some(34));
+    // It has timed out after 32 s. The broker notices that with the next verification, which fails, too.
+    assert_eq!(run.acked.iter().skip(5).position(|it| *it > 0).map(|it| it + 5), Some(35));
 }
 
 #[test]

@@ -83,6 +83,11 @@ impl Partition {
 }
 
 impl Scene<'_> {
+    /// Whether a coordinator's log may have a classic and a modern group of one name. One goes on when the other is deleted.
+    pub(crate) fn may_have_group_twice(&self, log: TopicPartition) -> bool {
+        self.grants(&EXCUSE, self.cluster.partition(log).is_some_and(|it| it.trusts_restarted))
+    }
+
     /// Whether a marker in this partition may never be committed, because its followers have stopped fetching.
     pub(crate) fn excuses_marker_in(&self, check: &str, id: TopicPartition) -> bool {
         self.grants(
