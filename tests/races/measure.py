@@ -72,7 +72,7 @@ def find(folder: Path, command: str, race: str, seed: str) -> tuple[bool, str]:
         took = search.cpu_seconds
     if not found:
         return False, f"not found in {took:.0f} CPU s"
-    limits = ["--runs=20", "--time=30m"]
+    limits = ["--runs=50", "--time=30m"]
     trial(folder, "shrink", f"{race}.scenario.json", f"--seed={found['seed']}", *limits, "-o", f"{race}.repro.json")
     trial(folder, "run", f"{race}.repro.json", "--out=target/shrunk")
     stalls = json.loads((folder / "target/shrunk/latest/result.json").read_text())["programs"].get("stalls", [])
