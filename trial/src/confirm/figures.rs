@@ -81,8 +81,8 @@ impl Figure {
 pub(super) struct Outages {
     leaders: BTreeMap<TopicPartition, (LeaderEpoch, Option<NodeId>)>,
     leaderless: BTreeMap<TopicPartition, Instant>,
-    /// By the partition of the group's coordinator.
-    rebalancing: BTreeMap<(TopicPartition, GroupId), Instant>,
+    /// By the partition of the group's coordinator: when the rebalance began, and when it was last reported.
+    rebalancing: BTreeMap<(TopicPartition, GroupId), (Instant, Instant)>,
     longest: Figures,
 }
 
@@ -119,16 +119,22 @@ impl Outages {
             Event::GroupStateChanged { group, partition, state, .. } => {
                 let key = (*partition, group.clone());
                 if matches!(state, GroupState::Stable | GroupState::Empty | GroupState::Dead) {
-                    end_spans(longest, Figure::Rebalance, rebalancing.remove(&key).or(Some(at)), at);
+                    end_spans(
+                        longest,
+                        Figure::Rebalance,
+                        rebalancing.remove(&key).map(|it| it.0).or(Some(at)),
+                        at,
+                    );
                 } else {
-                    rebalancing.entry(key).or_insert(at);
+                    rebalancing.entry(key).or_insert((at, at)).1 = at;
                 }
             }
-            // The new coordinator begins with the state in the log.
+            // The new coordinator begins with the state in the log. The model reports that just before this event.
             Event::CoordinatorLoaded { partition, .. } => {
-                let open = rebalancing.iter().filter(|it| it.0.0 == *partition).map(|it| *it.1);
+                let open = rebalancing.iter().filter(|it| it.0.0 == *partition).map(|it| it.1.0);
                 end_spans(longest, Figure::Rebalance, open, at);
-                rebalancing.retain(|it, _| it.0 != *partition);
+                rebalancing.retain(|it, (_, reported)| it.0 != *partition || *reported == at);
+                rebalancing.iter_mut().filter(|it| it.0.0 == *partition).for_each(|(_, span)| span.0 = at);
             }
             _ => {}
         }
@@ -146,7 +152,7 @@ impl Outages {
         use Figure::*;
         let mut all = self.longest.clone();
         end_spans(&mut all, WithoutLeader, self.leaderless.values().copied(), run.ended);
-        end_spans(&mut all, Rebalance, self.rebalancing.values().copied(), run.ended);
+        end_spans(&mut all, Rebalance, self.rebalancing.values().map(|it| it.0), run.ended);
         let mut add = |counts: &[(Figure, u64)], latencies: [Figure; 3], waits: Option<Waits>| {
             counts.iter().for_each(|(figure, count)| *all.entry(*figure).or_default() += *count);
             let times = waits.into_iter().flat_map(|it| [it.median, it.p99, it.longest]);
@@ -161,5 +167,34 @@ impl Outages {
             add(&counts, [EndToEndP50, EndToEndP99, EndToEndMax], it.waits);
         }
         all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::units::Offset;
+
+    use super::*;
+
+    #[test]
+    fn a_loaded_rebalance_counts_whether_it_is_reported_before_or_after_the_load() {
+        let (partition, epoch) = (TopicPartition::METADATA, LeaderEpoch(1));
+        let changed = |state| Event::GroupStateChanged {
+            group: "billing".into(),
+            partition,
+            coordinator: epoch,
+            state,
+            generation: 1,
+            members: Vec::new(),
+        };
+        let loaded = Event::CoordinatorLoaded { partition, epoch, end: Offset::ZERO, groups: 1 };
+        let (open, stable) = (changed(GroupState::Reconciling), changed(GroupState::Stable));
+        for (first, second) in [(&open, &loaded), (&loaded, &open)] {
+            let mut outages = Outages::default();
+            for (at, event) in [(1, &open), (2, first), (2, second), (9, &stable)] {
+                outages.hear(Instant(at), NodeId::broker(1), event);
+            }
+            assert_eq!(outages.longest[&Figure::Rebalance], 7);
+        }
     }
 }
