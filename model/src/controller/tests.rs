@@ -413,15 +413,16 @@ fn a_restarted_controller_loads_a_snapshot() {
     }
     assert!(world.events.iter().any(|(_, event)| matches!(event, Event::SnapshotWritten { .. })));
     // A controller restarts with its disk.
-    let old = world.active();
+    let (old, before) = (world.active(), world.events.len());
     let image = world.nodes[old].image().0.clone();
     world.agenda.retain(|_, (nth, _)| *nth != old);
     world.nodes[old] = Controller::new(world.nodes[old].setup.clone(), config);
     world.post(0, old, Input::Start);
     world.run(5_000);
     assert_eq!(world.nodes[old].image().0, &image);
-    let from_snapshot = |event: &Event| matches!(event, Event::MetadataApplied { from_snapshot: true, .. });
-    assert!(world.events.iter().any(|(nth, event)| *nth == old && from_snapshot(event)));
+    // `MetadataApplied` does not show it if the next batch is applied in the same step.
+    let is_load = |event: &Event| matches!(event, Event::SnapshotLoaded { .. });
+    assert!(world.events[before..].iter().any(|(nth, event)| *nth == old && is_load(event)));
 }
 
 #[test]

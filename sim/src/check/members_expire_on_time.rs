@@ -185,7 +185,8 @@ impl Members {
                         "removes a member before",
                         timeout,
                         but,
-                    ));
+                    )
+                    .in_group(group));
                 }
             }
             _ => {}
@@ -260,7 +261,8 @@ impl Monitor for Members {
                     "keeps a member beyond",
                     timeout,
                     but,
-                ));
+                )
+                .in_group(&key.0));
             }
         }
         Ok(())

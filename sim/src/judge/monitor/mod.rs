@@ -104,13 +104,21 @@ pub struct Breach {
     what: String,
     but: String,
     partition: Option<TopicPartition>,
+    group: Option<GroupId>,
 }
 
 impl Breach {
     /// The headline is the node, `verb` and `detail`. The detail tells kinds of failures apart.
     #[cold]
     pub fn new(finding: Finding, verb: &str, detail: &'static str, but: impl Into<String>) -> Breach {
-        Breach { finding, detail, what: format!("{verb} {detail}"), but: but.into(), partition: None }
+        Breach {
+            finding,
+            detail,
+            what: format!("{verb} {detail}"),
+            but: but.into(),
+            partition: None,
+            group: None,
+        }
     }
 
     /// The same, about a partition.
@@ -119,8 +127,15 @@ impl Breach {
         Breach { partition: Some(partition), ..self }
     }
 
+    /// The same, about one of a coordinator's groups.
+    #[must_use]
+    pub fn in_group(self, group: &GroupId) -> Breach {
+        Breach { group: Some(group.clone()), ..self }
+    }
+
     pub(crate) fn report(self, node: NodeId, group: Option<GroupId>, found: &mut Found) {
-        let Breach { finding, detail, what, but, partition } = self;
+        let Breach { finding, detail, what, but, partition, group: named } = self;
+        let group = named.or(group);
         found.report(finding.check(), |n| {
             let place = partition.map_or(String::new(), |id| format!(" in {}", Name(n, id)));
             let mut violation = Violation::of(finding, n, node, what + &place, but);
