@@ -15,8 +15,8 @@ pub(in crate::judge) const EXCUSE: Excuse = Excuse {
     name: "trusted_restarts",
     is_bug: true,
     lasts: true,
-    happens: "a broker loses records in a restart and stays in the ISR. With ZooKeeper, there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart. With KRaft, its coordinator writes at a lost offset in its old leader epoch, before it has registered again",
-    then: "nothing says that its shutdown was unclean. It may lead without committed records, even in its old leader epoch, and its followers then keep other records at the same offsets, or stop fetching. No check judges this partition any more",
+    happens: "a broker loses records in a restart and stays in the ISR. With ZooKeeper (not confirmed on Kafka), there was no controller meanwhile, or its leader's proposal of the ISR is older than the restart. With KRaft, its coordinator writes at a lost offset in its old leader epoch, before it has registered again",
+    then: "nothing says that its shutdown was unclean. It may lead without committed records, even in its old leader epoch, and its followers then keep other records at the same offsets, or stop fetching. A deleted group may still accept commits (not confirmed on Kafka). No check judges this partition any more",
     ticket: "KAFKA-14139, KIP-903, KIP-966",
     on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
 };
