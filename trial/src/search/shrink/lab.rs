@@ -52,6 +52,8 @@ impl WantedFailure {
 struct CandidateResult {
     /// The kind of its first violation, if that has the wanted identity.
     wanted: Option<Signature>,
+    /// The identity of its first violation.
+    failure: Option<String>,
     /// When its first fault began, in nanoseconds.
     first_fault: Option<u64>,
 }
@@ -82,8 +84,10 @@ pub struct Lab<'a> {
     floor: usize,
     /// Whether a candidate fails for the original reason.
     failing: HashMap<Hash, bool>,
-    /// Whether a candidate without its faults, or without its planted bugs, passes.
-    innocent: HashMap<Hash, bool>,
+    /// The first failure of a candidate's twin: the same without its faults, or without its planted bugs.
+    twins: HashMap<Hash, Option<String>>,
+    /// The failures of the original's twins, apart from the wanted one.
+    tolerated: Vec<String>,
     /// Which of the other seeds make a candidate fail, as far as they were tried.
     others: HashMap<Hash, Vec<bool>>,
     /// Whether the candidates of `adopt` have their second cluster in the place of the first.
@@ -124,7 +128,8 @@ impl<'a> Lab<'a> {
             chaos: scenario.phases.chaos,
             floor: 0,
             failing: HashMap::new(),
-            innocent: HashMap::new(),
+            twins: HashMap::new(),
+            tolerated: Vec::new(),
             others: HashMap::new(),
             is_swapped: false,
             branches,
@@ -132,8 +137,8 @@ impl<'a> Lab<'a> {
             step: "",
             tell,
         };
-        lab.needs_faults = mend::count_faults(scenario) > 0 && !lab.breaks(&without_faults(scenario));
-        lab.needs_plant = !scenario.plant.is_empty() && !lab.breaks(&without_plant(scenario));
+        lab.needs_faults = mend::count_faults(scenario) > 0 && lab.tolerate(&without_faults(scenario));
+        lab.needs_plant = !scenario.plant.is_empty() && lab.tolerate(&without_plant(scenario));
         lab
     }
 
@@ -288,21 +293,29 @@ impl<'a> Lab<'a> {
         if self.needs_faults && mend::count_faults(candidate) == 0 {
             return false;
         }
-        twins.iter().all(|twin| !self.breaks(twin))
+        // A run ends at its first violation, so any new failure may hide the wanted one.
+        twins.iter().all(|twin| self.failure_of(twin).is_none_or(|it| self.tolerated.contains(&it)))
     }
 
-    fn breaks(&mut self, twin: &Scenario) -> bool {
-        let Ok(text) = serde_json::to_string(twin) else { return true };
+    /// Whether a twin of the original lacks the wanted failure. If it has another, the twins of candidates may, too.
+    fn tolerate(&mut self, twin: &Scenario) -> bool {
+        let failure = self.failure_of(twin);
+        let lacks_it = failure.as_ref() != Some(&self.wanted.identity);
+        self.tolerated.extend(failure.filter(|_| lacks_it));
+        lacks_it
+    }
+
+    /// The identity of a twin's first violation. A twin that cannot be run counts as having the wanted one.
+    fn failure_of(&mut self, twin: &Scenario) -> Option<String> {
+        let unknown = Some(self.wanted.identity.clone());
+        let Ok(text) = serde_json::to_string(twin) else { return unknown };
         let hash = *blake3::hash(text.as_bytes()).as_bytes();
-        if let Some(known) = self.innocent.get(&hash) {
-            return !known;
+        if let Some(known) = self.twins.get(&hash) {
+            return known.clone();
         }
-        let Some(run) = self.run(twin, seed_of(twin)) else { return true };
-        let breaks = run.wanted.is_some();
-        if !self.stopped {
-            self.innocent.insert(hash, !breaks);
-        }
-        breaks
+        let Some(run) = self.run(twin, seed_of(twin)) else { return unknown };
+        self.twins.insert(hash, run.failure.clone());
+        run.failure
     }
 
     fn is_wanted(&self, found: Signature) -> bool {
@@ -344,6 +357,7 @@ impl<'a> Lab<'a> {
         let options = self.options(scenario).begin();
         let run = self.branches.run_confirmed(scenario, seed, options, |run| CandidateResult {
             wanted: Signature::of(run).filter(|_| self.wanted.is_first_in(run)),
+            failure: run.violations.first().map(|it| it.identity()),
             first_fault: run.faults.first().map(|it| it.at.0),
         });
         // The time limit may have ended the run early. Its result then means nothing.
@@ -418,4 +432,47 @@ fn without_faults(scenario: &Scenario) -> Scenario {
 
 fn without_plant(scenario: &Scenario) -> Scenario {
     Scenario { plant: Vec::new(), ..scenario.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_candidate_that_fails_another_check_without_faults_is_refused() {
+        let with_brokers = |brokers: u32| -> Scenario {
+            let text = format!(
+                r#"{{ "version": 1, "name": "it", "phases": {{ "chaos": "2s" }},
+                  "topology": {{ "controllers": 1, "brokers": {brokers}, "topics": [{{ "name": "t", "replication": 1 }}] }},
+                  "workload": [{{ "producer": {{ "name": "p", "topic": "t", "rate": "5/s" }} }},
+                    {{ "consumer": {{ "name": "c", "topic": "t", "group": "g" }} }}],
+                  "faults": [{{ "id": "a", "when": {{ "at": "1s" }}, "do": {{ "pause": {{ "node": "broker-1" }} }}, "for": "10ms" }}] }}"#
+            );
+            serde_json::from_str(&text).unwrap()
+        };
+        // One broker is too few for `__consumer_offsets`.
+        let broken = simulate(&without_faults(&with_brokers(1)), 1, Options::default());
+        assert_eq!(broken.violations[0].identity(), "clients_make_progress");
+        let wanted = WantedFailure {
+            identity: "groups_become_stable".into(),
+            signature: Signature::of(&broken).unwrap(),
+            same_bucket: false,
+            in_chaos: false,
+        };
+        let limits = Limits { time: None, ..Limits::default() };
+        for (original, candidate, is_innocent) in [(4, 3, true), (4, 1, false), (2, 1, true)] {
+            let (kept, mut tell) = ((KeptParts::default(), None), |_| true);
+            let original = with_brokers(original);
+            let mut lab = Lab::new(
+                &original,
+                wanted.clone(),
+                kept,
+                limits,
+                RealTime::now(),
+                Branches::default(),
+                &mut tell,
+            );
+            assert_eq!(lab.innocent_without(&with_brokers(candidate)), is_innocent);
+        }
+    }
 }
