@@ -238,29 +238,6 @@ impl Broker {
         }
     }
 
-    /// After a change on the leader, proposes the followers that may join the ISR now.
-    ///
-    /// Suppose broker 3 has everything and its fetch waits for new records. When the high watermark or the
-    /// metadata changes, broker 3 has nothing to report, so the leader checks it now. Followers that have not
-    /// fetched for `replica.lag.time.max.ms` are checked with their next fetch.
-    fn expand_isr_after_change(&mut self, now: Now, slot: Slot, effects: &mut Effects) {
-        let since = self.config.replica_lag_time_max_ms;
-        let Some(replica) = self.replicas.get(slot) else { return };
-        let out = |id: &NodeId| replica.partition.isr().is_some_and(|isr| !isr.maximal().contains(*id));
-        let mut fetching = alloc::vec::Vec::new();
-        for (connection, at) in &replica.readers {
-            let Some(session) = self.sessions.get_mut(*connection) else { continue };
-            match session.replica.map(|state| state.replica).filter(out) {
-                Some(id) if now.monotonic.since(session.asked_at) <= since => fetching.push(id),
-                Some(_) => session.check_with_next_fetch(*at),
-                None => {}
-            }
-        }
-        for id in fetching {
-            self.maybe_expand_isr(slot, id, effects);
-        }
-    }
-
     /// Checks all followers outside the ISR again with their next fetch, even if that fetch does not name the
     /// partition.
     pub(super) fn recheck_followers_outside_isr(&mut self, slot: Slot) {
@@ -325,11 +302,12 @@ impl Broker {
     }
 
     /// A leader's ISR or the state of a follower's broker has changed: the high watermark may move, and
-    /// followers may join the ISR.
+    /// followers may join the ISR with their next fetch. A waiting fetch does not count (Kafka:
+    /// `Partition.updateFollowerFetchState`).
     pub(super) fn isr_changed(&mut self, now: Now, slot: Slot, effects: &mut Effects) {
         self.advance_high_watermark(now, slot, effects);
         self.acknowledge_committed(slot, effects);
-        self.expand_isr_after_change(now, slot, effects);
+        self.recheck_followers_outside_isr(slot);
     }
 
     /// Sets the timer of a log to the log's own deadline.
