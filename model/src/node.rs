@@ -106,6 +106,7 @@ impl Node {
     pub fn in_lasting_cluster(mut self) -> Node {
         if let Node::Controller(controller) = &mut self {
             controller.keep_former_rules();
+            controller.commit_only_flushed();
         }
         self.with_past(BrokerPast { is_lasting: true, ..BrokerPast::default() }).in_changing_cluster()
     }

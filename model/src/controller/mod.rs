@@ -159,7 +159,8 @@ struct SnapshotDue {
 impl Controller {
     /// A controller that has not started yet.
     pub fn new(setup: NodeSetup, config: ControllerConfig) -> Controller {
-        let quorum = Quorum::new(&setup, QuorumConfig::from(&config), setup.voters.clone());
+        let mut quorum = Quorum::new(&setup, QuorumConfig::from(&config), setup.voters.clone());
+        quorum.commits_early = true;
         let rng = Rng::named(setup.seed, &format!("{}/placement", setup.id));
         Controller {
             setup,
@@ -187,6 +188,11 @@ impl Controller {
     /// have changed since are then kept in the metadata log.
     pub fn keep_former_rules(&mut self) {
         self.may_be_older = true;
+    }
+
+    /// Leaves out Kafka's commit before the flush, which can lose a user's metadata.
+    pub(crate) fn commit_only_flushed(&mut self) {
+        self.quorum.commits_early = false;
     }
 
     /// Gives the controller's disk an id. Only then can the voters change (KIP-853). Call it before the first step.

@@ -158,7 +158,7 @@ impl Quorum {
         let at = self.log.end();
         self.append_voters(now, voters, cx);
         self.recheck_parked(now, cx);
-        self.flush(cx);
+        self.flush_as_leader(now, cx);
         at
     }
 

@@ -103,7 +103,7 @@ impl Quorum {
         self.append_first_voters(now, cx);
         // A Fetch that came during the election may be parked already.
         self.recheck_parked(now, cx);
-        self.flush(cx);
+        self.flush_as_leader(now, cx);
     }
 
     /// Writes the pending appends to the log, as many as fit into one batch; one call of `append` is never
@@ -130,7 +130,7 @@ impl Quorum {
             self.append_as_leader(now, batch, cx);
         }
         self.recheck_parked(now, cx);
-        self.flush(cx);
+        self.flush_as_leader(now, cx);
     }
 
     pub(super) fn append_as_leader(&mut self, now: Now, batch: BatchBuilder, cx: &mut QuorumContext<'_>) {

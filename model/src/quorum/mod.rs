@@ -12,6 +12,7 @@
 //! | `leader.rs` | the leader's own work: begin its leader epoch, append records, notice a lost majority |
 //! | `replication.rs` | Fetch of the metadata log, on the leader's and on the follower's side |
 //! | `high_watermark.rs` | which offset a majority has flushed |
+//! | `early_commit.rs` | the only voter commits during a slow flush |
 //! | `snapshot.rs` | snapshots: writing, downloading, and cutting the log behind them (KIP-630) |
 //! | `delivery.rs` | committed records, handed to the application in order |
 //! | `voters.rs` | voters that can change: their records in the log and in snapshots (KIP-853) |
@@ -33,6 +34,7 @@ mod election;
 mod leader;
 mod replication;
 mod high_watermark;
+mod early_commit;
 mod snapshot;
 mod delivery;
 mod voters;
@@ -48,7 +50,7 @@ mod tests;
 use alloc::{boxed::Box, collections::VecDeque, format, vec::Vec};
 use core::time::Duration;
 
-pub use self::{delivery::Committed, timer::ElectionTimer};
+pub use self::{delivery::Committed, early_commit::FLUSH_WAIT, timer::ElectionTimer};
 use self::{
     delivery::Delivery,
     loading::Loading,
@@ -229,6 +231,10 @@ pub struct Quorum {
     state_file: StateFile,
     /// The end of the log when the flush under way began. `None` if no flush is under way.
     flushing: Option<Offset>,
+    /// Whether it commits during a slow flush, if it is the only voter.
+    pub(crate) commits_early: bool,
+    /// When it stops waiting for its last flush as leader.
+    commit_at: Option<Instant>,
     inbox: VecDeque<Inbound>,
     deferred: Deferred,
 
@@ -268,6 +274,8 @@ impl Quorum {
             delivery: Delivery::default(),
             state_file: StateFile::default(),
             flushing: None,
+            commits_early: false,
+            commit_at: None,
             inbox: VecDeque::new(),
             deferred: Deferred::default(),
             high_watermark_advanced: false,

@@ -32,6 +32,7 @@ impl Quorum {
                 break;
             }
         }
+        self.maybe_commit_early(now, cx);
         self.deliver(cx);
         self.deadline = self.next_deadline();
     }
@@ -144,7 +145,7 @@ impl Quorum {
 
     fn next_deadline(&self) -> Option<Instant> {
         if self.waits_for_disk() {
-            return self.log.deadline();
+            return earliest(self.log.deadline(), self.early_commit_deadline());
         }
         let role = earliest(self.leader_deadline(), self.election_deadline());
         let others = earliest(self.peers.deadline(), self.pending_fetches.deadline());

@@ -46,7 +46,8 @@ impl Check for CommittedMetadataIsDurable {
 fn judge(scene: Scene<'_>, found: &mut Found) {
     let quorum = &scene.cluster.quorum;
     let (log, committed) = (&quorum.log, quorum.log.high_watermark);
-    if committed.0 == 0 {
+    // If a power loss takes such records, `quorum_leader_has_all_committed` reports it.
+    if committed.0 == 0 || scene.has_committed_after_flush_wait() {
         return;
     }
     let members = quorum.members();

@@ -23,13 +23,22 @@ declare! {
 struct QuorumLeaderHasAllCommitted {
     /// The controllers that have lost their disks.
     emptied: Vec<NodeId>,
+    /// Whether the only voter had committed more than it had flushed when it last stopped.
+    stopped_unflushed: bool,
     /// The records that operators would miss, in words, with their offsets.
     changes: Vec<(Offset, String)>,
 }
 
 impl QuorumLeaderHasAllCommitted {
-    /// A voter with an empty disk has helped to elect `leader`, whose log lacks the records from `from` on.
-    fn forgotten(&self, scene: Scene<'_>, leader: NodeId, emptied: NodeId, from: Offset) -> Violation {
+    /// The log of `leader` lacks the records from `from` on. The voter `emptied` has helped to elect it. Without one, it
+    /// is the only voter, and had not flushed them.
+    fn forgotten(
+        &self,
+        scene: Scene<'_>,
+        leader: NodeId,
+        emptied: Option<NodeId>,
+        from: Offset,
+    ) -> Violation {
         let log = &scene.cluster.quorum.log;
         let mut changes = self.changes.iter().filter(|(at, _)| *at >= from).map(|(_, what)| what);
         let among = match (changes.next(), changes.count()) {
@@ -37,18 +46,25 @@ impl QuorumLeaderHasAllCommitted {
             (Some(first), 0) => format!(": {first}"),
             (Some(first), more) => format!(": {first}, and {more} more of this kind"),
         };
-        let cause = format!("{emptied} had lost its disk, and voted for {leader}, which lacks these records");
-        let kafka = "brokers that have them end themselves: seen on Kafka 4.3.1. With voters that can change, an empty disk has no vote (KIP-853)";
-        Violation::new(
-            Finding::MetadataForgotten,
-            format!("the controllers have forgotten committed metadata{among}"),
-        )
-        .in_partition(log.id)
-        .by(leader)
-        .naming([emptied])
-        .line(Label::Cause, cause)
-        .line(Label::Gone, format!("@{from}..{} of the metadata log", log.high_watermark))
-        .line(Label::Kafka, kafka.into())
+        let (finding, cause, kafka) = match emptied {
+            Some(emptied) => (
+                Finding::MetadataForgotten,
+                format!("{emptied} had lost its disk, and voted for {leader}, which lacks these records"),
+                "brokers that have them end themselves: seen on Kafka 4.3.1. With voters that can change, an empty disk has no vote (KIP-853)",
+            ),
+            None => (
+                Finding::QuorumLeaderLacksRecords,
+                format!("{leader} is the only voter, and stopped between their commit and their flush"),
+                "a single voter commits before the flush: seen on Kafka 4.3.1. Three voters do not",
+            ),
+        };
+        Violation::new(finding, format!("the controllers have forgotten committed metadata{among}"))
+            .in_partition(log.id)
+            .by(leader)
+            .naming(emptied)
+            .line(Label::Cause, cause)
+            .line(Label::Gone, format!("@{from}..{} of the metadata log", log.high_watermark))
+            .line(Label::Kafka, kafka.into())
     }
 }
 
@@ -71,7 +87,15 @@ impl Check for QuorumLeaderHasAllCommitted {
         }
     }
 
-    fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
+    fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
+        let quorum = &scene.cluster.quorum;
+        if let WorldEvent::NodeStopped { node, lost_disk, .. } = *event
+            && quorum.majority() == 1
+            && quorum.members().contains(node)
+        {
+            self.stopped_unflushed = !lost_disk
+                && quorum.log.replica(node).is_some_and(|it| it.flushed < quorum.log.high_watermark);
+        }
         if let WorldEvent::NodeStopped { node, lost_disk: true, .. } = event
             && node.role() == NodeRole::Controller
         {
@@ -95,9 +119,10 @@ impl Check for QuorumLeaderHasAllCommitted {
         // A voter that has caught up since its disk was lost is as good as any other.
         let is_empty =
             |voter: &&NodeId| votes.contains(**voter) && log.replica(**voter).is_some_and(|it| it.lossy);
-        if let Some(emptied) = self.emptied.iter().find(is_empty) {
+        let emptied = self.emptied.iter().find(is_empty).copied();
+        if emptied.is_some() || self.stopped_unflushed && quorum.majority() == 1 {
             let from = replica.filter(|_| parts).map_or(*log_end, |replica| replica.agreed);
-            return found.report(INFO.name, |_| self.forgotten(scene, node, *emptied, from));
+            return found.report(INFO.name, |_| self.forgotten(scene, node, emptied, from));
         }
         found.report(INFO.name, |n| {
             Violation::new(

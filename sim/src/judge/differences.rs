@@ -6,13 +6,16 @@ use std::{fmt, time::Duration};
 
 use trial_model::{
     event::{BrokerState, Event, ReplicaRole},
+    protocol::transactions::TransactionState,
+    quorum::FLUSH_WAIT,
     time::Instant,
-    units::NodeId,
+    units::{NodeId, NodeSet, Offset},
 };
 
 use super::{scene::Scene, state::Cluster};
 use crate::{
     scenario::{Scenario, damage::Damage},
+    simulate::broker_config,
     trace::world_event::{Stop, WorldEvent},
 };
 
@@ -33,9 +36,9 @@ pub struct Difference {
 pub const DIFFERENCES: &[Difference] = &[
     Difference {
         name: "early_commits",
-        case: "the only controller flushes slowly, or loses power during a flush",
+        case: "the only controller loses power during a short flush",
         kafka: "Kafka commits before the flush, and can lose committed metadata",
-        shows: |_, scene| scene.history.touched.has_awaited_flush,
+        shows: |_, scene| scene.history.touched.has_interrupted_flush,
     },
     Difference {
         name: "damaged_checkpoints",
@@ -60,6 +63,38 @@ pub const DIFFERENCES: &[Difference] = &[
             scenario.topology.request_costs.is_some() && scene.history.touched.has_fenced_running
         },
     },
+    Difference {
+        name: "late_resignations",
+        case: "the active controller shuts down during an operator's change",
+        kafka: "Kafka's resigns up to 200 ms later, so a retry may find the change done",
+        shows: |_, scene| scene.history.touched.has_change_at_resignation,
+    },
+    Difference {
+        name: "new_logs",
+        case: "a fault hits a new partition's leader",
+        kafka: "Kafka's followers may still wait for `replica.fetch.backoff.ms`, and lack its records",
+        shows: |scenario, scene| {
+            scene.history.touched.youngest_log.is_some_and(|(age, node)| {
+                age < broker_config(&scenario.topology, node).replica_fetch_backoff_ms
+            })
+        },
+    },
+    Difference {
+        name: "late_completions",
+        case: "a fault hits an idle coordinator just after a transaction",
+        kafka: "on Kafka the transaction may not be complete yet",
+        shows: |scenario, scene| {
+            scene.history.touched.youngest_completion.is_some_and(|(age, node)| {
+                age < broker_config(&scenario.topology, node).replica_fetch_wait_max_ms
+            })
+        },
+    },
+    Difference {
+        name: "fencing_order",
+        case: "a partition's last in-sync brokers expire together",
+        kafka: "Kafka may fence them in another order, and then elect another leader",
+        shows: |_, scene| scene.history.touched.has_fenced_together,
+    },
 ];
 
 impl fmt::Display for Difference {
@@ -73,48 +108,140 @@ pub(crate) fn touched_by(scenario: &Scenario, scene: Scene<'_>) -> Vec<&'static 
     DIFFERENCES.iter().filter(|it| scenario.kafka.is_none() && (it.shows)(scenario, scene)).collect()
 }
 
-/// A shorter flush changes nothing that a report shows.
-const SLOW_FLUSH: Duration = Duration::from_millis(100);
+impl Scene<'_> {
+    /// Whether the newest commit of metadata is that of an only voter that need not wait for its flush any longer.
+    pub(crate) fn has_committed_after_flush_wait(&self) -> bool {
+        // The controller's clock may be fast.
+        self.history.touched.only_voter.is_some_and(|it| it.took > FLUSH_WAIT / 2)
+    }
+}
+
+/// Kafka resigns when its `raft-expiration-reaper` has ended a wait of 200 ms. The rest is for the operator's retry.
+const RESIGNATION: Duration = Duration::from_millis(400);
+
+/// Sessions that expire together end 10 ms apart, but their records may be in two batches.
+const TOGETHER: Duration = Duration::from_millis(40);
+
+/// A commit of metadata.
+#[derive(Clone, Copy)]
+struct MetadataCommit {
+    at: Instant,
+    /// The time since the append.
+    took: Duration,
+}
 
 /// What the end of a run no longer shows.
 #[derive(Default)]
 pub(super) struct Touched {
-    /// The only voter, and since when it has records that are not committed.
-    flushing: Option<(NodeId, Instant)>,
-    has_awaited_flush: bool,
+    /// When the quorum leader last appended.
+    appended: Option<Instant>,
+    /// The newest commit, if there is only one voter.
+    only_voter: Option<MetadataCommit>,
+    /// When a quorum leader last resigned for its shutdown.
+    resigned: Option<Instant>,
+    /// The brokers whose sessions have expired together with the last one.
+    expired: Vec<(NodeId, Instant)>,
+    /// The brokers whose last work was to complete a transaction.
+    completed: Vec<(NodeId, Instant)>,
+    /// The least time from such a completion to a fault, and the broker.
+    youngest_completion: Option<(Duration, NodeId)>,
+    /// The least age of a replicated log with records at a fault, and its leader.
+    youngest_log: Option<(Duration, NodeId)>,
+    has_interrupted_flush: bool,
+    has_change_at_resignation: bool,
     has_fenced_running: bool,
+    has_fenced_together: bool,
     has_damaged_checkpoint: bool,
 }
 
 impl Touched {
+    /// Processes an event, after the judge has applied it.
     #[inline]
     pub(super) fn hear(&mut self, cluster: &Cluster, now: Instant, node: NodeId, event: &Event) {
+        let quorum = &cluster.quorum;
         match *event {
-            Event::Appended { partition, role: ReplicaRole::Leader, .. }
-                if partition.is_metadata() && cluster.quorum.majority() == 1 =>
+            Event::Appended { partition, role: ReplicaRole::Leader, .. } if partition.is_metadata() => {
+                self.appended = Some(now);
+            }
+            Event::Appended { role: ReplicaRole::Leader, .. } | Event::ReadServed { .. }
+                if !self.completed.is_empty() =>
             {
-                self.flushing = Some((node, now));
+                self.completed.retain(|it| it.0 != node);
+            }
+            Event::TransactionStateChanged {
+                by,
+                state: TransactionState::CompleteCommit | TransactionState::CompleteAbort,
+                ..
+            } => {
+                let state = cluster.partition(by).and_then(|it| it.truth.as_ref());
+                self.completed.extend(state.filter(|it| it.isr.len() > 1).map(|_| (node, now)));
             }
             Event::QuorumHighWatermarkAdvanced { leader: true, .. } => {
-                self.has_awaited_flush |=
-                    self.flushing.take().is_some_and(|(_, since)| now.since(since) > SLOW_FLUSH);
+                let appended = self.appended.filter(|_| quorum.majority() == 1);
+                self.only_voter = appended.map(|since| MetadataCommit { at: now, took: now.since(since) });
             }
-            Event::BrokerFenced { broker, .. } => {
-                self.has_fenced_running |= cluster
-                    .broker(broker)
-                    .is_some_and(|it| it.process.is_running() && it.state == Some(BrokerState::Running));
+            Event::QuorumResigned { lost_majority: false, .. } if quorum.members_for(node).contains(node) => {
+                self.resigned = Some(now);
+            }
+            Event::AdminDone { .. } => {
+                self.has_change_at_resignation |=
+                    self.resigned.is_some_and(|at| at < cluster.truth_at && now.since(at) < RESIGNATION);
+            }
+            Event::BrokerFenced { broker, at, .. } if cluster.is_news(node, at) => {
+                self.fenced(cluster, now, broker)
             }
             _ => {}
         }
     }
 
-    pub(super) fn world(&mut self, event: &WorldEvent) {
-        if let WorldEvent::DiskDamaged { hit: Some((file, _)), done, .. } = event {
-            self.has_damaged_checkpoint |= file.to_string().ends_with("-checkpoint")
-                && done.is_none_or(|it| matches!(it.damage, Damage::ByteFlipped | Damage::ByteMissing));
+    fn fenced(&mut self, cluster: &Cluster, now: Instant, broker: NodeId) {
+        let state = cluster.broker(broker).filter(|it| it.process.is_running()).and_then(|it| it.state);
+        self.has_fenced_running |= state == Some(BrokerState::Running);
+        if state == Some(BrokerState::PendingControlledShutdown) {
+            return;
         }
-        if let WorldEvent::NodeStopped { node, how: Stop::PowerLoss, .. } = *event {
-            self.has_awaited_flush |= self.flushing.is_some_and(|(voter, _)| voter == node);
+        self.expired.retain(|it| it.0 != broker && now.since(it.1) < TOGETHER);
+        // The order decides which of the two is the last leader, or stays in the ELR.
+        let changed = cluster.partitions.iter().filter(|it| it.truth_since == now);
+        self.has_fenced_together |= changed.filter_map(|it| it.truth.as_ref()).any(|state| {
+            let is_kept = |node: NodeId| state.elr.contains(node) || state.isr.contains(node);
+            let is_rival = |other: NodeId| {
+                state.replicas.contains(&other) && (state.leader.is_none() || !is_kept(other))
+            };
+            is_kept(broker) && self.expired.iter().any(|it| is_rival(it.0))
+        });
+        self.expired.push((broker, now));
+    }
+
+    /// Processes an event of the world, before the judge applies it.
+    pub(super) fn world(&mut self, cluster: &Cluster, now: Instant, event: &WorldEvent) {
+        let quorum = &cluster.quorum;
+        match event {
+            WorldEvent::DiskDamaged { hit: Some((file, _)), done, .. } => {
+                self.has_damaged_checkpoint |= file.to_string().ends_with("-checkpoint")
+                    && done.is_none_or(|it| matches!(it.damage, Damage::ByteFlipped | Damage::ByteMissing));
+            }
+            WorldEvent::NodeStopped { node, how: Stop::PowerLoss, .. }
+                if quorum.members().contains(*node) =>
+            {
+                let is_written =
+                    quorum.log.replica(*node).is_some_and(|it| it.written > quorum.log.high_watermark);
+                // A fault that follows the commit so closely would be within the flush on Kafka.
+                let is_close = |it: MetadataCommit| it.took < FLUSH_WAIT && now.since(it.at) < it.took;
+                self.has_interrupted_flush |= self.only_voter.is_some_and(|it| is_written || is_close(it));
+            }
+            WorldEvent::FaultBegan { nodes: Some(nodes), .. } => self.hit(cluster, now, nodes),
+            _ => {}
         }
+    }
+
+    fn hit(&mut self, cluster: &Cluster, now: Instant, nodes: &NodeSet) {
+        let age = |(node, at): (NodeId, Instant)| nodes.contains(node).then(|| (now.since(at), node));
+        self.youngest_completion =
+            self.completed.iter().copied().filter_map(age).chain(self.youngest_completion).min();
+        let logs = cluster.partitions.iter().filter(|it| it.high_watermark > Offset::ZERO).filter_map(|it| {
+            Some((it.truth.as_ref().filter(|state| state.isr.len() > 1)?.leader?, it.created_at))
+        });
+        self.youngest_log = logs.filter_map(age).chain(self.youngest_log).min();
     }
 }
