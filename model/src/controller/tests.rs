@@ -43,6 +43,7 @@ struct World {
     events: Vec<(usize, Event)>,
     replies: BTreeMap<u32, Response>,
     asked: u32,
+    flush_time: u64,
 }
 
 impl World {
@@ -68,6 +69,7 @@ impl World {
             events: Vec::new(),
             replies: BTreeMap::new(),
             asked: 0,
+            flush_time: DISK,
         };
         for nth in 0..count {
             world.post(0, nth, Input::Start);
@@ -121,8 +123,9 @@ impl World {
         self.nodes[nth].step(now, input, &mut effects);
         self.wakes[nth] = self.nodes[nth].deadline();
         for request in effects.disk {
+            let takes = if matches!(request.op, DiskOp::Flush) { self.flush_time } else { DISK };
             let reply = self.disk(nth, request);
-            self.post(DISK, nth, Input::Disk(reply));
+            self.post(takes, nth, Input::Disk(reply));
         }
         for mail in effects.mail {
             self.send(nth, mail);
@@ -523,4 +526,27 @@ fn a_controller_hands_over_before_it_shuts_down() {
     assert!(world.events.iter().any(resigned));
     assert!(!world.nodes[old].is_active());
     world.active();
+}
+
+#[test]
+fn only_a_single_simulated_voter_answers_during_its_flush() {
+    use crate::node::Node;
+    for (voters, is_lasting, is_early) in [(1, false, true), (1, true, false), (3, false, false)] {
+        let config =
+            ControllerConfig { metadata_max_idle_interval_ms: Duration::ZERO, ..ControllerConfig::default() };
+        let mut world = World::new(voters, &config, Museum::CLOSED);
+        if is_lasting
+            && let Node::Controller(it) =
+                Node::Controller(Box::new(world.nodes[0].clone())).in_lasting_cluster()
+        {
+            world.nodes[0] = *it;
+        }
+        world.run(10_000);
+        world.flush_time = 300_000_000;
+        let asked = world.register(world.active());
+        world.run(200);
+        assert_eq!(world.replies.contains_key(&asked), is_early, "{voters} {is_lasting}");
+        world.run(800);
+        assert!(world.replies.contains_key(&asked));
+    }
 }
