@@ -139,6 +139,14 @@ impl Broker {
         self.save_offsets(&offsets, file, effects);
     }
 
+    /// Leaves out a log that starts with its first segment, as `LogManager.checkpointLogStartOffsetsInDir` does.
+    fn write_log_starts(&mut self, effects: &mut Effects) {
+        let partitions = self.replicas.iter().map(|(_, replica)| &replica.partition);
+        let moved = partitions.filter(|it| it.log.segments().next().unwrap_or_default() < it.log.start());
+        let offsets = moved.map(|it| (it.id(), it.log.start())).collect();
+        self.save_offsets(&offsets, |files| &mut files.log_starts, effects);
+    }
+
     /// Saves how far each log has been cleaned.
     pub(super) fn save_cleaned(&mut self, offsets: &FlatMap<TopicPartition, Offset>, effects: &mut Effects) {
         self.save_offsets(offsets, |files| &mut files.cleaner, effects);
@@ -164,7 +172,7 @@ impl Broker {
 
     pub(super) fn save_log_starts(&mut self, now: Now, effects: &mut Effects) {
         if core::mem::take(&mut self.checkpoints.log_starts_changed) {
-            self.save_each(|partition| partition.log.start(), |files| &mut files.log_starts, effects);
+            self.write_log_starts(effects);
         }
         self.set_timer(now, self.config.log_flush_start_offset_checkpoint_interval_ms, Timer::LogStarts);
     }
@@ -175,7 +183,7 @@ impl Broker {
         self.save_each(|partition| partition.log.flushed(), |files| &mut files.recovery_points, effects);
         // BUG(log-start-not-saved-at-shutdown, none: a mutant): leaves the log starts to the next periodic checkpoint.
         if !self.museum().has(Bug::LogStartNotSavedAtShutdown) {
-            self.save_each(|partition| partition.log.start(), |files| &mut files.log_starts, effects);
+            self.write_log_starts(effects);
         }
     }
 

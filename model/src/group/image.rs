@@ -212,6 +212,8 @@ impl Replicated for Groups {
                 }
             }
             GroupRecord::Classic { group, value: Some(value) } => {
+                // A name has one group, also if a diverged log lacks the tombstones of a conversion.
+                self.modern.remove(group);
                 self.classic.insert(group.clone(), value.clone());
             }
             GroupRecord::Classic { group, value: None } => {
@@ -230,6 +232,8 @@ impl Replicated for Groups {
                 modern.apply(record);
                 if modern.is_blank() {
                     self.modern.remove(group);
+                } else {
+                    self.classic.remove(group);
                 }
             }
         }
