@@ -12,7 +12,7 @@ use trial_model::{
 };
 use trial_sim::{
     Run,
-    check::{self, CATALOGUE, Cited, Judge, JudgeSetup, Kind, Label, Mistake, Violation},
+    check::{self, CATALOGUE, Cited, Finding, Judge, JudgeSetup, Kind, Label, Mistake, Violation},
     judge::consequences::{consequences_of, leads_to},
     trace::names::RunNames,
 };
@@ -117,6 +117,12 @@ pub(super) fn blame<'a>(
             || past.as_ref().is_none_or(|past| later.any(|(step, by)| past[step] && by.node == it.node))
     };
     let causes = findings(run).filter(|it| it.check != violation.check && can_cause(it, violation));
+    // What Kafka may do to one record does not explain the loss of another.
+    let causes = causes.filter(|it| {
+        violation.finding != Finding::AckedRecordGone
+            || it.offset.is_none_or(|offset| Some(offset) == violation.offset)
+            || run.violations.contains(it)
+    });
     let causes = causes.filter_map(|it| Some((it, decision(record, names, it)?)));
     let causes = causes.filter(|(_, it)| is_in_time(it) && reaches(it)).map(|(of, it)| (it.at, of, it));
     let first = causes.chain(own.map(|it| (violation.at, violation, it))).min_by_key(|(at, of, it)| {

@@ -80,8 +80,11 @@ impl Stuck {
                 && !since.any(|(_, it)| it.node == wait.node && ends(it.input))
         });
         // An incremental fetch asks for a partition without naming it, and a response without news leaves it out.
-        let polls =
-            |it: &Message| is_open && it.api == ApiKey::Fetch && asked.is_some_and(|own| own.peer == it.peer);
+        let polls = |it: &Message| {
+            is_open
+                && it.api == ApiKey::Fetch
+                && asked.is_some_and(|own| (own.api, own.peer) == (it.api, it.peer))
+        };
         let polled = last(true, false).filter(polls).filter(|it| Some(it.step) > asked.map(|own| own.step));
         let (asked, answer) = polled.map_or((asked, answer), |it| {
             (Some(it), last(false, false).map(|it| Message { error: None, has_data: false, ..it }))

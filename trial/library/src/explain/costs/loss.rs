@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use trial_model::{
+    disk::FileKind,
     event::{Event, LogStartReason, Payload},
     protocol::transactions::TransactionResult,
     time::Instant,
@@ -13,12 +14,12 @@ use trial_sim::{
     acted::ActedSetting,
     check::{Finding, Violation},
     clock::EPOCH,
-    trace::names::RunNames,
+    trace::{names::RunNames, world_event::WorldEvent},
 };
 
 use super::{Mistake, Place, Wrong, committed_at};
 use crate::{
-    explain::record::CausalTrace,
+    explain::record::{CausalTrace, EventSource},
     report::words::{long, seconds},
 };
 
@@ -33,7 +34,9 @@ pub(in crate::explain) fn lost(
         Some(LostRecord { record, names, partition, offset })
     };
     match violation.finding {
-        Finding::AcknowledgedRecordsLost => of()?.by_election().or_else(|| of()?.by_damage()),
+        Finding::AcknowledgedRecordsLost => {
+            of()?.by_election().or_else(|| of()?.by_damage()).or_else(|| of()?.by_checkpoint())
+        }
         Finding::RecordsNeverProcessed => of()?.by_deletion(),
         Finding::RecordsProcessedAgain => {
             of()?.by_repetition().or_else(|| of()?.by_abort()).or_else(|| of()?.by_copy())
@@ -50,7 +53,9 @@ pub(in crate::explain) fn permitted(
 ) -> Option<Wrong> {
     let (partition, offset) = (violation.partition?, violation.offset?);
     let lost = LostRecord { record, names, partition, offset };
-    (violation.finding == Finding::AckedRecordGone).then(|| lost.by_election()).flatten()
+    (violation.finding == Finding::AckedRecordGone)
+        .then(|| lost.by_election().or_else(|| lost.by_checkpoint()))
+        .flatten()
 }
 
 /// Why retention deleted an unread record before its time, if the cause is an old timestamp.
@@ -188,6 +193,32 @@ impl LostRecord<'_> {
             what: format!("{by} recovered {part} up to @{end} without @{}", self.offset),
             but: "a file of its log was damaged".into(),
             mark: format!("@{} was damaged", self.offset),
+            against: None,
+        })
+    }
+
+    /// The recovery that took a log start behind the record from a damaged checkpoint.
+    fn by_checkpoint(&self) -> Option<Wrong> {
+        let (nth, at, node, start) = self.events().find_map(|(nth, at, node, event)| match event {
+            Event::Recovered { start, .. } if *start > self.offset => Some((nth, at, node, *start)),
+            _ => None,
+        })?;
+        let damaged = self.record.entries[..nth].iter().rfind(|it| match &it.what {
+            EventSource::Done(WorldEvent::DiskDamaged { node: of, hit: Some((file, _)), .. }) => {
+                *of == node && file.kind == FileKind::LogStarts
+            }
+            _ => false,
+        })?;
+        let (by, part) = (self.names.node_name(node), self.names.partition_name(self.partition));
+        Some(Wrong {
+            mistake: Mistake::LostRecords,
+            place: Place::Entry(nth),
+            at,
+            node,
+            partition: Some(self.partition),
+            what: format!("{by} recovered {part} with the log start offset {start}"),
+            but: format!("its log-start-offset-checkpoint was damaged at {}s", time(damaged.at)),
+            mark: format!("@{} is before the log start", self.offset),
             against: None,
         })
     }
