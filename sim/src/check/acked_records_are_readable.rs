@@ -121,6 +121,9 @@ fn tell(
     });
     let lossy = known.map_or(0, |known| known.lossy_restarts);
     let gone = gone.unwrap_or_else(|| match lossy {
+        _ if known.is_some_and(|it| it.is_damaged_at(offset, sent.at)) => {
+            "a damaged file of its leader lost it".into()
+        }
         0 => "no election and no restart lost it".into(),
         lossy => format!("no election lost it, but {lossy} restarts lost records on disk"),
     });

@@ -52,8 +52,7 @@ impl Check for CommitsAreFenced {
         };
         let Some(why) = why else { return };
         let node = scene.node;
-        let excuse = scene.excuse(|scene| group.state == GroupState::Dead && scene.may_have_group_twice(*by));
-        found.report_unless(excuse, INFO.name, |n| {
+        found.report(INFO.name, |n| {
             let who =
                 if member.is_empty() { "a client without a member id".into() } else { member.to_string() };
             Violation::new(

@@ -58,7 +58,9 @@ impl Check for EpochAndOffsetNameOneRecord {
         };
         let Some((other, who)) = before else { return };
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene
+            .excuse(|scene| !scene.setup.demands(INFO.name) && scene.is_rewritten(partition, epoch, base));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::TwoRecordsInOneEpoch,
                 format!("{} has two different records at epoch {epoch}, offset {base}", Name(n, id)),

@@ -34,7 +34,10 @@ impl Check for FollowerHighWatermarkIsShared {
             return;
         }
         let node = scene.node;
-        let excuse = scene.excuse(|scene| scene.is_former_epoch(partition, epoch));
+        let excuse = scene.excuse(|scene| {
+            scene.is_former_epoch(partition, epoch)
+                || !scene.setup.demands(INFO.name) && scene.has_diverged(partition, node)
+        });
         found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::FollowerCommitsUnshared,

@@ -188,7 +188,7 @@ fn orphan(
             groups.heard.get(node, partition.id).map(|(at, _)| (*at, began.max(*at)))
         };
         // In a KIP-848 group the coordinator assigns. It knows the partition as soon as any member can.
-        let heard = if group.is_modern() {
+        let heard = if group.is_modern() || group.is_as_downgraded() {
             running.iter().filter_map(|client| heard_by(client.node)).map(|(_, at)| at).min()
         } else {
             let leader = groups.leaders.iter().find(|(id, ..)| *id == group.id);
@@ -203,6 +203,7 @@ fn orphan(
             && !ambiguous
             && groups.holders(&group.id, partition.id).next().is_none()
             && !scene.excuses_half_rebalance(group, partition.id)
+            && !scene.has_forgotten_rebalance(group)
     })?;
     let what = format!("no member of group {} owns {}", group.id, scene.cluster.called(orphan.id));
     Some(Violation::new(Finding::PartitionWithoutOwner, what).in_partition(orphan.id))

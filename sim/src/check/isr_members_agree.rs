@@ -37,7 +37,8 @@ impl Check for IsrMembersAgree {
             let node = scene.node;
             let excuse = scene.excuse(|scene| {
                 scene.is_former_epoch(partition, *epoch)
-                    || !scene.setup.demands(INFO.name) && scene.has_old_positions(partition)
+                    || !scene.setup.demands(INFO.name)
+                        && (scene.has_old_positions(partition) || scene.has_diverged(partition, member))
             });
             found.report_unless(excuse, INFO.name, |n| {
                 let parts = replica.parts(&partition.committed_log);

@@ -114,7 +114,7 @@ fn incomplete(scene: Scene<'_>) -> Option<Violation> {
             || !is_present
             || scene.at.since(known.at) < scene.setup.patience.lag
             || !is_led(&known.by)
-            || known.partitions.iter().any(|id| !is_led(id) || scene.excuses_marker_in(INFO.name, *id))
+            || known.partitions.iter().any(|id| !is_led(id))
             || scene.excuses_outcomes(INFO.name, Some(&known.id))
             || known
                 .partitions

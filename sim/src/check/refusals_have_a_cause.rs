@@ -124,7 +124,7 @@ fn undeserved(answer: Answer<'_>) -> Option<(ErrorCode, &'static str)> {
 }
 
 /// The answer to OffsetDelete that the subscriptions of a classic group contradict. If the group is stable and no member
-/// waits for a response, they are as at the time of the decision.
+/// has joined meanwhile, they are as at the time of the decision.
 fn against_subscription(inside: Inside<'_>, answer: Answer<'_>) -> Option<(String, &'static str)> {
     let (Node::Broker(broker), Request::OffsetDelete(it), Response::OffsetDelete(done)) =
         (inside.state, answer.request, answer.response)

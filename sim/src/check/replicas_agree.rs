@@ -50,7 +50,9 @@ impl Check for ReplicasAgree {
             return;
         }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse =
+            scene.excuse(|scene| !scene.setup.demands(INFO.name) && scene.has_diverged(partition, node));
+        found.report_unless(excuse, INFO.name, |n| {
             let other = partition.committed_log.at(own.base);
             Violation::new(
                 Finding::ReplicaHasOtherRecord,

@@ -10,7 +10,7 @@ use trial_model::{
 
 use super::{
     evidence::Evidence,
-    excuse::{Excuse, Excused, TRUSTED_RESTARTS},
+    excuse::{Excuse, Excused},
     failure::ProgramContext,
     findings::Finding,
 };
@@ -290,10 +290,7 @@ pub struct Found {
     counts: Vec<(&'static str, u64)>,
     aside: Option<NodeId>,
     asides: Vec<EarlyViolation>,
-    /// Partitions for which only the `demanded` checks still report.
-    given_up: Vec<TopicPartition>,
     excused: Vec<Excused>,
-    demanded: Vec<String>,
 }
 
 /// A check keeps this many different failures of programs.
@@ -313,9 +310,7 @@ impl Found {
             counts: Vec::new(),
             aside: None,
             asides: Vec::new(),
-            given_up: Vec::new(),
             excused: Vec::new(),
-            demanded: Vec::new(),
         }
     }
 
@@ -323,19 +318,6 @@ impl Found {
         self.at = at;
         self.aside = None;
         self.heard = None;
-    }
-
-    /// Kafka promises nothing more about the records of these partitions. The checks in `demanded` go on.
-    pub(super) fn give_up(&mut self, partitions: Vec<TopicPartition>, demanded: &[String]) {
-        if !partitions.is_empty() {
-            self.given_up.extend(partitions);
-            self.demanded = demanded.to_vec();
-        }
-    }
-
-    fn excuse_of_partition(&self, violation: &Violation) -> Option<&'static Excuse> {
-        let is_given_up = violation.partition.is_some_and(|it| self.given_up.contains(&it));
-        (is_given_up && self.demanded.iter().all(|it| it != violation.check)).then_some(&TRUSTED_RESTARTS)
     }
 
     /// Counts an excused violation. `tell` is called only for the first of a check with this excuse.
@@ -387,7 +369,7 @@ impl Found {
 
     /// Keeps a violation as such, or as excused.
     fn decide(&mut self, excuse: Option<&'static Excuse>, violation: Violation) {
-        match excuse.or_else(|| self.excuse_of_partition(&violation)) {
+        match excuse {
             Some(excuse) => self.excuse(excuse, violation.check, |_| violation),
             None => self.report_found(Some(violation)),
         }
@@ -429,8 +411,6 @@ impl Found {
                 let violation = self.told(tell);
                 self.asides.push((node, violation));
             }
-        } else if !self.given_up.is_empty() {
-            self.decide(None, self.told(tell));
         } else if self.count(check) {
             let violation = self.told(tell);
             self.violations.push(violation);

@@ -174,6 +174,7 @@ impl Judge {
         let kind = event.kind() as usize;
         self.found.heard = Some(self.events);
         self.events += 1;
+        self.cluster.groups.note_downgrade(event);
         if self.cluster.is_unseen_group_state(node, event) && !self.setup.has_zookeeper() {
             return;
         }
@@ -187,15 +188,10 @@ impl Judge {
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
         self.history.without_last_leader.extend(self.cluster.loses_last_candidate(event));
-        if !self.setup.has_zookeeper()
-            && let Some(partition) = self.cluster.overwrites_unregistered(node, event)
-        {
-            self.found.give_up(vec![partition], &self.setup.demanded);
-        }
+        self.cluster.note_rewrites(at, node, event);
         self.cluster.apply(at, node, event);
         if self.setup.has_zookeeper() {
-            let given_up = self.cluster.newly_trusting(node, event);
-            self.found.give_up(given_up, &self.setup.demanded);
+            self.cluster.note_trusted(node, event);
             self.history.late_metadata.hear(at, node, event);
         } else {
             self.history.skipped_markers.hear(&self.cluster, node, event);

@@ -20,7 +20,8 @@ pub struct OpenRequest {
     pub api: ApiKey,
     /// What is kept of it.
     pub content: Content,
-    /// Whether another request that may change something has lost its connection meanwhile.
+    /// Whether another request that may change something has lost its connection meanwhile. For OffsetDelete, a
+    /// JoinGroup that was answered counts, too: that response does not wait for earlier writes.
     pub has_lost_rival: bool,
 }
 
@@ -80,7 +81,12 @@ impl OpenRequests {
         correlation: CorrelationId,
     ) -> Option<OpenRequest> {
         let open = &mut self.0.get_mut(&connection)?.open;
-        open.remove(open.iter().position(|it| it.correlation == correlation)?)
+        let done = open.remove(open.iter().position(|it| it.correlation == correlation)?)?;
+        if done.api == ApiKey::JoinGroup {
+            let waiting = self.0.values_mut().flat_map(|it| &mut it.open);
+            waiting.filter(|it| it.api == ApiKey::OffsetDelete).for_each(|it| it.has_lost_rival = true);
+        }
+        Some(done)
     }
 
     pub(super) fn closed(&mut self, connection: ConnectionId) {

@@ -181,7 +181,7 @@ pub struct Answer<'a> {
     pub response: &'a Response,
     /// The other requests that the server has not answered.
     pub others: &'a OpenRequests,
-    /// Whether such a request has lost its connection while this one was open.
+    /// Whether such a request has lost its connection while this one was open, or has overtaken it.
     pub has_lost_rival: bool,
 }
 

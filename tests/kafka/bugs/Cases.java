@@ -74,6 +74,17 @@ public class Cases extends Clients {
         check(owned == 2, "the members own " + owned + " of 2 partitions");
     }
 
+    static void forgottenRebalances() throws Exception {
+        var modern = member("group.protocol=consumer");
+        poll(2, modern);
+        var classic = member();
+        while (classic.assignment().isEmpty()) poll(1, modern, classic);
+        modern.close();
+        fault("the coordinator crashes", 10);
+        poll(10, classic);
+        check(classic.assignment().size() == 2, "the only member owns " + classic.assignment().size() + " of 2 partitions");
+    }
+
     static void staticLeaders() throws Exception {
         try (var first = member(STATIC)) {
             poll(3, first);

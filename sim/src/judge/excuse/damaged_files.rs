@@ -16,7 +16,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "damaged_files",
     is_bug: false,
     lasts: false,
-    happens: "a file of a leader's log is damaged, or of a follower that consumers read from",
+    happens: "a file of a leader's log is damaged, or of a follower that consumers read from. Or a flipped bit raises its saved log start",
     then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch. A follower that has to copy it stays out of the ISR, which may then be too small for writes",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/consumer-stops-at-a-damaged-batch"),

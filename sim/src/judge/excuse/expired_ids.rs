@@ -3,7 +3,7 @@
 use trial_model::{protocol::transactions::TransactionState, units::NodeId};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::CoordinatedTransaction};
+use crate::judge::{scene::Scene, state::CoordinatedTransaction, transactions::TransactionOutcome};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "expired_ids",
@@ -18,10 +18,18 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether the client has rested until its transactional id expired. It may do so again.
     pub(super) fn has_expired_id(&self, client: NodeId) -> bool {
+        use TransactionOutcome::{Committed, Committing, Open};
+        let expired = &self.cluster.transactions.expired;
+        // Each process of a processor draws its id. If its input has no results, it rests until each commit.
+        let keeps_failing = || {
+            let mut own = self.history.transactions.all.iter().filter(|it| it.node == client);
+            let last = own.rfind(|it| !matches!(it.outcome, Open | Committing));
+            last.is_some_and(|it| it.outcome != Committed && expired.contains(&it.id))
+        };
         self.grants(
             &EXCUSE,
-            self.transactional_id_of(client)
-                .is_some_and(|it| self.cluster.transactions.expired.contains(&it.id)),
+            !expired.is_empty()
+                && self.transactional_id_of(client).map_or_else(keeps_failing, |it| expired.contains(&it.id)),
         )
     }
 

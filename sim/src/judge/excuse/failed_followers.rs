@@ -27,15 +27,15 @@ impl Partition {
 }
 
 impl Scene<'_> {
-    /// Whether the follower on `node` fetches no more, for this reason.
+    /// Whether the follower on `node` fetches no more, for this reason or after a rewrite of offsets.
     pub(crate) fn has_failed_follower(&self, partition: &Partition, node: NodeId) -> bool {
-        self.grants(&EXCUSE, partition.has_failed_on(node))
+        self.grants(&EXCUSE, partition.has_failed_on(node)) || self.stops_at_rewrite(partition, node)
     }
 
     /// Whether such followers leave too few replicas for `acks=all`.
     pub(super) fn lacks_failed_followers(&self, partition: &Partition) -> bool {
         let replicas = partition.truth.as_ref().map_or(&[][..], |state| &state.replicas);
-        let failed = replicas.iter().filter(|node| partition.has_failed_on(**node)).count();
-        self.grants(&EXCUSE, failed > 0 && replicas.len() - failed < partition.min_insync())
+        let failed = replicas.iter().filter(|node| self.has_failed_follower(partition, **node)).count();
+        failed > 0 && replicas.len() - failed < partition.min_insync()
     }
 }

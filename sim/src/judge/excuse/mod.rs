@@ -4,7 +4,7 @@
 //! is then excused: the run passes, and its report tells both. Most excuses do not count if the scenario expects the check
 //! to fail.
 //!
-//! `questions` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
+//! `questions`, `rewrites` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
 //! that reports describe. "Adding an excuse" in `docs/internals/extending.md` has all steps; `wall_clocks.rs` is a small example.
 
 mod added_partitions;
@@ -22,6 +22,7 @@ mod forgotten_verifications;
 mod forgotten_deletions;
 mod forgotten_owners;
 mod forgotten_producers;
+mod forgotten_rebalances;
 mod former_epochs;
 mod former_leaders;
 mod former_log_starts;
@@ -72,6 +73,7 @@ mod replaced_coordinators;
 mod replaced_moves;
 mod replaced_transaction_coordinators;
 mod returning_copies;
+mod rewrites;
 mod same_names;
 mod shared_epochs;
 mod skipped_markers;
@@ -80,6 +82,7 @@ mod stranded;
 mod trusted_restarts;
 mod unclean_elections;
 mod unreadable_checkpoints;
+mod unregistered_leaders;
 mod unrestored_stores;
 mod untruncated_followers;
 mod unwritten_starts;
@@ -90,7 +93,6 @@ mod wall_clocks;
 
 pub(super) use self::{
     removed_replicas::keeps_removed_replica, throttled_replicas::EXCUSE as THROTTLED_REPLICAS,
-    trusted_restarts::EXCUSE as TRUSTED_RESTARTS,
 };
 
 pub(crate) use self::{
@@ -106,6 +108,7 @@ pub(crate) use self::{
     removed_replicas::RemovedReplicas,
     repeated_releases::RepeatedReleases,
     replaced_transaction_coordinators::TransactionCoordinators,
+    rewrites::UnheededRestarts,
     same_names::MovesByName,
     skipped_markers::SkippedMarkers,
     unreadable_checkpoints::DamagedCheckpoints,
@@ -187,6 +190,7 @@ excuses! {
     unclean_elections
     untruncated_followers
     lost_replicas
+    unregistered_leaders
     trusted_restarts
     late_metadata
     raised_min_insync
@@ -224,6 +228,7 @@ excuses! {
     wall_clocks
     static_leaders
     half_rebalances
+    forgotten_rebalances
     forgotten_owners
     repeated_releases
     pending_offsets

@@ -23,27 +23,30 @@ impl Scene<'_> {
     pub(crate) fn excuses_losses_in(&self, partition: &Partition) -> bool {
         self.grants(&raised_min_insync::EXCUSE, partition.has_old_minimum)
             || self.has_old_positions(partition)
-            || self.grants(&trusted_restarts::EXCUSE, partition.trusts_restarted)
             || self.has_lost_too_many_replicas(partition)
+            || self.grants(&trusted_restarts::EXCUSE, partition.trusts_lossy_replica())
     }
 
-    /// The same for one replica, which may also be shorter because a file of its log was damaged.
+    /// The same for one replica, which may also have diverged, or be shorter because a file of its log was damaged.
     pub fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
-        self.excuses_losses_in(partition)
+        self.has_diverged(partition, node)
+            || self.excuses_losses_in(partition)
             || self.grants(&damaged_files::EXCUSE, partition.may_be_cut_on(node))
     }
 
     /// Whether the committed record at `offset` may be gone: it was lost at `since` or later, by more failures than the
     /// configuration protects from, by an unclean election that the topic allows, or by a damaged file of a leader.
     pub(crate) fn excuses_loss_at(&self, partition: &Partition, offset: Offset, since: Instant) -> bool {
-        self.grants(&trusted_restarts::EXCUSE, partition.trusts_restarted)
+        self.may_differ_at(partition, offset)
             || self.grants(&damaged_files::EXCUSE, partition.is_damaged_at(offset, since))
             || partition.losses.iter().any(|loss| loss.covers(offset, since) && self.excuses(partition, loss))
     }
 
     fn excuses(&self, partition: &Partition, loss: &CommittedLoss) -> bool {
-        let is_excused =
-            loss.excused || partition.permits(loss) || self.setup.excuses(loss.lossy, partition.min_insync());
+        let is_excused = loss.excused
+            || partition.restart_behind(loss).is_some()
+            || partition.permits(loss)
+            || self.setup.excuses(loss.lossy, partition.min_insync());
         self.grants(loss.excuse(partition), is_excused)
     }
 
@@ -102,6 +105,7 @@ impl Scene<'_> {
         };
         Scene { hearing: None, ..*self }.excuses_losses_in(log)
             || log.losses.iter().any(is_later)
+            || log.may_have_two_histories()
             || log.deleted
             || log.has_damaged_leader(since)
     }

@@ -2,7 +2,7 @@
 
 use trial_model::units::NodeId;
 
-use super::{late_eligible_leaders, removed_replicas, trusted_restarts};
+use super::{late_eligible_leaders, removed_replicas};
 use crate::judge::{history::SendOutcome, scene::Scene, state::Partition};
 
 impl Scene<'_> {
@@ -14,7 +14,6 @@ impl Scene<'_> {
                 || self.grants(&late_eligible_leaders::EXCUSE, self.has_lost_last_candidate(partition))
                 || self.waits_for_shut_out(partition.id)
                 || lacks_isr() && self.lacks_failed_followers(partition)
-                || self.grants(&trusted_restarts::EXCUSE, self.is_over() && partition.trusts_restarted)
                 || lacks_isr() && self.is_copied_slowly(partition.id))
     }
 

@@ -53,7 +53,8 @@ impl CommittedLoss {
             _ if partition.permits(self) => &EXCUSE,
             Some(_) => &super::old_positions::EXCUSE,
             None if partition.removed.elected == Some(self.by.node) => &super::removed_replicas::EXCUSE,
-            None => &super::lost_replicas::EXCUSE,
+            None if self.excused || self.lossy.all_in_sync => &super::lost_replicas::EXCUSE,
+            None => partition.restart_behind(self).unwrap_or(&super::lost_replicas::EXCUSE),
         }
     }
 }

@@ -58,6 +58,7 @@ impl Partition {
             FileKind::ProducerSnapshot(offset) if done.damage == Damage::FileMissing => {
                 self.lack_snapshot.push((node, offset))
             }
+            FileKind::LogStarts if done.damage == Damage::ByteFlipped => _ = self.damaged_starts.insert(node),
             FileKind::LeaderEpochs if changes_a_byte => self.damaged_epochs.push(node),
             _ => {}
         }
@@ -124,6 +125,15 @@ impl Partition {
         }
         let replica = self.replica_mut(node);
         replica.cut_by_damage = clean && (replica.cut_by_damage || explains);
+    }
+
+    /// A broker has opened its log. A flipped bit in its checkpoint, which has no checksum, may have raised the start.
+    pub(super) fn opens_at(&mut self, now: Instant, node: NodeId, start: Offset) {
+        let before = self.replica(node).map_or(start, |it| it.start);
+        if self.damaged_starts.contains(node) && before < start {
+            self.damaged.push(DamagedRecords::missing(node, before, start, now));
+        }
+        self.damaged_starts.remove(node);
     }
 
     /// A broker has opened its log. After a clean shutdown it reads no segment if it finds no producer snapshot.
@@ -302,6 +312,22 @@ mod tests {
             damage(&mut bench, damaged, Damage::FileMissing, 2, 4);
             bench.processed(C1, 0, 2).commit_sent(C1, committed);
             assert_eq!(bench.fired(), fired, "broker-{damaged} is damaged, @{committed} is committed");
+        }
+    }
+
+    #[test]
+    fn only_a_flipped_bit_in_its_checkpoint_explains_a_higher_log_start() {
+        for (kind, lost) in [(FileKind::LogStarts, 2), (FileKind::HighWatermarks, 0)] {
+            let mut bench = replicated("no_skipped_records");
+            let done = Some(DamageDone { damage: Damage::ByteFlipped, records: None });
+            bench.world(WorldEvent::DiskDamaged {
+                node: b(1),
+                hit: Some((FileName::of_root(kind), 8)),
+                done,
+            });
+            bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered_from(1, 2, 6, Some(5));
+            let known = bench.judge.cluster().partition(P).expect("the partition exists");
+            assert_eq!((0..6).filter(|it| known.is_damaged_at(Offset(*it), Instant::ZERO)).count(), lost);
         }
     }
 

@@ -68,6 +68,8 @@ pub struct Group {
     /// Whether a coordinator that had not heard of its successor has told an old committed offset. The records from there on
     /// may be processed again.
     pub told_old_offset: bool,
+    /// The generation in which it last became a classic group that had to rebalance.
+    pub(in crate::judge) downgraded_in: Option<i32>,
     /// The progress in each partition.
     pub progress: Vec<GroupProgress>,
     /// The index in `progress` for each partition.
@@ -178,7 +180,7 @@ impl Groups {
         self.all.get(*self.index.get(id)?)
     }
 
-    fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
+    pub(in crate::judge) fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
         self.all.get_mut(*self.index.get(id)?)
     }
 
@@ -523,6 +525,7 @@ fn new_group(id: GroupId, now: Instant) -> Group {
         settled: 0,
         standings: Vec::new(),
         told_old_offset: false,
+        downgraded_in: None,
         progress: Vec::new(),
         places: Lookup::default(),
     }

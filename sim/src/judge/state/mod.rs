@@ -250,7 +250,7 @@ impl Cluster {
         self.index.get(&id).map(|at| *at as usize)
     }
 
-    fn partition_mut(&mut self, id: TopicPartition) -> &mut Partition {
+    pub(in crate::judge) fn partition_mut(&mut self, id: TopicPartition) -> &mut Partition {
         if id.is_metadata() {
             return &mut self.quorum.log;
         }
@@ -394,6 +394,7 @@ impl Cluster {
                 if (!clean || is_shortened) && *start > Offset::ZERO {
                     partition.forgets_producers(now, node);
                 }
+                partition.opens_at(now, node, *start);
                 partition.opens_without_snapshot(now, node, *clean, *end);
                 partition.log_event(now, node, event);
             }
@@ -728,6 +729,8 @@ impl Cluster {
             WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } => {
                 if let Dir::Log(id) = file.dir {
                     self.partition_mut(id).file_damaged(now, *node, file.kind, done);
+                } else {
+                    self.partitions.iter_mut().for_each(|it| it.file_damaged(now, *node, file.kind, done));
                 }
             }
             WorldEvent::DiskDamaged { node, .. } => {

@@ -11,7 +11,10 @@ use super::{
     log::{CommittedLog, DiskLoss, LoggedBatch, Replica, commit, give_up},
     transactions::LoggedTransactions,
 };
-use crate::judge::{excuse::RemovedReplicas, setup::TopicRules};
+use crate::judge::{
+    excuse::{RemovedReplicas, UnheededRestarts},
+    setup::TopicRules,
+};
 
 /// An election of a partition leader, according to the controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -201,8 +204,10 @@ pub struct Partition {
     pub damaged_epochs: Vec<NodeId>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
     pub may_forget_transactions: bool,
-    /// Whether a broker on ZooKeeper has stayed in the ISR although it lost records in a restart.
-    pub trusts_restarted: bool,
+    /// What restarts have done that the controller has not heeded.
+    pub(in crate::judge) restarts: UnheededRestarts,
+    /// The brokers in whose `log-start-offset-checkpoint` a bit has flipped since they last opened this log.
+    pub(super) damaged_starts: NodeSet,
     /// The records that damaged files have taken from replicas.
     pub damaged: Vec<DamagedRecords>,
 }
@@ -249,7 +254,8 @@ impl Partition {
             lack_snapshot: Vec::new(),
             damaged_epochs: Vec::new(),
             may_forget_transactions: false,
-            trusts_restarted: false,
+            restarts: UnheededRestarts::default(),
+            damaged_starts: NodeSet::new(),
             damaged: Vec::new(),
         }
     }

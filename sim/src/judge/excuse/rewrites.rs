@@ -1,0 +1,145 @@
+//! What follows if a leader writes lost offsets again in one leader epoch. `trusted_restarts` and `unregistered_leaders` lead
+//! there. Replicas compare only epochs and offsets, so they do not notice it.
+
+use std::ops::Range;
+
+use trial_model::{
+    event::{Event, ReplicaRole},
+    time::Instant,
+    units::{LeaderEpoch, NodeId, NodeSet, Offset},
+};
+
+use super::{Excuse, trusted_restarts, unregistered_leaders};
+use crate::judge::{
+    scene::Scene,
+    state::{Cluster, CommittedLoss, Partition, Replica},
+};
+
+/// What restarts that the controller has not heeded have done to a partition.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UnheededRestarts {
+    /// The brokers on ZooKeeper that have stayed in the ISR although they lost records.
+    pub(super) trusted: NodeSet,
+    rewrites: Vec<Rewrite>,
+    /// When leaders have begun that may lack committed records for one of these reasons.
+    leaders: Vec<(Instant, NodeId, &'static Excuse)>,
+}
+
+/// Offsets that a leader has lost, and may assign again.
+#[derive(Clone, Debug)]
+struct Rewrite {
+    excuse: &'static Excuse,
+    epoch: LeaderEpoch,
+    offsets: Range<Offset>,
+    /// Whether another replica had some of the lost records.
+    was_copied: bool,
+}
+
+impl Cluster {
+    /// Takes an event before the judge applies it.
+    #[inline]
+    pub(in crate::judge) fn note_rewrites(&mut self, now: Instant, node: NodeId, event: &Event) {
+        match *event {
+            Event::Appended { partition, role: ReplicaRole::Leader, base, epoch, .. }
+                if self.writes_unregistered(node, partition) =>
+            {
+                let partition = self.partition_mut(partition);
+                partition.begins(node, base);
+                partition.resumes(node, epoch, base, &unregistered_leaders::EXCUSE);
+            }
+            Event::LeaderStarted { partition, epoch, log_end, .. } => {
+                let partition = self.partition_mut(partition);
+                let excuse = partition.trusts_lossy_replica().then_some(&trusted_restarts::EXCUSE);
+                let excuse = excuse.or(partition.divergence(node).map(|it| it.excuse));
+                partition.restarts.leaders.extend(excuse.map(|it| (now, node, it)));
+                if partition.restarts.trusted.contains(node) {
+                    partition.resumes(node, epoch, log_end, &trusted_restarts::EXCUSE);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Replica {
+    /// Whether it has lost records in a restart, and has not got them back.
+    pub(super) fn lacks_lost_records(&self) -> bool {
+        self.lossy || self.lost_to.is_some_and(|to| to > self.end)
+    }
+}
+
+impl Partition {
+    /// A restarted broker leads in `epoch`, with a log that ends at `from`.
+    fn resumes(&mut self, node: NodeId, epoch: LeaderEpoch, from: Offset, excuse: &'static Excuse) {
+        let Some(own) = self.replica(node).filter(|it| it.lacks_lost_records()) else { return };
+        let has_led = self.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch));
+        let others = || self.replicas.iter().filter(|it| it.node != node);
+        // An earlier restart may have lost more than the last one.
+        let ends = others().filter(|it| it.epoch <= epoch).map(|it| it.end);
+        let to = ends.chain(own.lost_to).fold(self.committed_log.end, Offset::max);
+        let was_copied = others().any(|it| it.end > from);
+        let is_known = |it: &Rewrite| it.epoch == epoch && it.offsets.start <= from && to <= it.offsets.end;
+        if has_led && from < to && !self.restarts.rewrites.iter().any(is_known) {
+            self.restarts.rewrites.push(Rewrite { excuse, epoch, offsets: from..to, was_copied });
+        }
+    }
+
+    /// The rewrite because of which the replica on `node` differs from the committed log, or may do so.
+    fn divergence(&self, node: NodeId) -> Option<&Rewrite> {
+        self.restarts.rewrites.iter().find(|Rewrite { offsets, .. }| {
+            self.replica(node).is_some_and(|replica| match replica.departs(&self.committed_log) {
+                Some(first) => first.base < offsets.end && first.end > offsets.start,
+                None => replica.opaque && replica.agreed < offsets.end,
+            })
+        })
+    }
+
+    /// The excuse of a loss that such a restart has caused.
+    pub(super) fn restart_behind(&self, loss: &CommittedLoss) -> Option<&'static Excuse> {
+        self.restarts.leaders.iter().find(|it| (it.0, it.1) == (loss.by.at, loss.by.node)).map(|it| it.2)
+    }
+
+    /// Whether a coordinator or a leader may have built its state from other records than the committed ones. This lasts if
+    /// replicas have differed, because the judge cannot compare compacted batches.
+    pub(super) fn may_have_two_histories(&self) -> bool {
+        let differs = || self.replicas.iter().any(|it| self.divergence(it.node).is_some());
+        self.restarts.rewrites.iter().any(|it| it.was_copied || differs())
+    }
+
+    /// Whether the leader has a batch that begins before `offset` and ends behind it.
+    fn has_batch_across(&self, offset: Offset) -> bool {
+        let leader = self.truth.as_ref().and_then(|state| self.replica(state.leader?));
+        let batch = |offset| self.committed_log.at(offset);
+        offset.before().and_then(batch).is_some_and(|last| Some(last) == batch(offset))
+            || leader.is_some_and(|leader| leader.tail.iter().any(|it| it.base < offset && offset < it.end))
+    }
+}
+
+impl Scene<'_> {
+    fn grants_rewrite(&self, partition: &Partition, fits: impl Fn(&Rewrite) -> bool) -> bool {
+        partition.restarts.rewrites.iter().any(|it| self.grants(it.excuse, fits(it)))
+    }
+
+    /// Whether this leader epoch may have two records at `offset`.
+    pub(crate) fn is_rewritten(&self, partition: &Partition, epoch: LeaderEpoch, offset: Offset) -> bool {
+        self.grants_rewrite(partition, |it| it.epoch == epoch && it.offsets.contains(&offset))
+    }
+
+    /// Whether replicas may return different records at `offset`.
+    pub(super) fn may_differ_at(&self, partition: &Partition, offset: Offset) -> bool {
+        self.grants_rewrite(partition, |it| it.was_copied && it.offsets.contains(&offset))
+    }
+
+    /// Whether the replica on `node` first differs from the committed log at a rewritten offset.
+    pub(crate) fn has_diverged(&self, partition: &Partition, node: NodeId) -> bool {
+        partition.divergence(node).is_some_and(|it| self.grants(it.excuse, true))
+    }
+
+    /// Whether the follower on `node` cannot append the leader's next batch, because its own log ends inside it.
+    pub(super) fn stops_at_rewrite(&self, partition: &Partition, node: NodeId) -> bool {
+        self.grants_rewrite(partition, |it| {
+            let end = partition.replica(node).map(|replica| replica.end);
+            end.is_some_and(|end| it.offsets.start < end && partition.has_batch_across(end))
+        })
+    }
+}

@@ -1,0 +1,70 @@
+//! With KRaft, a restarted coordinator leads in its old leader epoch until it has registered again.
+
+use trial_model::{
+    event::{BrokerState, Event, GroupState},
+    units::{NodeId, TopicPartition},
+};
+
+use super::{Excuse, OnKafka};
+use crate::judge::state::Cluster;
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    name: "unregistered_leaders",
+    is_bug: true,
+    lasts: false,
+    happens: "a coordinator loses records in a restart, and writes in its old leader epoch before it registers",
+    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying",
+    ticket: "KIP-101",
+    on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
+};
+
+impl Cluster {
+    /// Whether a restarted coordinator reports a group before its registration. No member can see that state, and the next
+    /// coordinator reports what lasts of it, except for a deletion.
+    #[inline]
+    pub(in crate::judge) fn is_unseen_group_state(&self, node: NodeId, event: &Event) -> bool {
+        match event {
+            Event::GroupStateChanged { state: GroupState::Dead, .. } => false,
+            Event::GroupStateChanged { .. } | Event::MemberReconciled { .. } => self
+                .broker(node)
+                .is_some_and(|it| it.epoch.is_none() && it.state == Some(BrokerState::Starting)),
+            _ => false,
+        }
+    }
+
+    /// Whether a broker that appends to this partition as its leader does so as an unregistered coordinator.
+    #[inline]
+    pub(super) fn writes_unregistered(&self, node: NodeId, id: TopicPartition) -> bool {
+        self.broker(node).is_some_and(|it| it.epoch.is_none()) && self.is_internal(id.topic)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{judge::testing::*, trace::world_event::Stop};
+
+    #[test]
+    fn only_an_unregistered_coordinator_may_write_an_offset_again() {
+        const OFFSETS: &str = "__consumer_offsets";
+        for (topic, registers, fired) in [(OFFSETS, false, 0), (OFFSETS, true, 1), ("orders", false, 1)] {
+            let mut bench = Bench::of("epoch_and_offset_name_one_record").begun();
+            bench.named(topic).replicated(0, 1, 7, &[2, 3]);
+            bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 0, None);
+            if registers {
+                bench.receives_broker_epoch(1);
+            }
+            assert_eq!(bench.append(b(1), Leader, 0, 1, 9).fired(), fired, "{topic}, {registers}");
+        }
+    }
+
+    /// Broker 1 has another record @0. Broker 3 has another record @1, which was never lost.
+    #[test]
+    fn a_replica_may_differ_only_from_a_lost_offset_on() {
+        let mut bench = Bench::of("replicas_agree").begun();
+        bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
+        bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 0, None).append(b(1), Leader, 0, 1, 9);
+        bench.elect(2, 2, &[2]).leads(2, 2).append(b(2), Leader, 1, 2, 10).hw(2, 2, 2, &[2]);
+        assert_eq!(bench.adopt(1, 2, 1).fired(), 0);
+        assert_eq!(bench.append(b(3), Follower, 1, 2, 11).adopt(3, 2, 2).fired(), 1);
+    }
+}
