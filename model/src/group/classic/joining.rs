@@ -407,10 +407,10 @@ impl Coordinator {
         let (generation, timeout) = (group.generation, group.rebalance_timeout());
         cx.events.push(Event::RebalanceStarted { group: group_id.clone(), generation, why });
         let wait = if first {
-            let delay = self.settings.initial_delay.min(timeout);
+            // The rebalance timeout limits only the extensions of the delay.
             let left = timeout.saturating_sub(self.settings.initial_delay);
             group.first_delay = Some(FirstDelay { left, joined: false });
-            delay
+            self.settings.initial_delay
         } else {
             timeout
         };

@@ -38,6 +38,19 @@ fn the_first_generation_waits_for_more_members() {
 }
 
 #[test]
+fn the_initial_delay_outlasts_a_shorter_rebalance_timeout() {
+    let delay = Duration::from_millis(3_000);
+    let mut bench = Bench::of(&BrokerConfig { group_initial_rebalance_delay_ms: delay, ..config() });
+    let mut request = bench.join_request(1, &MemberId::default(), Some("till-1"));
+    request.rebalance_timeout = Duration::from_millis(1_000);
+    let caller = bench.ask(1, Request::JoinGroup(request));
+    bench.pass(2_999);
+    assert_eq!(bench.answer(caller), None);
+    bench.pass(1);
+    assert_eq!(bench.joined(caller).generation, 1);
+}
+
+#[test]
 fn a_silent_member_is_removed_and_the_others_join_again() {
     let mut bench = Bench::new();
     let (first, second) = bench.settled_pair();
