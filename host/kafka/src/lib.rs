@@ -29,6 +29,6 @@ pub use client_link::{ClientLink, Versions};
 pub use format::format;
 pub use frames::{Conversation, Frame, Overheard};
 pub use installation::Installation;
-pub use placement::with_assignment;
+pub use placement::{names_topic, with_assignment};
 pub use settings::{CONTROLLER_PORT, PORT, ServerSettings};
 pub use witness::{PHRASES, Phrase, Subject, Witness, file_named};

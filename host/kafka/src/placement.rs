@@ -18,6 +18,19 @@ fn put_length(out: &mut Vec<u8>, length: usize) {
     out.push(rest as u8);
 }
 
+fn compact_string(text: &str) -> Vec<u8> {
+    let mut out = Vec::new();
+    put_length(&mut out, text.len());
+    out.extend(text.bytes());
+    out
+}
+
+/// Whether a request of a flexible version has the name of a topic. It may be in an envelope.
+pub fn names_topic(frame: &[u8], topic: &str) -> bool {
+    let name = compact_string(topic);
+    frame.windows(name.len()).any(|it| it == name.as_slice())
+}
+
 /// The frame with the assignment. `None` unless it asks for one of these topics, in the size of its assignment.
 pub fn with_assignment(frame: &[u8], assignments: &BTreeMap<String, Vec<Vec<u32>>>) -> Option<Vec<u8>> {
     let short = |at: usize| Some(i16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
@@ -25,9 +38,7 @@ pub fn with_assignment(frame: &[u8], assignments: &BTreeMap<String, Vec<Vec<u32>
         return None;
     }
     assignments.iter().find_map(|(topic, partitions)| {
-        let mut asked = Vec::new();
-        put_length(&mut asked, topic.len());
-        asked.extend(topic.bytes());
+        let mut asked = compact_string(topic);
         let name_bytes = asked.len();
         asked.extend((partitions.len() as u32).to_be_bytes());
         asked.extend((partitions.first()?.len() as u16).to_be_bytes());

@@ -33,6 +33,25 @@ fn the_copies_in_a_second_cluster_have_the_replicas_of_the_model() {
 }
 
 #[test]
+fn a_topic_waits_for_its_first_leaders_in_a_start_under_load() {
+    let mut scenario = with_faults(json!([]));
+    scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;
+    let topic = &mut scenario.topology.topics[0];
+    (topic.assignment, topic.partitions, topic.replication) = (None, 2, 2);
+    let for_kafka = staged(&scenario).0;
+    let topic = &for_kafka.topology.topics[0];
+    let isr = &for_kafka.planned_start().unwrap().first_isr[&topic.name];
+    assert!(topic.assignment.as_ref().unwrap().iter().all(|it| isr.contains(&it[0])), "{isr:?}");
+}
+
+#[test]
+fn the_setup_leaves_a_topic_to_the_admin_that_created_it_in_the_model() {
+    let start = staged(&case("admin-creates-the-topic")).0.kafka.unwrap().start.unwrap();
+    assert!(start.topics["payments"].0.as_millis() > 800, "{start:?}");
+    assert_eq!(start.assignments["payments"].len(), 1);
+}
+
+#[test]
 fn two_clusters_get_the_head_start_of_the_slower_one() {
     let mut scenario = case("two-clusters");
     scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;

@@ -1,7 +1,10 @@
 //! What chance has decided at the start of a run, and Kafka must decide alike: the replica placement, the first active
 //! controller, and when brokers, topics and clients are there. Otherwise a fault on `broker-2` at 3 s would hit another role.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use trial_model::{
     event::{Event, QuorumRole},
@@ -23,6 +26,8 @@ use trial_sim::{
 const REGISTRATION: Duration = Duration::from_millis(130);
 /// A topic exists about so long after it is requested.
 const CREATION: Duration = Duration::from_millis(30);
+/// An admin client that creates a topic gets so much time before the setup asks for it, too.
+const ADMIN_FIRST: Duration = Duration::from_millis(500);
 
 /// Whether a partition begins on the same brokers in the model and on Kafka.
 pub fn is_placed(partition: TopicPartition, scenario: &Scenario, names: &RunNames) -> bool {
@@ -55,6 +60,8 @@ pub fn advance_retention(scenario: &mut Scenario) -> Option<String> {
 pub struct Start {
     /// The first topic of each name, with the first replicas of its partitions.
     topics: BTreeMap<TopicId, (String, BTreeMap<u32, Vec<u32>>)>,
+    /// The brokers in the first ISRs of these topics.
+    first_isr: BTreeMap<String, BTreeSet<u32>>,
     /// When each controller has last begun to ask for votes, before the first election.
     campaigns: BTreeMap<NodeId, Instant>,
     pub winner: Option<NodeId>,
@@ -66,6 +73,8 @@ pub struct Start {
     pub informed: BTreeMap<NodeId, Instant>,
     /// When each topic was first created.
     created: BTreeMap<String, Instant>,
+    /// The client that has first created each topic. `None` if the topic was deleted before any client had a response.
+    creators: BTreeMap<String, Option<NodeId>>,
 }
 
 impl Start {
@@ -77,14 +86,28 @@ impl Start {
                 self.topics.insert(*topic, (name.as_str().into(), BTreeMap::new()));
                 self.created.insert(name.as_str().into(), at);
             }
+            Event::AdminDone { what, error: None } => {
+                if let Some(name) = what.strip_prefix("create topic ") {
+                    self.creators.entry(name.into()).or_insert(Some(node));
+                }
+            }
+            Event::TopicDeleted { topic, .. } => {
+                if let Some((name, _)) = self.topics.get(topic) {
+                    self.creators.entry(name.clone()).or_default();
+                }
+            }
             Event::BrokerRegistered { broker, .. } => {
                 self.registered.entry(*broker).or_insert(at);
             }
             Event::PartitionChanged { partition, state, .. } => {
-                if let Some((_, replicas)) = self.topics.get_mut(&partition.topic) {
-                    replicas
-                        .entry(partition.partition)
-                        .or_insert_with(|| state.replicas.iter().map(|it| it.nth()).collect());
+                if let Some((name, replicas)) = self.topics.get_mut(&partition.topic) {
+                    replicas.entry(partition.partition).or_insert_with(|| {
+                        self.first_isr
+                            .entry(name.clone())
+                            .or_default()
+                            .extend(state.isr.iter().map(|it| it.nth()));
+                        state.replicas.iter().map(|it| it.nth()).collect()
+                    });
                 }
             }
             Event::QuorumRoleChanged { role: QuorumRole::Prospective, .. } if self.winner.is_none() => {
@@ -129,7 +152,23 @@ impl Start {
     }
 
     /// The scenario on a version of Kafka, with the start of the run.
-    pub fn on_kafka(&self, scenario: Scenario, run: &Run, version: &str) -> Scenario {
+    pub fn on_kafka(&self, mut scenario: Scenario, run: &Run, version: &str) -> Scenario {
+        let is_under_load = scenario.phases.start == ClusterStart::UnderLoad;
+        // An admin client may be faster than the setup, and give the topic other configs. Its request needs the assignment.
+        let is_of_admin = |name: &str| {
+            let creator = self.creators.get(name).copied().flatten();
+            is_under_load && creator.is_some_and(|it| run.names.node_name(it) != "setup")
+        };
+        for topic in scenario.topology.topics.iter_mut().filter(|it| is_of_admin(&it.name)) {
+            if let Some(replicas) = topic.assignment.take() {
+                (topic.partitions, topic.replication) =
+                    (replicas.len() as u32, replicas.first().map_or(1, Vec::len) as u32);
+            }
+        }
+        let requested = |name: &str, at: Instant| match is_of_admin(name) {
+            true => before(at + ADMIN_FIRST, Duration::ZERO),
+            false => before(at, CREATION),
+        };
         let winner = self.winner.filter(|_| scenario.topology.controllers > 1);
         let first_election = winner.and_then(|node| {
             Some(FirstElection {
@@ -141,14 +180,18 @@ impl Start {
         let is_undisturbed = |at: &Instant| run.faults.first().is_none_or(|it| *at <= it.at);
         let is_declared = |name: &str| scenario.topology.topics.iter().any(|it| it.name == name);
         let brokers = self.registered.iter().filter(|it| winner.is_some() && is_undisturbed(it.1));
-        let is_under_load = scenario.phases.start == ClusterStart::UnderLoad;
         let topics = self.created.iter().filter(|it| is_under_load && is_declared(it.0));
         let unplaced = scenario.topics_without_assignment();
+        let first_isr = self
+            .first_isr
+            .iter()
+            .filter(|it| is_under_load && (is_declared(it.0) || unplaced.contains(it.0)));
         let unplaced = self.topics.values().filter(|it| unplaced.contains(&it.0));
         let start = Some(PlannedStart {
             brokers: brokers.map(|(node, at)| (node.to_string(), before(*at, REGISTRATION))).collect(),
-            topics: topics.map(|(name, at)| (name.clone(), before(*at, CREATION))).collect(),
+            topics: topics.map(|(name, at)| (name.clone(), requested(name, *at))).collect(),
             assignments: unplaced.map(|it| (it.0.clone(), it.1.values().cloned().collect())).collect(),
+            first_isr: first_isr.map(|it| (it.0.clone(), it.1.iter().copied().collect())).collect(),
             clients: run.clients_began.filter(is_undisturbed).map(|at| before(at, Duration::ZERO)),
             ..PlannedStart::default()
         });

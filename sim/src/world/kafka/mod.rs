@@ -8,7 +8,7 @@
 //! - `connections`: its sockets on the simulated network.
 //! - `listeners`, `login`: SASL, for servers and for built-in clients.
 //! - `tls`: the other end of its TLS sessions.
-//! - `new_logs`: the fetches that wait in a planned start.
+//! - `new_logs`, `new_topics`: the requests that wait in a planned start.
 //! - `disk`: the faults of its disks.
 //! - `inspection`: what checks see of it.
 //! - `missing_lines`: the checks that a Kafka with other log lines cannot have.
@@ -22,6 +22,7 @@ mod listeners;
 mod login;
 mod tls;
 mod new_logs;
+mod new_topics;
 mod disk;
 mod inspection;
 mod missing_lines;
@@ -59,6 +60,7 @@ struct Shared {
     stage: Stage,
     witness: Witness,
     new_logs: new_logs::NewLogs,
+    new_topics: new_topics::NewTopics,
     /// The planned replicas of the topics that are created without an assignment.
     assignments: BTreeMap<String, Vec<Vec<u32>>>,
     installations: BTreeMap<Option<Release>, Installation>,

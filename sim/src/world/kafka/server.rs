@@ -24,7 +24,7 @@ use trial_programs::{Exit, Machine, Report, Trouble};
 
 use super::{
     Shared, Surroundings, combined::CombinedController, connections::Connections, disk::Disks,
-    inspection::Inspection,
+    inspection::Inspection, new_topics::POLL_INTERVAL,
 };
 use crate::{
     scenario::kafka::FirstElection,
@@ -94,7 +94,7 @@ pub struct Server {
 #[derive(Default)]
 struct Process {
     is_listening: bool,
-    /// The fetches that wait for new logs, and when to look at them again.
+    /// The requests that wait in a planned start, and when to look at them again.
     held: Vec<Arrival>,
     held_until: Option<Instant>,
     is_asked_to_end: bool,
@@ -156,7 +156,11 @@ impl Server {
     }
 
     pub fn arrive(&mut self, arrival: Arrival, around: &mut Surroundings<'_>) {
-        if around.shared.new_logs.holds(around.now, &arrival) {
+        let Shared { new_logs, new_topics, witness, .. } = &mut *around.shared;
+        let is_unfenced = |broker: NodeId| {
+            witness.shown(broker).and_then(|it| it.image.broker(broker)).is_some_and(|it| !it.fenced)
+        };
+        if new_logs.holds(around.now, &arrival) || new_topics.holds(around.now, &arrival, is_unfenced) {
             self.process.held_until = Some(Instant::ZERO);
             return self.process.held.push(arrival);
         }
@@ -190,12 +194,10 @@ impl Server {
                 self.start(effects, around).map_err(Failure::CannotRun)?;
             }
             Input::Deadline if self.process.held_until.take_if(|at| now.monotonic >= *at).is_some() => {
-                match around.shared.new_logs.wait(around.now) {
-                    wait if !wait.is_zero() => self.process.held_until = Some(now.monotonic + wait),
-                    _ => std::mem::take(&mut self.process.held)
-                        .into_iter()
-                        .for_each(|it| self.arrive(it, around)),
-                }
+                std::mem::take(&mut self.process.held).into_iter().for_each(|it| self.arrive(it, around));
+                let wait = around.shared.new_logs.wait(around.now);
+                let wait = if wait.is_zero() { POLL_INTERVAL } else { wait };
+                self.process.held_until = (!self.process.held.is_empty()).then(|| now.monotonic + wait);
             }
             Input::Deadline => self.take_turn(now, around),
             input => self.connections.hear(input, &mut self.machine.sockets),

@@ -159,6 +159,7 @@ pub fn cluster(
     let shared = Shared {
         assignments,
         new_logs: super::new_logs::NewLogs::of(scenario),
+        new_topics: super::new_topics::NewTopics::of(scenario),
         stage,
         witness,
         installations,

@@ -45,6 +45,7 @@ fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_k
             brokers.chain(scenario.topology.voters().map(|it| it.to_string())).collect();
         let topics: Vec<String> = scenario.topology.topics.iter().map(|it| it.name.clone()).collect();
         let unplaced = scenario.topics_without_assignment();
+        let all_topics = [&topics[..], &unplaced[..]].concat();
         let consumers: Vec<String> = (scenario.clients().into_iter())
             .filter(|it| matches!(scenario.workload[it.actor], Actor::Consumer(_)))
             .map(|it| it.name)
@@ -54,10 +55,18 @@ fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_k
             ("brokers", Vec::from_iter(start.brokers.keys()), &servers[..]),
             ("topics", Vec::from_iter(start.topics.keys()), &topics[..]),
             ("assignments", Vec::from_iter(start.assignments.keys()), &unplaced[..]),
+            ("first_isr", Vec::from_iter(start.first_isr.keys()), &all_topics[..]),
         ] {
             for name in named.into_iter().filter(|name| !known.contains(name)) {
                 let at = root.key("kafka").key(start_key).key(key).key(name);
                 it.report_at(at, format!("unknown name {name:?}"), format!("one of {}", known.join(", ")));
+            }
+        }
+        let count = scenario.topology.brokers;
+        for (name, isr) in &start.first_isr {
+            if let Some(nth) = isr.iter().find(|nth| !(1..=count).contains(*nth)) {
+                let at = root.key("kafka").key(start_key).key("first_isr").key(name);
+                it.report_at(at, format!("there is no broker-{nth}"), format!("from 1 to {count}"));
             }
         }
     }
