@@ -25,7 +25,7 @@ use crate::scenario::{self, Scenario, file::Kafka};
 /// When the runs of a family part, in milliseconds. All clients work by then.
 const BRANCH: u64 = 3_000;
 /// When the chaos phase ends.
-const END: u64 = 21_000;
+const END: u64 = 25_000;
 
 /// Proposes random runs on a Kafka.
 pub struct KafkaClusters {

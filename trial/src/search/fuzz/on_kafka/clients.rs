@@ -37,14 +37,25 @@ fn producers(features: &Features, dice: &mut Dice) -> Vec<Value> {
     let mut atomic = producer("atomic", "orders", "4/s");
     atomic["transactions"] = json!({ "records": dice.one(&[2, 4]), "abort": "1/3" });
     atomic["config"] = producer_config(true);
+    // Its transactions overlap several of the other's, and need verification.
+    let mut ledger = producer("ledger", "orders", "3/s");
+    ledger["transactions"] = json!({ "for": "1500ms", "abort": "1/2" });
+    ledger["config"] = producer_config(true);
+    ledger["config"]["transaction.version"] = 1.into();
     let mut pricing = producer("pricing", "prices", "3/s");
     pricing["tombstones"] = "1/5".into();
+    if !features.processor {
+        pricing["transactions"] = json!({ "records": 3, "abort": "1/3" });
+        pricing["config"] = producer_config(true);
+    }
     let mut web = producer("web", "clicks", "5/s");
     (web["idempotent"], web["acks"]) = (false.into(), dice.one(&["1", "all"]).into());
     if features.quotas {
         web["user"] = "web".into();
     }
-    [producer("shop", "orders", "10/s"), atomic, pricing, web].map(|it| json!({ "producer": it })).into()
+    [producer("shop", "orders", "10/s"), atomic, ledger, pricing, web]
+        .map(|it| json!({ "producer": it }))
+        .into()
 }
 
 fn member_config(is_classic: bool) -> Value {
@@ -59,14 +70,15 @@ fn member_config(is_classic: bool) -> Value {
 
 fn consumers(features: &Features, dice: &mut Dice) -> Vec<Value> {
     let mut group = |name: &str, is_classic: bool| {
-        let mut it = json!({ "name": name, "group": name, "count": 2, "topic": "orders", "config": member_config(is_classic) });
+        let mut it =
+            json!({ "name": name, "group": name, "topic": "orders", "config": member_config(is_classic) });
         let (key, assignors) = match is_classic {
             true => ("partition.assignment.strategy", ["range", "cooperative-sticky"]),
             false => ("group.remote.assignor", ["range", "uniform"]),
         };
         it["config"][key] = dice.one(&assignors).into();
         it["config"]["auto.commit.interval.ms"] = 700.into();
-        if dice.one_in(4) {
+        if dice.one_in(3) {
             it["instance"] = name.into();
         }
         it
@@ -76,18 +88,48 @@ fn consumers(features: &Features, dice: &mut Dice) -> Vec<Value> {
     if features.racks {
         shipping["config"]["client.rack"] = "b".into();
     }
+    let members = [two_members(&billing, dice), two_members(&shipping, dice)].concat();
+    // It reads the old records again from each new leader, in small parts.
     let mut reader = |topic: &str| {
-        let at = dice.between(END / 2, END - 3_000);
-        let steps = json!([
-            { "at": ms(at), "do": { "seek_to_time": { "time": ms(dice.between(BRANCH, at)) } } },
-            { "at": ms(at + 2_000), "do": { "seek": { "partition": format!("{topic}-0"), "offset": dice.below(20) } } },
-        ]);
-        let config = json!({ "request.timeout.ms": 1_500, "fetch.min.bytes": 2_000, "max.partition.fetch.bytes": 2_000, "isolation.level": "read_committed" });
+        let mut steps = Vec::new();
+        for at in (BRANCH + dice.between(3_000, 5_000)..END - 2_000).step_by(4_000) {
+            let seek = json!({ "partition": format!("{topic}-0"), "offset": dice.below(20) });
+            steps.push(step(at, json!({ "seek_to_time": { "time": ms(dice.between(BRANCH, at)) } })));
+            steps.push(step(at + 1_500, json!({ "seek": seek })));
+        }
+        let config = json!({ "request.timeout.ms": 1_500, "fetch.min.bytes": 700, "max.partition.fetch.bytes": 1_000, "isolation.level": "read_committed" });
         json!({ "name": format!("{topic}-reader"), "topic": topic, "steps": steps, "config": config })
     };
-    [billing, shipping, reader("orders"), reader("prices"), reader("clicks")]
-        .map(|it| json!({ "consumer": it }))
-        .into()
+    let readers = ["orders", "prices", "clicks"].map(&mut reader);
+    let asks: Vec<Value> =
+        (BRANCH..END).step_by(200).map(|at| step(at, json!({ "end_offset": {} }))).collect();
+    let config = json!({ "request.timeout.ms": 700, "fetch.max.wait.ms": 200, "fetch.min.bytes": 100_000 });
+    let monitor = json!({ "name": "monitor", "topic": "orders", "steps": asks, "config": config });
+    members.into_iter().chain(readers).chain([monitor]).map(|it| json!({ "consumer": it })).collect()
+}
+
+/// Twice, the second leaves, and returns while the first is too busy to give up partitions.
+fn two_members(group: &Value, dice: &mut Dice) -> [Value; 2] {
+    let (mut busy, mut restless) = (Vec::new(), Vec::new());
+    for at in [dice.between(BRANCH, END / 2), dice.between(END / 2 + 3_000, END - 3_000)] {
+        busy.push(step(at + 1_000, json!({ "stall": { "for": "1500ms" } })));
+        restless
+            .extend([step(at, json!({ "unsubscribe": {} })), step(at + 1_100, json!({ "subscribe": {} }))]);
+    }
+    [(1, busy), (2, restless)].map(|(nth, steps)| {
+        let mut it = group.clone();
+        for key in ["name", "instance"] {
+            if let Some(name) = group[key].as_str() {
+                it[key] = format!("{name}-{nth}").into();
+            }
+        }
+        it["steps"] = steps.into();
+        it
+    })
+}
+
+fn step(at: u64, act: Value) -> Value {
+    json!({ "at": ms(at), "do": act })
 }
 
 fn operations(features: &Features, dice: &mut Dice) -> Vec<Value> {
@@ -118,5 +160,5 @@ fn operations(features: &Features, dice: &mut Dice) -> Vec<Value> {
         ));
     }
     steps.sort_by_key(|it| it.0);
-    steps.into_iter().map(|(at, act)| json!({ "at": ms(at), "do": act })).collect()
+    steps.into_iter().map(|(at, act)| step(at, act)).collect()
 }

@@ -64,6 +64,8 @@ pub(super) fn topology(features: &Features, dice: &mut Dice) -> Value {
     let mut it = json!({
         "controllers": features.controllers,
         "brokers": 3,
+        // Kafka retries a rejected transaction marker without a back-off, so the latency decides what that costs.
+        "network": { "latency": { "min": "2ms", "mean": "4ms", "max": "12ms" } },
         "broker_config": brokers,
         "controller_config": chosen(CONTROLLERS, dice),
         "topics": topics(features, dice),
