@@ -75,6 +75,9 @@ impl Sessions {
     /// metadata before `metadata_end`. Fencing ends a controlled shutdown.
     pub fn update(&mut self, broker: NodeId, fenced: bool, metadata_end: Offset) {
         let before = self.forget(broker);
+        // Kafka forgets the offset when it replays the unfencing (`BrokerHeartbeatManager.register`). So controlled shutdowns
+        // wait for the next heartbeat of this broker.
+        let metadata_end = if before.is_some_and(|state| state.fenced) { Offset::ZERO } else { metadata_end };
         let controlled_shutdown_end =
             before.and_then(|state| state.controlled_shutdown_end).filter(|_| !fenced);
         self.brokers.insert(broker, BrokerState { metadata_end, fenced, controlled_shutdown_end });
@@ -219,6 +222,16 @@ mod tests {
             !sessions.has_valid_session(at(10), TWO, BrokerEpoch(6)),
             "another process has another epoch"
         );
+    }
+
+    #[test]
+    fn the_offset_of_an_unfenced_broker_counts_from_its_next_heartbeat() {
+        let mut sessions = sessions(&[]);
+        sessions.register(ONE, true);
+        for expected in [Offset::ZERO, Offset(5)] {
+            sessions.update(ONE, false, Offset(5));
+            assert_eq!(sessions.lowest_active_end(), expected);
+        }
     }
 
     #[test]
