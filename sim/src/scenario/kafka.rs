@@ -29,6 +29,10 @@ pub struct Kafka {
     /// The times and the placement of the cluster's start. Written by `trial confirm`. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start: Option<PlannedStart>,
+    /// Whether a dedicated controller resigns at once after SIGTERM, unless `controller.quorum.append.linger.ms` is 0. Written by
+    /// `trial confirm`. Default: up to 200 ms later, as in Kafka.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resign_at_once: bool,
     /// `first_election` for the second cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub second_cluster_election: Option<FirstElection>,
@@ -94,6 +98,7 @@ impl Kafka {
             variant: None,
             first_election: None,
             start: None,
+            resign_at_once: false,
             second_cluster_election: None,
             second_cluster_start: None,
         }

@@ -196,7 +196,7 @@ impl Start {
             ..PlannedStart::default()
         });
         Scenario {
-            kafka: Some(Kafka { first_election, start, ..Kafka::of(version) }),
+            kafka: Some(Kafka { first_election, start, resign_at_once: true, ..Kafka::of(version) }),
             origin: None,
             ..scenario
         }

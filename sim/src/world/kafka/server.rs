@@ -37,6 +37,8 @@ const SIGTERM: i32 = 15;
 const START: Duration = Duration::from_millis(80);
 /// The clocks of its winner are so far behind until then. No timeout of an election is longer.
 const HEAD_START: Duration = Duration::from_secs(100);
+/// A controller's shutdown first waits for this thread, which sleeps at most so long.
+const REAPER: (&str, Duration) = ("[raft-expiration-reaper]: Shutting down", Duration::from_millis(200));
 
 /// What a scenario wants of one server.
 pub struct Plan {
@@ -55,6 +57,8 @@ pub struct Plan {
     /// Whether its machine takes connections before the server does.
     pub listens_at_once: bool,
     pub first_election: Option<FirstElection>,
+    /// Whether its monotonic clock jumps over the last sleep of the [`REAPER`].
+    pub resigns_at_once: bool,
     /// When its first process starts.
     pub first_start: Option<Duration>,
     /// What it is asked when it first serves.
@@ -346,6 +350,9 @@ impl Server {
         match self.plan.controller.as_mut().filter(|_| Witness::is_of_controller(line)) {
             Some(it) => around.shared.witness.printed(it.node, line, &mut it.effects.events),
             None => around.shared.witness.printed(self.node, line, &mut effects.events),
+        }
+        if self.plan.resigns_at_once && self.process.is_asked_to_end && line.contains(REAPER.0) {
+            self.ahead += REAPER.1.as_nanos() as u64;
         }
         let Process { disk_error, error, has_given_up, .. } = &mut self.process;
         *has_given_up |= line.starts_with("ERROR") && line.contains("unable to register with the controller");

@@ -204,6 +204,10 @@ pub fn cluster(
             listens_at_once: node.role() == NodeRole::Broker
                 && broker_config(topology, *node).listeners_open_at_start,
             first_election: scenario.kafka.as_ref().and_then(|it| it.first_election),
+            // The jump may expire a broker's session early. Without a linger, that record could reach the log.
+            resigns_at_once: shared.kafka.resign_at_once
+                && node.role() == NodeRole::Controller
+                && !controller_config(topology, *node).controller_quorum_append_linger_ms.is_zero(),
             first_start: scenario.planned_start().and_then(|it| Some(it.brokers.get(&node.to_string())?.0)),
             first_requests: first.chain(settings.later()).collect(),
             log: keep.map(|it| it.join(format!("{node}.log"))),
