@@ -64,7 +64,7 @@ pub struct PlannedStart {
     /// The replicas of each partition of the topics that are created without an assignment. Default: random, as in Kafka.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assignments: BTreeMap<String, Vec<Vec<u32>>>,
-    /// The brokers in the first ISRs of each topic. Its creation waits while one has just registered and is still fenced.
+    /// The brokers in the first ISRs of each topic. While they start, its creation waits until they are unfenced.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub first_isr: BTreeMap<String, Vec<u32>>,
     /// The earliest time for clients that wait for the cluster. Default: when it runs.

@@ -23,8 +23,12 @@ use trial_model::{
 use trial_programs::{Exit, Machine, Report, Trouble};
 
 use super::{
-    Shared, Surroundings, combined::CombinedController, connections::Connections, disk::Disks,
-    inspection::Inspection, new_topics::POLL_INTERVAL,
+    Shared, Surroundings,
+    combined::CombinedController,
+    connections::Connections,
+    disk::Disks,
+    inspection::Inspection,
+    new_topics::{POLL_INTERVAL, Readiness},
 };
 use crate::{
     scenario::kafka::FirstElection,
@@ -161,10 +165,12 @@ impl Server {
 
     pub fn arrive(&mut self, arrival: Arrival, around: &mut Surroundings<'_>) {
         let Shared { new_logs, new_topics, witness, .. } = &mut *around.shared;
-        let is_unfenced = |broker: NodeId| {
-            witness.shown(broker).and_then(|it| it.image.broker(broker)).is_some_and(|it| !it.fenced)
+        let readiness = |broker: NodeId| match witness.shown(broker).and_then(|it| it.image.broker(broker)) {
+            None => Readiness::Unregistered,
+            Some(it) if it.fenced => Readiness::Fenced,
+            Some(_) => Readiness::Unfenced,
         };
-        if new_logs.holds(around.now, &arrival) || new_topics.holds(around.now, &arrival, is_unfenced) {
+        if new_logs.holds(around.now, &arrival) || new_topics.holds(around.now, &arrival, readiness) {
             self.process.held_until = Some(Instant::ZERO);
             return self.process.held.push(arrival);
         }
