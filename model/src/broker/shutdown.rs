@@ -27,10 +27,19 @@ pub enum ShutdownStage {
 }
 
 impl Broker {
+    /// Whether a KRaft broker has loaded its logs, and has not been unfenced yet. A shutdown then leaves its files open.
+    pub fn is_starting(&self) -> bool {
+        self.zookeeper.is_none() && self.lifecycle.state() == BrokerState::Starting
+    }
+
     /// Begins a shutdown. The shutdown is controlled if `controlled.shutdown.enable` is set and the broker is
     /// running. In a controlled shutdown the logs stay open until the broker's leaderships have moved or a
     /// timeout passes.
     pub(super) fn begin_shutdown(&mut self, now: Now, effects: &mut Effects) {
+        // Kafka's `BrokerServer.shutdown` does nothing before the broker is unfenced. So the next start recovers the logs.
+        if self.is_starting() {
+            return self.halt(HaltReason::Shutdown, effects);
+        }
         // BUG(shutdown-skips-handover, none: a mutant): closes its logs at once.
         let controlled =
             self.config.controlled_shutdown_enable && !self.museum().has(Bug::ShutdownSkipsHandover);

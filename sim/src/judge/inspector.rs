@@ -146,6 +146,9 @@ impl Inspector {
         }
         let watched = &mut self.nodes[index];
         let (id, role, state) = node.process();
+        if effects.halt.is_some() && matches!(state, Node::Broker(it) if it.is_starting()) {
+            self.crashed.insert(id);
+        }
         let deadline = &|| state.deadline().unwrap_or(Instant::FOREVER);
         let step =
             Step { now: watched.monitors.now, state, deadline, mail: &effects.mail, events: &effects.events };

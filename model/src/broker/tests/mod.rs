@@ -235,6 +235,24 @@ fn a_clean_shutdown_moves_leaderships_and_is_recognized_at_startup() {
 }
 
 #[test]
+fn a_shutdown_before_the_unfencing_is_not_clean() {
+    let mut cluster = three_brokers();
+    let partition = TopicPartition::new(cluster.create("orders", &[&[1, 2, 3]], &[]), 0);
+    assert_eq!(base_offset(&cluster.produced(B1, partition, Acks::All, records(3, None))), Ok(0));
+    cluster.run(100);
+    cluster.kill(B1);
+    let starts = Event::BrokerStateChanged { state: crate::event::BrokerState::Starting };
+    for _ in 0..2 {
+        cluster.events.clear();
+        cluster.start(B1);
+        cluster.wait(|cluster| cluster.has(B1, |event| *event == starts));
+        assert!(cluster.has(B1, |it| matches!(it, Event::Recovered { clean: false, end: Offset(3), .. })));
+        cluster.tell(B1, NodeCommand::Shutdown);
+        cluster.wait(|cluster| cluster.halted(B1).is_some());
+    }
+}
+
+#[test]
 fn deleting_a_topic_deletes_its_logs() {
     let mut cluster = three_brokers();
     let topic = cluster.create("orders", &[&[1, 2, 3], &[2, 3, 1]], &[]);

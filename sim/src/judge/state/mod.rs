@@ -749,9 +749,10 @@ impl Cluster {
         // A broker without an epoch cannot note it when it shuts down. The controllers then take the end for a crash.
         let (mut is_noted, has_setback) = (true, self.pods.has_setback(node));
         if let Some(broker) = self.broker_mut(node) {
-            // Nor can one that is stopped during a long recovery.
-            is_noted =
-                broker.epoch.is_some() && !(has_setback && broker.state == Some(BrokerState::Recovery));
+            // Nor can one that is stopped during a long recovery, or before it is unfenced.
+            is_noted = broker.epoch.is_some()
+                && broker.state != Some(BrokerState::Starting)
+                && !(has_setback && broker.state == Some(BrokerState::Recovery));
             (broker.state, broker.epoch) = (None, None);
         }
         // Nor can it note that in a directory that has failed.
