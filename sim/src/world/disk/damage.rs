@@ -75,6 +75,8 @@ pub struct StoredBatch {
 
 /// The files of a simulated disk, or of a real server.
 pub(crate) trait Damageable {
+    /// Whether the server finds the batches behind a missing byte. Kafka does not.
+    const FINDS_SHIFTED_BATCHES: bool = true;
     /// All files in the order of their names, with their lengths.
     fn lengths(&self) -> Vec<(FileName, u64)>;
     fn content(&self, name: FileName) -> Bytes;
@@ -121,8 +123,8 @@ impl Disk {
     }
 }
 
-pub(crate) fn damage_now(
-    files: &mut impl Damageable,
+pub(crate) fn damage_now<F: Damageable>(
+    files: &mut F,
     rng: &mut Rng,
     damage: Damage,
     wanted: FileDamage,
@@ -158,7 +160,10 @@ pub(crate) fn damage_now(
         FileKind::Segment(base) if damage == Damage::ByteMissing => {
             let (left, _) = batches_of(files, &all, name, base);
             let is_lost = |it: &&StoredBatch| left.iter().all(|other| other.base != it.base);
-            batches.iter().find(is_lost).map(|it| (it.base, it.end))
+            batches
+                .iter()
+                .find(is_lost)
+                .map(|it| (it.base, if F::FINDS_SHIFTED_BATCHES { it.end } else { end }))
         }
         _ => hit.map(|it| (it.base, it.end)),
     };
