@@ -171,6 +171,8 @@ pub struct Run {
     pub elections: Vec<(Instant, String)>,
     /// When the clients began, if they waited for the cluster.
     pub clients_began: Option<Instant>,
+    /// When the setup noticed that all topics exist. A mirror and the automatic creation of topics wait for that.
+    pub setup_done: Option<Instant>,
     /// When the settle phase began, if it did.
     pub settle_began: Option<Instant>,
     /// When the cluster had recovered and the audit was complete. `None` if the time ran out.

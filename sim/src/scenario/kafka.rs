@@ -46,7 +46,7 @@ pub struct Kafka {
 #[serde(deny_unknown_fields)]
 pub struct PlannedStart {
     /// How long the servers run before the clients start under load. The times of the workload, the faults, the phases,
-    /// `consumers` and `topics` count from then. Default: 0.
+    /// `consumers`, `topics` and `setup_done` count from then. Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub head_start: Option<Span>,
     /// Until then, the fetches of followers wait while brokers create logs. Default: they are rejected, and back off.
@@ -67,6 +67,9 @@ pub struct PlannedStart {
     /// The brokers in the first ISRs of each topic. While they start, its creation waits until they are unfenced.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub first_isr: BTreeMap<String, Vec<u32>>,
+    /// The earliest time for a mirror, and for the automatic creation of topics. Default: when all topics exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup_done: Option<Span>,
     /// The earliest time for clients that wait for the cluster. Default: when it runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<Span>,

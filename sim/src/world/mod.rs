@@ -707,7 +707,7 @@ impl World {
         let chains = self.slots.iter().map(|slot| (slot.id, slot.chain.value())).collect();
         let saturations = self.network.saturations();
         self.acted.extend(saturations.iter().filter_map(|it| it.setting(&self.names)));
-        let clients_began = self.director.clients_began;
+        let (clients_began, setup_done) = (self.director.clients_began, self.director.setup_done());
         let (faults, settled) = self.director.finish();
         Outcome {
             digest,
@@ -724,6 +724,7 @@ impl World {
             tally,
             faults,
             clients_began,
+            setup_done,
             settled,
             observed,
             programs: self.of_programs,
@@ -757,6 +758,8 @@ pub struct Outcome {
     pub faults: Vec<crate::run::FaultRecord>,
     /// When the clients began, if they waited for the cluster.
     pub clients_began: Option<Instant>,
+    /// When the setup noticed that all topics exist. A mirror and the automatic creation of topics wait for that.
+    pub setup_done: Option<Instant>,
     /// When the cluster had recovered and the audit was complete.
     pub settled: Option<Instant>,
     /// Processor time of the observers, if they had a thread of their own.

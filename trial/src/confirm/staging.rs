@@ -192,6 +192,10 @@ impl Start {
             topics: topics.map(|(name, at)| (name.clone(), requested(name, *at))).collect(),
             assignments: unplaced.map(|it| (it.0.clone(), it.1.values().cloned().collect())).collect(),
             first_isr: first_isr.map(|it| (it.0.clone(), it.1.iter().copied().collect())).collect(),
+            setup_done: run
+                .setup_done
+                .filter(|_| is_under_load && !scenario.waits_for_stack())
+                .map(|at| before(at, Duration::ZERO)),
             clients: run.clients_began.filter(is_undisturbed).map(|at| before(at, Duration::ZERO)),
             ..PlannedStart::default()
         });

@@ -568,6 +568,11 @@ impl Director {
         self.startup.is_none() && self.workload.has_set_up_topics()
     }
 
+    /// When the setup noticed that all topics exist, on the workload's clock.
+    pub(super) fn setup_done(&self) -> Option<Instant> {
+        self.workload.setup_done
+    }
+
     /// Whether all topics of the scenario exist, and the clients have begun.
     pub(super) fn has_its_topics(&self, names: &RunNames) -> bool {
         self.startup.is_none() && self.workload.has_its_topics(names)

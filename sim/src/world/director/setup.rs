@@ -33,11 +33,19 @@ pub(super) struct Setup {
     at_once: Vec<NewTopic>,
     /// When topics are first requested, if the scenario plans that.
     pub(super) planned: BTreeMap<String, Instant>,
+    /// It is not done before this time.
+    pub(super) earliest_end: Instant,
 }
 
 impl Setup {
     pub(super) fn new(topics: Vec<NewTopic>, changelogs: Vec<TopicName>) -> Setup {
-        Setup { changelogs, topics, at_once: Vec::new(), planned: BTreeMap::new() }
+        Setup {
+            changelogs,
+            topics,
+            at_once: Vec::new(),
+            planned: BTreeMap::new(),
+            earliest_end: Instant::ZERO,
+        }
     }
 
     /// Lets the first requests name all topics, and returns these. The `internal` ones are requested only once: if one is
@@ -51,8 +59,8 @@ impl Setup {
     }
 
     /// Whether all topics of the scenario existed at the last look.
-    pub(super) fn is_done(&self) -> bool {
-        self.topics.is_empty()
+    pub(super) fn is_done(&self, now: Instant) -> bool {
+        self.topics.is_empty() && now >= self.earliest_end
     }
 
     /// Whether all topics of the scenario have been created.
@@ -82,7 +90,7 @@ impl Setup {
             return (Some(NodeCommand::create_topics(vec![self.topics[at].clone()])), Some(next));
         }
         if self.topics.is_empty() {
-            return (None, None);
+            return (None, (now < self.earliest_end).then_some(self.earliest_end));
         }
         // A round through all topics takes `REQUEST_AGAIN`. The next round repeats the requests for topics that do not
         // exist yet.

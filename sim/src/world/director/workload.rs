@@ -49,8 +49,8 @@ pub struct Workload {
     /// When each of `actors` is due next.
     agenda: BinaryHeap<Reverse<(Instant, usize)>>,
     chaos_ends: Instant,
-    /// Whether the setup client has seen all topics of the scenario.
-    has_set_up_topics: bool,
+    /// When the setup client has seen all topics of the scenario.
+    pub(super) setup_done: Option<Instant>,
     /// The clients whose processes start after the others, with their times, the latest first.
     late: Vec<(Instant, NodeId)>,
     /// While clients wait for the cluster: those of `actors` that have become due.
@@ -162,7 +162,7 @@ impl Workload {
             actors: Vec::new(),
             agenda: BinaryHeap::new(),
             chaos_ends,
-            has_set_up_topics: scenario.topology.topics.is_empty(),
+            setup_done: scenario.topology.topics.is_empty().then_some(Instant::ZERO),
             late: Vec::new(),
             held: None,
             suspended: None,
@@ -218,6 +218,8 @@ impl Workload {
         });
         let mut setup = Setup::new(topics, changelogs.collect());
         setup.planned.extend(planned);
+        setup.earliest_end =
+            Instant::ZERO + scenario.planned_start().and_then(|it| it.setup_done).unwrap_or_default().0;
         workload.add(built_in.setup, "setup", Behaviour::Setup(setup), first);
         workload.add(built_in.auditor, "auditor", Behaviour::Auditor { assigned: false }, None);
         workload.add(
@@ -399,7 +401,7 @@ impl Workload {
             }
             let (command, next) = actor.behaviour.act(&actor.name, now, chaos_ends, view, names);
             if let Behaviour::Setup(setup) = &actor.behaviour {
-                self.has_set_up_topics = setup.is_done();
+                self.setup_done = self.setup_done.or(setup.is_done(now).then_some(now));
             }
             if let Some(next) = next {
                 self.agenda.push(Reverse((next.max(due), at)));
@@ -414,7 +416,7 @@ impl Workload {
 
     /// Whether the setup client has seen all topics of the scenario. It looks a while after its requests.
     pub fn has_set_up_topics(&self) -> bool {
-        self.has_set_up_topics
+        self.setup_done.is_some()
     }
 
     /// Whether all topics of the scenario have been created.
