@@ -96,3 +96,10 @@ fn a_forwarded_request_fails_with_the_authentication_of_its_connection() {
     let timeline = Timeline::of(&scenario("regressions/forwarding-meets-an-expired-authority"));
     assert!(timeline.first(0, "create topic clicks UNKNOWN_SERVER_ERROR") < 3_500);
 }
+
+#[test]
+fn a_share_fetch_waits_at_the_former_leader_until_it_expires() {
+    let timeline = Timeline::of(&scenario("regressions/share-fetch-waits-at-the-former-leader"));
+    let dropped = timeline.first(3_000, "broker-1 share.drop");
+    assert!((300..600).contains(&(timeline.first(dropped, "broker-2 share.load") - dropped)));
+}

@@ -169,9 +169,12 @@ impl Broker {
         }
     }
 
-    /// The replica does not lead any more.
+    /// The replica does not lead any more. As in Kafka, a ShareFetch that waits for its records waits on until it expires.
     pub(in crate::broker) fn stop_sharing(&mut self, slot: Slot, effects: &mut Effects) {
         self.stop_hosted::<ShareCoordinator>(slot, effects);
+        for led in self.shares.led.values_mut().filter(|it| it.slot == slot && it.records.is_some()) {
+            led.waiting.clear();
+        }
         self.drop_shares(|_, led| led.slot == slot, ErrorCode::NotLeaderOrFollower);
     }
 
