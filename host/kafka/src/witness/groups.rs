@@ -80,7 +80,6 @@ impl Coordinator {
         for batch in log {
             it.replay(batch, &mut Around { events: &mut Vec::new(), ..*around });
         }
-        it.groups.retain(|_, group| group.state != GroupState::Dead);
         let (end, groups) = (log.last().map_or(Offset::ZERO, Batch::end_offset), it.groups.len() as u32);
         around.events.push(Event::CoordinatorLoaded { partition, epoch, end, groups });
         for id in it.groups.keys().cloned().collect::<Vec<_>>() {
@@ -325,9 +324,11 @@ impl Coordinator {
                 group.members = members.into_iter().map(|it| (it.member, it.instance)).collect();
             }
             GroupRecord::Classic { value: None, .. } | GroupRecord::Epoch { value: None, .. } => {
+                // During a load, only the records after a tombstone count.
+                let Some((.., members)) = &group.reported else { return drop(self.groups.remove(&id)) };
                 // A group with members changes its protocol, and keeps its generation. An empty one ends, also if the
                 // same batch begins another of its name.
-                let ends = group.reported.as_ref().is_some_and(|(.., members)| members.is_empty());
+                let ends = members.is_empty();
                 (group.state, group.modern) = (GroupState::Dead, None);
                 group.members.clear();
                 if ends {
@@ -374,9 +375,40 @@ impl Coordinator {
 
 #[cfg(test)]
 mod tests {
-    use trial_model::{group::share::record::StatePartitions, units::TopicId};
+    use trial_model::{
+        group::{modern::record::GroupEpoch, share::record::StatePartitions},
+        record::codec::BatchBuilder,
+        time::Timestamp,
+        units::TopicId,
+    };
 
     use super::*;
+
+    #[test]
+    fn a_group_is_loaded_after_its_upgrade_and_not_after_its_deletion() {
+        let (metadata, members, group) = (Metadata::default(), Members::default(), GroupId::from("billing"));
+        let log = [
+            GroupRecord::Classic { group: group.clone(), value: None },
+            GroupRecord::Epoch {
+                group: group.clone(),
+                value: Some(GroupEpoch { epoch: 6, metadata_hash: 0 }),
+            },
+            GroupRecord::Epoch { group: group.clone(), value: None },
+        ]
+        .map(|record| {
+            let mut batch = BatchBuilder::new();
+            batch.push(Timestamp(0), Some(&record.key()), record.value().as_deref(), &[]);
+            batch.build()
+        });
+        let generations = [2, 3].map(|end| {
+            let mut around = Around { metadata: &metadata, members: &members, events: &mut Vec::new() };
+            let partition = TopicPartition::new(TopicId(7), 0);
+            let loaded =
+                Coordinator::load(NodeId::broker(1), partition, LeaderEpoch(0), &log[..end], &mut around);
+            loaded.groups.get(&group).map(|it| it.generation)
+        });
+        assert_eq!(generations, [Some(6), None]);
+    }
 
     #[test]
     fn an_initialization_begins_when_the_log_lists_its_partition_anew() {
