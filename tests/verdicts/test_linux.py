@@ -197,3 +197,9 @@ def test_a_campaign_ends_with_the_test_that_has_started_it(folder: Path) -> None
     start = f'TRIAL_ENDS_WITH_PARENT=1 "$TRIAL" {FUZZ} --seeds=300 --no-ci &'
     wait = "until find . -name summary.json | grep -q .; do sleep 0.1; done"
     assert "interrupted" in subprocess.check_output(["sh", "-c", start + wait], cwd=folder, text=True, timeout=120)
+
+
+def test_a_poll_ends_after_its_timer_slack(folder: Path) -> None:
+    code = "import select, time; t = time.time(); select.epoll().poll(2); assert 2.002 <= time.time() - t < 2.003"
+    write_scenario(folder, python("-c", code))
+    expect(PASS, folder)

@@ -50,6 +50,12 @@ impl Timeout {
     }
 }
 
+/// How much later than its timeout a wait ends on an idle Linux: 0.1 %, and at most 100 ms. Kafka's `NetworkClient` relies on
+/// that. It polls for `request.timeout.ms`, and once more for as long unless the timeout is exceeded.
+fn timer_slack(timeout: u64) -> u64 {
+    (timeout / 1_000).min(100_000_000)
+}
+
 /// Which of `events`, or which troubles, a real descriptor has now.
 pub fn real_events(fd: i32, events: u32) -> u32 {
     let mut polled = Pollfd { fd, events: events as u16, revents: 0 };
@@ -72,7 +78,7 @@ impl Process {
         self.mask_during_call(mask)?;
         let ready = count(self)?;
         if self.call().is_repeated && time != NEVER {
-            let left = self.call().deadline.saturating_sub(self.clock.now);
+            let left = self.call().deadline.saturating_sub(self.clock.now + timer_slack(time));
             // The timeout may be in read-only memory.
             let _ = match timeout {
                 Timeout::Fixed(_) => Ok(()),
@@ -87,7 +93,7 @@ impl Process {
                 return Err(Stop::Waits);
             }
         }
-        if ready > 0 { Ok(ready) } else { self.wait_for_news(time, Ok(0)) }
+        if ready > 0 { Ok(ready) } else { self.wait_for_news(time.saturating_add(timer_slack(time)), Ok(0)) }
     }
 
     fn fill_revents(&mut self, list: &mut [Pollfd]) -> Result<(), Stop> {
