@@ -571,3 +571,12 @@ fn explain_counts_the_events_that_run_counts() {
     let of_run = count(&format!("run {name}"), " events trace");
     assert_eq!(count("explain --time 0s --runs 1 --forks 0", " events matter"), of_run);
 }
+
+#[test]
+fn a_loss_by_a_raised_log_start_names_the_checkpoint() {
+    let mut it = scenario("excuses/flipped-bit-raises-the-log-start");
+    it.require = serde_json::from_value(json!(["no_loss"])).expect("it is a requirement");
+    let case = Case::of(&it, seed_of(&it)).expect("records are lost");
+    let but = &case.wrong.as_ref().expect("the loss has a cause").but;
+    assert_eq!(but, "its log-start-offset-checkpoint was damaged at 5.500s");
+}
