@@ -22,10 +22,14 @@ impl Groups {
     /// Takes an event before the judge applies it, also one of an unregistered coordinator.
     #[inline]
     pub(in crate::judge) fn note_downgrade(&mut self, event: &Event) {
-        let Event::GroupStateChanged { group, state, generation, .. } = event else { return };
+        let Event::GroupStateChanged { group, state, generation, coordinator, .. } = event else { return };
         let Some(group) = self.group_mut(group) else { return };
         match state {
-            GroupState::PreparingRebalance if group.is_modern() => group.downgraded_in = Some(*generation),
+            GroupState::PreparingRebalance if group.is_modern() && *coordinator >= group.coordinator.1 => {
+                group.downgraded_in = Some(*generation);
+                // If the downgrade does not last, the next coordinator reports the members again.
+                group.standings.clear();
+            }
             GroupState::Dead => group.downgraded_in = None,
             _ => {}
         }
@@ -35,7 +39,7 @@ impl Groups {
 impl Group {
     /// Whether no rebalance has ended since its downgrade.
     pub(crate) fn is_as_downgraded(&self) -> bool {
-        self.downgraded_in == Some(self.generation)
+        self.downgraded_in == Some(self.generation) && !self.is_modern()
     }
 }
 
