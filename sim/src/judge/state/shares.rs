@@ -43,6 +43,8 @@ pub struct SharedLog {
     pub initializations: u32,
     /// The same for Kafka's requests. They do not show to which call they belong.
     pub unnumbered_initializations: u32,
+    /// How many calls to initialise its state have begun since the last one that took effect.
+    pub fruitless_calls: u32,
     /// Whether a group coordinator has begun an initialisation after a leader had loaded the state.
     pub is_asked_in_use: bool,
     /// Whether its share coordinator knows a start.
@@ -153,13 +155,14 @@ impl Shares {
                 if is_reset {
                     let in_use = (!log.was_reset_since_use()).then_some(log.reset_at);
                     log.replaced = log.replaced.or(in_use).filter(|_| at.is_some());
-                    log.reset_at = now;
+                    (log.reset_at, log.fruitless_calls) = (now, 0);
                     log.has_start &= at.is_some();
                 }
             }
             Event::ShareInitializing { attempt: None, .. } => log.unnumbered_initializations += 1,
             Event::ShareInitializing { attempt, .. } => {
                 log.initializations += 1;
+                log.fruitless_calls += u32::from(attempt == Some(1));
                 log.is_asked_in_use |= attempt == Some(1) && log.used.is_some();
             }
             Event::ShareStartRewound { from, to, .. } => {
