@@ -361,7 +361,7 @@ config! {
         metadata_log_max_snapshot_interval_ms: Duration, "metadata.log.max.snapshot.interval.ms", ms(3_600_000), 0, LONG, "after how long a metadata snapshot is written";
         metadata_max_retention_bytes: Option<u64>, "metadata.max.retention.bytes", Some(100 << 20), 0, LONG, "how many bytes of the metadata log and its snapshots are kept";
         metadata_max_retention_ms: Option<Duration>, "metadata.max.retention.ms", Some(ms(7 * 24 * 3_600_000)), 0, LONG, "after how long a metadata snapshot is deleted, with the log before the next one; the newest snapshot stays";
-        metadata_max_idle_interval_ms: Duration, "metadata.max.idle.interval.ms", ms(500), 0, INT, "how often an idle active controller writes a no-op record; 0 for never";
+        metadata_max_idle_interval_ms: Duration, "metadata.max.idle.interval.ms", ms(500), 0, INT, "how often the active controller writes a no-op record; 0 for never";
         producer_ids_block_size: u32, "producer.ids.block.size", 1_000, 1, INT, "how many producer ids a broker gets at once (Kafka: a constant)";
         controller_quota_window_num: u32, "controller.quota.window.num", 11, 1, INT, "for how many windows a client may save up its controller_mutation_rate";
         controller_quota_window_size_seconds: u32, "controller.quota.window.size.seconds", 1, 1, INT, "how long each of these windows is";

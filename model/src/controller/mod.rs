@@ -126,7 +126,7 @@ struct Active {
     /// The quorum's leader epoch in which it is active.
     epoch: LeaderEpoch,
     sessions: Sessions,
-    /// When to write a no-op record, if no other record is written before (KIP-835).
+    /// When to write the next no-op record (KIP-835). Other records do not delay it.
     no_op_at: Option<Instant>,
     /// When to check next whether leaderships should move back to the preferred replicas.
     balance_at: Option<Instant>,
@@ -398,9 +398,6 @@ impl Controller {
         let range = self.quorum.append(now, values, cx)?;
         assert!(range.start == next, "records get the offsets that the decision assumed");
         self.shard.append(range.start, records);
-        if let Some(active) = &mut self.active {
-            active.no_op_at = after(now, self.config.metadata_max_idle_interval_ms);
-        }
         Ok(())
     }
 

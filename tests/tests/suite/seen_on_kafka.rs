@@ -103,3 +103,10 @@ fn a_share_fetch_waits_at_the_former_leader_until_it_expires() {
     let dropped = timeline.first(3_000, "broker-1 share.drop");
     assert!((300..600).contains(&(timeline.first(dropped, "broker-2 share.load") - dropped)));
 }
+
+#[test]
+fn other_records_do_not_delay_a_no_op_record() {
+    let timeline = Timeline::of(&scenario("regressions/broker-stops-fetching-in-its-shutdown"));
+    let waited = timeline.first(400, "controller-1 log.append") - timeline.first(0, "controller.elected");
+    assert!((500..530).contains(&waited), "{waited}");
+}
