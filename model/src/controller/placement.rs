@@ -4,28 +4,34 @@
 //! rack to one broker after the other. Each partition starts one rack and one broker further than the previous one.
 //! Spreading over racks comes first: the only broker of a rack gets as many replicas as all brokers of another rack
 //! together. Brokers without a `broker.rack` are a rack of their own. Fenced brokers come last in their rack and never
-//! lead. Brokers in controlled shutdown get no replicas.
+//! lead. A broker gets no replicas while this controller leads it through a controlled shutdown. Once it has stopped, it is a
+//! fenced broker like any other.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use super::decide::View;
+use super::decide::{Context, View};
 use crate::{protocol::ErrorCode, rng::Rng, units::NodeId};
 
 /// Chooses `replication_factor` brokers for each of `partitions` partitions.
 ///
-/// Fails with `InvalidReplicationFactor` if there are too few brokers, or if all of them are fenced.
+/// Fails with `InvalidReplicationFactor` if there are too few brokers, or if a partition gets no active one.
 pub(super) fn place(
     view: View<'_>,
-    rng: &mut Rng,
+    context: &mut Context<'_>,
     partitions: u32,
     replication_factor: u16,
 ) -> Result<Vec<Vec<NodeId>>, ErrorCode> {
     let wanted = usize::from(replication_factor);
-    let mut racks = Racks::of(view, rng);
+    let mut racks = Racks::of(view, context);
     if wanted == 0 || racks.unfenced == 0 || wanted > racks.brokers {
         return Err(ErrorCode::InvalidReplicationFactor);
     }
-    Ok((0..partitions).map(|_| racks.next_partition(wanted, rng)).collect())
+    let placed = (0..partitions).map(|_| {
+        let replicas = racks.next_partition(wanted, context.rng);
+        let has_leader = replicas.iter().any(|it| view.is_active(*it));
+        has_leader.then_some(replicas).ok_or(ErrorCode::InvalidReplicationFactor)
+    });
+    placed.collect()
 }
 
 /// All racks, in a fixed order until they are shuffled.
@@ -47,15 +53,22 @@ struct Rack {
 }
 
 impl Racks {
-    fn of(view: View<'_>, rng: &mut Rng) -> Racks {
+    fn of(view: View<'_>, context: &mut Context<'_>) -> Racks {
         let mut by_name: BTreeMap<_, Rack> = BTreeMap::new();
         let (mut brokers, mut unfenced) = (0, 0);
-        for (id, broker) in view.image.brokers().filter(|(_, broker)| !broker.in_controlled_shutdown) {
+        for (id, broker) in view.image.brokers() {
+            // ZooKeeper's controller has no sessions.
+            let is_leaving =
+                context.quorum.is_none() || context.sessions.controlled_shutdown_end(id).is_some();
+            if broker.in_controlled_shutdown && is_leaving {
+                continue;
+            }
             let rack = by_name.entry(broker.rack.as_deref()).or_default();
             if broker.fenced { &mut rack.fenced } else { &mut rack.unfenced }.brokers.push(id);
             brokers += 1;
             unfenced += usize::from(!broker.fenced);
         }
+        let rng = &mut *context.rng;
         let mut racks: Vec<Rack> = by_name.into_values().collect();
         for rack in &mut racks {
             for stripe in [&mut rack.unfenced, &mut rack.fenced] {
@@ -218,6 +231,16 @@ mod tests {
         cluster.expire(1);
         let placed = placed(&mut cluster, "orders", 9, 2);
         assert!(placed.iter().all(|replicas| replicas[0] != 1 && replicas.contains(&1)), "{placed:?}");
+    }
+
+    #[test]
+    fn a_broker_gets_replicas_after_its_controlled_shutdown_but_not_during_it() {
+        let mut cluster = Cluster::of(3);
+        cluster.topic("led", &[1, 2], &[]);
+        assert!(cluster.heartbeat(1, cluster.next, false, true).is_ok_and(|it| !it.fenced));
+        assert!(!placed(&mut cluster, "during", 6, 2).concat().contains(&1));
+        cluster.expire(1);
+        assert_eq!(placed(&mut cluster, "after", 1, 3)[0][2], 1);
     }
 
     #[test]

@@ -118,7 +118,7 @@ fn place_replicas(
         if partitions == 0 {
             return Err(ErrorCode::InvalidPartitions);
         }
-        placement::place(view, context.rng, partitions, replication_factor)?
+        placement::place(view, context, partitions, replication_factor)?
     } else {
         check_assignment(view, &topic.assignment, topic.assignment[0].len())?;
         topic.assignment.clone()
@@ -301,7 +301,7 @@ fn added_partitions(
         None => {
             let factor = u16::try_from(factor).map_err(|_| ErrorCode::InvalidReplicationFactor)?;
             let added = (count - existing).min(u32::try_from(most).unwrap_or(u32::MAX));
-            placement::place(view, context.rng, added, factor)?
+            placement::place(view, context, added, factor)?
         }
     };
     Ok((existing..)
