@@ -38,6 +38,8 @@ pub enum Said<'a> {
     Denies(&'a str, Box<AccessDecision>),
     /// A leader has read the state of a share group in a partition, with its start.
     Shares(&'a str, &'a str, Option<Offset>),
+    /// A coordinator keeps the former state of this transactional id, because the new one was not committed in time.
+    AbortsTransition(&'a str),
 }
 
 #[derive(Debug, PartialEq)]
@@ -273,6 +275,9 @@ fn of_server(text: &str) -> Option<Said<'_>> {
     let epoch = |words| number(text, words).map(LeaderEpoch);
     Some(match text {
         _ if starts("Principal = ") => denial(text)?,
+        _ if starts("TransactionalId ") && text.contains("resetting pending state from ") => {
+            Said::AbortsTransition(between(text, "TransactionalId ", " append transaction log for ")?)
+        }
         // `Initialized share partition: workers-<22 letters of the topic's id>:jobs-0 with persister read state: …`
         _ if starts("Initialized share partition: ") => {
             let (group, partition) = between(text, "partition: ", " with persister")?.rsplit_once(':')?;

@@ -284,6 +284,11 @@ impl Witness {
                 let partition = server.logs.get(name).map(|it| it.partition);
                 events.extend(partition.and_then(|it| self.shares.loaded(node, group.into(), it, start)));
             }
+            Said::AbortsTransition(id) => {
+                for (_, log) in server.logs.iter_mut().filter(|it| server.transactions.contains_key(it.0)) {
+                    log.aborted_transitions.insert(id.into(), (log.epoch, log.end));
+                }
+            }
             Said::Throttles(role) => {
                 let logs = server.logs.values().filter(|log| log.role == Some(role));
                 events.extend(logs.flat_map(|log| self.metadata.throttled(node, role, log.partition)));

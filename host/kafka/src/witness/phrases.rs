@@ -93,6 +93,7 @@ pub const PHRASES: &[Phrase] = &[
     phrase(Subject::Compaction, " cleaned log "),
     phrase(Subject::Transactions, "Completed loading transaction…coordinator epoch "),
     phrase(Subject::Transactions, "Unloaded transaction metadata"),
+    phrase(Subject::Transactions, " append transaction log for …resetting pending state from "),
     phrase(Subject::Coordinators, "Finished loading of metadata from …with epoch ").since(4, 0),
     phrase(Subject::Coordinators, "Finished loading offsets and group metadata from …for epoch ")
         .before(4, 0),

@@ -38,6 +38,8 @@ pub struct Replica {
     open: BTreeMap<ProducerId, Offset>,
     /// The offsets that are being cleaned.
     cleaning: (Offset, Offset),
+    /// The leader epoch and the log end when the coordinator last aborted a state transition, by transactional id.
+    pub aborted_transitions: BTreeMap<String, (LeaderEpoch, Offset)>,
 }
 
 /// The outcome in the marker of a transaction, and the epoch of its coordinator.
@@ -69,6 +71,7 @@ impl Replica {
             is_closed: false,
             open: BTreeMap::new(),
             cleaning: Default::default(),
+            aborted_transitions: BTreeMap::new(),
         }
     }
 
