@@ -65,6 +65,16 @@ fn the_setup_ends_as_late_as_in_the_model_and_an_early_reset_keeps_the_head_star
 }
 
 #[test]
+fn a_topic_is_requested_after_a_call_that_just_missed_it() {
+    let mut scenario = case("admin-creates-the-topic");
+    let admin =
+        json!({ "name": "admin", "every": "1010ms", "ops": [{ "describe_topic": { "topic": "payments" } }] });
+    scenario.workload = serde_json::from_value(json!([{ "admin": admin }])).unwrap();
+    let start = staged(&scenario).0.kafka.unwrap().start.unwrap();
+    assert!(start.topics["payments"].0.as_millis() > 1_010, "{start:?}");
+}
+
+#[test]
 fn two_clusters_get_the_head_start_of_the_slower_one() {
     let mut scenario = case("two-clusters");
     scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;

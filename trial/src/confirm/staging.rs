@@ -8,6 +8,7 @@ use std::{
 
 use trial_model::{
     event::{Event, QuorumRole},
+    protocol::ErrorCode,
     time::Instant,
     units::{NodeId, TopicId, TopicPartition},
 };
@@ -75,6 +76,8 @@ pub struct Start {
     created: BTreeMap<String, Instant>,
     /// The client that has first created each topic. `None` if the topic was deleted before any client had a response.
     creators: BTreeMap<String, Option<NodeId>>,
+    /// When admin clients were told that a topic is unknown.
+    misses: Vec<Instant>,
 }
 
 impl Start {
@@ -91,6 +94,7 @@ impl Start {
                     self.creators.entry(name.into()).or_insert(Some(node));
                 }
             }
+            Event::AdminDone { error: Some(ErrorCode::UnknownTopicOrPartition), .. } => self.misses.push(at),
             Event::TopicDeleted { topic, .. } => {
                 if let Some((name, _)) = self.topics.get(topic) {
                     self.creators.entry(name.clone()).or_default();
@@ -167,6 +171,10 @@ impl Start {
         }
         let requested = |name: &str, at: Instant| match is_of_admin(name) {
             true => before(at + ADMIN_FIRST, Duration::ZERO),
+            // A call that has just missed the topic must miss it on Kafka, too.
+            false if self.misses.iter().any(|it| it.since(at).max(at.since(*it)) < CREATION) => {
+                before(at, Duration::ZERO)
+            }
             false => before(at, CREATION),
         };
         let winner = self.winner.filter(|_| scenario.topology.controllers > 1);
