@@ -75,6 +75,18 @@ fn a_topic_is_requested_after_a_call_that_just_missed_it() {
 }
 
 #[test]
+fn only_a_producer_that_waited_for_its_topic_has_its_first_metadata_planned() {
+    let mut scenario = case("admin-creates-the-topic");
+    let producer =
+        |name: &str, topic: &str| json!({ "producer": { "name": name, "topic": topic, "rate": "50/s" } });
+    scenario.workload =
+        serde_json::from_value(json!([producer("early", "orders"), producer("late", "payments")])).unwrap();
+    let start = staged(&scenario).0.kafka.unwrap().start.unwrap();
+    assert_eq!(Vec::from_iter(start.first_metadata.keys()), ["late"]);
+    assert!(start.first_metadata["late"].0 > start.head_start.unwrap().0 + start.topics["payments"].0);
+}
+
+#[test]
 fn two_clusters_get_the_head_start_of_the_slower_one() {
     let mut scenario = case("two-clusters");
     scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;

@@ -9,6 +9,7 @@ use trial_sim::{
     scenario::{
         faults::Action,
         file::{Actor, ClusterStart, Disk},
+        kafka::PlannedStart,
         values::{Selector, Span},
     },
     simulate::controller_config,
@@ -74,6 +75,19 @@ fn pattern_consumers(scenario: &Scenario, start: &Start, run: &Run) -> BTreeMap<
     planned.collect()
 }
 
+/// When the producers that had to wait for their topics have found them, before the first fault.
+fn waiting_producers(scenario: &Scenario, start: &Start, calm_until: Instant) -> Vec<(String, Instant)> {
+    let planned = scenario.clients().into_iter().filter_map(|client| {
+        let Actor::Producer(producer) = &scenario.workload[client.actor] else { return None };
+        let timeout = producer.config.get("request.timeout.ms").and_then(|it| it.0.parse::<u64>().ok());
+        let can_wait = timeout.is_none_or(|it| Duration::from_millis(it) > PlannedStart::METADATA_WAIT);
+        let at = *start.informed.get(&client.id)?;
+        let has_waited = at > *start.registered.values().max()? + FIRST_METADATA;
+        (can_wait && has_waited && at < calm_until).then_some((client.name, at))
+    });
+    planned.collect()
+}
+
 /// Completes the planned start of a scenario for Kafka. `None` if it gets no head start.
 pub(super) fn plan(
     scenario: &mut Scenario,
@@ -83,12 +97,15 @@ pub(super) fn plan(
 ) -> Option<()> {
     let (calm_until, (activation, registration)) = (calm_until(scenario, start, run), delays(scenario));
     let consumers = pattern_consumers(scenario, start, run);
+    let producers = waiting_producers(scenario, start, calm_until);
     let kafka = scenario.kafka.as_mut().filter(|_| scenario.phases.start == ClusterStart::UnderLoad)?;
     let planned = kafka.start.as_mut()?;
     planned.fetches_wait_until = Some(before(calm_until, Duration::ZERO));
     let (head_start, activated, controller) = (head_start?, start.activated?, NodeId::controller(1));
     (planned.head_start, planned.consumers) = (Some(Span(head_start)), consumers);
     planned.fetches_wait_until = Some(before(calm_until + head_start, Duration::ZERO));
+    planned.first_metadata =
+        producers.into_iter().map(|(name, at)| (name, before(at + head_start, Duration::ZERO))).collect();
     let brokers = start.registered.iter();
     planned.brokers =
         brokers.map(|(node, at)| (node.to_string(), before(*at + head_start, registration))).collect();

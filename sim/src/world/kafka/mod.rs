@@ -8,7 +8,7 @@
 //! - `connections`: its sockets on the simulated network.
 //! - `listeners`, `login`: SASL, for servers and for built-in clients.
 //! - `tls`: the other end of its TLS sessions.
-//! - `new_logs`, `new_topics`: the requests that wait in a planned start.
+//! - `new_logs`, `new_topics`, `first_metadata`: the requests that wait in a planned start.
 //! - `disk`: the faults of its disks.
 //! - `inspection`: what checks see of it.
 //! - `missing_lines`: the checks that a Kafka with other log lines cannot have.
@@ -23,6 +23,7 @@ mod login;
 mod tls;
 mod new_logs;
 mod new_topics;
+mod first_metadata;
 mod disk;
 mod inspection;
 mod missing_lines;
@@ -61,6 +62,7 @@ struct Shared {
     witness: Witness,
     new_logs: new_logs::NewLogs,
     new_topics: new_topics::NewTopics,
+    first_metadata: first_metadata::FirstMetadata,
     /// The planned replicas of the topics that are created without an assignment.
     assignments: BTreeMap<String, Vec<Vec<u32>>>,
     installations: BTreeMap<Option<Release>, Installation>,

@@ -104,6 +104,7 @@ struct Process {
     is_listening: bool,
     /// The requests that wait in a planned start, and when to look at them again.
     held: Vec<Arrival>,
+    held_inputs: Vec<Input>,
     held_until: Option<Instant>,
     is_asked_to_end: bool,
     /// Whether `initial.broker.registration.timeout.ms` has passed.
@@ -179,6 +180,14 @@ impl Server {
         connections.arrive(arrival, &mut self.machine.sockets, around);
     }
 
+    fn hear(&mut self, input: Input, around: &Surroundings<'_>) {
+        if around.shared.first_metadata.holds(around.now, &input, &self.process.held_inputs) {
+            self.process.held_until = Some(Instant::ZERO);
+            return self.process.held_inputs.push(input);
+        }
+        self.connections.hear(input, &mut self.machine.sockets);
+    }
+
     /// Takes an input for one of its roles. `effects` are those of the broker, if it is combined.
     pub fn step(
         &mut self,
@@ -205,12 +214,15 @@ impl Server {
             }
             Input::Deadline if self.process.held_until.take_if(|at| now.monotonic >= *at).is_some() => {
                 std::mem::take(&mut self.process.held).into_iter().for_each(|it| self.arrive(it, around));
+                std::mem::take(&mut self.process.held_inputs)
+                    .into_iter()
+                    .for_each(|it| self.hear(it, around));
                 let wait = around.shared.new_logs.wait(around.now);
                 let wait = if wait.is_zero() { POLL_INTERVAL } else { wait };
-                self.process.held_until = (!self.process.held.is_empty()).then(|| now.monotonic + wait);
+                self.process.held_until = self.process.held_until.map(|_| now.monotonic + wait);
             }
             Input::Deadline => self.take_turn(now, around),
-            input => self.connections.hear(input, &mut self.machine.sockets),
+            input => self.hear(input, around),
         }
         let mut result = Ok(());
         for (report, call) in self.machine.take_reports_with_calls(|_| true) {

@@ -160,6 +160,7 @@ pub fn cluster(
         assignments,
         new_logs: super::new_logs::NewLogs::of(scenario),
         new_topics: super::new_topics::NewTopics::of(scenario),
+        first_metadata: super::first_metadata::FirstMetadata::of(scenario),
         stage,
         witness,
         installations,

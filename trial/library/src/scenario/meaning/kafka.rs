@@ -50,8 +50,10 @@ fn check_start(it: &mut Checker<'_>, scenario: &Scenario, [start_key, election_k
             .filter(|it| matches!(scenario.workload[it.actor], Actor::Consumer(_)))
             .map(|it| it.name)
             .collect();
+        let clients: Vec<String> = scenario.clients().into_iter().map(|it| it.name).collect();
         for (key, named, known) in [
             ("consumers", Vec::from_iter(start.consumers.keys()), &consumers[..]),
+            ("first_metadata", Vec::from_iter(start.first_metadata.keys()), &clients[..]),
             ("brokers", Vec::from_iter(start.brokers.keys()), &servers[..]),
             ("topics", Vec::from_iter(start.topics.keys()), &topics[..]),
             ("assignments", Vec::from_iter(start.assignments.keys()), &unplaced[..]),
