@@ -67,7 +67,7 @@ pub struct PlannedStart {
     /// The brokers in the first ISRs of each topic. While they start, its creation waits until they are unfenced.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub first_isr: BTreeMap<String, Vec<u32>>,
-    /// When producers find their topics, by their names. A Metadata request that is up to 300 ms early waits until then.
+    /// When clients find their topics, by their names. A Metadata request that is up to 300 ms early waits until then.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub first_metadata: BTreeMap<String, Span>,
     /// The earliest time for a mirror, and for the automatic creation of topics. Default: when all topics exist.

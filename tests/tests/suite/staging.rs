@@ -75,14 +75,16 @@ fn a_topic_is_requested_after_a_call_that_just_missed_it() {
 }
 
 #[test]
-fn only_a_producer_that_waited_for_its_topic_has_its_first_metadata_planned() {
+fn only_a_client_that_waited_for_its_topic_has_its_first_metadata_planned() {
     let mut scenario = case("admin-creates-the-topic");
+    let reader = json!({ "consumer": { "name": "reader", "topic": "payments" } });
     let producer =
         |name: &str, topic: &str| json!({ "producer": { "name": name, "topic": topic, "rate": "50/s" } });
     scenario.workload =
-        serde_json::from_value(json!([producer("early", "orders"), producer("late", "payments")])).unwrap();
+        serde_json::from_value(json!([producer("early", "orders"), producer("late", "payments"), reader]))
+            .unwrap();
     let start = staged(&scenario).0.kafka.unwrap().start.unwrap();
-    assert_eq!(Vec::from_iter(start.first_metadata.keys()), ["late"]);
+    assert_eq!(Vec::from_iter(start.first_metadata.keys()), ["late", "reader"]);
     assert!(start.first_metadata["late"].0 > start.head_start.unwrap().0 + start.topics["payments"].0);
 }
 

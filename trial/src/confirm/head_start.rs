@@ -75,15 +75,20 @@ fn pattern_consumers(scenario: &Scenario, start: &Start, run: &Run) -> BTreeMap<
     planned.collect()
 }
 
-/// When the producers that had to wait for their topics have found them, before the first fault.
-fn waiting_producers(scenario: &Scenario, start: &Start, calm_until: Instant) -> Vec<(String, Instant)> {
+/// When the clients that had to wait for their topics have found them, up to the first fault or just after it.
+fn waiting_clients(scenario: &Scenario, start: &Start, calm_until: Instant) -> Vec<(String, Instant)> {
     let planned = scenario.clients().into_iter().filter_map(|client| {
-        let Actor::Producer(producer) = &scenario.workload[client.actor] else { return None };
-        let timeout = producer.config.get("request.timeout.ms").and_then(|it| it.0.parse::<u64>().ok());
+        let config = match &scenario.workload[client.actor] {
+            Actor::Producer(it) => &it.config,
+            Actor::Consumer(it) => &it.config,
+            Actor::ShareConsumer(it) => &it.config,
+            _ => return None,
+        };
+        let timeout = config.get("request.timeout.ms").and_then(|it| it.0.parse::<u64>().ok());
         let can_wait = timeout.is_none_or(|it| Duration::from_millis(it) > PlannedStart::METADATA_WAIT);
         let at = *start.informed.get(&client.id)?;
         let has_waited = at > *start.registered.values().max()? + FIRST_METADATA;
-        (can_wait && has_waited && at < calm_until).then_some((client.name, at))
+        (can_wait && has_waited && at < calm_until + PlannedStart::METADATA_WAIT).then_some((client.name, at))
     });
     planned.collect()
 }
@@ -97,7 +102,7 @@ pub(super) fn plan(
 ) -> Option<()> {
     let (calm_until, (activation, registration)) = (calm_until(scenario, start, run), delays(scenario));
     let consumers = pattern_consumers(scenario, start, run);
-    let producers = waiting_producers(scenario, start, calm_until);
+    let clients = waiting_clients(scenario, start, calm_until);
     let kafka = scenario.kafka.as_mut().filter(|_| scenario.phases.start == ClusterStart::UnderLoad)?;
     let planned = kafka.start.as_mut()?;
     planned.fetches_wait_until = Some(before(calm_until, Duration::ZERO));
@@ -105,7 +110,7 @@ pub(super) fn plan(
     (planned.head_start, planned.consumers) = (Some(Span(head_start)), consumers);
     planned.fetches_wait_until = Some(before(calm_until + head_start, Duration::ZERO));
     planned.first_metadata =
-        producers.into_iter().map(|(name, at)| (name, before(at + head_start, Duration::ZERO))).collect();
+        clients.into_iter().map(|(name, at)| (name, before(at + head_start, Duration::ZERO))).collect();
     let brokers = start.registered.iter();
     planned.brokers =
         brokers.map(|(node, at)| (node.to_string(), before(*at + head_start, registration))).collect();
