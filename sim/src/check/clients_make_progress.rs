@@ -329,6 +329,10 @@ impl Application {
         }
     }
 
+    fn commits_after_expiry(&self, scene: Scene<'_>) -> bool {
+        self.clients.iter().any(|node| scene.commits_after_expiry(INFO.name, *node))
+    }
+
     /// Whether its work could have had a result by now.
     fn patience(&self, scene: Scene<'_>) -> Patience {
         let since = self.rested.max(self.plan.from);
@@ -546,6 +550,7 @@ impl Check for ClientsMakeProgress {
                 application.reported = true;
                 let excuse = scene.excuse(|scene| {
                     scene.waits_for_tokens(&INFO)
+                        || application.commits_after_expiry(scene)
                         || !scene.setup.demands(INFO.name) && scene.has_late_metadata()
                 });
                 found.report_unless(excuse, INFO.name, |_| application.violation(scene, self.disturbed));
@@ -556,7 +561,9 @@ impl Check for ClientsMakeProgress {
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let (began, applications) = (self.settling?, self.applications.as_ref()?);
         let mut waiting = applications.all.iter().filter(|it| !it.reported && it.is_unsettled(scene, began));
-        waiting.next().map(|application| application.violation(scene, self.disturbed))
+        waiting
+            .find(|it| !it.commits_after_expiry(scene))
+            .map(|application| application.violation(scene, self.disturbed))
     }
 }
 

@@ -69,7 +69,10 @@ impl Check for ConsumersReachTheEnd {
             if !scene.cluster.process(client.node).is_some_and(|process| process.is_running()) {
                 continue;
             }
-            if scene.commits_to_deleted_topic(client.node) || scene.excuses_waiting(INFO.name, client.node) {
+            if scene.commits_to_deleted_topic(client.node)
+                || scene.excuses_waiting(INFO.name, client.node)
+                || scene.commits_after_expiry(INFO.name, client.node)
+            {
                 continue;
             }
             let mut reads = scene.history.positions(client.node).filter(|(_, position)| position.assigned);

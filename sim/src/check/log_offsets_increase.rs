@@ -68,7 +68,11 @@ impl Check for LogOffsetsIncrease {
             _ => return,
         };
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let is_emptied =
+            matches!(*event, Event::Recovered { start, end, .. } if start == end && end > replica.end);
+        let excuse =
+            scene.excuse(|it| it.excuses_log_start(is_emptied && partition.damaged_starts.contains(node)));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 finding,
                 format!("the offsets of {} on {} are out of order", Name(n, id), Name(n, node)),

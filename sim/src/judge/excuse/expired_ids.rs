@@ -18,19 +18,24 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Scene<'_> {
     /// Whether the client has rested until its transactional id expired. It may do so again.
     pub(super) fn has_expired_id(&self, client: NodeId) -> bool {
-        use TransactionOutcome::{Committed, Committing, Open};
-        let expired = &self.cluster.transactions.expired;
-        // Each process of a processor draws its id. If its input has no results, it rests until each commit.
-        let keeps_failing = || {
-            let mut own = self.history.transactions.all.iter().filter(|it| it.node == client);
-            let last = own.rfind(|it| !matches!(it.outcome, Open | Committing));
-            last.is_some_and(|it| it.outcome != Committed && expired.contains(&it.id))
-        };
         self.grants(
             &EXCUSE,
-            !expired.is_empty()
-                && self.transactional_id_of(client).map_or_else(keeps_failing, |it| expired.contains(&it.id)),
+            self.transactional_id_of(client)
+                .is_some_and(|it| self.cluster.transactions.expired.contains(&it.id)),
         )
+    }
+
+    /// Whether the last transaction of a processor has failed, with an id that has expired. Each process draws its id. If
+    /// its input has no results, it rests until each commit, and then reads that input again.
+    pub(crate) fn commits_after_expiry(&self, check: &str, client: NodeId) -> bool {
+        use TransactionOutcome::{Committed, Committing, Open};
+        let expired = &self.cluster.transactions.expired;
+        if expired.is_empty() || self.setup.demands(check) {
+            return false;
+        }
+        let mut all = self.history.transactions.all.iter();
+        let last = all.rfind(|it| it.node == client && !matches!(it.outcome, Open | Committing));
+        self.grants(&EXCUSE, last.is_some_and(|it| it.outcome != Committed && expired.contains(&it.id)))
     }
 
     /// Whether an id may have expired without an event. A coordinator reports it when the tombstone is committed, but the

@@ -27,9 +27,11 @@ impl Partition {
 }
 
 impl Scene<'_> {
-    /// Whether the follower on `node` fetches no more, for this reason or after a rewrite of offsets.
+    /// Whether the follower on `node` copies no more: for this reason, a rewrite of offsets or a misread epoch.
     pub(crate) fn has_failed_follower(&self, partition: &Partition, node: NodeId) -> bool {
-        self.grants(&EXCUSE, partition.has_failed_on(node)) || self.stops_at_rewrite(partition, node)
+        self.grants(&EXCUSE, partition.has_failed_on(node))
+            || self.stops_at_rewrite(partition, node)
+            || self.keeps_truncating(partition, node)
     }
 
     /// Whether such followers leave too few replicas for `acks=all`.

@@ -63,7 +63,7 @@ impl FormerLogStarts {
 }
 
 impl Scene<'_> {
-    /// Takes the answer of [`FormerLogStarts::recovers`].
+    /// Takes whether a checkpoint may have a start behind the log end, as [`FormerLogStarts::recovers`] tells.
     pub(crate) fn excuses_log_start(&self, is_former: bool) -> bool {
         self.grants(&EXCUSE, is_former)
     }

@@ -1,6 +1,9 @@
 //! A digit of a log's `leader-epoch-checkpoint` is damaged. The file has no checksum.
 
-use trial_model::{protocol::ErrorCode, units::NodeId};
+use trial_model::{
+    protocol::ErrorCode,
+    units::{NodeId, Offset},
+};
 
 use super::{Excuse, OnKafka};
 use crate::judge::scene::Scene;
@@ -11,9 +14,9 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: false,
     happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
-    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again. A follower that believes in a later epoch than its leader's is rejected with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
+    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again, with small fetches for ever. A follower that believes in a later epoch than its leader's is rejected with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("the flipped bit made the file unreadable there, and the broker halted"),
+    on_kafka: OnKafka::NotConfirmed("only the truncations were seen there"),
 };
 
 impl Partition {
@@ -22,9 +25,23 @@ impl Partition {
         let leads = |it: &NodeId| self.leaderships.last().is_some_and(|last| last.node == *it);
         self.damaged_epochs.iter().any(|it| *it == node || leads(it))
     }
+
+    /// The replica on `node` truncates its log.
+    pub(in crate::judge) fn count_truncation(&mut self, node: NodeId, to: Offset) {
+        if self.may_misread_epochs(node) {
+            let before = self.truncations.extract_if(.., |it| it.0 == node).last();
+            self.truncations.push((node, to, before.filter(|it| it.1 == to).map_or(1, |it| it.2 + 1)));
+        }
+    }
 }
 
 impl Scene<'_> {
+    /// Whether the follower on `node` keeps truncating at a wrong end of an epoch, because no fetch reaches the next epoch.
+    pub(super) fn keeps_truncating(&self, partition: &Partition, node: NodeId) -> bool {
+        let repeats = partition.truncations.iter().any(|it| it.0 == node && it.2 > 2);
+        self.grants(&EXCUSE, repeats && partition.may_misread_epochs(node))
+    }
+
     /// Whether the replica on `node` may truncate committed records for this reason.
     pub(crate) fn excuses_misread_cut(&self, partition: &Partition, node: NodeId) -> bool {
         self.grants(&EXCUSE, partition.may_misread_epochs(node))

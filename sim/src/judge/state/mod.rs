@@ -371,6 +371,7 @@ impl Cluster {
                 }
                 let partition = self.partition_mut(*partition);
                 partition.log_event(now, node, event);
+                partition.count_truncation(node, *to);
                 if to > from {
                     partition.forgets_producers(now, node);
                 }

@@ -202,12 +202,14 @@ pub struct Partition {
     pub lack_snapshot: Vec<(NodeId, Offset)>,
     /// The replicas in whose `leader-epoch-checkpoint` a byte was changed.
     pub damaged_epochs: Vec<NodeId>,
+    /// Since then, the offset to which each replica has last truncated, and how often in a row.
+    pub(in crate::judge) truncations: Vec<(NodeId, Offset, u32)>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
     pub may_forget_transactions: bool,
     /// What restarts have done that the controller has not heeded.
     pub(in crate::judge) restarts: UnheededRestarts,
     /// The brokers in whose `log-start-offset-checkpoint` a bit has flipped since they last opened this log.
-    pub(super) damaged_starts: NodeSet,
+    pub(crate) damaged_starts: NodeSet,
     /// The records that damaged files have taken from replicas.
     pub damaged: Vec<DamagedRecords>,
 }
@@ -253,6 +255,7 @@ impl Partition {
             loads: Vec::new(),
             lack_snapshot: Vec::new(),
             damaged_epochs: Vec::new(),
+            truncations: Vec::new(),
             may_forget_transactions: false,
             restarts: UnheededRestarts::default(),
             damaged_starts: NodeSet::new(),
