@@ -221,6 +221,8 @@ pub struct Director {
     complete: bool,
     /// In overtime, the cluster waited for brokers whose old sessions had not expired.
     waited: bool,
+    /// When the overtime has last waited only for clients.
+    awaited_clients: Option<Instant>,
     stop_at_first: bool,
     /// The start of the cluster, while clients wait for it.
     startup: Option<Box<Startup>>,
@@ -267,6 +269,7 @@ impl Director {
             settled: None,
             complete: false,
             waited: false,
+            awaited_clients: None,
             stop_at_first,
             startup: None,
             clients_began: None,
@@ -479,10 +482,15 @@ impl Director {
         let may_settle_later = match recovery {
             Recovery::WaitsForClients => true,
             Recovery::WaitsForSessions => now < self.ends.settle + self.ends.sessions,
+            // A preferred leader election may interrupt the wait for a moment.
+            Recovery::Unsettled if self.awaited_clients.is_some_and(|at| now < at + LOOK_EVERY * 10) => true,
             // Once the brokers are back, the cluster has the rest of the same time.
             Recovery::Unsettled => self.waited && now < self.ends.settle + self.ends.sessions,
             Recovery::Settled => false,
         };
+        if self.in_overtime && recovery == Recovery::WaitsForClients {
+            self.awaited_clients = Some(now);
+        }
         self.waited |= self.in_overtime && recovery == Recovery::WaitsForSessions;
         if self.in_overtime && !at_rest && !may_settle_later {
             return vec![self.end()];
