@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::trace::world_event::WorldEvent;
+use crate::{judge::excuse::EARLY_COMMITS, trace::world_event::WorldEvent};
 
 declare! {
     safety(quorum_leader_has_all_committed, "WB-Raft-LC").only_under(Coordination::KRaft);
@@ -93,8 +93,12 @@ impl Check for QuorumLeaderHasAllCommitted {
             && quorum.majority() == 1
             && quorum.members().contains(node)
         {
+            // A disk that lies about its flushes is another cause.
             self.stopped_unflushed = !lost_disk
-                && quorum.log.replica(node).is_some_and(|it| it.flushed < quorum.log.high_watermark);
+                && quorum
+                    .log
+                    .replica(node)
+                    .is_some_and(|it| !it.deceived && it.flushed < quorum.log.high_watermark);
         }
         if let WorldEvent::NodeStopped { node, lost_disk: true, .. } = event
             && node.role() == NodeRole::Controller
@@ -121,6 +125,9 @@ impl Check for QuorumLeaderHasAllCommitted {
             |voter: &&NodeId| votes.contains(**voter) && log.replica(**voter).is_some_and(|it| it.lossy);
         let emptied = self.emptied.iter().find(is_empty).copied();
         if emptied.is_some() || self.stopped_unflushed && quorum.majority() == 1 {
+            if emptied.is_none() && !scene.setup.demands(INFO.name) {
+                found.give_up(&EARLY_COMMITS);
+            }
             let from = replica.filter(|_| parts).map_or(*log_end, |replica| replica.agreed);
             return found.report(INFO.name, |_| self.forgotten(scene, node, emptied, from));
         }

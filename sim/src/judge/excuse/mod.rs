@@ -12,6 +12,7 @@ mod cancelled_moves;
 mod close_elections;
 mod damaged_files;
 mod deleted_topics;
+mod early_commits;
 mod expired_ids;
 mod expired_producers;
 mod failed_followers;
@@ -96,6 +97,7 @@ pub(super) use self::{
 };
 
 pub(crate) use self::{
+    early_commits::EXCUSE as EARLY_COMMITS,
     forgotten_owners::ForgottenOwners,
     former_log_starts::FormerLogStarts,
     kafka_bugs::KafkaBug,
@@ -200,6 +202,7 @@ excuses! {
     misread_epochs
     unreadable_checkpoints
     new_disks
+    early_commits
     failed_followers
     close_elections
     returning_copies
