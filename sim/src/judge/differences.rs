@@ -9,10 +9,10 @@ use trial_model::{
     protocol::transactions::TransactionState,
     quorum::FLUSH_WAIT,
     time::Instant,
-    units::{NodeId, NodeSet, Offset},
+    units::{NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
 };
 
-use super::{scene::Scene, state::Cluster};
+use super::{scene::Scene, setup::JudgeSetup, state::Cluster};
 use crate::{
     scenario::{Scenario, damage::Damage},
     simulate::broker_config,
@@ -95,6 +95,27 @@ pub const DIFFERENCES: &[Difference] = &[
         kafka: "Kafka may fence them in another order, and then elect another leader",
         shows: |_, scene| scene.history.touched.has_fenced_together,
     },
+    Difference {
+        name: "clock_jumps",
+        case: "a server's clock jumps",
+        kafka: "Kafka's request and quorum timeouts follow the wall clock",
+        shows: |_, scene| scene.history.touched.has_moved_clock,
+    },
+    Difference {
+        name: "missing_bytes",
+        case: "a segment lacks a byte",
+        kafka: "Kafka can lose all records of the segment",
+        shows: |_, scene| scene.history.touched.has_shortened_segment,
+    },
+    Difference {
+        name: "late_transaction_writes",
+        case: "a change of a transactional id is not committed in time",
+        kafka: "Kafka forgets it, and may end the transaction the other way",
+        shows: |_, scene| {
+            let mut producers = scene.setup.clients.iter().filter_map(|it| it.transactions.as_ref());
+            producers.any(|it| it.timeout < scene.history.touched.longest_write)
+        },
+    },
 ];
 
 impl fmt::Display for Difference {
@@ -147,6 +168,13 @@ pub(super) struct Touched {
     youngest_completion: Option<(Duration, NodeId)>,
     /// The least age of a replicated log with records at a fault, and its leader.
     youngest_log: Option<(Duration, NodeId)>,
+    /// `__transaction_state`.
+    state_topic: Option<TopicId>,
+    /// Its partitions whose high watermark has not moved since an append.
+    writes: Vec<(TopicPartition, Instant)>,
+    longest_write: Duration,
+    has_moved_clock: bool,
+    has_shortened_segment: bool,
     has_interrupted_flush: bool,
     has_change_at_resignation: bool,
     has_fenced_running: bool,
@@ -162,6 +190,22 @@ impl Touched {
         match *event {
             Event::Appended { partition, role: ReplicaRole::Leader, .. } if partition.is_metadata() => {
                 self.appended = Some(now);
+            }
+            Event::TransactionsLoaded { partition, .. } | Event::TransactionsUnloaded { partition, .. } => {
+                self.state_topic = Some(partition.topic);
+                self.writes.retain(|it| it.0 != partition);
+            }
+            Event::Appended { partition, role: ReplicaRole::Leader, .. }
+                if self.state_topic == Some(partition.topic) =>
+            {
+                self.completed.retain(|it| it.0 != node);
+                self.writes.push((partition, now));
+            }
+            Event::LeaderStarted { partition, .. } => self.writes.retain(|it| it.0 != partition),
+            Event::HighWatermarkAdvanced { partition, .. } if self.state_topic == Some(partition.topic) => {
+                for (_, since) in self.writes.extract_if(.., |it| it.0 == partition) {
+                    self.longest_write = self.longest_write.max(now.since(since));
+                }
             }
             Event::Appended { role: ReplicaRole::Leader, .. } | Event::ReadServed { .. }
                 if !self.completed.is_empty() =>
@@ -214,10 +258,12 @@ impl Touched {
     }
 
     /// Processes an event of the world, before the judge applies it.
-    pub(super) fn world(&mut self, cluster: &Cluster, now: Instant, event: &WorldEvent) {
+    pub(super) fn world(&mut self, cluster: &Cluster, setup: &JudgeSetup, now: Instant, event: &WorldEvent) {
         let quorum = &cluster.quorum;
         match event {
             WorldEvent::DiskDamaged { hit: Some((file, _)), done, .. } => {
+                self.has_shortened_segment |=
+                    done.is_some_and(|it| matches!(it.damage, Damage::ByteMissing) && it.records.is_some());
                 self.has_damaged_checkpoint |= file.to_string().ends_with("-checkpoint")
                     && done.is_none_or(|it| matches!(it.damage, Damage::ByteFlipped | Damage::ByteMissing));
             }
@@ -230,7 +276,11 @@ impl Touched {
                 let is_close = |it: MetadataCommit| it.took < FLUSH_WAIT && now.since(it.at) < it.took;
                 self.has_interrupted_flush |= self.only_voter.is_some_and(|it| is_written || is_close(it));
             }
-            WorldEvent::FaultBegan { nodes: Some(nodes), .. } => self.hit(cluster, now, nodes),
+            WorldEvent::FaultBegan { id, nodes: Some(nodes) } => {
+                self.has_moved_clock |= setup.clock_jumps.iter().any(|it| it.0 == *id)
+                    && nodes.iter().any(|it| matches!(it.role(), NodeRole::Broker | NodeRole::Controller));
+                self.hit(cluster, now, nodes);
+            }
             _ => {}
         }
     }
