@@ -80,6 +80,8 @@ pub enum OfLog<'a> {
     Cleaned,
     /// The copy in another directory is the replica now.
     Moved,
+    /// The same at a start, because the metadata names the copy's directory. The copy may be shorter than the log.
+    RecoveredCopy,
     /// The directory of the log has this name now, and will be deleted.
     Deleted(&'a str),
     Coordinates(LeaderEpoch),
@@ -225,6 +227,7 @@ fn of_replica<'a>(context: &'a str, text: &'a str) -> Option<Said<'a>> {
             of_context(OfLog::IsrRefused(error, text.ends_with("Retrying.")))
         }
         _ if starts("The current replica is successfully replaced") => of("replica for ", OfLog::Moved),
+        _ if starts("Successfully recovered abandoned future log") => of("log for ", OfLog::RecoveredCopy),
         _ if starts("Log for partition") && text.contains("renamed to ") => {
             let (directory, own) = split(word_after(text, "renamed to ")?)?;
             Some(Said::Log(word_after(text, "partition ")?, Some(directory), OfLog::Deleted(own)))

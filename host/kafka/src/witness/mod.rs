@@ -83,6 +83,8 @@ struct Server {
     logs: BTreeMap<String, Replica>,
     /// The log directories into which it copies logs, by the name of the partition.
     copies: BTreeMap<String, String>,
+    /// The start and the end of the copies that it has found at its start.
+    loaded_copies: BTreeMap<String, (TopicPartition, Offset, Offset)>,
     /// Whether the directory that it loads had a clean shutdown.
     is_clean: bool,
     is_registered: bool,
@@ -377,6 +379,9 @@ impl Witness {
         match *said {
             OfLog::Created(own) | OfLog::Loaded { own, .. } if own != name => {
                 server.copies.insert(name.into(), directory?.into());
+                if let OfLog::Loaded { start, end, .. } = *said {
+                    server.loaded_copies.insert(name.into(), (partition?, start, end));
+                }
                 events.push(Event::LogMoving { partition: partition?, to: server.one_of_disks(directory?) });
             }
             OfLog::Created(_) | OfLog::Loaded { .. } | OfLog::Opened => {
@@ -399,6 +404,19 @@ impl Witness {
                     _ => {}
                 }
                 server.logs.insert(name.into(), log);
+            }
+            OfLog::RecoveredCopy => {
+                let (partition, start, end) = server.loaded_copies.remove(name)?;
+                let directory = server.copies.remove(name)?;
+                let mut log = Replica::new(partition, &directory, server.files(&directory, name)?);
+                log.is_closed = true;
+                let recovered = log.recover(start, Some(end), server.is_clean);
+                let former = server.logs.insert(name.into(), log);
+                let from = former.as_ref().and_then(|it| server.disk_of(&it.directory));
+                events.push(Event::LogPlaced { partition, disk: server.disk_of(&directory)?, from });
+                if former.is_none_or(|it| (it.start, it.end) != (start, end)) {
+                    events.push(recovered);
+                }
             }
             OfLog::Moved => {
                 let directory = server.copies.remove(name)?;
@@ -533,5 +551,31 @@ impl Witness {
             _ => {}
         }
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_that_is_recovered_at_a_start_replaces_the_log() {
+        let (mut witness, mut events, node) = (Witness::default(), Vec::new(), NodeId::broker(1));
+        witness.started(node, 0, vec![("/a".into(), "a".into()), ("/b".into(), "b".into())]);
+        // Only this partition is known without metadata.
+        for (directory, own, end) in [("/b", METADATA_LOG, 5), ("/a", "copy-future", 3)] {
+            let loaded = OfLog::Loaded { own, topic: None, start: Offset::ZERO, end: Offset(end) };
+            witness.of_log(node, METADATA_LOG, Some(directory), &loaded, &mut Vec::new());
+        }
+        let line = "INFO LogManager - Successfully recovered abandoned future log for orders-0";
+        assert_eq!(lines::read(line), Some(Said::Log("orders-0", None, OfLog::RecoveredCopy)));
+        witness.of_log(node, METADATA_LOG, None, &OfLog::RecoveredCopy, &mut events);
+        assert!(matches!(
+            events[..],
+            [
+                Event::LogPlaced { disk: DiskId(0), from: Some(DiskId(1)), .. },
+                Event::Recovered { end: Offset(3), .. }
+            ]
+        ));
     }
 }

@@ -85,6 +85,7 @@ pub const PHRASES: &[Phrase] = &[
     phrase(Subject::Shutdowns, "Transitioning from … to "),
     phrase(Subject::Shutdowns, "clean shutdown file was found"),
     phrase(Subject::Directories, "The current replica is successfully replaced"),
+    phrase(Subject::Directories, "Successfully recovered abandoned future log for ").since(3, 8),
     phrase(Subject::Directories, "Stopping serving logs in dir "),
     phrase(Subject::Segments, "Rolled new log segment at offset "),
     phrase(Subject::Duplicates, "Duplicate batch detected…first offset: ").since(4, 2),
