@@ -129,3 +129,16 @@ fn a_trigger_that_kafka_does_not_show_gets_the_times_of_the_model() {
     assert_eq!(planned, [("stop", began[0]), ("stop-2", began[1])]);
     assert!(left_out.contains("the trigger of `stop`"), "{left_out}");
 }
+
+#[test]
+fn a_fault_of_the_setup_before_its_first_topic_hits_no_other_client() {
+    let mut scenario = case("admin-creates-the-topic");
+    let faults = json!([
+        { "id": "admin", "when": { "at": "2ms" }, "do": { "crash": { "node": "admin" } }, "for": "1s" },
+        { "id": "drawn", "when": { "at": "5ms" }, "do": { "crash": { "node": "any:client" } }, "for": "1s" },
+    ]);
+    scenario.faults = serde_json::from_value(faults).unwrap();
+    let (for_kafka, left_out) = staged(&scenario);
+    assert!(left_out.contains("`drawn` (at 5ms): it hit only the setup"), "{left_out}");
+    assert_eq!(for_kafka.faults, scenario.faults[..1]);
+}

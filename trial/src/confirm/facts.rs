@@ -217,7 +217,12 @@ impl Watched {
 
     pub(super) fn faults<'a>(&self, run: &'a Run) -> ModelFaults<'a> {
         let heard = self.heard();
-        ModelFaults { run, starts: heard.faults.clone(), first_controller: heard.start.winner }
+        ModelFaults {
+            run,
+            starts: heard.faults.clone(),
+            first_controller: heard.start.winner,
+            created: heard.start.created.clone(),
+        }
     }
 
     /// Whether a handshake has failed because of a certificate.

@@ -1,6 +1,6 @@
 //! The faults for Kafka: those that the model's run has had, on the same victims.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{
     time::Instant,
@@ -11,7 +11,7 @@ use trial_sim::{
     run::FaultRecord,
     scenario::{
         faults::{Action, Fault, When},
-        file::Kafka,
+        file::{ClusterStart, Kafka},
         values::{NodeKind, Selector, Span, TriggerKind},
     },
 };
@@ -25,6 +25,8 @@ pub(super) struct ModelFaults<'a> {
     pub starts: Vec<FaultStart>,
     /// The winner of the first election. Kafka has the same one, but may choose other successors.
     pub first_controller: Option<NodeId>,
+    /// When each topic was first created.
+    pub created: BTreeMap<String, Instant>,
 }
 
 impl ModelFaults<'_> {
@@ -39,6 +41,12 @@ impl ModelFaults<'_> {
             if effective.is_empty() && !self.is_needed(id, scenario) {
                 let why = if began.is_empty() { "never came" } else { "hit nothing" };
                 left_out.push(format!("the fault `{id}` ({when}): it {why} in the model"));
+            } else if effective.iter().all(|it| self.only_delays_topics(it.0, it.1, scenario))
+                && !self.is_needed(id, scenario)
+            {
+                left_out.push(format!(
+                    "the fault `{id}` ({when}): it hit only the setup, and Kafka's topics are created at the model's times"
+                ));
             } else if has_hidden_trigger(fault)
                 && (began.len() == 1 && effective.len() == 1 || !self.is_needed(id, scenario))
             {
@@ -66,6 +74,16 @@ impl ModelFaults<'_> {
         }
         scenario.faults = staged;
         left_out
+    }
+
+    /// Whether a fault has hit only the setup client, before its first topic. On Kafka that client does not run yet, so `any:`
+    /// would draw another one.
+    fn only_delays_topics(&self, record: &FaultRecord, start: &FaultStart, scenario: &Scenario) -> bool {
+        let first = scenario.topology.topics.iter().filter_map(|it| self.created.get(&it.name)).min();
+        let is_setup = |node: NodeId| self.run.names.node_name(node) == "setup";
+        scenario.phases.start == ClusterStart::UnderLoad
+            && first.is_some_and(|at| record.at < *at)
+            && start.sides(record).iter().all(|side| side.len() == 1 && side.iter().all(is_setup))
     }
 
     fn time_of(&self, record: &FaultRecord) -> Duration {

@@ -35,8 +35,8 @@ pub fn is_placed(partition: TopicPartition, scenario: &Scenario, names: &RunName
     let Some(name) = names.topic(partition.topic) else { return false };
     let declared = scenario.topology.topics.iter().find(|it| it.name == name.as_str());
     let count = declared.map_or(0, |it| it.assignment.as_ref().map_or(it.partitions as usize, Vec::len));
-    let is_created_once = || names.topics().filter(|it| it.1 == name).count() == 1;
-    is_internal(name.as_str()) || (partition.partition as usize) < count && is_created_once()
+    let is_first = || names.topics().all(|it| it.1 != name || it.0 >= partition.topic);
+    is_internal(name.as_str()) || (partition.partition as usize) < count && is_first()
 }
 
 /// The time of a scenario that is so long before `at`, in whole milliseconds.
@@ -73,7 +73,7 @@ pub struct Start {
     /// When each client has first learned of a partition.
     pub informed: BTreeMap<NodeId, Instant>,
     /// When each topic was first created.
-    created: BTreeMap<String, Instant>,
+    pub created: BTreeMap<String, Instant>,
     /// The client that has first created each topic. `None` if the topic was deleted before any client had a response.
     creators: BTreeMap<String, Option<NodeId>>,
     /// When admin clients were told that a topic is unknown.

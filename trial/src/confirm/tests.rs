@@ -129,3 +129,15 @@ fn a_cure_needs_the_outage_on_kafka_and_the_same_faults() {
     assert_eq!(answer(failing(), Some(Facts::default())), Answer::NotStaged);
     assert_eq!(answer(passing(), None), Answer::NotStaged);
 }
+
+#[test]
+fn a_fault_hits_the_leader_of_a_topic_that_is_created_again_later() {
+    let text = r#"{ "version": 1, "name": "it", "phases": { "chaos": "3s", "start": "under_load" },
+        "topology": { "controllers": 1, "brokers": 1, "topics": [{ "name": "orders" }] },
+        "workload": [{ "admin": { "name": "admin", "steps": [
+            { "at": "2s", "do": { "delete_topic": { "topic": "orders" } } },
+            { "at": "2500ms", "do": { "create_topic": { "name": "orders" } } }] } }],
+        "faults": [{ "id": "nap", "when": { "at": "1500ms" }, "do": { "pause": { "node": "broker-1" } }, "for": "1ms" }] }"#;
+    let facts = watched(&serde_json::from_str(text).unwrap(), 1, None, &[]).0;
+    assert!(facts.hits[0].roles[0].contains("a leader of orders"), "{:?}", facts.hits);
+}
