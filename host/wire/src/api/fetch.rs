@@ -487,17 +487,28 @@ fn read_transactions(
 }
 
 /// The complete batches in `records`, and whether the first one is damaged. The last batch may be cut off, and is then
-/// ignored. Kafka sends its files unread, so the reader meets a wrong checksum, and stops there.
+/// ignored. Kafka sends its files unread, so the reader meets a wrong checksum or header, and stops there.
 pub(super) fn split(mut records: Bytes) -> Result<(Batches, bool), FrameError> {
     let mut batches = Batches::new();
     while !records.is_empty() {
         match Batch::decode_external(&mut records) {
             Ok(batch) => batches.push(batch),
             Err(BatchError::Incomplete { .. }) => break,
-            Err(BatchError::Crc) if batches.is_empty() => return Ok((batches, true)),
-            Err(BatchError::Crc) => break,
+            Err(BatchError::Crc | BatchError::Header) if batches.is_empty() => return Ok((batches, true)),
+            Err(BatchError::Crc | BatchError::Header) => break,
             Err(_) => return Err(FrameError::Malformed),
         }
     }
     Ok((batches, false))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_damaged_batch_header_is_an_error_of_the_partition_and_not_of_the_frame() {
+        let read = split(Bytes::from_static(&[0xff; 100]));
+        assert!(read.is_ok_and(|(batches, is_damaged)| batches.is_empty() && is_damaged));
+    }
 }
