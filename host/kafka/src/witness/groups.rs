@@ -32,6 +32,8 @@ pub struct Coordinator {
     pending: BTreeMap<ProducerId, BTreeSet<GroupId>>,
     /// The partitions whose state each share group is initialising.
     initializing: BTreeMap<GroupId, BTreeSet<TopicPartition>>,
+    /// The members that an expired rebalance has removed. Its timer can outlive an unload, which only the next line tells.
+    unjoined: BTreeMap<GroupId, Vec<MemberId>>,
 }
 
 struct Group {
@@ -76,6 +78,7 @@ impl Coordinator {
             stored: Groups::default(),
             pending: BTreeMap::new(),
             initializing: BTreeMap::new(),
+            unjoined: BTreeMap::new(),
         };
         for batch in log {
             it.replay(batch, &mut Around { events: &mut Vec::new(), ..*around });
@@ -175,7 +178,13 @@ impl Coordinator {
 
     /// Takes a line about a classic group.
     pub fn hear(&mut self, id: &GroupId, said: OfGroup<'_>, around: &mut Around<'_>) {
+        let unjoined = self.unjoined.remove(id).filter(|_| !matches!(said, OfGroup::WasUnloaded));
+        unjoined.iter().flatten().for_each(|it| self.remove(id, it, RemovalReason::RebalanceExpired, around));
         let (state, generation) = match said {
+            OfGroup::WasUnloaded => return,
+            OfGroup::Removes(members, RemovalReason::RebalanceExpired) => {
+                return self.unjoined.extend([(id.clone(), members.into_iter().map(Into::into).collect())]);
+            }
             OfGroup::Adds(member, instance) => {
                 // A classic member replaces an empty modern group, before the log says so.
                 if let Some(group) =
@@ -408,6 +417,22 @@ mod tests {
             loaded.groups.get(&group).map(|it| it.generation)
         });
         assert_eq!(generations, [Some(6), None]);
+    }
+
+    #[test]
+    fn the_expired_rebalance_of_an_unloaded_group_removes_no_member() {
+        let (metadata, members, group) = (Metadata::default(), Members::default(), GroupId::from("billing"));
+        let left = [OfGroup::WasUnloaded, OfGroup::Empty(2)].map(|next| {
+            let mut around = Around { metadata: &metadata, members: &members, events: &mut Vec::new() };
+            let partition = TopicPartition::new(TopicId(7), 0);
+            let mut it = Coordinator::load(NodeId::broker(1), partition, LeaderEpoch(0), &[], &mut around);
+            let expires = OfGroup::Removes(vec!["m"], RemovalReason::RebalanceExpired);
+            for said in [OfGroup::Adds("m", None), expires, next, OfGroup::Joined(3)] {
+                it.hear(&group, said, &mut around);
+            }
+            it.groups[&group].members.len()
+        });
+        assert_eq!(left, [1, 0]);
     }
 
     #[test]

@@ -95,6 +95,8 @@ pub enum OfGroup<'a> {
     Rebalances(i32, RebalanceReason, Vec<&'a str>),
     Joined(i32),
     Empty(i32),
+    /// The rebalance that has just expired was one of an unloaded copy of the group.
+    WasUnloaded,
 }
 
 fn after<'a>(text: &'a str, words: &str) -> Option<&'a str> {
@@ -362,6 +364,9 @@ fn of_group(text: &str) -> Option<Said<'_>> {
         _ if starts("Group ") && text.contains("removed dynamic members") => {
             let members = names(after(text, "joined: ")?);
             (between(text, "Group ", " removed")?, OfGroup::Removes(members, RemovalReason::RebalanceExpired))
+        }
+        _ if text.contains(" is dead, skipping rebalance stage") => {
+            (between(text, "Group ", " is dead")?, OfGroup::WasUnloaded)
         }
         _ if starts("Preparing to rebalance group") => {
             let reason = after(text, "(reason: ")?;

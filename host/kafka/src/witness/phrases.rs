@@ -105,6 +105,7 @@ pub const PHRASES: &[Phrase] = &[
     phrase(Subject::Groups, " has left group … through explicit"),
     phrase(Subject::Groups, "removed dynamic members…joined: "),
     phrase(Subject::Groups, "Preparing to rebalance group …old generation …(reason: "),
+    phrase(Subject::Groups, " is dead, skipping rebalance stage").since(4, 0),
     phrase(Subject::Groups, "Stabilized group "),
     phrase(Subject::Groups, " with generation …is now empty"),
     phrase(Subject::Shares, "Initialized share partition: … with persister").since(4, 1),
