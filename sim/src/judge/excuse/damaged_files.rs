@@ -17,7 +17,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: false,
     lasts: false,
     happens: "a file of a leader's log is damaged, or of a follower that consumers read from. Or a flipped bit raises its saved log start",
-    then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch. A follower that has to copy it stays out of the ISR, which may then be too small for writes",
+    then: "consumers skip the records that are missing there, also acknowledged ones, and stop at a damaged batch. A follower that has to copy it, or whose own last segment lacks a byte, stays out of the ISR, which may then be too small for writes",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/consumer-stops-at-a-damaged-batch"),
 };
@@ -28,9 +28,19 @@ impl Partition {
         self.replica(node).is_some_and(Replica::may_lead_damaged)
     }
 
-    /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged.
+    /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged, or its own log.
     fn waits_at_damage(&self, node: NodeId) -> bool {
-        !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_readers(it.end))
+        !self.damaged.is_empty()
+            && self
+                .replica(node)
+                .is_some_and(|it| self.stops_readers(it.end) || self.ends_before_own_damage(node, it))
+    }
+
+    /// After a missing byte and a clean restart, Kafka's log ends at the base of its last segment. The index keeps its entries,
+    /// so the follower's next append fails.
+    fn ends_before_own_damage(&self, node: NodeId, replica: &Replica) -> bool {
+        replica.cut_by_damage
+            && self.damaged.iter().any(|it| it.node == node && it.stops_readers && replica.end < it.from)
     }
 }
 
