@@ -69,7 +69,10 @@ fn a_delivery_limit_that_kafka_rejects_is_noted() {
 #[test]
 fn a_run_tells_only_the_differences_that_it_touches() {
     for (node, told) in [("controller-1", &["early_commits"][..]), ("broker-1", &[])] {
-        let run = run(&cluster(json!({}), json!({ "slow_disk": { "node": node, "by": "200ms" } })));
+        let mut scenario = cluster(json!({}), json!({ "crash": { "node": node, "lose_unsynced": true } }));
+        let when = json!({ "event": { "kind": "log.write", "node": "controller-1", "nth": 15 } });
+        scenario.faults[0].when = serde_json::from_value(when).expect("the trigger is valid");
+        let run = run(&scenario);
         assert_eq!(Vec::from_iter(run.differences.iter().map(|it| it.name)), told);
     }
 }
