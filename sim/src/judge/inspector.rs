@@ -228,6 +228,13 @@ impl Inspector {
         if inside.node.role() == NodeRole::Client {
             return watched.next_look = Instant::FOREVER;
         }
+        // Some checks need an idle controller. In a quiet cluster, each look would meet the start of a no-op record.
+        if inside.node.role() == NodeRole::Controller
+            && at < watched.next_look + BETWEEN_LOOKS * 2
+            && inside.state.active_controller().is_some_and(|it| !it.is_idle)
+        {
+            return;
+        }
         watched.next_look = at + BETWEEN_LOOKS;
         let rest = Rest {
             requests: &watched.requests,
