@@ -94,6 +94,8 @@ const OF_QUORUM: &[Incident] = &[
     |_| vec![(0, cut(ACTIVE, "rest"), 1_900), (1_850, cut(ACTIVE, "rest"), 1_600)],
     // A voter that lacks committed records is the first candidate.
     |_| vec![(0, cut(STANDBY, "rest"), 1_300), (0, pause(LEADER), 1_200), (1_250, pause(ACTIVE), 1_600)],
+    // A single voter would lose committed metadata here: see `docs/reference/kafka-bugs.md`.
+    |_| vec![(0, crash(ACTIVE, true), 200)],
     // The vote is split, and brokers stay with the former leader.
     |dice| {
         vec![
@@ -108,7 +110,7 @@ const RESTARTS: &[Incident] = &[
     |dice| vec![(0, crash(dice.one(&[LEADER, TRANSACTIONS]), true), dice.one(&[100, 1_000]))],
     |dice| vec![(0, shutdown(dice.one(&[LEADER, "leader:prices-0", COORDINATORS[0]])), 500)],
     |_| vec![(0, cut(LEADER, BROKERS), 500), (400, crash(LEADER, false), 1_200)],
-    |dice| vec![(0, crash(ACTIVE, dice.one_in(2)), 200)],
+    |_| vec![(0, crash(ACTIVE, false), 200)],
     |_| vec![(0, json!({ "lose_disk": { "node": FOLLOWER } }), 300)],
     // The last member of the ISR returns after an unclean shutdown.
     |dice| vec![(0, cut(LEADER, BROKERS), 1_800), (1_600, crash(LEADER, !dice.one_in(4)), 100)],
