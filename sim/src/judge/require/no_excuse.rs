@@ -33,18 +33,25 @@ pub(super) fn usual(_: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
 /// something never ends.
 pub(in crate::judge) fn beside(others: &[Violation], excused: &[Excused]) -> Option<Violation> {
     let is_told = others.iter().any(|it| it.check == no_kafka_bugs::INFO.name);
-    worst(excused.iter()).filter(|it| others.is_empty() || !is_told && never_ends(it)).map(violation)
+    worst(excused.iter())
+        .filter(|it| others.is_empty() || is_given_up(it) || !is_told && never_ends(it))
+        .map(violation)
+}
+
+fn is_given_up(excused: &Excused) -> bool {
+    excused.excuse.name == crate::judge::excuse::EARLY_COMMITS.name
 }
 
 fn never_ends(excused: &Excused) -> bool {
     crate::check::info(excused.first.check).is_some_and(|it| it.kind == Kind::Liveness)
 }
 
-/// The first one that never ends, or else the first that clients see, or else the first.
+/// The first one that never ends, or else the first that clients see, or else the first. After forgotten metadata the
+/// judge's state is stale, so only the first one is true.
 fn worst<'a>(all: impl Iterator<Item = &'a Excused>) -> Option<&'a Excused> {
     let is_seen =
         |it: &Excused| crate::check::info(it.first.check).is_some_and(|it| it.code.starts_with("BB"));
-    all.min_by_key(|it| (!never_ends(it), !is_seen(it)))
+    all.min_by_key(|it| (!is_given_up(it)).then(|| (!never_ends(it), !is_seen(it))))
 }
 
 fn violation(Excused { excuse, first, .. }: &Excused) -> Violation {
