@@ -1,7 +1,15 @@
 //! Where the model follows Kafka against expectation, and the known differences that a run tells.
 
+use std::sync::mpsc;
+
 use serde_json::{Value, json};
-use trial::{Options, Run, Scenario, judge::differences::DIFFERENCES, scenario, simulate};
+use trial::{
+    Options, Run, Scenario,
+    judge::differences::DIFFERENCES,
+    scenario, simulate,
+    trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
+};
+use trial_model::{event::EventKind, protocol::ApiKey, time::Instant, units::NodeId};
 use trial_tests::root;
 
 /// Two brokers with these settings, and one fault at 3 s.
@@ -123,4 +131,100 @@ fn the_manual_has_every_known_difference() {
     for difference in DIFFERENCES {
         assert!(page.contains(&format!("| {} |", difference.case)), "{}", difference.name);
     }
+}
+
+fn announced(scenario: &Scenario) -> String {
+    Vec::from_iter(run(scenario).differences.iter().map(|it| it.name)).join(" ")
+}
+
+#[test]
+fn a_difference_is_announced_only_with_its_fault() {
+    let cases = [
+        (
+            "",
+            1,
+            json!({ "id": "f", "when": { "at": "1500ms" }, "do": { "slow_disk": { "node": "controller-1", "by": "200ms" } }, "for": "2s" }),
+        ),
+        (
+            "",
+            3,
+            json!({ "id": "f", "when": { "at": "3s" }, "do": { "shutdown": { "node": "controller:active" } }, "for": "1s" }),
+        ),
+        (
+            "late_resignations",
+            3,
+            json!({ "id": "f", "when": { "at": "2010ms" }, "do": { "shutdown": { "node": "controller:active" } }, "for": "1s" }),
+        ),
+        (
+            "early_commits",
+            1,
+            json!({ "id": "f", "when": { "event": { "kind": "topic.create", "nth": 3 }, "delay": "1us" }, "do": { "crash": { "node": "controller-1", "lose_unsynced": true } }, "for": "1s" }),
+        ),
+        (
+            "fencing_order",
+            1,
+            json!({ "id": "f", "when": { "at": "3s" }, "do": { "crash": { "node": "all:brokers" } }, "for": "5s" }),
+        ),
+        (
+            "clock_jumps",
+            1,
+            json!({ "id": "f", "when": { "at": "3s" }, "do": { "clock_jump": { "node": "controller-1", "by": "5s" } } }),
+        ),
+        (
+            "",
+            1,
+            json!({ "id": "f", "when": { "at": "3s" }, "do": { "clock_jump": { "node": "p", "by": "5s" } } }),
+        ),
+        (
+            "late_transaction_writes",
+            1,
+            json!({ "id": "f", "when": { "event": { "kind": "produce.outcome", "nth": 6 } }, "do": { "delay": { "from": "all:brokers", "to": "all:brokers", "api": "FETCH", "by": "3s" } }, "for": "4s" }),
+        ),
+    ];
+    for (name, controllers, fault) in cases {
+        let text = json!({
+            "version": 1, "name": "differences",
+            "topology": {
+                "controllers": controllers, "brokers": 3,
+                "controller_config": { "broker.session.timeout.ms": 3000 },
+                "topics": [{ "name": "orders", "assignment": [[1, 2]] }]
+            },
+            "workload": [
+                { "producer": { "name": "p", "topic": "orders", "rate": "10/s", "transactions": { "records": 5 }, "config": { "transaction.timeout.ms": 2000 } } },
+                { "producer": { "name": "q", "topic": "orders", "rate": "50/s" } },
+                { "admin": { "name": "op", "steps": [{ "at": "2s", "do": { "create_topic": { "name": "late" } } }] } }
+            ],
+            "faults": [fault],
+            "phases": { "chaos": "9s", "settle": "80s" }
+        });
+        let scenario = scenario::load(&text.to_string(), &[]).expect("the scenario is valid");
+        assert_eq!(announced(&scenario), name, "{fault}");
+    }
+    assert_eq!(announced(&named("regressions/lost-permission-outlasts-an-application")), "late_completions");
+    for (at, name) in [("800ms", "new_logs"), ("3s", "")] {
+        let mut scenario = cluster(json!({}), json!({ "pause": { "node": "broker-1" } }));
+        scenario.faults[0].when = serde_json::from_value(json!({ "at": at })).expect("the trigger is valid");
+        assert_eq!(announced(&scenario), name);
+    }
+}
+
+/// Sends the inputs on which leaders propose an ISR.
+struct Proposals(mpsc::Sender<InputKind>);
+
+impl Reader for Proposals {
+    fn step(&mut self, step: Step<'_>, _: &RunNames) {
+        if step.events.iter().any(|it| it.kind() == EventKind::IsrProposed) {
+            self.0.send(step.input).expect("the test still listens");
+        }
+    }
+
+    fn world(&mut self, _: Instant, _: &WorldEvent, _: &RunNames) {}
+}
+
+#[test]
+fn an_unfenced_follower_joins_the_isr_with_its_next_fetch() {
+    let (sender, inputs) = mpsc::channel();
+    let options = Options { readers: vec![Box::new(Proposals(sender))], ..Options::default() };
+    assert!(simulate(&cluster(json!({}), json!({ "crash": { "node": "broker-2" } })), 1, options).kept());
+    assert_eq!(Vec::from_iter(inputs.try_iter()), [InputKind::Request(ApiKey::Fetch, NodeId::broker(2))]);
 }
