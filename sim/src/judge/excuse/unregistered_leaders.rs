@@ -12,7 +12,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "unregistered_leaders",
     is_bug: true,
     lasts: false,
-    happens: "a coordinator loses records in a restart, and writes in its old leader epoch before it registers",
+    happens: "a coordinator loses records in a restart, and writes in its old leader epoch before it learns of its registration",
     then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying",
     ticket: "KIP-101",
     on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
@@ -32,15 +32,18 @@ impl Cluster {
         }
     }
 
-    /// Whether a broker that appends to this partition as its leader does so as an unregistered coordinator.
+    /// Whether a broker that appends to this partition as its leader does so as an unregistered coordinator. It also
+    /// leads on after its registration, until its metadata has caught up.
     #[inline]
     pub(super) fn writes_unregistered(&self, node: NodeId, id: TopicPartition) -> bool {
-        self.broker(node).is_some_and(|it| it.epoch.is_none()) && self.is_internal(id.topic)
+        self.broker(node).is_some_and(|it| it.epoch.is_none() || it.state == Some(BrokerState::Starting))
+            && self.is_internal(id.topic)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::{BrokerState, Event};
     use crate::{judge::testing::*, trace::world_event::Stop};
 
     #[test]
@@ -54,6 +57,17 @@ mod tests {
                 bench.receives_broker_epoch(1);
             }
             assert_eq!(bench.append(b(1), Leader, 0, 1, 9).fired(), fired, "{topic}, {registers}");
+        }
+    }
+
+    #[test]
+    fn a_registered_coordinator_may_do_so_until_it_runs() {
+        for (state, fired) in [(BrokerState::Starting, 0), (BrokerState::Running, 1)] {
+            let mut bench = Bench::of("epoch_and_offset_name_one_record").begun();
+            bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]);
+            bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 0, None).receives_broker_epoch(1);
+            bench.say(b(1), Event::BrokerStateChanged { state });
+            assert_eq!(bench.append(b(1), Leader, 0, 1, 9).fired(), fired);
         }
     }
 

@@ -483,7 +483,11 @@ impl Director {
             Recovery::WaitsForClients => true,
             Recovery::WaitsForSessions => now < self.ends.settle + self.ends.sessions,
             // A preferred leader election may interrupt the wait for a moment.
-            Recovery::Unsettled if self.awaited_clients.is_some_and(|at| now < at + LOOK_EVERY * 10) => true,
+            Recovery::Unsettled
+                if self.awaited_clients.is_some_and(|at| now <= at + LOOK_IN_OVERTIME_EVERY * 2) =>
+            {
+                true
+            }
             // Once the brokers are back, the cluster has the rest of the same time.
             Recovery::Unsettled => self.waited && now < self.ends.settle + self.ends.sessions,
             Recovery::Settled => false,
