@@ -139,10 +139,11 @@ impl Broker {
         self.save_offsets(&offsets, file, effects);
     }
 
-    /// Leaves out a log that starts with its first segment, as `LogManager.checkpointLogStartOffsetsInDir` does.
+    /// Leaves out a log that starts at 0. Kafka leaves out each log that starts with its first segment. Here recovery needs
+    /// such a row to tell a deleted segment from a missing one.
     fn write_log_starts(&mut self, effects: &mut Effects) {
         let partitions = self.replicas.iter().map(|(_, replica)| &replica.partition);
-        let moved = partitions.filter(|it| it.log.segments().next().unwrap_or_default() < it.log.start());
+        let moved = partitions.filter(|it| it.log.start() > Offset::ZERO);
         let offsets = moved.map(|it| (it.id(), it.log.start())).collect();
         self.save_offsets(&offsets, |files| &mut files.log_starts, effects);
     }
