@@ -52,16 +52,14 @@ fn the_setup_leaves_a_topic_to_the_admin_that_created_it_in_the_model() {
 }
 
 #[test]
-fn the_setup_ends_as_late_as_in_the_model_and_an_early_reset_keeps_the_head_start() {
-    let reset = json!({ "reset": { "from": "broker-1", "to": "all:nodes" } });
-    let mut scenario = with_faults(json!([{ "id": "early", "when": { "at": "1ms" }, "do": reset }]));
+fn the_setup_ends_as_late_as_in_the_model() {
+    let mut scenario = with_faults(json!([]));
     scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;
     let start = staged(&scenario).0.kafka.unwrap().start.unwrap();
     assert!(
         start.setup_done.unwrap().0.as_millis() > start.topics["orders"].0.as_millis() + 1_000,
         "{start:?}"
     );
-    assert!(start.head_start.is_some());
 }
 
 #[test]

@@ -7,7 +7,6 @@ use trial_model::{time::Instant, units::NodeId};
 use trial_sim::{
     Run, Scenario,
     scenario::{
-        faults::Action,
         file::{Actor, ClusterStart, Disk},
         kafka::PlannedStart,
         values::{Selector, Span},
@@ -27,20 +26,15 @@ const STEP: Duration = Duration::from_millis(500);
 /// A client has its first metadata at most so long after the brokers' registration, with two retries.
 const FIRST_METADATA: Duration = Duration::from_millis(400);
 
-/// When the first fault has hit more than clients. A reset of connections before the first election leaves no trace.
-fn calm_until(scenario: &Scenario, start: &Start, run: &Run) -> Instant {
-    let is_early_reset = |id: &str, at: Instant| {
-        Some(at) < start.activated
-            && scenario.faults.iter().any(|it| it.id == id && matches!(it.act, Action::Reset(_)))
-    };
+/// When the first fault has hit more than clients.
+fn calm_until(scenario: &Scenario, run: &Run) -> Instant {
     let spares_servers = |id: &str| {
         scenario.faults.iter().find(|it| it.id == id).cloned().is_some_and(|mut it| {
             let nodes = it.act.nodes();
             nodes.len() == 1 && matches!(*nodes[0], Selector::Client(_))
         })
     };
-    let first_fault =
-        run.faults.iter().find(|it| it.hit && !spares_servers(&it.id) && !is_early_reset(&it.id, it.at));
+    let first_fault = run.faults.iter().find(|it| it.hit && !spares_servers(&it.id));
     first_fault.map_or(Instant::ZERO + scenario.phases.chaos.0, |it| it.at)
 }
 
@@ -55,7 +49,7 @@ fn delays(scenario: &Scenario) -> (Duration, Duration) {
 
 /// The head start that the first cluster needs. `None` if it can have none.
 pub(super) fn needed(scenario: &Scenario, start: &Start, run: &Run) -> Option<Duration> {
-    let (calm_until, (activation, registration)) = (calm_until(scenario, start, run), delays(scenario));
+    let (calm_until, (activation, registration)) = (calm_until(scenario, run), delays(scenario));
     let is_undisturbed = start.activated.is_some() && start.registered.values().all(|at| *at <= calm_until);
     (scenario.allows_head_start() && is_undisturbed)
         .then(|| STEP * (1 + (activation.max(registration).as_millis() / STEP.as_millis()) as u32))
@@ -100,7 +94,7 @@ pub(super) fn plan(
     run: &Run,
     head_start: Option<Duration>,
 ) -> Option<()> {
-    let (calm_until, (activation, registration)) = (calm_until(scenario, start, run), delays(scenario));
+    let (calm_until, (activation, registration)) = (calm_until(scenario, run), delays(scenario));
     let consumers = pattern_consumers(scenario, start, run);
     let clients = waiting_clients(scenario, start, calm_until);
     let kafka = scenario.kafka.as_mut().filter(|_| scenario.phases.start == ClusterStart::UnderLoad)?;
