@@ -136,6 +136,9 @@ impl Check for NoTruncationBelowHighWatermark {
         let excuse = scene.excuse(|scene| {
             scene.gives_up_records(partition)
                 || scene.excuses_misread_cut(partition, node)
+                || why == TruncateReason::Diverged
+                    && !scene.setup.demands(INFO.name)
+                    && scene.may_forget_epochs_from(partition, to)
                 || !cuts_own && scene.excuses_cut_in(partition, replica.epoch, first_gone)
         });
         found.report_unless(excuse, INFO.name, |n| {

@@ -2,18 +2,21 @@
 
 use trial_model::{
     event::{BrokerState, Event, GroupState},
-    units::{NodeId, TopicPartition},
+    units::{NodeId, Offset, TopicPartition},
 };
 
 use super::{Excuse, OnKafka};
-use crate::judge::state::Cluster;
+use crate::judge::{
+    scene::Scene,
+    state::{Cluster, Partition},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unregistered_leaders",
     is_bug: true,
     lasts: false,
     happens: "a coordinator loses records in a restart, and writes in its old leader epoch before it learns of its registration",
-    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying",
+    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying. Any restarted broker that leads by old metadata forgets its later epochs, and truncates their records",
     ticket: "KIP-101",
     on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
 };
@@ -38,6 +41,21 @@ impl Cluster {
     pub(super) fn writes_unregistered(&self, node: NodeId, id: TopicPartition) -> bool {
         self.broker(node).is_some_and(|it| it.epoch.is_none() || it.state == Some(BrokerState::Starting))
             && self.is_internal(id.topic)
+    }
+}
+
+impl Scene<'_> {
+    /// Whether the scene's broker may truncate to `to`, because it has led again in the epoch that ends there. No event shows
+    /// that leadership. The broker must have crashed, and not have been in sync since.
+    pub(crate) fn may_forget_epochs_from(&self, partition: &Partition, to: Offset) -> bool {
+        let epoch_at = |offset| partition.committed_log.at(offset).map(|it| it.0);
+        let ends_there = to.before().and_then(epoch_at)..epoch_at(to);
+        let has_led = partition
+            .leaderships
+            .iter()
+            .any(|it| it.node == self.node && ends_there.contains(&Some(it.epoch)));
+        let has_crashed = partition.replica(self.node).is_some_and(|it| it.unclean);
+        self.grants(&EXCUSE, has_led && has_crashed && !self.setup.has_zookeeper())
     }
 }
 
@@ -68,6 +86,23 @@ mod tests {
             bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 0, None).receives_broker_epoch(1);
             bench.say(b(1), Event::BrokerStateChanged { state });
             assert_eq!(bench.append(b(1), Leader, 0, 1, 9).fired(), fired);
+        }
+    }
+
+    /// Broker 1 has led epoch 1, which ends at 1.
+    #[test]
+    fn a_restarted_broker_may_truncate_only_to_the_end_of_its_own_epoch() {
+        for (broker, crashes, to, fired) in
+            [(1, true, 1, 0), (1, true, 2, 1), (1, false, 1, 1), (2, true, 1, 1)]
+        {
+            let mut bench = Bench::of("no_truncation_below_high_watermark").begun();
+            bench.replicated(0, 1, 7, &[2, 3]).elect(1, 2, &[1, 2, 3]).leads(1, 2);
+            bench.replicated(1, 2, 8, &[2, 3]).replicated(2, 2, 9, &[2, 3]).hw(1, 2, 3, &[1, 2, 3]);
+            if crashes {
+                bench.stop(b(broker), Stop::PowerLoss).start(b(broker)).recovered(broker, 3, None);
+            }
+            bench.elect(3, 3, &[3]).leads(3, 3).follows(broker, 3, 3).truncate(broker, to, 3);
+            assert_eq!(bench.fired(), fired, "broker {broker} truncates to {to}, after a crash: {crashes}");
         }
     }
 
