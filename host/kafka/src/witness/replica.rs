@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::{Event, ReplicaRole, TruncateReason},
-    protocol::transactions::TransactionResult,
+    protocol::{ErrorCode, transactions::TransactionResult},
     record::batch::Batch,
     units::{LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch, ProducerId, TopicPartition},
 };
@@ -270,8 +270,9 @@ impl Replica {
                     isr: isr.clone(),
                 })?
             }
+            // With OPERATION_NOT_ATTEMPTED the broker itself refuses a second proposal, while the first is in flight.
             OfLog::IsrRefused(error, retried) => {
-                self.proposed.take_if(|_| !retried);
+                self.proposed.take_if(|_| !retried && error != ErrorCode::OperationNotAttempted);
                 Event::IsrProposalFailed { partition, epoch: self.epoch, error, retried }
             }
             OfLog::Duplicate(base) => {
@@ -312,5 +313,25 @@ impl Replica {
         self.uncleaned = if std::mem::take(&mut self.cleanings) == 1 { uncleaned } else { Vec::new() };
         let kept = records(self);
         Event::LogCleaned { partition: self.partition, from, to, kept, dropped: before.saturating_sub(kept) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proposal_counts_until_the_controller_refuses_it() {
+        for (error, counted) in [(ErrorCode::OperationNotAttempted, 2), (ErrorCode::IneligibleReplica, 1)] {
+            let partition = TopicPartition::new(trial_model::units::TopicId(7), 0);
+            let mut log = Replica::new(partition, "", LogFiles::of("orders-0".into()));
+            let (epoch, partition_epoch) = (LeaderEpoch(0), PartitionEpoch(0));
+            log.is_closed = false;
+            log.hear(&OfLog::Leads { epoch, partition_epoch, isr: (1..=1).map(NodeId::broker).collect() });
+            log.proposes(epoch, partition_epoch, (1..=2).map(NodeId::broker).collect());
+            log.hear(&OfLog::IsrRefused(error, false));
+            let moved = log.hear(&OfLog::HighWatermark(Offset(1)));
+            assert!(matches!(moved, Some(Event::HighWatermarkAdvanced { isr, .. }) if isr.len() == counted));
+        }
     }
 }
