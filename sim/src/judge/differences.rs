@@ -12,7 +12,11 @@ use trial_model::{
     units::{NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
 };
 
-use super::{scene::Scene, setup::JudgeSetup, state::Cluster};
+use super::{
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Cluster, Lookup},
+};
 use crate::{
     scenario::{Scenario, damage::Damage},
     simulate::broker_config,
@@ -116,6 +120,17 @@ pub const DIFFERENCES: &[Difference] = &[
             producers.any(|it| it.timeout < scene.history.touched.longest_write)
         },
     },
+    Difference {
+        name: "forgotten_proposals",
+        case: "an ISR expansion takes longer than `replica.lag.time.max.ms`",
+        kafka: "Kafka's leader may forget it meanwhile, and lose acknowledged records",
+        shows: |scenario, scene| {
+            !scenario.topology.has_zookeeper()
+                && scene.history.touched.slowest_expansion.is_some_and(|(took, node)| {
+                    took > broker_config(&scenario.topology, node).replica_lag_time_max_ms
+                })
+        },
+    },
 ];
 
 impl fmt::Display for Difference {
@@ -175,6 +190,10 @@ pub(super) struct Touched {
     longest_write: Duration,
     has_moved_clock: bool,
     has_shortened_segment: bool,
+    /// The newest ISR proposal of each partition, and its leader.
+    proposed: Lookup<TopicPartition, (Instant, NodeId)>,
+    /// The longest time from a proposal to its expansion, and the leader.
+    slowest_expansion: Option<(Duration, NodeId)>,
     has_interrupted_flush: bool,
     has_change_at_resignation: bool,
     has_fenced_running: bool,
@@ -226,6 +245,14 @@ impl Touched {
             }
             Event::QuorumResigned { lost_majority: false, .. } if quorum.members_for(node).contains(node) => {
                 self.resigned = Some(now);
+            }
+            Event::IsrProposed { partition, .. } => drop(self.proposed.insert(partition, (now, node))),
+            Event::IsrAdopted { partition, .. }
+            | Event::IsrProposalFailed { partition, .. }
+            | Event::LeaderElected { partition, .. } => drop(self.proposed.remove(&partition)),
+            Event::IsrExpanded { partition, .. } => {
+                let took = self.proposed.remove(&partition).map(|(at, leader)| (now.since(at), leader));
+                self.slowest_expansion = self.slowest_expansion.max(took);
             }
             Event::AdminDone { .. } => {
                 self.has_change_at_resignation |=

@@ -1,4 +1,5 @@
 import java.util.*;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.TopicPartition;
@@ -12,6 +13,22 @@ public class Cases extends Clients {
     public static void main(String[] words) throws Exception {
         Cases.class.getDeclaredMethod(words[0]).invoke(null);
         System.exit(0);
+    }
+
+    static void forgottenProposals() throws Exception {
+        var producer = producer("request.timeout.ms=1000");
+        var acknowledged = new ConcurrentLinkedQueue<String>();
+        for (int nth = 0; nth < 55; nth++) {
+            String value = "r" + nth;
+            producer.send(record(value), (where, error) -> {
+                if (error == null) acknowledged.add(value);
+            });
+            Thread.sleep(200);
+        }
+        producer.flush();
+        int all = acknowledged.size();
+        acknowledged.removeAll(poll(3, reader()));
+        check(all > 0 && acknowledged.isEmpty(), "the log lacks " + acknowledged.size() + " of " + all + " acknowledged records");
     }
 
     static void forgottenBatches() throws Exception {

@@ -91,6 +91,14 @@ fn named(name: &str) -> Scenario {
     scenario::load(&text.expect("the file exists"), &[]).expect("the scenario is valid")
 }
 
+#[test]
+fn only_a_slow_isr_expansion_is_announced() {
+    for (by, is_told) in [(r#""by": "4s""#, true), (r#""by": "100ms""#, false)] {
+        let run = run(&changed("leader-forgets-its-proposal", r#""by": "4s""#, by));
+        assert_eq!(run.differences.iter().any(|it| it.name == "forgotten_proposals"), is_told);
+    }
+}
+
 /// The session of its former process lasts until after the faults.
 #[test]
 fn a_restarted_follower_fetches_before_it_is_registered() {
