@@ -53,6 +53,12 @@ struct EpochStarts {
     gaps: bool,
     /// The highest log start so far. After a crash the log may start earlier again.
     floor: Offset,
+    /// The last epoch in which the replica has led.
+    led: Option<LeaderEpoch>,
+    /// Where the log ended after its last recovery.
+    recovered: Option<Offset>,
+    /// The epochs before `led` that it has gone on copying at such an end. `unregistered_leaders` moves their starts there.
+    resumed: Vec<(LeaderEpoch, Offset)>,
 }
 
 /// The records of one epoch.
@@ -242,6 +248,9 @@ impl EpochCacheMatchesLog {
         match *event {
             Event::Appended { base, end, epoch, .. } => {
                 let starts = self.logs.entry(key).or_default();
+                if starts.recovered.take() == Some(base) && Some(epoch) < starts.led {
+                    starts.resumed.push((epoch, base));
+                }
                 starts.gaps |= base > starts.end;
                 starts.end = end;
                 let first = std::mem::take(&mut starts.elected);
@@ -274,6 +283,7 @@ impl EpochCacheMatchesLog {
             }
             Event::Recovered { start, end, .. } => {
                 let starts = self.logs.entry(key).or_default();
+                starts.recovered = Some(end);
                 let undone = starts.cut.take().is_some_and(|cut| cut.may_be_undone(start, end));
                 let is_lost = self.lost.contains(&node) || self.without_file.contains(&key);
                 let more = end > starts.end || start > starts.end || is_lost || undone;
@@ -289,10 +299,10 @@ impl EpochCacheMatchesLog {
                 let starts = self.logs.entry(key).or_default();
                 starts.floor = starts.floor.max(to);
             }
-            Event::LeaderStarted { log_end, .. } => {
+            Event::LeaderStarted { log_end, epoch, .. } => {
                 let starts = self.logs.entry(key).or_default();
                 starts.begins(log_end);
-                starts.elected = true;
+                (starts.elected, starts.led) = (true, Some(epoch));
                 self.touched.push(id);
             }
             Event::FollowerStarted { log_end, .. } => {
@@ -377,16 +387,16 @@ fn tell(
             last.iter().map(|(epoch, start)| format!("{epoch} from {start}")).collect::<Vec<_>>().join(", ")
         };
         let told: Vec<_> = starts.epochs.iter().map(|told| (told.epoch, told.base)).collect();
-        Violation::new(
-            finding,
-            format!("the leader epoch cache of {} on {} is wrong", Name(n, id), Name(n, node)),
-        )
-        .in_partition(id)
-        .because(wrong)
-        .by(node)
-        .line(Label::Cache, list(cache.entries()))
-        .line(Label::Log, list(&told))
-        .line(Label::Reaches, format!("{start}..{end}"))
+        let is_meant = |epoch: LeaderEpoch| wrong.starts_with(&format!("epoch {epoch} "));
+        let moved = starts.resumed.iter().find(|it| is_meant(it.0) && cache.start_of(it.0) == Some(it.1));
+        let headline = format!("the leader epoch cache of {} on {} is wrong", Name(n, id), Name(n, node));
+        Violation { offset: moved.map(|it| it.1), ..Violation::new(finding, headline) }
+            .in_partition(id)
+            .because(wrong)
+            .by(node)
+            .line(Label::Cache, list(cache.entries()))
+            .line(Label::Log, list(&told))
+            .line(Label::Reaches, format!("{start}..{end}"))
     });
 }
 

@@ -270,7 +270,9 @@ impl Judge {
     fn settle_aside(&mut self) {
         let (at, node) = (self.now, NodeId(0));
         let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
-        self.found.settle_aside(|violation| scene.excuse(|it| it.excuses_state_of_group(violation)));
+        self.found.settle_aside(|violation| {
+            scene.excuse(|it| it.excuses_state_of_group(violation) || it.excuses_epoch_start(violation))
+        });
     }
 
     fn ask_some(&mut self, ticks: bool, mut ask: impl FnMut(&mut dyn Check, Scene<'_>, &mut Found)) {

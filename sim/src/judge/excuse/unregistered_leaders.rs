@@ -7,6 +7,8 @@ use trial_model::{
 
 use super::{Excuse, OnKafka};
 use crate::judge::{
+    findings::Finding,
+    found::Violation,
     scene::Scene,
     state::{Cluster, Partition},
 };
@@ -16,7 +18,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "a coordinator loses records in a restart, and writes in its old leader epoch before it learns of its registration",
-    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying. Any restarted broker that leads by old metadata forgets its later epochs, and truncates their records",
+    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying. Any restarted broker that leads so may corrupt its leader epoch cache, and truncate the records of later epochs",
     ticket: "KIP-101",
     on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
 };
@@ -45,6 +47,13 @@ impl Cluster {
 }
 
 impl Scene<'_> {
+    /// Whether a former leader has noted its epoch at the end of a shortened log, and then copied an older epoch there. The
+    /// cache starts that one anew. The check names the offset only in this case.
+    pub(in crate::judge) fn excuses_epoch_start(&self, violation: &Violation) -> bool {
+        let fits = violation.finding == Finding::EpochCachedElsewhere && violation.offset.is_some();
+        self.grants(&EXCUSE, fits && !self.setup.has_zookeeper() && !self.setup.demands(violation.check))
+    }
+
     /// Whether the scene's broker may truncate to `to`, because it has led again in the epoch that ends there. No event shows
     /// that leadership. The broker must have crashed, and not have been in sync since.
     pub(crate) fn may_forget_epochs_from(&self, partition: &Partition, to: Offset) -> bool {
