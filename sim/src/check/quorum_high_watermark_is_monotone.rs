@@ -46,8 +46,8 @@ impl Check for QuorumHighWatermarkIsMonotone {
                 Finding::QuorumCommitsOldEpoch,
                 format!("{to} is committed, but the leader's epoch {epoch} starts at {end}"),
             )
-        } else if earlier.is_some_and(|moved| leader && log.lost_disks == 0 && to < moved.to) {
-            let wrong = format!("{to} is less than {}, which was committed before", log.high_watermark);
+        } else if let Some(moved) = earlier.filter(|moved| leader && log.lost_disks == 0 && to < moved.to) {
+            let wrong = format!("{to} is less than {}, which was committed before", moved.to);
             (Finding::QuorumCommitsLessThanBefore, wrong)
         } else {
             return;
