@@ -50,9 +50,11 @@ test('a timer has the length of its setting, and ends when its controller acts',
 
 test('each message of the election stays in sight for a second, and reduced motion stops at each', async () => {
   const tab = await open({});
+  const [begins] = await first(tab, 'Prospective');
+  const [from, refused, to] = [begins - 1_700, begins + 1_300, begins + 18_300];
   const secondsInSight = `(({ picture }) => {
     const seconds = {};
-    for (picture.go(4.96e6); picture.time < 4.98e6; picture.advance(0.2)) {
+    for (picture.go(${from}); picture.time < ${to}; picture.advance(0.2)) {
       picture.draw(0);
       for (const [way, words] of picture.shown) {
         const key = way.replaceAll('controller-', '') + ' ' + [...words];
@@ -65,9 +67,9 @@ test('each message of the election stays in sight for a second, and reduced moti
   const seconds = await tab.value(secondsInSight);
   assert.deepEqual(Object.keys(seconds), [...votes, '2 to 1 I lead']);
   assert.ok(Object.values(seconds).every(it => it >= 1), JSON.stringify(seconds));
-  await tab.value('studio.picture.go(4.96e6); studio.picture.go(4.963e6, true)');
+  await tab.value(`studio.picture.go(${from}); studio.picture.go(${refused}, true)`);
   await tab.until('studio.picture.shown.get("controller-2 to controller-1")?.has("no")');
-  await tab.until('studio.picture.drawn === 4.963e6');
+  await tab.until(`studio.picture.drawn === ${refused}`);
   await tab.ask('Emulation.setEmulatedMedia', { features: [{ name: 'prefers-reduced-motion', value: 'reduce' }] });
   assert.deepEqual(Object.keys(await tab.value(secondsInSight)), votes);
   assert.deepEqual(tab.complaints, []);
