@@ -9,8 +9,9 @@ use trial_model::{
 };
 
 use super::{
+    consequences::leads_to,
     evidence::Evidence,
-    excuse::{Excuse, Excused},
+    excuse::{Excuse, Excused, UNEXCUSED_LOSS},
     failure::ProgramContext,
     findings::Finding,
 };
@@ -341,6 +342,12 @@ impl Found {
         check: &str,
         tell: impl FnOnce(&Found) -> Violation,
     ) {
+        if *excuse == UNEXCUSED_LOSS {
+            if !self.counts.iter().any(|(failed, _)| leads_to(failed, "acked_records_are_readable")) {
+                self.decide(None, tell(self));
+            }
+            return;
+        }
         match self.excused.iter_mut().find(|it| it.excuse.name == excuse.name && it.first.check == check) {
             Some(known) => known.times += 1,
             None => self.excused.push(Excused { excuse, first: tell(self), times: 1 }),

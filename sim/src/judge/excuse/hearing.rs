@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 
-use super::{EXCUSES, Excuse};
+use super::{EXCUSES, Excuse, UNEXCUSED_LOSS};
 use crate::judge::{found::Violation, scene::Scene};
 
 /// One question of the judge.
@@ -15,7 +15,7 @@ pub struct Hearing {
     refused: Vec<&'static str>,
     /// Whether it is asked as if the run had ended.
     is_at_end: bool,
-    /// The excuse that applied last.
+    /// The excuse that applied last. No excuse replaces [`UNEXCUSED_LOSS`], because it may rest on that loss.
     granted: Cell<Option<&'static Excuse>>,
 }
 
@@ -32,7 +32,9 @@ impl Scene<'_> {
         applies
             && self.hearing.is_none_or(|hearing| {
                 let counts = !hearing.refused.contains(&excuse.name);
-                hearing.granted.set(counts.then_some(excuse).or(hearing.granted.get()));
+                if counts && hearing.granted.get() != Some(&UNEXCUSED_LOSS) {
+                    hearing.granted.set(Some(excuse));
+                }
                 counts
             })
     }
@@ -50,7 +52,8 @@ impl Scene<'_> {
 
     /// The answer to a question in which no excuse counts.
     pub(crate) fn without_excuses<T>(&self, ask: impl FnOnce(Scene<'_>) -> T) -> T {
-        let hearing = Hearing { refused: EXCUSES.iter().map(|it| it.name).collect(), ..Hearing::default() };
+        let refused = EXCUSES.iter().map(|it| it.name).chain([UNEXCUSED_LOSS.name]).collect();
+        let hearing = Hearing { refused, ..Hearing::default() };
         ask(Scene { hearing: Some(&hearing), ..*self })
     }
 
@@ -62,7 +65,10 @@ impl Scene<'_> {
         if self.without_excuses(&look).is_none() {
             return Vec::new();
         }
-        let mut hearing = Hearing::default();
+        let mut hearing = Hearing { refused: vec![UNEXCUSED_LOSS.name], ..Hearing::default() };
+        if let Some(violation) = look(Scene { hearing: Some(&hearing), ..*self }) {
+            return vec![(&UNEXCUSED_LOSS, violation)];
+        }
         let needed = EXCUSES.iter().filter_map(|excuse| {
             hearing.refused.push(excuse.name);
             let violation = look(Scene { hearing: Some(&hearing), ..*self })?;

@@ -32,7 +32,7 @@ impl Scene<'_> {
                         || self
                             .cluster
                             .partition(id)
-                            .is_some_and(|it| it.has_lost_records() || it.has_had_forgetful_leader())
+                            .is_some_and(|it| it.has_had_forgetful_leader() || self.has_loss(it, |_| true))
                 }),
         )
     }

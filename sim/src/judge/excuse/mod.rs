@@ -4,7 +4,7 @@
 //! is then excused: the run passes, and its report tells both. Most excuses do not count if the scenario expects the check
 //! to fail.
 //!
-//! `questions`, `rewrites` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
+//! `questions`, `loss_causes`, `rewrites` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
 //! that reports describe. "Adding an excuse" in `docs/internals/extending.md` has all steps; `wall_clocks.rs` is a small example.
 
 mod added_partitions;
@@ -41,6 +41,7 @@ mod late_markers;
 mod late_metadata;
 mod late_initializations;
 mod late_share_writes;
+mod loss_causes;
 mod lost_group_epochs;
 mod lost_group_state;
 mod lost_markers;
@@ -93,7 +94,8 @@ mod throttled_replicas;
 mod wall_clocks;
 
 pub(super) use self::{
-    removed_replicas::keeps_removed_replica, throttled_replicas::EXCUSE as THROTTLED_REPLICAS,
+    loss_causes::UNEXCUSED_LOSS, removed_replicas::keeps_removed_replica,
+    throttled_replicas::EXCUSE as THROTTLED_REPLICAS,
 };
 
 pub(crate) use self::{

@@ -42,14 +42,6 @@ impl Scene<'_> {
             || partition.losses.iter().any(|loss| loss.covers(offset, since) && self.excuses(partition, loss))
     }
 
-    fn excuses(&self, partition: &Partition, loss: &CommittedLoss) -> bool {
-        let is_excused = loss.excused
-            || partition.restart_behind(loss).is_some()
-            || partition.permits(loss)
-            || self.setup.excuses(loss.lossy, partition.min_insync());
-        self.grants(loss.excuse(partition), is_excused)
-    }
-
     /// Whether an acknowledged record may be gone, or was never written. Never if the scenario expects `check` to fail.
     pub(crate) fn excuses_loss_of(&self, check: &str, sent: &SentRecord) -> bool {
         let (Some(place), Some(offset)) = (self.history.partitions.get(sent.place as usize), sent.acked_at)
@@ -104,10 +96,10 @@ impl Scene<'_> {
             loss.by.at >= since || loss.strayed.is_some_and(|(_, until)| until >= since)
         };
         Scene { hearing: None, ..*self }.excuses_losses_in(log)
-            || log.losses.iter().any(is_later)
             || log.may_have_two_histories()
             || log.deleted
             || log.has_damaged_leader(since)
+            || self.has_loss(log, is_later)
     }
 }
 
@@ -117,9 +109,8 @@ impl Scene<'_> {
     pub(crate) fn excuses_early_commit(&self, member: NodeId, at: TopicPartition, since: Instant) -> bool {
         let known = self.cluster.partition(at);
         // The consumer may have passed markers that are lost since.
-        known.is_some_and(|known| {
-            known.losses.iter().any(|loss| self.grants(loss.excuse(known), loss.by.at >= since))
-        }) || self.knows_former_leader(member, at)
+        known.is_some_and(|known| self.follows_loss(known, |loss| loss.by.at >= since))
+            || self.knows_former_leader(member, at)
             || self.is_ambiguous(at.topic)
     }
 

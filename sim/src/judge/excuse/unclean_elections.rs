@@ -46,19 +46,6 @@ impl Partition {
     }
 }
 
-impl CommittedLoss {
-    /// The excuse for what follows from this loss.
-    pub(super) fn excuse(&self, partition: &Partition) -> &'static Excuse {
-        match self.miscounted_by {
-            _ if partition.permits(self) => &EXCUSE,
-            Some(_) => &super::old_positions::EXCUSE,
-            None if partition.removed.elected == Some(self.by.node) => &super::removed_replicas::EXCUSE,
-            None if self.excused || self.lossy.all_in_sync => &super::lost_replicas::EXCUSE,
-            None => partition.restart_behind(self).unwrap_or(&super::lost_replicas::EXCUSE),
-        }
-    }
-}
-
 impl Scene<'_> {
     /// Whether an elected leader gives up records, as the topic permits.
     pub(crate) fn gives_up_records(&self, partition: &Partition) -> bool {
@@ -68,23 +55,21 @@ impl Scene<'_> {
     /// Whether a loss of committed records may have moved this record: it was sent before the loss, or to a leader that had
     /// not heard of it. Its producer may have sent it again, later than its successors, and an old copy may have come back.
     pub(crate) fn excuses_move_of(&self, partition: &Partition, sent: &SentRecord) -> bool {
-        let meets = |loss: &&CommittedLoss| {
+        self.follows_loss(partition, |loss| {
             sent.at <= loss.strayed.map_or(loss.by.at, |(_, until)| until.max(loss.by.at))
-        };
-        partition.losses.iter().find(meets).is_some_and(|loss| self.grants(loss.excuse(partition), true))
+        })
     }
 
     /// Whether a consumer may have passed `offset` before the records there were lost and replaced.
     pub(crate) fn has_replaced(&self, partition: &Partition, offset: Offset) -> bool {
-        let loss = partition.losses.iter().find(|loss| loss.covers(offset, Instant::ZERO));
-        loss.is_some_and(|loss| self.grants(loss.excuse(partition), true))
+        self.follows_loss(partition, |loss| loss.covers(offset, Instant::ZERO))
     }
 
     /// Whether an election may have lost a record that was committed at `offset`. A marker or a new record then takes
     /// its offset.
     pub(crate) fn was_lost(&self, partition: TopicPartition, offset: Offset, sent: &SentRecord) -> bool {
         let Some(known) = self.cluster.partition(partition) else { return false };
-        known.losses.iter().any(|loss| self.grants(loss.excuse(known), loss.covers(offset, sent.at)))
+        self.follows_loss(known, |loss| loss.covers(offset, sent.at))
     }
 }
 

@@ -20,12 +20,10 @@ impl Scene<'_> {
             let store = name.strip_prefix(&*member.group.0).and_then(|rest| rest.strip_suffix("-changelog"));
             store.is_some_and(|store| store.starts_with('-'))
         };
-        let mut lost =
+        let all =
             self.cluster.partitions.iter().filter(|it| it.has_lost_records() || it.has_unreadable_batch());
-        self.grants(
-            &EXCUSE,
-            lost.any(|partition| self.cluster.topic_name(partition.id.topic).is_some_and(is_changelog)),
-        )
+        let mut changelogs = all.filter(|it| self.cluster.topic_name(it.id.topic).is_some_and(is_changelog));
+        self.grants(&EXCUSE, changelogs.any(|it| it.has_unreadable_batch() || self.has_loss(it, |_| true)))
     }
 }
 

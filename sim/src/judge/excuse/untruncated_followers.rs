@@ -21,7 +21,7 @@ impl Scene<'_> {
         let leads = partition.leaderships.iter().any(|led| (led.node, led.epoch) == (self.node, epoch));
         self.grants(
             &EXCUSE,
-            !leads && partition.losses.iter().any(|loss| loss.by.epoch <= epoch && end <= loss.to),
+            !leads && self.has_loss(partition, |loss| loss.by.epoch <= epoch && end <= loss.to),
         )
     }
 }

@@ -70,6 +70,10 @@ pub struct CommittedLoss {
     pub unclean: bool,
     /// Whether the election was acceptable, because no replica was known to have all records.
     pub excused: bool,
+    /// Whether it is excused only because the former leader did not know of a raised `min.insync.replicas`.
+    pub by_old_minimum: bool,
+    /// Whether it is excused only because a file of the new leader was damaged.
+    pub by_damage: bool,
     /// The replicas that were lossy at that time.
     pub lossy: LossyReplicas,
     /// How the new leader had lost the records, if its disk lost them.
@@ -490,6 +494,7 @@ impl Partition {
             }
             let is_cut = self.replica(by.node).is_some_and(Replica::may_lead_damaged);
             let excused = self.excused || self.has_old_minimum || self.has_old_positions || is_cut;
+            let [by_old_minimum, by_damage] = [self.has_old_minimum, is_cut].map(|it| it && !self.excused);
             self.has_old_minimum &= self.keeps_old_minimum(by.node);
             self.excused &= again;
             let given_up =
@@ -515,6 +520,8 @@ impl Partition {
                     deleted,
                     unclean,
                     excused,
+                    by_old_minimum,
+                    by_damage,
                     lossy,
                     lacks,
                     miscounted_by,
@@ -571,6 +578,8 @@ impl Partition {
             deleted,
             unclean: true,
             excused,
+            by_old_minimum: false,
+            by_damage: false,
             lossy,
             lacks,
             miscounted_by: None,
