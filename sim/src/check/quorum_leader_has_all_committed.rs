@@ -23,8 +23,6 @@ declare! {
 struct QuorumLeaderHasAllCommitted {
     /// The controllers that have lost their disks.
     emptied: Vec<NodeId>,
-    /// Whether the only voter had committed more than it had flushed when it last stopped.
-    stopped_unflushed: bool,
     /// The records that operators would miss, in words, with their offsets.
     changes: Vec<(Offset, String)>,
 }
@@ -87,19 +85,7 @@ impl Check for QuorumLeaderHasAllCommitted {
         }
     }
 
-    fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
-        let quorum = &scene.cluster.quorum;
-        if let WorldEvent::NodeStopped { node, lost_disk, .. } = *event
-            && quorum.majority() == 1
-            && quorum.members().contains(node)
-        {
-            // A disk that lies about its flushes is another cause.
-            self.stopped_unflushed = !lost_disk
-                && quorum
-                    .log
-                    .replica(node)
-                    .is_some_and(|it| !it.deceived && it.flushed < quorum.log.high_watermark);
-        }
+    fn world(&mut self, _: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
         if let WorldEvent::NodeStopped { node, lost_disk: true, .. } = event
             && node.role() == NodeRole::Controller
         {
@@ -124,12 +110,10 @@ impl Check for QuorumLeaderHasAllCommitted {
         let is_empty =
             |voter: &&NodeId| votes.contains(**voter) && log.replica(**voter).is_some_and(|it| it.lossy);
         let emptied = self.emptied.iter().find(is_empty).copied();
-        if emptied.is_some() || self.stopped_unflushed && quorum.majority() == 1 {
-            if emptied.is_none() && !scene.setup.demands(INFO.name) {
-                found.give_up(&EARLY_COMMITS);
-            }
+        if emptied.is_some() || !parts && scene.cluster.lacks_early_commits(*log_end) {
+            let excuse = (emptied.is_none() && !scene.setup.demands(INFO.name)).then_some(&EARLY_COMMITS);
             let from = replica.filter(|_| parts).map_or(*log_end, |replica| replica.agreed);
-            return found.report(INFO.name, |_| self.forgotten(scene, node, emptied, from));
+            return found.report_unless(excuse, INFO.name, |_| self.forgotten(scene, node, emptied, from));
         }
         found.report(INFO.name, |n| {
             Violation::new(

@@ -11,7 +11,7 @@ use trial_model::{
 use super::{
     consequences::leads_to,
     evidence::Evidence,
-    excuse::{Excuse, Excused, UNEXCUSED_LOSS},
+    excuse::{EARLY_COMMITS, Excuse, Excused, MetadataScope, UNEXCUSED_LOSS},
     failure::ProgramContext,
     findings::Finding,
 };
@@ -292,8 +292,8 @@ pub struct Found {
     aside: Option<NodeId>,
     asides: Vec<EarlyViolation>,
     excused: Vec<Excused>,
-    /// The excuse for all further violations of checks.
-    given_up: Option<&'static Excuse>,
+    /// The metadata that `early_commits` has lost.
+    pub(super) forgotten: Vec<MetadataScope>,
 }
 
 /// A check keeps this many different failures of programs.
@@ -314,7 +314,7 @@ impl Found {
             aside: None,
             asides: Vec::new(),
             excused: Vec::new(),
-            given_up: None,
+            forgotten: Vec::new(),
         }
     }
 
@@ -322,17 +322,6 @@ impl Found {
         self.at = at;
         self.aside = None;
         self.heard = None;
-    }
-
-    /// The judge's state of the cluster no longer holds. Only requirements, programs and panics can still fail the run.
-    pub(crate) fn give_up(&mut self, excuse: &'static Excuse) {
-        self.given_up = Some(excuse);
-    }
-
-    fn lasting_excuse(&self, check: &str) -> Option<&'static Excuse> {
-        self.given_up.filter(|_| {
-            !matches!(check, "no_panics" | "programs_can_run" | "programs_do_not_fail" | "verify_passes")
-        })
     }
 
     /// Counts an excused violation. `tell` is called only for the first of a check with this excuse.
@@ -390,7 +379,8 @@ impl Found {
 
     /// Keeps a violation as such, or as excused.
     fn decide(&mut self, excuse: Option<&'static Excuse>, violation: Violation) {
-        match excuse.or(self.lasting_excuse(violation.check)) {
+        let is_explained = self.forgotten.iter().any(|it| it.explains(&violation));
+        match excuse.or(is_explained.then_some(&EARLY_COMMITS)) {
             Some(excuse) => self.excuse(excuse, violation.check, |_| violation),
             None => self.report_found(Some(violation)),
         }
@@ -432,8 +422,8 @@ impl Found {
                 let violation = self.told(tell);
                 self.asides.push((node, violation));
             }
-        } else if let Some(excuse) = self.lasting_excuse(check) {
-            self.excuse(excuse, check, |found| found.told(tell));
+        } else if !self.forgotten.is_empty() {
+            self.decide(None, self.told(tell));
         } else if self.count(check) {
             let violation = self.told(tell);
             self.violations.push(violation);

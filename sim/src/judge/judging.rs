@@ -189,6 +189,11 @@ impl Judge {
         }
         self.history.without_last_leader.extend(self.cluster.loses_last_candidate(event));
         self.cluster.note_rewrites(at, node, event);
+        if let Some(lost) = self.cluster.note_early_commits(event)
+            && !self.setup.demands("quorum_leader_has_all_committed")
+        {
+            self.found.forgotten.extend(lost);
+        }
         self.cluster.apply(at, node, event);
         if self.setup.has_zookeeper() {
             self.cluster.note_trusted(node, event);

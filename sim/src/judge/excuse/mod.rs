@@ -99,7 +99,7 @@ pub(super) use self::{
 };
 
 pub(crate) use self::{
-    early_commits::EXCUSE as EARLY_COMMITS,
+    early_commits::{EXCUSE as EARLY_COMMITS, EarlyCommits, MetadataScope},
     forgotten_owners::ForgottenOwners,
     former_log_starts::FormerLogStarts,
     kafka_bugs::KafkaBug,

@@ -62,7 +62,7 @@ pub use self::{
     versions::Versions,
 };
 use self::{nodes::LIVES, partition::ProcessEnd, topic_names::TopicNames};
-use super::excuse::ThrottledClients;
+use super::excuse::{EarlyCommits, ThrottledClients};
 use crate::{
     judge::setup::{JudgeSetup, TopicRules},
     trace::{
@@ -100,6 +100,7 @@ pub struct Cluster {
     pub truth: (Offset, NodeId),
     /// When it was reported.
     pub truth_at: Instant,
+    pub(in crate::judge) early_commits: EarlyCommits,
     /// The current phase of the run, and when it began.
     pub phase: (Phase, Instant),
     /// When the stack was ready, if the scenario waits for it.
@@ -149,6 +150,7 @@ impl Cluster {
             transactions: CoordinatedTransactions::new(setup),
             truth: (Offset::ZERO, NodeId(0)),
             truth_at: Instant::ZERO,
+            early_commits: EarlyCommits::default(),
             phase: (Phase::Chaos, Instant::ZERO),
             stack_ready: None,
             disturbed: Instant::ZERO,
@@ -717,7 +719,10 @@ impl Cluster {
                     (broker.state, broker.epoch) = (None, None);
                 }
             }
-            WorldEvent::NodeStopped { node, how, lost_disk } => self.stopped(now, *node, *how, *lost_disk),
+            WorldEvent::NodeStopped { node, how, lost_disk } => {
+                self.stopped(now, *node, *how, *lost_disk);
+                self.note_unflushed_commits(*node, *lost_disk);
+            }
             WorldEvent::Paused { node } | WorldEvent::Resumed { node } => {
                 let paused = matches!(event, WorldEvent::Paused { .. });
                 if let Some(process) = self.process_mut(*node) {
