@@ -1,22 +1,35 @@
 //! Is every write answered, and does every partition accept writes? (`L-write`)
 
-use super::{
-    Check, ClientKind, Finding, Label, Scene, Violation, declare, partitions_have_leaders::is_led,
-    quorum_elects_leader::can_elect,
+use trial_model::{
+    event::{Event, EventKind},
+    time::Instant,
+    units::{NodeId, TopicPartition},
 };
-use crate::{judge::state::Partition, trace::world_event::Phase};
+
+use super::{
+    Check, ClientKind, Finding, Found, Hears, Label, Scene, Violation, declare,
+    partitions_have_leaders::is_led, quorum_elects_leader::can_elect,
+};
+use crate::{
+    judge::state::{Lookup, Partition},
+    trace::world_event::Phase,
+};
 
 declare! {
     liveness(writes_complete, "L-write").waiting_for_clients();
     about "Once faults are over, no write waits for long, and the audit can write to every partition.";
-    judged_by Check: WritesComplete;
+    judged_by Check: WritesComplete::default();
     leads_to [];
     finds WriteUnanswered "{detail} of {partition} waits for its answer since" ["waits" "leader" "log"];
     finds AuditCannotWrite "{partition} has not been written by the audit; it is led" ["log"];
     finds AuditFindsNoLeader "{partition} has not been written by the audit; nobody leads it" ["log"];
 }
 
-struct WritesComplete;
+#[derive(Default)]
+struct WritesComplete {
+    /// When each producer has last retried a batch of each partition.
+    retried: Lookup<(NodeId, TopicPartition), Instant>,
+}
 
 /// Whether a partition has enough serving replicas for acks=all. The partition need not have a leader.
 pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
@@ -29,6 +42,28 @@ pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
 }
 
 impl Check for WritesComplete {
+    fn hears(&self) -> Hears {
+        Hears { after: &[EventKind::BatchRetried], ..Hears::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::BatchRetried { partition, .. } = *event {
+            self.retried.insert((scene.node, partition), scene.at);
+        }
+    }
+
+    fn is_undecided(&self, scene: Scene<'_>) -> bool {
+        scene.history.partitions.iter().zip(0..).any(|(partition, place)| {
+            scene.history.oldest_pending(place).is_some_and(|sent| {
+                let is_retried =
+                    self.retried.get(&(sent.node, partition.id)).is_some_and(|at| *at >= sent.at);
+                (is_retried || scene.at.since(sent.at) >= scene.setup.patience.lag)
+                    && scene.cluster.partition(partition.id).is_some_and(|known| is_writable(scene, known))
+                    && !scene.excuses_waiting(INFO.name, sent.node)
+            })
+        })
+    }
+
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         let lag = scene.setup.patience.lag;
         for (place, partition) in scene.history.partitions.iter().enumerate() {
@@ -141,6 +176,26 @@ mod tests {
         assert!(bench.unsettled().is_empty());
         bench.wait(120).finish();
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn a_run_does_not_end_during_a_retry() {
+        use trial_model::{event::Event, protocol::ErrorCode};
+
+        use crate::judge::Recovery::{Settled, WaitsForClients};
+        for (retries, waits, recovery) in
+            [(false, 1, Settled), (true, 1, WaitsForClients), (false, 4, WaitsForClients)]
+        {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.send(P1, 0).phase(Phase::Audit).send(P9, 1).ack(P9, 1, 0).wait(waits);
+            if retries {
+                let error = ErrorCode::RequestTimedOut;
+                bench.say(P1, Event::BatchRetried { partition: P, attempt: 1, error, base_sequence: None });
+            }
+            assert_eq!(bench.judge.recovery(bench.now()), recovery);
+            bench.ack(P1, 0, 1);
+            assert_eq!(bench.judge.recovery(bench.now()), Settled);
+        }
     }
 
     #[test]

@@ -37,6 +37,8 @@ use crate::trace::{
 const TICK: Duration = Duration::from_millis(100);
 /// A liveness check that held so shortly before the end of a run is not reported before one that did not.
 const MOMENT: Duration = Duration::from_secs(3);
+/// The audit lasts at least this long, so that its records arrive before the checks look for them.
+pub(crate) const SHORTEST_AUDIT: Duration = Duration::from_secs(1);
 
 /// Whether the cluster has recovered from the faults, as the checks see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -327,6 +329,7 @@ impl Judge {
         self.held.borrow_mut().extend(held.map(|name| (name, at)));
         match first {
             None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
+            None if self.has_open_work(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             // Throttled clients still work, so a follower may lag for a moment.
             Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
@@ -342,6 +345,15 @@ impl Judge {
             Some(_) if missing.all(|info| info.waits_for_clients) => Recovery::WaitsForClients,
             Some(_) => Recovery::Unsettled,
         }
+    }
+
+    /// Whether a run that could end at `at` would cut a retry or a commit short.
+    fn has_open_work(&self, at: Instant) -> bool {
+        let (scene, (phase, since)) = (Scene { at, ..self.scene() }, self.cluster.phase);
+        phase == Phase::Audit
+            && at >= since + SHORTEST_AUDIT
+            && (self.liveness().any(|(_, check)| check.is_undecided(scene))
+                || self.accounts.reading.awaits_commit(scene))
     }
 
     /// Ends the run: asks the checks that can judge only a whole run, and the liveness checks.

@@ -62,6 +62,7 @@ pub mod require;
 #[cfg(test)]
 pub mod testing;
 
+pub(crate) use self::judging::SHORTEST_AUDIT;
 /// The former name of [`state`].
 pub use self::state as mirror;
 pub use self::{

@@ -271,6 +271,10 @@ pub trait Check: Send {
     fn unsettled(&self, _scene: Scene<'_>) -> Option<Unsettled> {
         None
     }
+    /// For liveness checks: whether it is too early to tell. That fails nothing, but the run goes on.
+    fn is_undecided(&self, _scene: Scene<'_>) -> bool {
+        false
+    }
     /// The run is over.
     fn finish(&mut self, _scene: Scene<'_>, _found: &mut Found) {}
 }

@@ -79,9 +79,7 @@ fn the_clients_of_a_user_share_its_quota_unless_they_have_their_own() {
 /// 214,000 bytes of batches need at least 43 s at 5,000 bytes a second.
 #[test]
 fn a_throttled_group_still_gets_every_record() {
-    // The run does not wait for an automatic commit, and uncommitted records count as lag.
-    let config = json!({ "auto.commit.interval.ms": 1_000 });
-    let reader = json!({ "consumer": { "name": "slow", "group": "g", "topic": "orders", "config": config } });
+    let reader = json!({ "consumer": { "name": "slow", "group": "g", "topic": "orders" } });
     let other = json!({ "consumer": { "name": "fast", "topic": "orders" } });
     let more = json!({
         "quotas": [{ "client_id": "slow", "consumer_byte_rate": 5_000 }],

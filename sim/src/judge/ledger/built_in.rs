@@ -224,6 +224,31 @@ impl Reading {
         }
     }
 
+    /// Whether a group has just caught up with old records, and is about to commit them. Until then they count as lag.
+    pub(crate) fn awaits_commit(&self, scene: Scene<'_>) -> bool {
+        self.readers.iter().enumerate().any(|(nth, reader)| {
+            let group = reader
+                .group
+                .as_ref()
+                .and_then(|id| scene.cluster.groups.group(id).zip(commit_time(scene, id)));
+            let Some((group, time)) = group else { return false };
+            let will_commit = |node: &NodeId| {
+                let plan = scene.setup.client(*node).and_then(|it| it.work.as_ref());
+                scene.cluster.alive(*node) && plan.is_some_and(|it| !it.commits_once)
+            };
+            let is_lag = |sent: &SentRecord| {
+                let progress = || group.progress_in(scene.history.partitions[sent.place as usize].id);
+                scene.at.since(sent.told) > time
+                    && sent.acked_at.is_some_and(|at| progress().is_some_and(|it| Some(at) >= it.committed()))
+            };
+            let mut members = self.members.iter().flatten().filter(|it| it.reader == nth);
+            let mut recent = reader.records.first.iter().rev().take_while(|it| scene.at.since(it.1) <= time);
+            reader.nodes.iter().any(will_commit)
+                && members.all(|it| it.given.iter().all(Vec::is_empty))
+                && recent.any(|it| is_lag(&scene.history.records[it.0 as usize]))
+        })
+    }
+
     /// A process has ended. What it had not processed yet is read again.
     pub(crate) fn stopped(&mut self, node: NodeId) {
         let Some(Some(member)) = self.members.get_mut(node.nth() as usize) else { return };

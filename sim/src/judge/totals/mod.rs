@@ -96,7 +96,7 @@ impl ClientTotals {
 /// Follows what the totals need and the history does not keep.
 pub(crate) struct Accounts {
     sending: Sending,
-    reading: Reading,
+    pub(super) reading: Reading,
     disturbances: Disturbances,
     queues: Queues,
     throttles: Throttles,

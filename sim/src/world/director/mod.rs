@@ -60,6 +60,7 @@ use self::{
 };
 pub use crate::judge::Recovery;
 use crate::{
+    judge::SHORTEST_AUDIT,
     run::FaultRecord,
     scenario::{Scenario, values::WorldKind},
     trace::{
@@ -174,8 +175,6 @@ pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);
 const LOOK_IN_OVERTIME_EVERY: Duration = Duration::from_secs(1);
 /// How often producers without a result send again while the cluster has not settled.
 const PROBE_EVERY: Duration = Duration::from_secs(10);
-/// The audit lasts at least this long, so that its records arrive before the checks look for them.
-const SHORTEST_AUDIT: Duration = Duration::from_secs(1);
 
 /// The ends of a run's phases.
 #[derive(Clone, Copy, Debug)]
