@@ -135,6 +135,10 @@ pub struct TransactionCoordinator {
     appended: VecDeque<(Offset, TransactionRecord)>,
     pending_writes: FlatMap<u64, PendingWrite>,
     writes: u64,
+    /// Whether it forgets a change whose write times out, as Kafka does. Its memory then differs from its log.
+    pub(crate) forgets_late_writes: bool,
+    /// The offsets of the records of those changes.
+    forgotten: Vec<Offset>,
     /// The transactions whose markers are being written.
     ending: FlatMap<TransactionalId, Ending>,
     timers: Deadlines<Timer>,
@@ -168,6 +172,8 @@ impl TransactionCoordinator {
             appended: VecDeque::new(),
             pending_writes: FlatMap::new(),
             writes: 0,
+            forgets_late_writes: false,
+            forgotten: Vec::new(),
             ending: FlatMap::new(),
             timers: Deadlines::new(),
             active: false,
@@ -197,6 +203,11 @@ impl TransactionCoordinator {
     /// The transactional ids as of the committed records.
     pub fn committed(&self) -> &TransactionalIds {
         self.shard.committed()
+    }
+
+    /// Whether it ignores this record, because the write has timed out. The next coordinator loads it.
+    pub fn has_forgotten(&self, record: Offset) -> bool {
+        self.forgotten.contains(&record)
     }
 
     /// Replays a committed batch while the log is loading.

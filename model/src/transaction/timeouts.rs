@@ -33,7 +33,8 @@ impl TransactionCoordinator {
 
     /// When the next timer is due.
     pub fn deadline(&self) -> Option<Instant> {
-        let waiting = self.pending_writes.values().filter(|write| write.asked.is_some());
+        let waiting =
+            self.pending_writes.values().filter(|write| write.asked.is_some() || write.forgets.is_some());
         earliest(self.timers.next(), waiting.map(|write| write.due).min())
     }
 
@@ -70,8 +71,10 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Answers requests whose records were not committed within the producer's `transaction.timeout.ms`. The records
-    /// may still be committed later.
+    /// Fails the writes that were not committed within the producer's `transaction.timeout.ms`.
+    ///
+    /// Their records may still be committed. Suppose one is `PrepareCommit`: this coordinator takes the transaction for
+    /// open and aborts it, but a successor would commit it. Kafka: `TransactionStateManager.appendTransactionToLog`.
     fn fail_late_writes(&mut self, cx: &mut TransactionContext<'_>) {
         let now = cx.now.monotonic;
         for write in self.pending_writes.values_mut().filter(|write| write.due <= now) {
@@ -79,6 +82,11 @@ impl TransactionCoordinator {
                 let reply = ChangeReply::Refused(ErrorCode::CoordinatorNotAvailable);
                 cx.answers.push((caller, request.response(&write.id, reply)));
             }
+            if let Some(record) = write.forgets {
+                self.appended.retain(|(at, _)| *at != record);
+                self.forgotten.push(record);
+            }
         }
+        self.pending_writes.retain(|_, write| write.due > now || write.forgets.is_none());
     }
 }

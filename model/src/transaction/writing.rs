@@ -21,6 +21,8 @@ pub(super) struct PendingWrite {
     pub(super) id: TransactionalId,
     /// The request that waits for the write. `None` if it has timed out, and for writes of the coordinator itself.
     pub(super) asked: Option<(Caller, TransactionRequest)>,
+    /// The offset of its record, if the coordinator forgets the change at `due`.
+    pub(super) forgets: Option<Offset>,
 }
 
 impl TransactionCoordinator {
@@ -30,14 +32,14 @@ impl TransactionCoordinator {
     }
 
     /// Remembers that the state of an id is changing until the record is committed.
-    fn begin_write(
-        &mut self,
-        due: Instant,
-        id: &TransactionalId,
-        asked: Option<(Caller, TransactionRequest)>,
-    ) {
+    fn begin_write(&mut self, write: PendingWrite) {
         self.writes += 1;
-        self.pending_writes.insert(self.writes, PendingWrite { due, id: id.clone(), asked });
+        self.pending_writes.insert(self.writes, write);
+    }
+
+    /// Leaves an id marked as changing, without a record that could end that.
+    fn block(&mut self, id: &TransactionalId) {
+        self.begin_write(PendingWrite { due: Instant::FOREVER, id: id.clone(), asked: None, forgets: None });
     }
 
     /// Decides on a change and appends its record. The request is answered once the record is committed, or at
@@ -82,7 +84,7 @@ impl TransactionCoordinator {
             return Err(ErrorCode::ConcurrentTransactions);
         }
         if !decision.records.iter().all(|record| record.is_writable(cx.version)) {
-            self.begin_write(cx.now.monotonic, id, None);
+            self.block(id);
             return Err(ErrorCode::UnsupportedVersion);
         }
         // BUG(timestamp-monotonicity-check, KAFKA-5415): refuses a state that is older than the one before, and
@@ -90,7 +92,7 @@ impl TransactionCoordinator {
         if cx.museum.has(Bug::TimestampMonotonicityCheck)
             && self.shard.committed().get(id).is_some_and(|known| cx.now.wall < known.updated)
         {
-            self.begin_write(cx.now.monotonic, id, None);
+            self.block(id);
             return Err(ErrorCode::UnknownServerError);
         }
         if matches!(change, TransactionChange::Initialize { .. } | TransactionChange::TimeOut)
@@ -119,10 +121,15 @@ impl TransactionCoordinator {
         self.shard.append(base, &decision.records);
         let written = decision.records.first().and_then(|record| record.value.as_ref());
         let timeout = written.map_or(self.settings.write_timeout, |value| value.timeout);
+        // Kafka never gives up a completion.
+        let completes = written.is_some_and(|it| {
+            matches!(it.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort)
+        });
+        let forgets = (self.forgets_late_writes && !completes).then_some(base);
         for (at, record) in (base.0..).map(Offset).zip(decision.records) {
             self.appended.push_back((at, record));
         }
-        self.begin_write(cx.now.monotonic + timeout, id, asked);
+        self.begin_write(PendingWrite { due: cx.now.monotonic + timeout, id: id.clone(), asked, forgets });
         if let Some((write, reply)) = self.shard.park(self.writes, decision.reply) {
             self.written(write, reply, cx);
         }
@@ -151,7 +158,7 @@ impl TransactionCoordinator {
     ) {
         // BUG(pending-state-not-cleared, KAFKA-5351): leaves the id marked as changing.
         if cx.museum.has(Bug::PendingStateNotCleared) {
-            self.begin_write(cx.now.monotonic, id, None);
+            self.block(id);
         }
         // BUG(epoch-bumped-although-fence-failed, KAFKA-9666): the raised epoch stays in memory.
         if cx.museum.has(Bug::EpochBumpedAlthoughFenceFailed)

@@ -9,7 +9,7 @@ use trial_model::{
     protocol::transactions::TransactionState,
     quorum::FLUSH_WAIT,
     time::Instant,
-    units::{NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
+    units::{NodeId, NodeRole, NodeSet, Offset, TopicPartition},
 };
 
 use super::{
@@ -112,15 +112,6 @@ pub const DIFFERENCES: &[Difference] = &[
         shows: |_, scene| scene.history.touched.has_shortened_segment,
     },
     Difference {
-        name: "late_transaction_writes",
-        case: "a change of a transactional id is not committed in time",
-        kafka: "Kafka forgets it, and may end the transaction the other way",
-        shows: |_, scene| {
-            let mut producers = scene.setup.clients.iter().filter_map(|it| it.transactions.as_ref());
-            producers.any(|it| it.timeout < scene.history.touched.longest_write)
-        },
-    },
-    Difference {
         name: "forgotten_proposals",
         case: "an ISR expansion takes longer than `replica.lag.time.max.ms`",
         kafka: "Kafka's leader may forget it meanwhile, and lose acknowledged records",
@@ -183,11 +174,6 @@ pub(super) struct Touched {
     youngest_completion: Option<(Duration, NodeId)>,
     /// The least age of a replicated log with records at a fault, and its leader.
     youngest_log: Option<(Duration, NodeId)>,
-    /// `__transaction_state`.
-    state_topic: Option<TopicId>,
-    /// Its partitions whose high watermark has not moved since an append.
-    writes: Vec<(TopicPartition, Instant)>,
-    longest_write: Duration,
     has_moved_clock: bool,
     has_shortened_segment: bool,
     /// The newest ISR proposal of each partition, and its leader.
@@ -209,22 +195,6 @@ impl Touched {
         match *event {
             Event::Appended { partition, role: ReplicaRole::Leader, .. } if partition.is_metadata() => {
                 self.appended = Some(now);
-            }
-            Event::TransactionsLoaded { partition, .. } | Event::TransactionsUnloaded { partition, .. } => {
-                self.state_topic = Some(partition.topic);
-                self.writes.retain(|it| it.0 != partition);
-            }
-            Event::Appended { partition, role: ReplicaRole::Leader, .. }
-                if self.state_topic == Some(partition.topic) =>
-            {
-                self.completed.retain(|it| it.0 != node);
-                self.writes.push((partition, now));
-            }
-            Event::LeaderStarted { partition, .. } => self.writes.retain(|it| it.0 != partition),
-            Event::HighWatermarkAdvanced { partition, .. } if self.state_topic == Some(partition.topic) => {
-                for (_, since) in self.writes.extract_if(.., |it| it.0 == partition) {
-                    self.longest_write = self.longest_write.max(now.since(since));
-                }
             }
             Event::Appended { role: ReplicaRole::Leader, .. } | Event::ReadServed { .. }
                 if !self.completed.is_empty() =>

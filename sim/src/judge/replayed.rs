@@ -111,7 +111,8 @@ impl Replay {
         let unread: Vec<_> = log.cached().rev().take_while(|batch| batch.end_offset() > self.next).collect();
         let records = unread.into_iter().rev().flat_map(|batch| batch.decode_records().map_while(Result::ok));
         for record in records.take_while(|it| it.offset < coordinator.applied()) {
-            let key = record.key.as_deref().filter(|_| record.offset >= self.next);
+            let counts = record.offset >= self.next && !coordinator.has_forgotten(record.offset);
+            let key = record.key.as_deref().filter(|_| counts);
             let Some(read) = key.and_then(|key| TransactionRecord::decode(key, None)) else { continue };
             match record.value {
                 Some(value) => drop(self.newest.insert(read.id, value)),

@@ -183,11 +183,6 @@ fn a_difference_is_announced_only_with_its_fault() {
             1,
             json!({ "id": "f", "when": { "at": "3s" }, "do": { "clock_jump": { "node": "p", "by": "5s" } } }),
         ),
-        (
-            "late_transaction_writes",
-            1,
-            json!({ "id": "f", "when": { "event": { "kind": "produce.outcome", "nth": 6 } }, "do": { "delay": { "from": "all:brokers", "to": "all:brokers", "api": "FETCH", "by": "3s" } }, "for": "4s" }),
-        ),
     ];
     for (name, controllers, fault) in cases {
         let text = json!({

@@ -63,7 +63,9 @@ impl HostedCoordinator for TransactionCoordinator {
         epoch: LeaderEpoch,
         log_start: Offset,
     ) -> TransactionCoordinator {
-        TransactionCoordinator::new(partition, epoch, log_start, &broker.config)
+        let mut coordinator = TransactionCoordinator::new(partition, epoch, log_start, &broker.config);
+        coordinator.forgets_late_writes = !broker.past.is_lasting;
+        coordinator
     }
 
     fn timer(slot: Slot) -> Timer {
