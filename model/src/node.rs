@@ -107,6 +107,7 @@ impl Node {
         if let Node::Controller(controller) = &mut self {
             controller.keep_former_rules();
             controller.commit_only_flushed();
+            controller.ignore_clock_jumps();
         }
         self.with_past(BrokerPast { is_lasting: true, ..BrokerPast::default() }).in_changing_cluster()
     }

@@ -67,12 +67,55 @@ impl fmt::Display for Timestamp {
 /// A node's two clocks at one step.
 ///
 /// Timeouts use `monotonic`, which never goes back. Records get their timestamps from `wall`, which may jump.
+/// A [`ClockJump`] moves the timeouts that Kafka measures by the wall clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Now {
     /// The node's monotonic clock.
     pub monotonic: Instant,
     /// The node's wall clock.
     pub wall: Timestamp,
+}
+
+/// A jump of the wall clock. One of the two durations is zero.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClockJump {
+    /// How far it was set ahead.
+    pub ahead: Duration,
+    /// How far it was set back.
+    pub back: Duration,
+}
+
+impl ClockJump {
+    /// When the wall clock now shows the time that it was to show at `at`. Not before the origin.
+    pub(crate) fn moved(self, at: Instant) -> Instant {
+        match at {
+            Instant::FOREVER => at,
+            _ => Instant((at + self.back).0.saturating_sub((Instant::ZERO + self.ahead).0)),
+        }
+    }
+
+    /// The same for the timeout of a thread that sleeps until `at` or `wakes`. A jump ends no sleep.
+    pub(crate) fn noticed(self, at: Instant, wakes: Instant) -> Instant {
+        self.moved(at).max(at.min(wakes))
+    }
+}
+
+/// Notices when the wall clock jumps.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ClockWatch {
+    /// By how many milliseconds it was ahead of the monotonic clock.
+    offset: Option<i64>,
+}
+
+impl ClockWatch {
+    /// The jump since the last call. One millisecond is rounding.
+    #[inline]
+    pub fn jump(&mut self, now: Now) -> Option<ClockJump> {
+        let offset = now.wall.0.saturating_sub_unsigned(now.monotonic.0 / 1_000_000);
+        let by = offset.saturating_sub(self.offset.replace(offset)?);
+        let span = |millis: i64| Duration::from_millis(millis.unsigned_abs());
+        (by.unsigned_abs() > 1).then(|| ClockJump { ahead: span(by.max(0)), back: span(by.min(0)) })
+    }
 }
 
 /// The microseconds of a unit of time; `None` for an unknown unit.
@@ -219,6 +262,11 @@ impl<T: Ord + Clone> Deadlines<T> {
         let (_, thing) = self.by_time.pop_first()?;
         self.by_thing.remove(&thing);
         Some(thing)
+    }
+
+    /// All timers.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&T, &Instant)> {
+        self.by_thing.iter()
     }
 
     /// Whether there are no timers.

@@ -15,7 +15,7 @@ use crate::{
         ErrorCode, Request, Response,
         alter_partition::{AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrProposal},
     },
-    time::{Instant, Now, earliest},
+    time::{ClockJump, Instant, Now, earliest},
     units::{CorrelationId, NodeId, NodeSet},
 };
 
@@ -48,6 +48,12 @@ struct RequestInFlight {
 }
 
 impl ControllerChannel {
+    /// The wall clock has jumped. The two threads sleep until these times at most.
+    pub(super) fn move_timeouts(&mut self, jump: ClockJump, lifecycle: Instant, proposals: Instant) {
+        self.lifecycle.iter_mut().for_each(|it| it.until = jump.noticed(it.until, lifecycle));
+        self.proposals.iter_mut().for_each(|it| it.until = jump.noticed(it.until, proposals));
+    }
+
     /// When the first request in flight times out.
     pub fn deadline(&self) -> Option<Instant> {
         earliest(self.lifecycle.map(|sent| sent.until), self.proposals.map(|sent| sent.until))

@@ -24,6 +24,7 @@
 //! | `controller_channel.rs`, `forwarding.rs`, `producer_ids.rs` | requests to the controller |
 //! | `hosting.rs` | coordinators: how they start, load their log and stop |
 //! | `peers.rs` | requests of coordinators and leaders to other brokers |
+//! | `wall_clock.rs` | what a jump of the wall clock does to timeouts |
 //! | `groups.rs` | the group coordinators that this broker hosts |
 //! | `transactions/` | the transaction coordinators that it hosts, markers, and the verification of transactions |
 //! | `shares/` | share groups: ShareFetch, and the share coordinators that it hosts |
@@ -61,6 +62,7 @@ mod forwarding;
 mod producer_ids;
 mod hosting;
 mod peers;
+mod wall_clock;
 mod groups;
 mod transactions;
 mod shares;
@@ -121,7 +123,7 @@ use crate::{
     security::Access,
     share::ShareCoordinator,
     threads::{RequestThreads, has_threads},
-    time::{Deadlines, Instant, Now, earliest},
+    time::{ClockWatch, Deadlines, Instant, Now, earliest},
     transaction::TransactionCoordinator,
     units::{CorrelationId, Incarnation, NodeId, NodeRole, TopicPartition},
 };
@@ -259,6 +261,7 @@ pub struct Broker {
     startup: Option<Box<Startup>>,
     shutdown: Option<Box<ShutdownStage>>,
     timers: Deadlines<Timer>,
+    clock: ClockWatch,
     threads: Option<Box<RequestThreads>>,
     zookeeper: Option<Box<OnZooKeeper>>,
     pub(crate) past: BrokerPast,
@@ -312,6 +315,7 @@ impl Broker {
             startup: None,
             shutdown: None,
             timers: Deadlines::new(),
+            clock: ClockWatch::default(),
             threads: None,
             zookeeper: None,
             past: BrokerPast::default(),
@@ -387,6 +391,9 @@ impl Broker {
         self.set_state(BrokerState::Recovery, effects);
         self.config.kafka_version.announce(effects);
         self.lifecycle.started(now.monotonic);
+        if self.past.is_lasting {
+            self.quorum.ignore_clock_jumps();
+        }
         if self.zookeeper.is_none() {
             self.quorum.start(now, &mut QuorumContext { effects, correlation: &mut self.correlation });
         }
@@ -741,6 +748,9 @@ impl Machine for Broker {
             return;
         }
         self.throttling.now = now.monotonic;
+        if let Some(jump) = self.clock.jump(now).filter(|_| !self.past.is_lasting) {
+            self.on_clock_jump(now, jump);
+        }
         if self.zookeeper.is_some() {
             return self.step_on_zookeeper(now, input, effects);
         }

@@ -2,14 +2,14 @@
 //! short way.
 
 use alloc::{collections::VecDeque, vec::Vec};
-use core::time::Duration;
+use core::{mem::discriminant, time::Duration};
 
 use super::{Broker, Timer, transactions::SentMarker};
 use crate::{
     flat::FlatMap,
     machine::{Caller, Channel, ConnectionId, Effects, Outgoing},
     protocol::{ErrorCode, Request, Response},
-    time::{Instant, Now},
+    time::{ClockJump, Instant, Now},
     units::{CorrelationId, NodeId},
 };
 
@@ -46,6 +46,8 @@ pub(super) struct Peers {
     verifier_woke: Instant,
     /// The verifications that have timed out while that thread sleeps.
     unnoticed: Vec<CorrelationId>,
+    /// When requests time out by a wall clock that has jumped while they were in flight.
+    moved: FlatMap<CorrelationId, Instant>,
 }
 
 impl Peers {
@@ -74,6 +76,7 @@ impl Broker {
         effects: &mut Effects,
     ) {
         let (correlation, channel) = (self.next_correlation(), purpose.channel());
+        self.notice_moved_timeouts(now, &purpose);
         self.peers.sent.insert(correlation, (to, purpose));
         let until = now.monotonic + self.config.request_timeout_ms;
         self.timers.set(until, Timer::PeerRequest(correlation));
@@ -108,6 +111,7 @@ impl Broker {
     ) {
         let Some((peer, purpose)) = self.peers.sent.remove(&correlation) else { return };
         self.timers.cancel(&Timer::PeerRequest(correlation));
+        self.notice_moved_timeouts(now, &purpose);
         match (purpose, response) {
             (Purpose::Markers(markers), Response::WriteTxnMarkers(response)) => {
                 self.on_markers_written(now, peer, markers, &response, effects);
@@ -164,6 +168,29 @@ impl Broker {
             let at = self.timers.get(&timer).map_or(soon, |at| at.min(soon));
             self.timers.set(at, timer);
         }
+    }
+
+    /// The wall clock has jumped. The threads that send requests sleep until `wakes` at most.
+    pub(super) fn move_peer_timeouts(&mut self, jump: ClockJump, wakes: Instant) {
+        for id in self.peers.sent.keys() {
+            let Some(at) = self.timers.get(&Timer::PeerRequest(*id)) else { continue };
+            let due = jump.moved(self.peers.moved.get(id).copied().unwrap_or(at));
+            self.peers.moved.insert(*id, due);
+            self.timers.set(due.max(at.min(wakes)), Timer::PeerRequest(*id));
+        }
+    }
+
+    /// A request or a response wakes the thread for its purpose, which then reads the wall clock.
+    fn notice_moved_timeouts(&mut self, now: Now, purpose: &Purpose) {
+        self.peers.moved.retain(|id, due| {
+            let Some((_, its)) = self.peers.sent.get(id) else { return false };
+            let is_noticed = *due <= now.monotonic && discriminant(its) == discriminant(purpose);
+            if is_noticed {
+                self.peers.unnoticed.push(*id);
+                self.timers.set(now.monotonic, Timer::PeerRequest(*id));
+            }
+            !is_noticed
+        });
     }
 
     fn request_failed(&mut self, now: Now, peer: NodeId, purpose: Purpose, effects: &mut Effects) {

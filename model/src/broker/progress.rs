@@ -95,7 +95,7 @@ impl Broker {
 
     /// Marks followers that had everything up to `end` as caught up at their last fetch. Incremental fetches
     /// (KIP-227) omit unchanged partitions, so these followers did not repeat their offset.
-    fn note_unnamed_fetches(&mut self, slot: Slot, end: Offset) {
+    pub(super) fn note_unnamed_fetches(&mut self, slot: Slot, end: Offset) {
         let Some(replica) = self.replicas.get_mut(slot) else { return };
         let Some(leader) = replica.partition.leader_mut() else { return };
         for (connection, _) in &replica.readers {

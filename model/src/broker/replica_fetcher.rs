@@ -28,7 +28,7 @@ use crate::{
             FoundOffset, ListOffsetsRequest, ListOffsetsResponse, OffsetSpec, PartitionListOffsets,
         },
     },
-    time::{Deadlines, Instant, Now},
+    time::{ClockJump, Deadlines, Instant, Now},
     units::{CorrelationId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
@@ -191,6 +191,16 @@ impl Fetchers {
     /// Takes out the first leader whose timeout or backoff is over at `now`.
     pub fn pop_due(&mut self, now: Instant) -> Option<NodeId> {
         self.timers.pop_due(now)
+    }
+
+    /// The wall clock has jumped. The fetchers sleep until `wakes` at most.
+    pub(super) fn move_timeouts(&mut self, jump: ClockJump, wakes: Instant) {
+        for (leader, fetcher) in &mut self.by_leader {
+            if let Some(sent) = &mut fetcher.in_flight {
+                sent.until = jump.noticed(sent.until, wakes);
+                self.timers.set(sent.until, *leader);
+            }
+        }
     }
 
     /// Stops all fetch loops.

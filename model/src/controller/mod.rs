@@ -195,6 +195,11 @@ impl Controller {
         self.quorum.commits_early = false;
     }
 
+    /// Keeps the quorum's timeouts on the monotonic clock.
+    pub(crate) fn ignore_clock_jumps(&mut self) {
+        self.quorum.ignore_clock_jumps();
+    }
+
     /// Gives the controller's disk an id. Only then can the voters change (KIP-853). Call it before the first step.
     pub(crate) fn use_directory(&mut self, directory: DirectoryId) {
         self.quorum.let_voters_change(directory, &self.config);

@@ -7,7 +7,7 @@ use super::isr::Isr;
 use crate::{
     machine::ConnectionId,
     protocol::ErrorCode,
-    time::Instant,
+    time::{ClockJump, Instant},
     units::{BrokerEpoch, LeaderEpoch, NodeId, NodeSet, Offset, PartitionEpoch},
 };
 
@@ -175,6 +175,13 @@ impl Leader {
             if let Some(remote) = self.remote_mut(old.id) {
                 *remote = old;
             }
+        }
+    }
+
+    /// The wall clock has jumped, so the followers' fetches seem older or newer. One before the origin counts as none.
+    pub(crate) fn move_fetch_times(&mut self, jump: ClockJump) {
+        for time in self.remotes.iter_mut().flat_map(|it| [&mut it.last_caught_up, &mut it.last_fetch]) {
+            *time = time.map(|at| jump.moved(at)).filter(|at| *at > Instant::ZERO);
         }
     }
 

@@ -155,7 +155,7 @@ impl Quorum {
             if let Role::Follower(follower) = &mut self.role
                 && self.election.leader == Some(request.leader)
             {
-                follower.until = now.monotonic + delay;
+                follower.until = self.clock.of_role(now) + delay;
             }
         }
         EndQuorumEpochResponse { error, epoch: self.election.epoch, leader: self.election.leader }
@@ -224,7 +224,8 @@ impl Quorum {
 
     /// Handles an expired election timer. Returns false if none has expired.
     pub(super) fn expire_election(&mut self, now: Now) -> bool {
-        let over = |until: Instant| until <= now.monotonic;
+        let time = self.clock.of_role(now);
+        let over = |until: Instant| until <= time;
         if self.stopping {
             return false;
         }

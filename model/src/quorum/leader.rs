@@ -79,8 +79,8 @@ impl Quorum {
             self.append_pending(now, cx);
             return true;
         }
-        if leader.announce_at <= now.monotonic {
-            leader.announce_at = now.monotonic + self.config.fetch_timeout / 2;
+        if leader.announce_at <= self.clock.of_role(now) {
+            leader.announce_at = self.clock.of_role(now) + self.config.fetch_timeout / 2;
             self.send_begin_quorum_epoch(now, cx);
         }
         self.advance_high_watermark(cx);

@@ -21,6 +21,7 @@
 //! | `state_file.rs` | the `quorum-state` file: the newest leader epoch, its vote and its leader |
 //! | `replacement.rs` | replacing a file atomically |
 //! | `peers.rs` | requests under way to the other voters, timeouts and back-off |
+//! | `wall_clock.rs` | timeouts follow jumps of the wall clock |
 //! | `timer.rs` | the running election timer, for pictures |
 //!
 //! Kafka's raft client is one thread that waits for its disk. This member does the same without blocking.
@@ -43,6 +44,7 @@ mod loading;
 mod state_file;
 mod replacement;
 mod peers;
+mod wall_clock;
 mod timer;
 #[cfg(test)]
 mod tests;
@@ -60,6 +62,7 @@ use self::{
     snapshot::Snapshots,
     state_file::{ElectionState, StateFile},
     voters::{Membership, VoterSet},
+    wall_clock::WallClock,
 };
 use crate::{
     config::{BrokerConfig, ControllerConfig, Release},
@@ -220,6 +223,7 @@ pub struct Quorum {
     election: ElectionState,
     role: Role,
     peers: Peers,
+    clock: WallClock,
     /// As leader: the Fetch requests without a response.
     pending_fetches: PendingFetches,
     log: Log,
@@ -259,6 +263,7 @@ impl Quorum {
             peers: Peers::new(&voters, setup.id),
             controllers: voters.clone(),
             voters,
+            clock: WallClock::default(),
             membership: None,
             delivered_voters: None,
             config,

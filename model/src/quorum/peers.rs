@@ -177,6 +177,11 @@ impl Peers {
         self.all.values_mut().for_each(|peer| (peer.awaited, peer.paused_until) = (None, None));
     }
 
+    /// When each request times out.
+    pub(super) fn timeouts(&mut self) -> impl Iterator<Item = &mut Instant> {
+        self.all.values_mut().flat_map(|peer| &mut peer.unanswered).map(|it| &mut it.2)
+    }
+
     /// When the next request times out or the next pause ends.
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.all.values().fold(None, |due, peer| {

@@ -255,7 +255,7 @@ impl Quorum {
         leader.fetched.insert(replica);
         if high_watermark::is_majority_with_leader(&leader.fetched, &self.voters, self.id) {
             leader.fetched = Default::default();
-            leader.majority_until = now.monotonic + timeout;
+            leader.majority_until = self.clock.of_role(now) + timeout;
         }
     }
 
@@ -451,7 +451,9 @@ impl Quorum {
                 if self.is_voter() {
                     return leader.filter(|leader| self.peers.is_ready(*leader));
                 }
-                leader.filter(|leader| follower.until > now.monotonic && !self.peers.is_paused(*leader))
+                leader.filter(|leader| {
+                    follower.until > self.clock.of_role(now) && !self.peers.is_paused(*leader)
+                })
             }
             Role::Unattached { .. } if !self.is_voter() => None,
             _ => return None,
@@ -486,7 +488,7 @@ impl Quorum {
             return;
         }
         let Role::Follower(follower) = &mut self.role else { return };
-        follower.until = now.monotonic + self.config.fetch_timeout;
+        follower.until = self.clock.of_role(now) + self.config.fetch_timeout;
         follower.has_fetched = true;
         if let Some(diverging) = fetched.diverging_epoch {
             self.truncate_to_leader(now, from, diverging, cx);

@@ -161,16 +161,17 @@ impl Quorum {
     /// leader epoch restarted the timers of the others, no electable voter would ever campaign. If the timer is over,
     /// because a pre-vote got no answers or a leader has resigned, the voter asks at once.
     pub(super) fn waits_for_leader_until(&mut self, now: Now) -> Instant {
-        match &self.role {
+        let until = match &self.role {
             _ if !self.may_campaign() => Instant::FOREVER,
             Role::Unattached { until } => *until,
             Role::Candidate(tally) => tally.until,
             Role::Prospective(tally) if !tally.is_lost(&self.voters) => tally.until,
             Role::Resigned(resigned) => resigned.until,
             Role::Prospective(_) | Role::Leader(_) | Role::Follower(_) => {
-                now.monotonic + self.pre_vote_timeout()
+                return now.monotonic + self.pre_vote_timeout();
             }
-        }
+        };
+        self.clock.taken_over(until, now)
     }
 
     /// Votes for `candidate` in the current leader epoch, which has no known leader.
@@ -290,6 +291,7 @@ impl Quorum {
         let led = matches!(self.role, Role::Leader(_));
         self.end_voter_change(Some(ErrorCode::NotLeaderOrFollower));
         self.role = role;
+        self.clock.change_role();
         self.election = election;
         self.peers.ignore_responses();
         if led {

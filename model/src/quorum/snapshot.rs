@@ -294,7 +294,7 @@ impl Quorum {
         if ignore || self.election.leader != Some(from) {
             return;
         }
-        follower.until = now.monotonic + self.config.fetch_timeout;
+        follower.until = self.clock.of_role(now) + self.config.fetch_timeout;
         let Some(download) = &mut follower.download else { return };
         if response.error.is_some() {
             // The leader has removed this snapshot. The next fetch response names a newer one.

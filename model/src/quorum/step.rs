@@ -20,6 +20,7 @@ impl Quorum {
         if !self.is_loaded() {
             return;
         }
+        self.follow_wall_clock(now);
         while self.is_durable(cx) {
             self.release(cx);
             if let Some(inbound) = self.inbox.pop_front() {
@@ -34,7 +35,7 @@ impl Quorum {
         }
         self.maybe_commit_early(now, cx);
         self.deliver(cx);
-        self.deadline = self.next_deadline();
+        self.deadline = earliest(self.next_deadline(), self.clock_deadline());
     }
 
     /// Begins to write the `quorum-state` file if it is out of date. Returns true if everything decided so

@@ -229,6 +229,6 @@ impl Quorum {
             leader.voters.insert(voter, Default::default());
             leader.observers.remove(&voter);
         }
-        (leader.fetched, leader.majority_until) = (NodeSet::new(), now.monotonic + timeout);
+        (leader.fetched, leader.majority_until) = (NodeSet::new(), self.clock.of_role(now) + timeout);
     }
 }

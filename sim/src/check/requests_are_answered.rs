@@ -16,6 +16,7 @@ use trial_model::{
     node::Node,
     partition::Partition,
     protocol::{ApiKey, Request},
+    time::ClockWatch,
     transaction::TRANSACTIONS_TOPIC,
     units::{CorrelationId, GroupId, MemberId, NodeId, NodeRole, TopicPartition},
 };
@@ -48,6 +49,8 @@ struct RequestsAreAnswered {
     /// The brokers that have begun a leader epoch while a DeleteRecords request may have waited. If the new epoch has
     /// fewer replicas, nothing makes the broker look at the request again.
     in_new_epoch: BTreeSet<NodeId>,
+    /// How far each server's wall clock was set back while it had requests for the controller.
+    clocks: BTreeMap<NodeId, (ClockWatch, Duration)>,
 }
 
 const AT_ONCE: (Duration, &str) = (Duration::ZERO, "it needs no other node");
@@ -74,6 +77,12 @@ impl Inspect for RequestsAreAnswered {
         if !rest.requests.in_turn().any(|(_, open)| open.api == ApiKey::DeleteRecords) {
             self.in_new_epoch.remove(&inside.node);
         }
+        let (watch, back) = self.clocks.entry(inside.node).or_default();
+        *back += watch.jump(inside.now).map_or(Duration::ZERO, |it| it.back);
+        if !back.is_zero() && !rest.requests.in_turn().any(|(_, open)| is_for_controller(open)) {
+            *back = Duration::ZERO;
+        }
+        let set_back = *back;
         let (is_committed, is_in_new_epoch) = (OnceCell::new(), self.in_new_epoch.contains(&inside.node));
         let due = rest.requests.in_turn().filter_map(|(connection, open)| {
             let (patience, why) = match inside.state {
@@ -82,7 +91,7 @@ impl Inspect for RequestsAreAnswered {
                         *is_committed
                             .get_or_init(|| led(broker).all(|it| it.high_watermark() == it.log.end()))
                     };
-                    at_broker(broker, open, is_committed, is_in_new_epoch)?
+                    at_broker(broker, open, is_committed, is_in_new_epoch, set_back)?
                 }
                 Node::Controller(_) => at_controller(inside.state, open)?,
                 _ => return None,
@@ -114,6 +123,10 @@ impl Inspect for RequestsAreAnswered {
     }
 }
 
+fn is_for_controller(open: &OpenRequest) -> bool {
+    open.api.routes().iter().any(|(_, to)| to.name() == "controllers")
+}
+
 fn led(broker: &Broker) -> impl Iterator<Item = &Partition> {
     broker.replicas().filter(|it| it.leader().is_some())
 }
@@ -124,6 +137,7 @@ fn at_broker(
     open: &OpenRequest,
     is_committed: impl Fn() -> bool,
     is_in_new_epoch: bool,
+    set_back: Duration,
 ) -> Option<(Duration, &'static str)> {
     let request = match &open.content {
         Content::Fetch(max_wait) => return after(*max_wait),
@@ -144,7 +158,7 @@ fn at_broker(
         let has = !is_in(group, state) && !is_modern(group) && is_committed();
         has.then_some((Duration::ZERO, "its group has got on"))
     };
-    let is_for_controller = open.api.routes().iter().any(|(_, to)| to.name() == "controllers");
+    let is_for_controller = is_for_controller(open);
     match request {
         Request::JoinGroup(it) => has_got_on(&it.group, GroupState::PreparingRebalance),
         Request::SyncGroup(it) => has_got_on(&it.group, GroupState::CompletingRebalance),
@@ -193,7 +207,7 @@ fn at_broker(
         _ if open.from.role() == NodeRole::Broker && (is_for_controller || open.api.is_of_zookeeper()) => {
             None
         }
-        _ if is_for_controller => after(broker.config().request_timeout_ms),
+        _ if is_for_controller => after(broker.config().request_timeout_ms + set_back),
         _ => Some(AT_ONCE),
     }
 }

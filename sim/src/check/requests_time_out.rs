@@ -89,7 +89,9 @@ impl Timeouts {
             if let Some(sent) = open.iter().find(|it| it.api != ApiKey::JoinGroup)
                 && let Some((timeout, key, _)) = self.of(*route)
                 && deadline.since(sent.at)
-                    > timeout * (1 + u32::from(is_verification(*route, sent))) + ROUNDING
+                    > timeout * (1 + u32::from(is_verification(*route, sent)))
+                        + self.followed(sent.back)
+                        + ROUNDING
             {
                 let but =
                     format!("its {} request to {} must time out after {timeout:?}", sent.api.name(), route.0);
@@ -97,6 +99,14 @@ impl Timeouts {
             }
         }
         Ok(())
+    }
+
+    /// How far a jump of the wall clock may move a timeout. Only those of servers follow it.
+    fn followed(&self, jump: Duration) -> Duration {
+        match self.role {
+            Role::Controller(_) | Role::Broker(_) | Role::BrokerOnZooKeeper(..) => jump,
+            _ => Duration::ZERO,
+        }
     }
 
     fn lose(&mut self, (peer, channel): Route) {
@@ -128,7 +138,8 @@ impl Monitor for Timeouts {
         for (route, oldest) in &in_flight.closed {
             // After a call that has timed out, the application may close its producer.
             if let Some((timeout, key, true)) = self.of(*route)
-                && oldest.is_none_or(|it| step.now.since(it.at) + ROUNDING < timeout)
+                && oldest
+                    .is_none_or(|it| step.now.since(it.at) + self.followed(it.ahead) + ROUNDING < timeout)
                 && !step.has(EventKind::TransactionCallTimedOut)
             {
                 let but = format!("no request to {} has waited for {timeout:?}", route.0);

@@ -9,12 +9,11 @@ use trial_model::{
     protocol::transactions::TransactionState,
     quorum::FLUSH_WAIT,
     time::Instant,
-    units::{NodeId, NodeRole, NodeSet, Offset, TopicPartition},
+    units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
 use super::{
     scene::Scene,
-    setup::JudgeSetup,
     state::{Cluster, Lookup},
 };
 use crate::{
@@ -100,12 +99,6 @@ pub const DIFFERENCES: &[Difference] = &[
         shows: |_, scene| scene.history.touched.has_fenced_together,
     },
     Difference {
-        name: "clock_jumps",
-        case: "a server's clock jumps",
-        kafka: "Kafka's request and quorum timeouts follow the wall clock",
-        shows: |_, scene| scene.history.touched.has_moved_clock,
-    },
-    Difference {
         name: "missing_bytes",
         case: "a segment lacks a byte",
         kafka: "Kafka can lose all records of the segment",
@@ -174,7 +167,6 @@ pub(super) struct Touched {
     youngest_completion: Option<(Duration, NodeId)>,
     /// The least age of a replicated log with records at a fault, and its leader.
     youngest_log: Option<(Duration, NodeId)>,
-    has_moved_clock: bool,
     has_shortened_segment: bool,
     /// The newest ISR proposal of each partition, and its leader.
     proposed: Lookup<TopicPartition, (Instant, NodeId)>,
@@ -255,7 +247,7 @@ impl Touched {
     }
 
     /// Processes an event of the world, before the judge applies it.
-    pub(super) fn world(&mut self, cluster: &Cluster, setup: &JudgeSetup, now: Instant, event: &WorldEvent) {
+    pub(super) fn world(&mut self, cluster: &Cluster, now: Instant, event: &WorldEvent) {
         let quorum = &cluster.quorum;
         match event {
             WorldEvent::DiskDamaged { hit: Some((file, _)), done, .. } => {
@@ -273,11 +265,7 @@ impl Touched {
                 let is_close = |it: MetadataCommit| it.took < FLUSH_WAIT && now.since(it.at) < it.took;
                 self.has_interrupted_flush |= self.only_voter.is_some_and(|it| is_written || is_close(it));
             }
-            WorldEvent::FaultBegan { id, nodes: Some(nodes) } => {
-                self.has_moved_clock |= setup.clock_jumps.iter().any(|it| it.0 == *id)
-                    && nodes.iter().any(|it| matches!(it.role(), NodeRole::Broker | NodeRole::Controller));
-                self.hit(cluster, now, nodes);
-            }
+            WorldEvent::FaultBegan { nodes: Some(nodes), .. } => self.hit(cluster, now, nodes),
             _ => {}
         }
     }

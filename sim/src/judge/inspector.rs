@@ -8,7 +8,7 @@ use trial_model::{
     machine::{Effects, Input, Machine, Outgoing},
     node::{Node, Role},
     protocol::ApiKey,
-    time::Instant,
+    time::{Instant, Now},
     units::{NodeId, NodeRole, NodeSet},
 };
 
@@ -102,9 +102,9 @@ impl Inspector {
         }
     }
 
-    /// Takes the input of a node, before its step. `local` is the time on its monotonic clock.
+    /// Takes the input of a node, before its step. `local` has its own clocks.
     #[inline]
-    pub(crate) fn takes(&mut self, at: Instant, local: Instant, index: usize, input: &Input) {
+    pub(crate) fn takes(&mut self, at: Instant, local: Now, index: usize, input: &Input) {
         if self.nodes.len() <= index {
             self.nodes.resize_with(index + 1, Watched::default);
         }
@@ -124,7 +124,8 @@ impl Inspector {
             }
             _ => {}
         }
-        node.monitors.takes(local, input);
+        node.monitors.takes(local.monotonic, input);
+        node.monitors.reads(local);
     }
 
     /// Runs the checks that a step concerns, before its effects are carried out. Returns whether the run must end.

@@ -26,7 +26,7 @@ use crate::{
         Scenario,
         file::{self, Action, Actor, ClusterChange, Disturbed, Fault, Length, Part, apply},
         min_insync,
-        values::{CheckName, Shift},
+        values::{CheckName, NodeKind, Selector, Shift},
     },
     trace::names::{MIRROR, VERIFY},
 };
@@ -439,8 +439,9 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
         controller.broker_session_timeout_ms.saturating_sub(usual.broker_session_timeout_ms),
         broker.zookeeper_session_timeout_ms.saturating_sub(usual.zookeeper_session_timeout_ms),
     );
+    let set_back = servers_set_back(scenario);
     Patience {
-        unavailability: defaults.unavailability + longer_session,
+        unavailability: defaults.unavailability + longer_session + set_back,
         progress: defaults.progress
             + answers
             + delay
@@ -448,6 +449,7 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
         check_quorum: controller.controller_quorum_fetch_timeout_ms * 3
             + Duration::from_secs(3)
             + writes_epoch
+            + set_back
             + backlog.unwrap_or_default(),
         delivery: delivery.max().map_or(defaults.delivery, |longest| longest + Duration::from_secs(30)),
         producer_expiration: expirations.fold(broker.producer_id_expiration_ms, Duration::min),
@@ -472,6 +474,23 @@ fn offsets_retention(scenario: &Scenario) -> Duration {
 fn clock_jump(fault: &Fault) -> Option<(String, i64)> {
     let Action::ClockJump(it) = &fault.act else { return None };
     Some((fault.id.clone(), it.by.nanos()))
+}
+
+/// How far faults may set the wall clocks of servers back. Those then detect a failure that much later.
+fn servers_set_back(scenario: &Scenario) -> Duration {
+    let planned = scenario.faults.iter().filter_map(|fault| {
+        let shift = match &fault.act {
+            Action::ClockJump(it) if it.by.back => it,
+            Action::ClockOffset(it) => it,
+            _ => return None,
+        };
+        let is_client = matches!(
+            shift.node,
+            Selector::Client(_) | Selector::Any(NodeKind::Clients) | Selector::All(NodeKind::Clients)
+        );
+        (!is_client).then(|| shift.by.by.0.saturating_mul(fault.times.unwrap_or(1)))
+    });
+    planned.fold(Duration::ZERO, Duration::saturating_add)
 }
 
 /// How far all wall clocks together are moved.

@@ -62,6 +62,9 @@ impl World {
             Control::JumpClock(node, by) => {
                 let index = self.index_of(node);
                 self.slots[index].clock.jump(by);
+                if by < 0 && matches!(node.role(), NodeRole::Broker | NodeRole::Controller) {
+                    self.director.wait_for_clock(Duration::from_millis(by.unsigned_abs()));
+                }
             }
             Control::DriftClock(node, ppm) => self.drift_clock(self.index_of(node), ppm),
             Control::BeginDisk(node, id, fault) => self.begin_disk_fault(self.index_of(node), id, fault),

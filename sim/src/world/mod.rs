@@ -537,7 +537,7 @@ impl World {
             watch.takes(self.now, index, input, &self.slots[index].clock);
         }
         if let Some(inspector) = &mut self.inspector {
-            inspector.takes(self.now, self.slots[index].clock.now(self.now).monotonic, index, input);
+            inspector.takes(self.now, self.slots[index].clock.now(self.now), index, input);
         }
         if let Input::Told(command) = input
             && let NodeCommand::Send(record) = &**command

@@ -173,16 +173,6 @@ fn a_difference_is_announced_only_with_its_fault() {
             1,
             json!({ "id": "f", "when": { "at": "3s" }, "do": { "crash": { "node": "all:brokers" } }, "for": "5s" }),
         ),
-        (
-            "clock_jumps",
-            1,
-            json!({ "id": "f", "when": { "at": "3s" }, "do": { "clock_jump": { "node": "controller-1", "by": "5s" } } }),
-        ),
-        (
-            "",
-            1,
-            json!({ "id": "f", "when": { "at": "3s" }, "do": { "clock_jump": { "node": "p", "by": "5s" } } }),
-        ),
     ];
     for (name, controllers, fault) in cases {
         let text = json!({

@@ -1,11 +1,11 @@
 //! The requests that a process has sent, and that have no response yet.
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, time::Duration};
 
 use trial_model::{
     machine::{Channel, Input, Outgoing},
     protocol::{ApiKey, Request, produce::Acks},
-    time::Instant,
+    time::{ClockJump, Instant},
     units::{CorrelationId, NodeId},
 };
 
@@ -19,6 +19,10 @@ pub struct Sent {
     pub api: ApiKey,
     /// When it was sent.
     pub at: Instant,
+    /// How far the wall clock has jumped ahead since.
+    pub ahead: Duration,
+    /// How far it has jumped back.
+    pub back: Duration,
     correlation: CorrelationId,
 }
 
@@ -40,6 +44,12 @@ impl InFlight {
     pub fn count(&self, route: Route, api: ApiKey) -> usize {
         let open = self.open.iter().find(|it| it.0 == route);
         open.map_or(0, |it| it.1.iter().filter(|sent| sent.api == api).count())
+    }
+
+    pub(super) fn jumped(&mut self, jump: ClockJump) {
+        for sent in self.open.iter_mut().flat_map(|it| &mut it.1) {
+            (sent.ahead, sent.back) = (sent.ahead + jump.ahead, sent.back + jump.back);
+        }
     }
 
     fn on(&mut self, route: Route) -> Option<&mut VecDeque<Sent>> {
@@ -67,7 +77,8 @@ impl InFlight {
         for mail in mail {
             match mail {
                 Outgoing::Request { to, channel, correlation, request } if gets_response(request) => {
-                    let sent = Sent { api: request.api(), at, correlation: *correlation };
+                    let (ahead, back) = (Duration::ZERO, Duration::ZERO);
+                    let sent = Sent { api: request.api(), at, ahead, back, correlation: *correlation };
                     match self.on((*to, *channel)) {
                         Some(open) => open.push_back(sent),
                         None => self.open.push(((*to, *channel), VecDeque::from([sent]))),

@@ -14,7 +14,7 @@ use trial_model::{
     machine::{Channel, Input, Outgoing, command::NodeCommand},
     node::{Node, Role},
     protocol::Request,
-    time::Instant,
+    time::{ClockWatch, Instant, Now},
     units::{GroupId, NodeId, TopicPartition},
 };
 
@@ -180,6 +180,7 @@ impl<A: Monitor, B: Monitor> Monitor for (A, B) {
 pub(crate) struct Monitors {
     all: Vec<Box<dyn Monitor>>,
     in_flight: InFlight,
+    clock: ClockWatch,
     is_starting: bool,
     /// The time of the last input.
     pub now: Instant,
@@ -200,6 +201,14 @@ impl Monitors {
             }
         }
         self.now = now;
+    }
+
+    /// The clocks of the process, after an input and before its step.
+    #[inline]
+    pub fn reads(&mut self, now: Now) {
+        if let Some(jump) = self.clock.jump(now) {
+            self.in_flight.jumped(jump);
+        }
     }
 
     /// `new` gives the monitors of a process that starts.

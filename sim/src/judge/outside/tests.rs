@@ -55,7 +55,7 @@ impl Broker {
     /// A leader that has appended six batches.
     fn new(committed: u64) -> Broker {
         let mut inspector = Inspector::new(&JudgeSetup::default(), Box::new(NumbersAsNames));
-        inspector.takes(Instant::ZERO, Instant::ZERO, 0, &Input::Start);
+        inspector.takes(Instant::ZERO, Now::default(), 0, &Input::Start);
         let batches: Vec<Batch> = (0..6).map(batch).collect();
         let appended = batches.iter().map(|it| Event::Appended {
             partition: P,
@@ -132,7 +132,7 @@ fn a_write_waits_for_its_replicas_until_its_timeout() {
             correlation: CorrelationId(1),
             request: Box::new(produce(5)),
         };
-        broker.inspector.takes(broker.now, broker.now, 0, &input);
+        broker.inspector.takes(broker.now, Now { monotonic: broker.now, wall: Timestamp(0) }, 0, &input);
         let failed = (0..10).find_map(|second| Some((second, broker.step(&[], Vec::new())?)));
         assert_eq!(failed, Some((seconds, "requests_are_answered")));
     }

@@ -522,6 +522,11 @@ impl Director {
         }
     }
 
+    /// A server's clock was set back, so its timeouts end that much later. The cluster may use as much of the overtime.
+    pub(super) fn wait_for_clock(&mut self, back: Duration) {
+        (self.waited, self.ends.sessions) = (true, self.ends.sessions.saturating_add(back));
+    }
+
     /// From when the settle phase counts.
     pub(super) fn settles_from(&self) -> Instant {
         self.ends.chaos + self.postponed
