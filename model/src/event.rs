@@ -340,6 +340,17 @@ pub enum Event {
         /// Whether the leader tries again.
         retried: bool,
     } = 16,
+    /// `isr.forget`: Metadata makes a leader forget its ISR proposal, which the controller may still accept.
+    IsrProposalForgotten {
+        /// The partition.
+        partition: TopicPartition,
+        /// The partition epoch of the metadata and of the proposal.
+        partition_epoch: PartitionEpoch,
+        /// The current ISR.
+        from: NodeSet,
+        /// The proposed ISR.
+        to: NodeSet,
+    } = 251,
     /// `produce.answer`: A leader responds to a produce request for one partition.
     ProduceAnswered {
         /// The partition.

@@ -217,11 +217,24 @@ impl Broker {
         for proposal in proposals {
             let answer = response.partitions.iter().find(|(partition, _)| *partition == proposal.partition);
             match answer.map(|(_, result)| result) {
+                Some(_) if self.end_if_forgotten(&proposal) => {}
                 Some(Ok(altered)) => self.on_proposal_accepted(now, &proposal, altered, effects),
                 Some(Err(error)) => self.on_proposal_refused(now, proposal, *error, effects),
                 None => self.on_proposal_refused(now, proposal, ErrorCode::UnknownServerError, effects),
             }
         }
+    }
+
+    /// Ends a proposal that its leader has forgotten, whatever the response says. Returns false for any other.
+    fn end_if_forgotten(&mut self, proposal: &IsrProposal) -> bool {
+        let Some(slot) = self.replicas.find(proposal.partition) else { return false };
+        let leader = self.replicas.get_mut(slot).and_then(|replica| replica.partition.leader_mut());
+        let Some(leader) = leader.filter(|it| it.isr.is_forgotten() && is_pending(it, proposal)) else {
+            return false;
+        };
+        leader.abandon_proposal();
+        self.recheck_followers_outside_isr(slot);
+        true
     }
 
     /// The whole request failed, or its response was lost: proposes everything again.

@@ -38,6 +38,12 @@ impl IsrProposals {
         self.waiting.remove(&partition);
     }
 
+    /// Whether a proposal of this partition is queued or in flight.
+    pub fn has(&self, partition: TopicPartition) -> bool {
+        let mut sent = self.in_flight.iter().flat_map(|sent| &sent.partitions);
+        self.waiting.contains_key(&partition) || sent.any(|it| it.partition == partition)
+    }
+
     /// Whether a request should be sent now.
     pub fn is_due(&self) -> bool {
         self.in_flight.is_none() && !self.waiting.is_empty()

@@ -395,6 +395,16 @@ impl Broker {
         let (me, museum) = (self.setup.id, self.museum());
         let Some(replica) = self.replicas.get_mut(slot) else { return };
         let partition = replica.partition.id();
+        if self.zookeeper.is_none() && !self.past.is_lasting {
+            effects.events.extend(replica.partition.forget_proposal(image.partition_epoch));
+            // After some errors a proposal has no request, and only waits for metadata.
+            if let Some(leader) = replica.partition.leader_mut()
+                && leader.isr.is_forgotten()
+                && !self.proposals.has(partition)
+            {
+                leader.abandon_proposal();
+            }
+        }
         match replica.partition.lead(me, &image.state(), now, museum, effects) {
             RoleChange::Leader => {
                 self.fetchers.unfollow(partition);

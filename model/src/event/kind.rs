@@ -288,6 +288,7 @@ kinds! {
     PodPending = "pod.pending" by Server, "A new pod waits for its volume.";
     PodDeleted = "pod.delete" by Server, "A rolling update or a drain deletes a pod.";
     PodSpared = "pod.spare" by Server, "A rolling update or a drain may not delete a pod yet.";
+    IsrProposalForgotten(partition) = "isr.forget" by Server, "Metadata makes a leader forget its ISR proposal, which the controller may still accept.";
 }
 
 #[cfg(test)]

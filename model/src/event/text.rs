@@ -213,7 +213,8 @@ impl fmt::Display for EventText<'_> {
             }
             Event::HighWatermarkAdopted { partition, to, .. } => write!(f, "{} → {to}", Named(n, partition)),
             Event::HighWatermarkRestored { partition, to } => write!(f, "{} → {to}", Named(n, partition)),
-            Event::IsrProposed { partition, from, to, .. } => {
+            Event::IsrProposed { partition, from, to, .. }
+            | Event::IsrProposalForgotten { partition, from, to, .. } => {
                 write!(f, "{} {from} → {to}", Named(n, partition))
             }
             Event::IsrAdopted { partition, isr, .. } => write!(f, "{} {isr}", Named(n, partition)),

@@ -19,12 +19,13 @@ pub struct Isr {
     committed: NodeSet,
     proposed: Option<NodeSet>,
     maximal: NodeSet,
+    is_forgotten: bool,
 }
 
 impl Isr {
     /// The ISR that the controller has confirmed, without a proposal.
     pub fn confirmed(committed: NodeSet) -> Isr {
-        Isr { maximal: committed.clone(), proposed: None, committed }
+        Isr { maximal: committed.clone(), proposed: None, is_forgotten: false, committed }
     }
 
     /// The ISR that the controller has confirmed.
@@ -43,7 +44,20 @@ impl Isr {
         &self.maximal
     }
 
+    /// Whether the proposal is still in flight, but no longer part of the maximal ISR.
+    pub(crate) fn is_forgotten(&self) -> bool {
+        self.is_forgotten
+    }
+
+    /// Takes the proposal out of the maximal ISR, and returns it. Its request still keeps other proposals back.
+    pub(super) fn forget(&mut self) -> Option<NodeSet> {
+        let proposed = self.proposed.clone().filter(|_| !self.is_forgotten)?;
+        (self.maximal, self.is_forgotten) = (self.committed.clone(), true);
+        Some(proposed)
+    }
+
     fn propose(&mut self, isr: NodeSet) {
+        self.is_forgotten = false;
         self.maximal = self.committed.union(&isr);
         self.proposed = Some(isr);
     }

@@ -35,7 +35,7 @@ use crate::{
     protocol::ErrorCode,
     record::batch::Batch,
     time::Now,
-    units::{LeaderEpoch, NodeId, Offset, TopicPartition},
+    units::{LeaderEpoch, NodeId, Offset, PartitionEpoch, TopicPartition},
 };
 
 /// The role of a replica.
@@ -237,6 +237,22 @@ impl Partition {
             isr: state.isr.clone(),
         });
         RoleChange::Leader
+    }
+
+    /// Forgets the leader's ISR proposal if metadata repeats the partition epoch that the proposal is based on.
+    ///
+    /// This is a bug of Kafka's `Partition.makeLeader`. Suppose the leader has learned {1, 3} from an AlterPartition response,
+    /// and proposes {1, 2, 3}. Then the record of {1, 3} arrives, and the high watermark no longer waits for broker 2.
+    pub(crate) fn forget_proposal(&mut self, partition_epoch: PartitionEpoch) -> Option<Event> {
+        let partition = self.id();
+        let leader = self.leader_mut().filter(|it| it.partition_epoch == partition_epoch)?;
+        let to = leader.isr.forget()?;
+        Some(Event::IsrProposalForgotten {
+            partition,
+            partition_epoch,
+            from: leader.isr.committed().clone(),
+            to,
+        })
     }
 
     /// Applies metadata that names another leader, or none. Older metadata changes nothing.

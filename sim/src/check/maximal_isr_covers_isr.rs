@@ -29,8 +29,14 @@ impl Check for MaximalIsrCoversIsr {
         if partition.deleted || truth.isr.is_subset(isr) {
             return;
         }
+        let missing = truth.isr.minus(isr);
+        let passed = || missing.iter().filter(|it| !partition.is_forgotten_without_harm(*epoch, *it));
+        if passed().next().is_none() {
+            return;
+        }
         let node = scene.node;
-        found.report(INFO.name, |n| {
+        let excuse = scene.excuse(|scene| passed().all(|it| scene.has_passed_forgotten(partition, it)));
+        found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::CommitsWithoutIsr,
                 format!(
@@ -51,7 +57,7 @@ impl Check for MaximalIsrCoversIsr {
                 Label::InSync,
                 format!("the controller had committed {} at {}s", truth.isr, partition.truth_since),
             )
-            .line(Label::Missing, truth.isr.minus(isr).to_string())
+            .line(Label::Missing, missing.to_string())
         });
     }
 }

@@ -30,6 +30,7 @@ impl Check for OneIsrProposalInFlight {
                 EventKind::IsrProposed,
                 EventKind::IsrAdopted,
                 EventKind::IsrProposalFailed,
+                EventKind::IsrProposalForgotten,
                 EventKind::LeaderStarted,
                 EventKind::FollowerStarted,
                 EventKind::ReplicaStopped,
@@ -43,7 +44,7 @@ impl Check for OneIsrProposalInFlight {
         let node = scene.node;
         let at = self.pending.iter().position(|(who, which, _)| (*who, *which) == (node, id));
         let Event::IsrProposed { from, to, .. } = event else {
-            // The proposal was adopted or refused, or the broker has a new role. A retry reports the proposal again.
+            // The proposal was adopted, refused or forgotten, or the broker has a new role. A retry reports the proposal again.
             at.map(|at| self.pending.swap_remove(at));
             return;
         };

@@ -12,10 +12,7 @@ use trial_model::{
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{
-    scene::Scene,
-    state::{Cluster, Lookup},
-};
+use super::{scene::Scene, state::Cluster};
 use crate::{
     scenario::{Scenario, damage::Damage},
     simulate::broker_config,
@@ -104,17 +101,6 @@ pub const DIFFERENCES: &[Difference] = &[
         kafka: "Kafka can lose all records of the segment",
         shows: |_, scene| scene.history.touched.has_shortened_segment,
     },
-    Difference {
-        name: "forgotten_proposals",
-        case: "an ISR expansion takes longer than `replica.lag.time.max.ms`",
-        kafka: "Kafka's leader may forget it meanwhile, and lose acknowledged records",
-        shows: |scenario, scene| {
-            !scenario.topology.has_zookeeper()
-                && scene.history.touched.slowest_expansion.is_some_and(|(took, node)| {
-                    took > broker_config(&scenario.topology, node).replica_lag_time_max_ms
-                })
-        },
-    },
 ];
 
 impl fmt::Display for Difference {
@@ -168,10 +154,6 @@ pub(super) struct Touched {
     /// The least age of a replicated log with records at a fault, and its leader.
     youngest_log: Option<(Duration, NodeId)>,
     has_shortened_segment: bool,
-    /// The newest ISR proposal of each partition, and its leader.
-    proposed: Lookup<TopicPartition, (Instant, NodeId)>,
-    /// The longest time from a proposal to its expansion, and the leader.
-    slowest_expansion: Option<(Duration, NodeId)>,
     has_interrupted_flush: bool,
     has_change_at_resignation: bool,
     has_fenced_running: bool,
@@ -207,14 +189,6 @@ impl Touched {
             }
             Event::QuorumResigned { lost_majority: false, .. } if quorum.members_for(node).contains(node) => {
                 self.resigned = Some(now);
-            }
-            Event::IsrProposed { partition, .. } => drop(self.proposed.insert(partition, (now, node))),
-            Event::IsrAdopted { partition, .. }
-            | Event::IsrProposalFailed { partition, .. }
-            | Event::LeaderElected { partition, .. } => drop(self.proposed.remove(&partition)),
-            Event::IsrExpanded { partition, .. } => {
-                let took = self.proposed.remove(&partition).map(|(at, leader)| (now.since(at), leader));
-                self.slowest_expansion = self.slowest_expansion.max(took);
             }
             Event::AdminDone { .. } => {
                 self.has_change_at_resignation |=

@@ -148,6 +148,11 @@ fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: 
             Name(names, by.node),
             Name(names, *former)
         ),
+        Some(CommittedLoss { by, forgotten_by: Some(former), .. }) => format!(
+            "the election of {}, which lacked them: {} had forgotten its ISR proposal",
+            Name(names, by.node),
+            Name(names, *former)
+        ),
         Some(loss) => {
             let is_allowed = known.is_some_and(|known| known.rules.may_be_unclean());
             let (how, rule) = match (loss.unclean, is_allowed) {

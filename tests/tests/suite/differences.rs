@@ -92,10 +92,12 @@ fn named(name: &str) -> Scenario {
 }
 
 #[test]
-fn only_a_slow_isr_expansion_is_announced() {
-    for (by, is_told) in [(r#""by": "4s""#, true), (r#""by": "100ms""#, false)] {
-        let run = run(&changed("leader-forgets-its-proposal", r#""by": "4s""#, by));
-        assert_eq!(run.differences.iter().any(|it| it.name == "forgotten_proposals"), is_told);
+fn a_leader_forgets_its_proposal_only_if_older_metadata_arrives() {
+    for (by, loses) in [(r#""by": "1500ms""#, true), (r#""by": "1ms""#, false)] {
+        let run = run(&changed("leader-forgets-its-proposal", r#""by": "1500ms""#, by));
+        assert!(run.violations.is_empty(), "{:?}", run.violations);
+        assert_eq!(run.excused.iter().any(|it| it.excuse.name == "forgotten_proposals"), loses);
+        assert_eq!(run.against.iter().any(|it| it.check == "no_kafka_bugs"), loses);
     }
 }
 

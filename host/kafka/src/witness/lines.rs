@@ -64,7 +64,9 @@ pub enum OfLog<'a> {
         epoch: LeaderEpoch,
         leader: Option<NodeId>,
     },
+    /// From an AlterPartition response.
     Isr(PartitionEpoch, NodeSet),
+    IsrOfMetadata(PartitionEpoch, NodeSet),
     IsrRefused(ErrorCode, bool),
     /// Up to this end.
     Appended(Offset),
@@ -212,7 +214,7 @@ fn of_replica<'a>(context: &'a str, text: &'a str) -> Option<Said<'a>> {
             let partition_epoch = number(text, "partitionEpoch=").or_else(|| number(text, "zkVersion="))?;
             of(
                 "change for ",
-                OfLog::Isr(PartitionEpoch(partition_epoch), nodes(between(text, "isr=[", "]")?)),
+                OfLog::IsrOfMetadata(PartitionEpoch(partition_epoch), nodes(between(text, "isr=[", "]")?)),
             )
         }
         _ if starts("Follower ") && text.contains("starts at leader epoch") => {

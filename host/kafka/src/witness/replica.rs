@@ -32,6 +32,8 @@ pub struct Replica {
     pub isr: NodeSet,
     /// The ISR that the leader has proposed, while it waits for the answer.
     proposed: Option<NodeSet>,
+    /// A proposal that the leader has forgotten. The broker may repeat its request, and prints nothing about the response.
+    forgotten: Option<(PartitionEpoch, NodeSet)>,
     /// Whether its broker does not serve yet. It takes the roles of the metadata meanwhile, also those of its former process.
     pub is_closed: bool,
     /// The first offset of each open transaction.
@@ -68,6 +70,7 @@ impl Replica {
             partition_epoch: PartitionEpoch(0),
             isr: NodeSet::new(),
             proposed: None,
+            forgotten: None,
             is_closed: false,
             open: BTreeMap::new(),
             cleaning: Default::default(),
@@ -183,7 +186,8 @@ impl Replica {
         to: NodeSet,
     ) -> Option<Event> {
         let is_current = self.leads() && (epoch, partition_epoch) == (self.epoch, self.partition_epoch);
-        let is_new = is_current && self.proposed.replace(to.clone()).as_ref() != Some(&to);
+        let is_forgotten = self.forgotten.as_ref().is_some_and(|it| it.0 == partition_epoch && it.1 == to);
+        let is_new = is_current && !is_forgotten && self.proposed.replace(to.clone()).as_ref() != Some(&to);
         is_new.then(|| Event::IsrProposed {
             partition: self.partition,
             epoch,
@@ -261,7 +265,14 @@ impl Replica {
                 (self.role, self.epoch, self.proposed) = (Some(ReplicaRole::Follower), epoch, None);
                 Event::FollowerStarted { partition, epoch, leader, log_end }
             }
-            OfLog::Isr(partition_epoch, ref isr) if partition_epoch > self.partition_epoch => {
+            OfLog::IsrOfMetadata(partition_epoch, _) if partition_epoch == self.partition_epoch => {
+                let to = self.proposed.take()?;
+                self.forgotten = Some((partition_epoch, to.clone()));
+                Event::IsrProposalForgotten { partition, partition_epoch, from: self.isr.clone(), to }
+            }
+            OfLog::Isr(partition_epoch, ref isr) | OfLog::IsrOfMetadata(partition_epoch, ref isr)
+                if partition_epoch > self.partition_epoch =>
+            {
                 (self.partition_epoch, self.isr, self.proposed) = (partition_epoch, isr.clone(), None);
                 (!self.is_closed).then(|| Event::IsrAdopted {
                     partition,
@@ -319,6 +330,24 @@ impl Replica {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_metadata_makes_a_leader_forget_its_proposal() {
+        let (epoch, partition_epoch) = (LeaderEpoch(0), PartitionEpoch(0));
+        let first = |brokers| (1..=brokers).map(NodeId::broker).collect::<NodeSet>();
+        for (said, counted) in
+            [(OfLog::IsrOfMetadata(partition_epoch, first(1)), 1), (OfLog::Isr(partition_epoch, first(1)), 2)]
+        {
+            let partition = TopicPartition::new(trial_model::units::TopicId(7), 0);
+            let mut log = Replica::new(partition, "", LogFiles::of("orders-0".into()));
+            log.hear(&OfLog::Leads { epoch, partition_epoch, isr: first(1) });
+            log.proposes(epoch, partition_epoch, first(2));
+            assert_eq!(log.hear(&said).is_some(), counted == 1);
+            assert_eq!(log.proposes(epoch, partition_epoch, first(2)), None, "the request is repeated");
+            let moved = log.hear(&OfLog::HighWatermark(Offset(1)));
+            assert!(matches!(moved, Some(Event::HighWatermarkAdvanced { isr, .. }) if isr.len() == counted));
+        }
+    }
 
     #[test]
     fn a_proposal_counts_until_the_controller_refuses_it() {

@@ -25,6 +25,7 @@ impl Scene<'_> {
     pub(crate) fn kafka_bugs(&self) -> Vec<KafkaBug> {
         let partitions = || self.cluster.partitions.iter().filter(|it| !it.deleted);
         let mut all: Vec<KafkaBug> = partitions().filter_map(|it| self.removed_leader_of(it)).collect();
+        all.extend(partitions().filter_map(|it| self.forgotten_proposal_of(it)));
         all.extend(
             partitions().filter_map(|it| self.removed_replica_of(it).or_else(|| self.lost_leader_of(it))),
         );

@@ -1,8 +1,8 @@
 //! Which excuse covers a loss of committed records, and what follows from it.
 
 use super::{
-    Excuse, OnKafka, damaged_files, lost_replicas, old_positions, raised_min_insync, removed_replicas,
-    unclean_elections,
+    Excuse, OnKafka, damaged_files, forgotten_proposals, lost_replicas, old_positions, raised_min_insync,
+    removed_replicas, unclean_elections,
 };
 use crate::judge::{
     scene::Scene,
@@ -29,6 +29,7 @@ impl Scene<'_> {
             true if partition.removed.elected == Some(loss.by.node) => &removed_replicas::EXCUSE,
             true if loss.by_old_minimum => &raised_min_insync::EXCUSE,
             true if loss.by_damage => &damaged_files::EXCUSE,
+            true if loss.forgotten_by.is_some() => &forgotten_proposals::EXCUSE,
             true => &lost_replicas::EXCUSE,
             false if !self.setup.excuses(loss.lossy, partition.min_insync()) => {
                 partition.restart_behind(loss)?

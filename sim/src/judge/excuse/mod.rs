@@ -23,6 +23,7 @@ mod forgotten_verifications;
 mod forgotten_deletions;
 mod forgotten_owners;
 mod forgotten_producers;
+mod forgotten_proposals;
 mod forgotten_rebalances;
 mod former_epochs;
 mod former_leaders;
@@ -101,6 +102,7 @@ pub(super) use self::{
 pub(crate) use self::{
     early_commits::{EXCUSE as EARLY_COMMITS, EarlyCommits, MetadataScope},
     forgotten_owners::ForgottenOwners,
+    forgotten_proposals::ForgottenFollower,
     former_log_starts::FormerLogStarts,
     kafka_bugs::KafkaBug,
     late_metadata::{LateMetadata, OldBrokerLists},
@@ -197,6 +199,7 @@ excuses! {
     unregistered_leaders
     trusted_restarts
     late_metadata
+    forgotten_proposals
     raised_min_insync
     old_positions
     late_eligible_leaders

@@ -30,6 +30,7 @@ impl Scene<'_> {
     /// The same for one replica, which may also have diverged, or be shorter because a file of its log was damaged.
     pub fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
         self.has_diverged(partition, node)
+            || self.has_passed_forgotten(partition, node)
             || self.excuses_losses_in(partition)
             || self.grants(&damaged_files::EXCUSE, partition.may_be_cut_on(node))
     }

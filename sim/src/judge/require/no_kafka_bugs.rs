@@ -7,9 +7,10 @@ use crate::judge::found::{Label, Violation};
 
 declare! {
     requirement(no_kafka_bugs);
-    about "None of these bugs of Kafka 4.3.1 does harm: an idempotent producer writes records twice or out of order, a partition never gets a leader again or an empty one, a move never ends or ends with other replicas.";
+    about "None of these bugs of Kafka 4.3.1 does harm: an idempotent producer writes records twice or out of order, a partition never gets a leader again or one that lacks committed records, a move never ends or ends with other replicas.";
     leads_to [];
     finds KafkaElectsEmptyReplica "Kafka elects a replica that it has deleted";
+    finds KafkaElectsLaggingReplica "Kafka elects a follower that its leader has not waited for";
     finds KafkaElectsNoLeader "Kafka never elects a leader again";
     finds KafkaWritesAgain "Kafka writes renumbered records twice or out of order"
         as RenumberedAppended at [RecordsRenumbered] but "the log had some of these records already";

@@ -447,6 +447,10 @@ impl Cluster {
                 // The new leader's high watermark may commit markers again that an unclean election had lost.
                 self.note_transactions(now, *id);
             }
+            Event::IsrProposalForgotten { partition, partition_epoch, from, to } => {
+                self.partition_mut(*partition).forgets_proposal(node, *partition_epoch, &to.minus(from));
+            }
+            Event::IsrAdopted { partition, .. } => self.partition_mut(*partition).adopts_isr(node),
             Event::FollowerStarted { partition, epoch, log_end, .. } => {
                 let partition = self.partition_mut(*partition);
                 partition.begins(node, *log_end);

@@ -12,7 +12,7 @@ use super::{
     transactions::LoggedTransactions,
 };
 use crate::judge::{
-    excuse::{RemovedReplicas, UnheededRestarts},
+    excuse::{ForgottenFollower, RemovedReplicas, UnheededRestarts},
     setup::TopicRules,
 };
 
@@ -80,6 +80,8 @@ pub struct CommittedLoss {
     pub lacks: Option<DiskLoss>,
     /// The former leader, if it had committed the records by positions of followers from an earlier epoch.
     pub miscounted_by: Option<NodeId>,
+    /// The former leader, if it had forgotten its proposal to add the new leader to the ISR.
+    pub forgotten_by: Option<NodeId>,
     /// An earlier leader that has not heard of the election may go on committing records. These are lost as well. This
     /// is the end of these records, and the time of the last such commit.
     pub strayed: Option<(Offset, Instant)>,
@@ -173,6 +175,8 @@ pub struct Partition {
     pub missed_a_leader: Option<(Leadership, LeaderEpoch)>,
     /// Whether that leader has committed the newest records by positions of followers from that earlier epoch.
     pub has_old_positions: bool,
+    /// The followers whose leader has forgotten that it has proposed them for the ISR.
+    pub(in crate::judge) forgotten: Vec<ForgottenFollower>,
     /// Whether the controllers have elected a leader uncleanly, and no leader has begun since. What the elected leader
     /// lacks is already given up.
     pub conceded: bool,
@@ -244,6 +248,7 @@ impl Partition {
             has_old_minimum: false,
             missed_a_leader: None,
             has_old_positions: false,
+            forgotten: Vec::new(),
             conceded: false,
             losses: Vec::new(),
             leaderships: Vec::new(),
@@ -391,6 +396,7 @@ impl Partition {
         let (unclean, excused) = (unclean || is_empty, excused || is_empty);
         self.excused |= excused;
         self.conceded |= unclean;
+        self.keep_forgotten_in(state);
         if let Some(before) = &self.truth {
             for replica in self.replicas.iter_mut().filter(|replica| replica.unclean) {
                 // A replica that was in neither the ISR nor the ELR joins the ISR only after it has caught up. But the
@@ -435,6 +441,7 @@ impl Partition {
         self.high_watermark = moved.to;
         self.has_old_minimum = self.is_committed_by_old_minimum(&moved);
         self.has_old_positions = self.is_committed_by_old_positions(&moved);
+        self.pass_forgotten(&moved);
         self.count_lost(&moved);
         self.moved = Some(moved);
     }
@@ -492,8 +499,13 @@ impl Partition {
                 (lossy.replicas, lossy.all_in_sync) = (lossy.replicas.max(1), true);
                 lacks = lacks.or(self.replica(by.node).and_then(|it| it.lost_by));
             }
+            let forgotten_by = self.take_forgotten(by.node).filter(|_| !unclean);
             let is_cut = self.replica(by.node).is_some_and(Replica::may_lead_damaged);
-            let excused = self.excused || self.has_old_minimum || self.has_old_positions || is_cut;
+            let excused = self.excused
+                || self.has_old_minimum
+                || self.has_old_positions
+                || is_cut
+                || forgotten_by.is_some();
             let [by_old_minimum, by_damage] = [self.has_old_minimum, is_cut].map(|it| it && !self.excused);
             self.has_old_minimum &= self.keeps_old_minimum(by.node);
             self.excused &= again;
@@ -502,7 +514,7 @@ impl Partition {
             // Committed batches that the judge does not know are given up, too.
             let is_shorter = unclean && by.log_end < self.high_watermark;
             let given_up = given_up.or(is_shorter.then_some(by.log_end));
-            if given_up.is_some() || unclean || lost_last {
+            if given_up.is_some() || unclean || lost_last || forgotten_by.is_some() {
                 let rest = if unclean { self.committed_log.end } else { by.log_end };
                 let from = given_up.unwrap_or(rest);
                 if given_up.is_some() {
@@ -525,6 +537,7 @@ impl Partition {
                     lossy,
                     lacks,
                     miscounted_by,
+                    forgotten_by,
                     strayed,
                 };
                 if self.regime_losses.len() == 64 {
@@ -583,6 +596,7 @@ impl Partition {
             lossy,
             lacks,
             miscounted_by: None,
+            forgotten_by: None,
             strayed: None,
         });
         if self.late_leaders.len() > 64 {

@@ -143,7 +143,7 @@ impl Scale<'_> {
                     30
                 }
             }
-            Event::IsrProposed { .. } => 54,
+            Event::IsrProposed { .. } | Event::IsrProposalForgotten { .. } => 54,
             Event::IsrAdopted { .. } | Event::DivergenceFound { .. } => 50,
             Event::IsrProposalFailed { .. } => 46,
             Event::ProduceAnswered { base: Some(base), end: Some(end), .. } => here(48, 0, *base, *end),

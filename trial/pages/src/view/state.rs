@@ -230,7 +230,7 @@ impl States {
             Event::IsrProposed { partition, to, .. } => {
                 self.text("proposed", Some(node), Some(*partition), Some(&to.to_string()));
             }
-            Event::IsrProposalFailed { partition, .. } => {
+            Event::IsrProposalFailed { partition, .. } | Event::IsrProposalForgotten { partition, .. } => {
                 self.text("proposed", Some(node), Some(*partition), None);
             }
             Event::FollowerStarted { partition, .. } | Event::ReplicaStopped { partition, .. } => {

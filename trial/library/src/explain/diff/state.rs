@@ -176,7 +176,9 @@ impl State {
                 self.set(node, Some(*partition), "in-sync set", isr.to_string());
                 self.drop(node, Some(*partition), "ISR proposed");
             }
-            Event::IsrProposalFailed { partition, .. } => self.drop(node, Some(*partition), "ISR proposed"),
+            Event::IsrProposalFailed { partition, .. } | Event::IsrProposalForgotten { partition, .. } => {
+                self.drop(node, Some(*partition), "ISR proposed")
+            }
             Event::BrokerStateChanged { state } => self.set(node, None, "broker state", state.to_string()),
             Event::BrokerEpochReceived { epoch } => self.set(node, None, "broker epoch", epoch.to_string()),
             Event::MetadataApplied { end, .. } => {
