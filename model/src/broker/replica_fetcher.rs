@@ -493,6 +493,9 @@ impl Broker {
         }
         let held = &mut replica.partition;
         let partition = held.id();
+        if held.log.meets_stale_index(&fetched.batches) {
+            return self.fetchers.unfollow(partition);
+        }
         let mut failed = None;
         let brought = !fetched.batches.is_empty();
         for batch in fetched.batches.drain(..) {

@@ -217,6 +217,7 @@ impl Broker {
                 let mut loader =
                     LogLoader::begin(partition, config.clone(), hints, files, museum, &mut effects.disk);
                 loader.flushes_all = self.past.is_lasting;
+                loader.salvages = self.past.is_lasting;
                 startup.loaders.insert(partition, loader);
             }
         }

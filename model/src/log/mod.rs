@@ -175,6 +175,7 @@ pub struct Log {
     compaction: compaction::Compaction,
     /// [`Log::close`] was called while a truncation was reading the disk. The log closes after the truncation.
     close_after_truncation: bool,
+    stale_index: Option<recovery::shifted::StaleIndex>,
     /// Only for `lso-before-apply`: the last two high watermarks. The older one tells how far transactions are known.
     processed: (Offset, Offset),
 }
@@ -248,6 +249,7 @@ impl Log {
             truncating: None,
             compaction: compaction::Compaction::default(),
             close_after_truncation: false,
+            stale_index: None,
             processed: (end, end),
         }
     }

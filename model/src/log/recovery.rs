@@ -6,6 +6,7 @@
 //!   after a crash those below the recovery point. It is read only if its index files are missing, or do not match
 //!   its length. If a batch is damaged, the log has a hole there, and goes on behind it. Consumers and followers skip
 //!   records that are missing. A damaged batch that is still there is refused with `CORRUPT_MESSAGE`.
+//!   A missing byte costs more: see `shifted.rs`.
 //! - From the first segment on that was not flushed before a crash, every batch is read. The log ends before the first
 //!   batch that is incomplete, damaged, or does not follow the one before it.
 //!
@@ -15,6 +16,7 @@
 
 mod repair;
 mod scanning;
+pub(super) mod shifted;
 mod swapping;
 
 use alloc::{collections::VecDeque, vec::Vec};
@@ -22,6 +24,7 @@ use core::ops::RangeBounds;
 
 use bytes::Bytes;
 
+use self::shifted::{ShortenedSegment, StaleIndex};
 use super::{
     Log, checkpoints,
     config::LogConfig,
@@ -90,6 +93,8 @@ pub struct LogLoader {
     hints: RecoveryHints,
     /// Whether the active segment is flushed, too.
     pub(crate) flushes_all: bool,
+    /// Whether the batches behind a missing byte stay. Kafka loses them.
+    pub(crate) salvages: bool,
     /// Set for a truncation that reads the disk: the log ends here at the latest, and no `log.recover` event
     /// is emitted.
     limit: Option<Offset>,
@@ -148,6 +153,12 @@ pub struct LogLoader {
     tail: Tail,
     /// Where damaged bytes begin in the segment that is being read, until the next whole batch is found.
     damaged: Option<(u64, DamageReason)>,
+    /// Where that damaged batch ends according to its header.
+    damaged_until: u64,
+    /// The full segments that lack a byte, by base offset.
+    shortened: FlatMap<Offset, ShortenedSegment>,
+    /// Set if a missing byte costs the whole last segment.
+    stale_index: Option<StaleIndex>,
     /// The damage so far.
     damage: LogDamages,
     /// See [`RecoveredLog::cut`].
@@ -259,6 +270,7 @@ impl LogLoader {
             museum,
             hints,
             flushes_all: false,
+            salvages: true,
             limit: None,
             counter: 0,
             stage: LoadStage::Small,
@@ -288,6 +300,9 @@ impl LogLoader {
             rebuilt_snapshots: Vec::new(),
             tail: Tail::default(),
             damaged: None,
+            damaged_until: 0,
+            shortened: FlatMap::new(),
+            stale_index: None,
             damage: LogDamages::default(),
             cut: 0,
             steps: VecDeque::new(),

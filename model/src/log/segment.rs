@@ -61,6 +61,8 @@ pub struct IndexedSegment {
     pub end: Offset,
     /// The size of its file in bytes.
     pub size: u64,
+    /// The relative offset and the position in its last entry.
+    pub last_entry: Option<(u32, u32)>,
 }
 
 impl Segment {
@@ -120,6 +122,11 @@ impl Segment {
         (self.end, self.gaps, self.sealed) = (next, true, false);
         // If it has lost all its records, it ages by the time of its last change.
         self.max_timestamp.get_or_insert(Timestamp(NO_TIMESTAMP));
+    }
+
+    /// Lets reads from `offset` on begin at the end of the file, behind a damaged batch.
+    pub(super) fn skip_reads_from(&mut self, offset: Offset) {
+        self.index.push((self.relative(offset), self.size));
     }
 
     fn relative(&self, offset: Offset) -> u32 {
@@ -258,10 +265,12 @@ impl Segment {
     /// The end and the length of the segment according to its offset index, whatever length its file has now. `None` if
     /// the index is damaged.
     pub fn indexed(index: &[u8]) -> Option<IndexedSegment> {
-        let (_, seal) = split_seal::<20>(index)?;
+        let (entries, seal) = split_seal::<20>(index)?;
         let size = u32::from_be_bytes(seal[..4].try_into().ok()?) & !GAPS;
         let end = Offset(u64::from_be_bytes(seal[4..12].try_into().ok()?));
-        Some(IndexedSegment { end, size: u64::from(size) })
+        let last = entries.last_chunk().map(|it| u64::from_be_bytes(*it));
+        let last_entry = last.map(|it| ((it >> 32) as u32, it as u32));
+        Some(IndexedSegment { end, size: u64::from(size), last_entry })
     }
 
     /// Reads the index files of the segment `base`, whose file now has `size` bytes. `None` if they are

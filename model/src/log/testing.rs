@@ -88,6 +88,8 @@ pub struct TestDisk {
     /// What survives a power failure: files whose directory was synced, with the content that was flushed.
     pub platter: BTreeMap<FileName, Vec<u8>>,
     flushed: BTreeMap<FileName, Vec<u8>>,
+    /// Whether a log that is read back loses the batches behind a missing byte.
+    pub loses_shifted: bool,
 }
 
 impl TestDisk {
@@ -164,6 +166,7 @@ impl TestDisk {
         let mut work = DiskWork::new();
         let files = logs_of(&self.list()).remove(&PARTITION).unwrap_or_default();
         let mut loader = LogLoader::begin(PARTITION, config, hints, files, Museum::CLOSED, &mut work);
+        loader.salvages = !self.loses_shifted;
         loop {
             assert!(!work.is_empty(), "the loader waits for something");
             let reply = self.perform(work.remove(0));

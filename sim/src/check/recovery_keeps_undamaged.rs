@@ -3,20 +3,21 @@
 use trial_model::{
     disk::{Dir, DiskId, FileKind, FileName, Suffix},
     event::{BrokerState, Event, EventKind},
-    log::checkpoints::decode_offsets,
+    log::{Segment, checkpoints::decode_offsets},
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
 use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 use crate::{
     judge::state::Lookup,
+    scenario::damage::Damage,
     trace::world_event::WorldEvent,
     world::disk::{Disk, whole_batches},
 };
 
 declare! {
     safety(recovery_keeps_undamaged, "WB-Damage");
-    about "After a restart with a damaged file, a log lacks only the damaged batches. After a crash it also lacks what follows them, if that is not below the recovery point.";
+    about "After a restart with a damaged file, a log lacks only the damaged batches, and what a missing byte hides of their segment. After a crash it also lacks what follows them, if that is not below the recovery point.";
     judged_by Inspect: RecoveryKeepsUndamaged::default();
     leads_to [log_offsets_increase unclean_replica_is_excluded candidates_have_all_committed];
     finds UndamagedRecordsGone "{node} removes undamaged records of {partition} after a restart";
@@ -32,6 +33,8 @@ struct RecoveryKeepsUndamaged {
     unknown: NodeSet,
     /// The damaged files.
     files: Vec<(NodeId, FileName)>,
+    /// The position of each missing byte, until its log is recovered.
+    missing: Vec<(NodeId, FileName, u64)>,
     /// The batches that the logs of starting brokers must keep.
     must_keep: Lookup<(NodeId, TopicPartition), Vec<StoredBatch>>,
 }
@@ -46,7 +49,10 @@ impl Inspect for RecoveryKeepsUndamaged {
 
     fn world(&mut self, event: &WorldEvent) {
         match event {
-            WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(_) } => {
+            WorldEvent::DiskDamaged { node, hit: Some((file, at)), done: Some(done) } => {
+                if matches!(done.damage, Damage::ByteMissing | Damage::LastByteMissing) {
+                    self.missing.push((*node, file.on(DiskId::FIRST), *at));
+                }
                 self.damaged.insert(*node);
                 self.files.push((*node, *file));
                 // The broker may be reading this log, or all logs. What it finds is another one than was noted.
@@ -72,6 +78,9 @@ impl Inspect for RecoveryKeepsUndamaged {
                 // The first event of a broker. It has read nothing yet.
                 Event::BrokerStateChanged { state: BrokerState::Recovery } => {
                     let mut seen = Vec::new();
+                    let missing = |file| {
+                        self.missing.iter().filter(|it| (it.0, it.1) == (node, file)).map(|it| it.2).min()
+                    };
                     for (id, disk) in
                         (0..).map(DiskId).zip([inside.disk].into_iter().chain(inside.other_disks))
                     {
@@ -79,7 +88,7 @@ impl Inspect for RecoveryKeepsUndamaged {
                             self.files.iter().filter(|(owner, file)| (*owner, file.disk) == (node, id));
                         let damaged: Vec<FileName> =
                             damaged.map(|(_, file)| file.on(DiskId::FIRST)).collect();
-                        for (id, log) in logs_to_keep(disk, &damaged) {
+                        for (id, log) in logs_to_keep(disk, &damaged, &missing) {
                             // A move has left two complete copies, and the broker keeps one of them.
                             let log = if seen.contains(&id) { Vec::new() } else { log };
                             self.must_keep.insert((node, id), log);
@@ -88,6 +97,7 @@ impl Inspect for RecoveryKeepsUndamaged {
                     }
                 }
                 Event::Recovered { partition: id, start, end, .. } => {
+                    self.missing.retain(|it| (it.0, it.1.dir) != (node, Dir::Log(id)));
                     let Some(before) = self.must_keep.remove(&(node, id)) else { continue };
                     compare(inside, id, start, end, &before, found);
                 }
@@ -146,6 +156,7 @@ fn lost(
 fn logs_to_keep(
     disk: &Disk,
     damaged: &[FileName],
+    missing: &impl Fn(FileName) -> Option<u64>,
 ) -> impl Iterator<Item = (TopicPartition, Vec<StoredBatch>)> {
     let files = disk.files();
     let root = |kind| disk.read_raw(FileName::of_root(kind));
@@ -179,7 +190,9 @@ fn logs_to_keep(
             let is_flushed = next.is_some_and(|next| next <= point) && has_index;
             let (batches, before_damage) = batches_of(disk, id, base, next);
             if is_clean || is_flushed {
-                all.extend(batches);
+                let at = missing(FileName::of_log(id, FileKind::Segment(base)));
+                let found = at.map_or(batches.len(), |at| batches_found(disk, id, (base, next), at));
+                all.extend(batches.iter().take(found));
                 continue;
             }
             // Kafka reads this segment, and removes everything from the first damaged batch on.
@@ -195,6 +208,17 @@ fn logs_to_keep(
         (id, all)
     });
     to_keep.collect::<Vec<_>>().into_iter()
+}
+
+/// How many whole batches Kafka finds in a segment that lacks the byte `at`: those before it. In the last segment it finds
+/// none, unless the last entry of the index leads to one of them.
+fn batches_found(disk: &Disk, id: TopicPartition, (base, next): (Offset, Option<Offset>), at: u64) -> usize {
+    let read = |kind| disk.read_raw(FileName::of_log(id, kind)).unwrap_or_default();
+    let mut batches = whole_batches(&read(FileKind::Segment(base)), base, next);
+    batches.retain(|it| it.at + it.size <= at);
+    let entry = Segment::indexed(&read(FileKind::OffsetIndex(base))).and_then(|it| it.last_entry);
+    let is_lost = |(_, position): (u32, u32)| batches.iter().all(|it| it.at < u64::from(position));
+    if next.is_none() && entry.is_some_and(is_lost) { 0 } else { batches.len() }
 }
 
 /// The base offsets of a log's segments, each with that of the next one.
@@ -288,7 +312,7 @@ mod tests {
         let (damage, file) = (Some(Damage::LastByteMissing), Some(DamagedFile::Segment));
         let wanted = FileDamage { damage, file, place: Some(SegmentPlace::Oldest), logs: DamagedLogs::All };
         disk.damage(FaultId(1), wanted, false).expect("there is a segment");
-        let (_, log) = logs_to_keep(&disk, &[]).next().expect("there is a log");
+        let (_, log) = logs_to_keep(&disk, &[], &|_| None).next().expect("there is a log");
         (disk, log)
     }
 
@@ -310,7 +334,7 @@ mod tests {
             let (mut disk, _) = damaged(true, 0);
             let file = FileName { suffix, ..FileName::of_log(ID, kind) };
             act(&mut disk, file, DiskOp::Replace(Bytes::new()));
-            assert_eq!(logs_to_keep(&disk, &[]).next().map(|(_, log)| log.len()), kept, "{file:?}");
+            assert_eq!(logs_to_keep(&disk, &[], &|_| None).next().map(|(_, log)| log.len()), kept, "{file:?}");
         }
     }
 

@@ -97,9 +97,9 @@ pub const DIFFERENCES: &[Difference] = &[
     },
     Difference {
         name: "missing_bytes",
-        case: "a segment lacks a byte",
-        kafka: "Kafka can lose all records of the segment",
-        shows: |_, scene| scene.history.touched.has_shortened_segment,
+        case: "a broker serves a last segment that lacks a byte",
+        kafka: "Kafka appends behind the damage, so writes may fail or be unreadable",
+        shows: |_, scene| scene.cluster.partitions.iter().any(|it| it.has_served_short_segment()),
     },
 ];
 
@@ -153,7 +153,6 @@ pub(super) struct Touched {
     youngest_completion: Option<(Duration, NodeId)>,
     /// The least age of a replicated log with records at a fault, and its leader.
     youngest_log: Option<(Duration, NodeId)>,
-    has_shortened_segment: bool,
     has_interrupted_flush: bool,
     has_change_at_resignation: bool,
     has_fenced_running: bool,
@@ -225,8 +224,6 @@ impl Touched {
         let quorum = &cluster.quorum;
         match event {
             WorldEvent::DiskDamaged { hit: Some((file, _)), done, .. } => {
-                self.has_shortened_segment |=
-                    done.is_some_and(|it| matches!(it.damage, Damage::ByteMissing) && it.records.is_some());
                 self.has_damaged_checkpoint |= file.to_string().ends_with("-checkpoint")
                     && done.is_none_or(|it| matches!(it.damage, Damage::ByteFlipped | Damage::ByteMissing));
             }

@@ -89,6 +89,17 @@ impl LogFiles {
         self.cursor = None;
     }
 
+    /// After a clean shutdown Kafka keeps damaged bytes, and appends behind them. So the next read begins there.
+    pub fn skip_damage(&mut self) {
+        let Some(segment) = self.segments().pop() else { return };
+        let bytes = fs::read(self.directory.join(format!("{segment:020}.log"))).unwrap_or_default();
+        let (length, mut rest) = (bytes.len() as u64, Bytes::from(bytes));
+        while Batch::decode_external(&mut rest).is_ok() {}
+        if rest.iter().any(|byte| *byte != 0) {
+            self.cursor = Some((segment, length));
+        }
+    }
+
     /// The whole batches that end after `from` and begin before `to`.
     pub fn read(&mut self, from: Offset, to: Offset) -> Vec<Batch> {
         let mut batches = Vec::new();

@@ -85,6 +85,9 @@ impl Replica {
     /// Reads a log that the server has loaded.
     pub fn recover(&mut self, start: Offset, end: Option<Offset>, clean: bool) -> Event {
         self.batches = self.files.read(Offset::ZERO, end.unwrap_or(Offset(u64::MAX)));
+        if clean {
+            self.files.skip_damage();
+        }
         self.find_open_transactions();
         let last = self.batches.last().filter(|last| end.is_none_or(|end| last.end_offset() == end));
         (self.start, self.end) = (start, end.or(last.map(Batch::end_offset)).unwrap_or(start));

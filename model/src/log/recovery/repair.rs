@@ -55,6 +55,11 @@ impl LogLoader {
         let cut = cut.zip(self.segments.last()).map(|(size, segment)| {
             (self.file(FileKind::Segment(segment.base)), DiskOp::Truncate(u64::from(size)))
         });
+        let shortened = self
+            .shortened
+            .iter()
+            .map(|(base, it)| (self.file(FileKind::Segment(*base)), DiskOp::Truncate(u64::from(it.size))));
+        let cuts = shortened.chain(cut).collect();
         // BUG(recovery-point-advanced-unflushed, KAFKA-10101): does not flush what recovery has read. The
         // recovery point still moves to its end, so the next start trusts records that a power failure has
         // removed.
@@ -67,7 +72,7 @@ impl LogLoader {
         };
         // Removed files must be gone for good before new records are written in their place.
         let (gone, kept) = (sync(!removed.is_empty()), sync(!flushed.is_empty()));
-        self.steps = VecDeque::from([removed, gone, touched, cut.into_iter().collect(), flushed, kept]);
+        self.steps = VecDeque::from([removed, gone, touched, cuts, flushed, kept]);
     }
 
     /// Where the records of the active segment begin that may be only in the page cache, after a crash of the process.
@@ -150,6 +155,7 @@ impl LogLoader {
             log.disk_queue.restart_at(from);
         }
         log.last_flush = now.monotonic;
+        log.stale_index = self.stale_index;
         log.disk_queue.set_counter(self.counter);
         log.epochs = core::mem::take(&mut self.epochs);
         log.producers = core::mem::take(&mut self.producers);

@@ -1,6 +1,6 @@
 //! Going through the segments: which ones are read, and what damage means for the rest of the log.
 
-use super::{CHUNK, LoadStage, LogLoader, SegmentUse};
+use super::{CHUNK, LoadStage, LogLoader, SegmentUse, shifted::stated_size};
 use crate::{
     disk::{DiskOp, DiskWork, Extent, FileKind},
     event::{DamageReason, LogDamage},
@@ -36,6 +36,9 @@ impl LogLoader {
             }
             self.save_producers_at(base);
             self.segments.push(Segment::new(base));
+            if self.stale_index.is_some() && at + 1 == self.files.len() {
+                return self.repair(Some(DamageReason::Corrupt));
+            }
             return self.read_on(0, CHUNK, disk);
         }
     }
@@ -94,6 +97,9 @@ impl LogLoader {
         }
         if let Some(segment) = self.segments.last_mut() {
             segment.lose_until(next);
+            if let Some(from) = self.shortened.get(&segment.base).and_then(|it| it.skipped_from) {
+                segment.skip_reads_from(from);
+            }
         }
         true
     }
@@ -137,6 +143,9 @@ impl LogLoader {
                     if self.limit.is_some_and(|limit| batch.end_offset() > limit) {
                         return self.repair(Some(DamageReason::OutOfOrder));
                     }
+                    if self.is_shifted(position) {
+                        return self.lose_shifted(batch, position, disk);
+                    }
                     self.accept(batch.clone(), position);
                     continue;
                 }
@@ -154,11 +163,15 @@ impl LogLoader {
             if segment_use == SegmentUse::Recovered {
                 return self.repair(Some(why));
             }
+            let is_first = self.damaged.is_none();
             self.damaged.get_or_insert((position, why));
             if batch.is_ok() {
                 continue;
             }
             let bytes = read.to_bytes();
+            if is_first {
+                self.damaged_until = position + stated_size(&bytes);
+            }
             match next_batch(&bytes, left, self.end()..next) {
                 NextBatch::At(skipped) => read = bytes.slice(skipped..).into(),
                 NextBatch::Unknown { position: skipped, needs } => {
@@ -190,7 +203,9 @@ impl LogLoader {
                         self.segments[at] = known;
                     }
                     // New records are appended to the last segment, so nothing damaged may stay at its end.
-                    (None, Some((_, why))) if at + 1 == self.files.len() => return self.repair(Some(why)),
+                    (None, Some((_, why))) if at + 1 == self.files.len() => {
+                        return self.end_before_damage(why, disk);
+                    }
                     (None, _) => self.segments[at].size = length as u32,
                 }
             }

@@ -215,6 +215,43 @@ fn a_missing_byte_costs_one_batch_and_is_reported_once() {
 }
 
 #[test]
+fn as_in_kafka_a_missing_byte_costs_the_rest_of_a_full_segment() {
+    let (whole, bases) = closed();
+    let (base, next) = (bases[1], bases[2]);
+    let size = whole.disk.cache[&segment(base)].len() / (next - base) as usize;
+    // Byte 9 is part of the length. Without it the batch looks incomplete.
+    for (batch, byte, is_refused) in [(0, 70, true), (1, 70, true), (1, 9, false)] {
+        let mut bench = Bench { disk: whole.disk.clone(), ..Bench::new(tiny()) };
+        bench.disk.loses_shifted = true;
+        bench.disk.cache.get_mut(&segment(base)).expect("the segment has a file").remove(batch * size + byte);
+        let from = base + batch as u64;
+        for _ in 0..2 {
+            bench.load(CLEAN);
+            assert_eq!(
+                readable(&mut bench),
+                (except(from..next), Vec::from_iter(is_refused.then_some(from)))
+            );
+        }
+    }
+}
+
+#[test]
+fn as_in_kafka_a_missing_byte_before_the_last_index_entry_costs_the_whole_last_segment() {
+    for (index_interval_bytes, end) in [(0, 0), (4_096, 1)] {
+        let mut bench = Bench::new(LogConfig { index_interval_bytes, ..tiny() });
+        bench.append(4, 1, 1);
+        bench.log.close(&mut bench.work);
+        bench.settle();
+        bench.disk.loses_shifted = true;
+        let content = bench.disk.cache.get_mut(&segment(0)).expect("the segment has a file");
+        content.remove(content.len() / 4 + 70);
+        assert_eq!(bench.load(CLEAN).log.end(), Offset(end));
+        let fetched = Vec::from_iter((end..4).map(|base| crate::log::testing::batch_at(base, 1, 1_000)));
+        assert_eq!(bench.log.meets_stale_index(&fetched), end == 0);
+    }
+}
+
+#[test]
 fn after_a_crash_a_flushed_segment_vouches_for_those_before_it() {
     let (whole, bases) = closed();
     let mut bench = Bench { disk: whole.disk.clone(), ..Bench::new(tiny()) };

@@ -30,17 +30,8 @@ impl Partition {
 
     /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged, or its own log.
     fn waits_at_damage(&self, node: NodeId) -> bool {
-        !self.damaged.is_empty()
-            && self
-                .replica(node)
-                .is_some_and(|it| self.stops_readers(it.end) || self.ends_before_own_damage(node, it))
-    }
-
-    /// After a missing byte and a clean restart, Kafka's log ends at the base of its last segment. The index keeps its entries,
-    /// so the follower's next append fails.
-    fn ends_before_own_damage(&self, node: NodeId, replica: &Replica) -> bool {
-        replica.cut_by_damage
-            && self.damaged.iter().any(|it| it.node == node && it.stops_readers && replica.end < it.from)
+        self.has_stale_index(node)
+            || !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_readers(it.end))
     }
 }
 

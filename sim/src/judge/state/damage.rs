@@ -40,7 +40,44 @@ impl DamagedRecords {
     }
 }
 
+/// The last segment of a replica, which lacks a byte. Kafka repairs it only after a crash.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ShortSegment {
+    node: NodeId,
+    base: Offset,
+    /// Its end before the damage.
+    end: Offset,
+    /// When the broker first opened it, and the log end then.
+    opened: Option<(Instant, Offset)>,
+}
+
 impl Partition {
+    /// A broker has opened its log, which ends at `end`.
+    pub(super) fn opens_short_segment(&mut self, now: Instant, node: NodeId, clean: bool, end: Offset) {
+        self.short_segments.retain(|it| it.node != node || clean);
+        for it in self.short_segments.iter_mut().filter(|it| it.node == node) {
+            it.opened.get_or_insert((now, end));
+        }
+    }
+
+    /// Whether a missing byte has made the log on `node` end at the base of its last segment, and it is still shorter than
+    /// before. The index keeps its entries, so the append that needs the next entry fails.
+    pub(in crate::judge) fn has_stale_index(&self, node: NodeId) -> bool {
+        self.short_segments.iter().any(|it| {
+            it.node == node
+                && it.opened.is_some_and(|(_, end)| end == it.base)
+                && self.replica(node).is_some_and(|replica| (it.base..it.end).contains(&replica.end))
+        })
+    }
+
+    /// Whether a replica has served readers since it opened a last segment that lacks a byte.
+    pub(in crate::judge) fn has_served_short_segment(&self) -> bool {
+        let leads = |node, since| self.leaderships.iter().any(|it| it.node == node && it.at >= since);
+        self.short_segments.iter().any(|it| {
+            it.opened.is_some_and(|(at, _)| leads(it.node, at) || self.read_followers.contains(&it.node))
+        })
+    }
+
     /// A file of the replica on `node` was damaged.
     pub(super) fn file_damaged(&mut self, since: Instant, node: NodeId, file: FileKind, done: &DamageDone) {
         let changes_a_byte = matches!(done.damage, Damage::ByteFlipped | Damage::ByteMissing);
@@ -55,6 +92,14 @@ impl Partition {
             });
         }
         match file {
+            FileKind::Segment(base)
+                if matches!(done.damage, Damage::ByteMissing | Damage::LastByteMissing) =>
+            {
+                let end = self.replica(node).map_or(base, |it| it.end);
+                if done.records.is_some_and(|(_, to)| to >= end) {
+                    self.short_segments.push(ShortSegment { node, base, end, opened: None });
+                }
+            }
             FileKind::ProducerSnapshot(offset) if done.damage == Damage::FileMissing => {
                 self.lack_snapshot.push((node, offset))
             }

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{
-    damage::DamagedRecords,
+    damage::{DamagedRecords, ShortSegment},
     log::{CommittedLog, DiskLoss, LoggedBatch, Replica, commit, give_up},
     transactions::LoggedTransactions,
 };
@@ -220,6 +220,8 @@ pub struct Partition {
     pub(crate) damaged_starts: NodeSet,
     /// The records that damaged files have taken from replicas.
     pub damaged: Vec<DamagedRecords>,
+    /// The last segments of replicas that lack a byte.
+    pub(super) short_segments: Vec<ShortSegment>,
 }
 
 impl Partition {
@@ -269,6 +271,7 @@ impl Partition {
             restarts: UnheededRestarts::default(),
             damaged_starts: NodeSet::new(),
             damaged: Vec::new(),
+            short_segments: Vec::new(),
         }
     }
 
@@ -658,6 +661,7 @@ impl Partition {
                 replica.recovered(start, end, last, committed_log);
                 replica.flushed = flushed;
                 self.lossy_restarts += u32::from(replica.lossy);
+                self.opens_short_segment(now, node, clean, end);
                 if !self.damaged.is_empty() {
                     self.recovered_damaged(now, node, clean, end, before);
                 }

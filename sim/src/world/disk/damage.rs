@@ -75,8 +75,6 @@ pub struct StoredBatch {
 
 /// The files of a simulated disk, or of a real server.
 pub(crate) trait Damageable {
-    /// Whether the server finds the batches behind a missing byte. Kafka does not.
-    const FINDS_SHIFTED_BATCHES: bool = true;
     /// All files in the order of their names, with their lengths.
     fn lengths(&self) -> Vec<(FileName, u64)>;
     fn content(&self, name: FileName) -> Bytes;
@@ -123,8 +121,8 @@ impl Disk {
     }
 }
 
-pub(crate) fn damage_now<F: Damageable>(
-    files: &mut F,
+pub(crate) fn damage_now(
+    files: &mut impl Damageable,
     rng: &mut Rng,
     damage: Damage,
     wanted: FileDamage,
@@ -156,14 +154,11 @@ pub(crate) fn damage_now<F: Damageable>(
     let records = match name.kind {
         FileKind::Segment(base) if damage == Damage::FileMissing => Some((base, end)),
         // Suppose a batch ends with the byte 0, and the next one begins with it. Without one of these bytes, the first batch
-        // is whole, and the second one is not.
+        // is whole, and the second one is not. A broker finds no batch behind it.
         FileKind::Segment(base) if damage == Damage::ByteMissing => {
             let (left, _) = batches_of(files, &all, name, base);
             let is_lost = |it: &&StoredBatch| left.iter().all(|other| other.base != it.base);
-            batches
-                .iter()
-                .find(is_lost)
-                .map(|it| (it.base, if F::FINDS_SHIFTED_BATCHES { it.end } else { end }))
+            batches.iter().find(is_lost).map(|it| (it.base, end))
         }
         _ => hit.map(|it| (it.base, it.end)),
     };
@@ -340,10 +335,12 @@ mod tests {
                 let (left, size) = match damage {
                     Damage::LastByteMissing => ((2, 3), Some(before - 1)),
                     Damage::FileMissing => ((0, 3), None),
-                    Damage::ByteMissing => ((from.0, from.0 + 1), Some(before - 1)),
+                    Damage::ByteMissing => ((from.0, 3), Some(before - 1)),
                     Damage::ByteFlipped => ((from.0, from.0 + 1), Some(before)),
                 };
                 assert_eq!(((from.0, to.0), after), (left, size), "{damage:?} at {at}");
+                // The batches behind a missing byte still match their checksums.
+                let to = if damage == Damage::ByteMissing { from.next() } else { to };
                 let whole = |offset: &u64| !(from.0..to.0).contains(offset);
                 let expected: Vec<u64> = (0..3).filter(whole).collect();
                 assert_eq!(readable(&disk, OLD), expected, "{damage:?} at {at}");

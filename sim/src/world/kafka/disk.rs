@@ -207,8 +207,6 @@ impl RealFiles {
 }
 
 impl Damageable for RealFiles {
-    const FINDS_SHIFTED_BATCHES: bool = false;
-
     fn lengths(&self) -> Vec<(FileName, u64)> {
         self.0.iter().map(|(name, path)| (*name, path.metadata().map_or(0, |it| it.len()))).collect()
     }
