@@ -178,6 +178,8 @@ impl Log {
         {
             self.save_epochs(disk);
         }
+        // If it has also written there, the epochs of its log go back.
+        self.epochs.go_back_to(batch.leader_epoch());
         self.append(now, batch, ReplicaRole::Follower, disk, events);
         Ok(())
     }

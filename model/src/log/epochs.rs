@@ -39,6 +39,14 @@ impl EpochHistory {
         true
     }
 
+    /// If `epoch` is older than the latest one, removes it and all later ones, so that it can start anew. Kafka's
+    /// `LeaderEpochFileCache.assign` does so.
+    pub(super) fn go_back_to(&mut self, epoch: LeaderEpoch) {
+        if self.latest() > Some(epoch) {
+            self.0.retain(|(known, _)| *known < epoch);
+        }
+    }
+
     /// The latest epoch.
     pub fn latest(&self) -> Option<LeaderEpoch> {
         self.0.last().map(|(epoch, _)| *epoch)
@@ -188,6 +196,16 @@ mod tests {
         assert_eq!(epochs.entries(), &[(LeaderEpoch(1), Offset(0)), (LeaderEpoch(3), Offset(5))]);
         assert_eq!(epochs.epoch_of(Offset(4)), Some(LeaderEpoch(1)));
         assert_eq!(epochs.epoch_of(Offset(5)), Some(LeaderEpoch(3)));
+    }
+
+    #[test]
+    fn an_older_epoch_that_is_copied_starts_anew() {
+        for (copied, left) in [(2, &[(0, 0), (2, 7)][..]), (1, &[(0, 0), (1, 11)]), (0, &[(0, 11)])] {
+            let mut epochs = of(&[(0, 0), (2, 7)]);
+            epochs.go_back_to(LeaderEpoch(copied));
+            epochs.assign(LeaderEpoch(copied), Offset(11));
+            assert_eq!(epochs, of(left));
+        }
     }
 
     #[test]

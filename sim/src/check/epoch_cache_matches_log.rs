@@ -11,7 +11,7 @@ use trial_model::{
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Violation, declare};
 use crate::{
-    judge::{outside::MARGIN, state::Lookup},
+    judge::{excuse::EPOCHS_GO_BACK, outside::MARGIN, state::Lookup},
     trace::world_event::WorldEvent,
 };
 
@@ -59,6 +59,8 @@ struct EpochStarts {
     recovered: Option<Offset>,
     /// The epochs before `led` that it has gone on copying at such an end. `unregistered_leaders` moves their starts there.
     resumed: Vec<(LeaderEpoch, Offset)>,
+    /// The records behind which it has appended an older epoch, with that epoch. No cache can describe such a log.
+    went_back: Vec<(EpochRecords, LeaderEpoch)>,
 }
 
 /// The records of one epoch.
@@ -72,6 +74,14 @@ struct EpochRecords {
 }
 
 impl EpochStarts {
+    /// Where a restarted leader may have caused what is `wrong` with the cache, and the detail of that violation.
+    fn origin_of(&self, wrong: &str, cache: &EpochHistory) -> Option<(Offset, &'static str)> {
+        let epoch = LeaderEpoch(wrong.strip_prefix("epoch ")?.split(' ').next()?.parse().ok()?);
+        let back = self.went_back.iter().find(|(last, older)| (*older..=last.epoch).contains(&epoch));
+        let moved = cache.start_of(epoch).filter(|start| self.resumed.contains(&(epoch, *start)));
+        back.map(|(last, _)| (last.base, EPOCHS_GO_BACK)).or(moved.map(|start| (start, "")))
+    }
+
     /// The replica starts to lead or follow. A log that was not on disk when its broker died starts anew, without
     /// recovery.
     fn begins(&mut self, end: Offset) {
@@ -251,6 +261,9 @@ impl EpochCacheMatchesLog {
                 if starts.recovered.take() == Some(base) && Some(epoch) < starts.led {
                     starts.resumed.push((epoch, base));
                 }
+                if let Some(last) = starts.epochs.last().filter(|last| last.epoch > epoch) {
+                    starts.went_back.push((*last, epoch));
+                }
                 starts.gaps |= base > starts.end;
                 starts.end = end;
                 let first = std::mem::take(&mut starts.elected);
@@ -387,10 +400,11 @@ fn tell(
             last.iter().map(|(epoch, start)| format!("{epoch} from {start}")).collect::<Vec<_>>().join(", ")
         };
         let told: Vec<_> = starts.epochs.iter().map(|told| (told.epoch, told.base)).collect();
-        let is_meant = |epoch: LeaderEpoch| wrong.starts_with(&format!("epoch {epoch} "));
-        let moved = starts.resumed.iter().find(|it| is_meant(it.0) && cache.start_of(it.0) == Some(it.1));
+        let (offset, detail) = starts.origin_of(&wrong, cache).unzip();
         let headline = format!("the leader epoch cache of {} on {} is wrong", Name(n, id), Name(n, node));
-        Violation { offset: moved.map(|it| it.1), ..Violation::new(finding, headline) }
+        Violation::new(finding, headline)
+            .of_record(offset)
+            .detailed(detail.unwrap_or_default())
             .in_partition(id)
             .because(wrong)
             .by(node)
@@ -476,6 +490,29 @@ mod tests {
             producer: None,
             control: false,
             max_timestamp: trial_model::time::Timestamp(0),
+        }
+    }
+
+    /// The log has restarted with one record of epoch 0.
+    #[test]
+    fn only_an_epoch_that_a_restarted_leader_has_disturbed_has_an_origin() {
+        for (led, appends, cache, origin) in [
+            (2, &[0, 0][..], &[(0, 1)][..], Some((Offset(1), ""))),
+            (2, &[0, 0], &[(0, 2)], None),
+            (0, &[0, 0], &[(0, 1)], None),
+            (2, &[2, 1], &[(0, 0), (1, 2)], Some((Offset(1), EPOCHS_GO_BACK))),
+            (2, &[2, 1], &[(1, 2)], None),
+        ] {
+            let (mut check, node, id) =
+                (EpochCacheMatchesLog::default(), NodeId(1), crate::judge::testing::P);
+            check.take(node, &appended(id, 0, 0));
+            let starts = check.logs.entry((node, id)).or_default();
+            (starts.led, starts.recovered) = (Some(LeaderEpoch(led)), Some(Offset(1)));
+            (1..).zip(appends).for_each(|(base, epoch)| check.take(node, &appended(id, base, *epoch)));
+            let (starts, cache) = (&check.logs[&(node, id)], epochs(cache));
+            let (_, wrong) =
+                compare(&cache, (Offset(0), starts.end), None, &starts.epochs, None).expect("it is wrong");
+            assert_eq!(starts.origin_of(&wrong, &cache), origin, "{wrong}");
         }
     }
 

@@ -1,4 +1,5 @@
-//! A classic group is converted to KIP-848 when its coordinator has dropped the assignments.
+//! A classic group is converted to KIP-848 when its coordinator has dropped the assignments, or has stored
+//! the target assignments of a downgrade.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +16,8 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_owners",
     is_bug: true,
     lasts: false,
-    happens: "a rebalance of a classic group is interrupted before its assignment, and the first member of KIP-848 joins before the group is stable",
-    then: "the converted group knows no owners. It gives away partitions that a cooperative member still reads, until that member gets its next assignment",
+    happens: "a classic group is upgraded to KIP-848 after an interrupted rebalance or a downgrade, before its next assignment",
+    then: "the converted group forgets owners. It gives away partitions that a cooperative member still reads, until that member gets its next assignment",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/group-is-upgraded-in-a-rebalance"),
 };
@@ -33,13 +34,28 @@ pub(crate) struct ForgottenOwners {
 impl ForgottenOwners {
     /// Processes an event, before the judge applies it.
     pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
-        use GroupState::{Assigning, CompletingRebalance, PreparingRebalance, Reconciling};
+        use GroupState::{Assigning, CompletingRebalance, PreparingRebalance, Reconciling, Stable};
         let Event::GroupStateChanged { group, state, .. } = event else { return };
-        match (scene.cluster.groups.group(group).map(|it| it.state), state) {
+        let groups = &scene.cluster.groups;
+        let known = groups.group(group);
+        // A member that had not reached the epoch of the downgrade may own more than its target.
+        let has_targets = || {
+            known.is_some_and(|known| {
+                let assigned_in = match known.state {
+                    Stable | PreparingRebalance => known.generation,
+                    CompletingRebalance => known.generation - 1,
+                    _ => return false,
+                };
+                let is_behind = |it: &OwnedPartitions| it.generation < assigned_in || it.missed_generation;
+                known.downgraded_in == Some(assigned_in)
+                    && groups.owners.iter().any(|it| it.group == *group && is_behind(it))
+            })
+        };
+        match (known.map(|it| it.state), state) {
             (Some(CompletingRebalance), PreparingRebalance) => drop(self.classic.insert(group.clone())),
             (_, PreparingRebalance | CompletingRebalance) => {}
             _ => {
-                if self.classic.remove(group) && matches!(state, Assigning | Reconciling) {
+                if (self.classic.remove(group) || has_targets()) && matches!(state, Assigning | Reconciling) {
                     self.converted.insert(group.clone(), scene.at);
                 }
             }
@@ -59,6 +75,20 @@ mod tests {
     use trial_model::{event::GroupState::*, units::NodeId};
 
     use crate::judge::testing::*;
+
+    #[test]
+    fn a_downgrade_forgets_only_what_a_member_has_not_reconciled() {
+        for (was_modern, reached, fired) in [(true, 1, 0), (true, 2, 1), (false, 1, 1)] {
+            let mut bench = Bench::of("one_owner_per_partition").begun();
+            bench.coordinates(1, 4).group(1, 4, Stable, 1, &[C1]).owns(C1, reached, &[P]);
+            if was_modern {
+                bench.reconciles(1, 4, C1, reached, &[(P, 1)]);
+            }
+            bench.group(1, 4, PreparingRebalance, 2, &[C1]).reconciles(1, 4, C9, 3, &[(P, 3)]);
+            bench.group(1, 4, Reconciling, 3, &[C1, C9]).owns(C9, 3, &[P]);
+            assert_eq!(bench.joins(C1, 3).fired(), fired, "{was_modern}, {reached}");
+        }
+    }
 
     #[test]
     fn only_a_conversion_without_assignments_gives_a_partition_away() {

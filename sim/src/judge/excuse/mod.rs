@@ -118,6 +118,7 @@ pub(crate) use self::{
     same_names::MovesByName,
     skipped_markers::SkippedMarkers,
     unreadable_checkpoints::DamagedCheckpoints,
+    unregistered_leaders::EPOCHS_GO_BACK,
 };
 
 pub use self::{

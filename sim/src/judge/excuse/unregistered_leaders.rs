@@ -23,6 +23,9 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
 };
 
+/// The detail of a violation whose log has an older leader epoch behind the records at its offset.
+pub(crate) const EPOCHS_GO_BACK: &str = "epochs go back";
+
 impl Cluster {
     /// Whether a restarted coordinator reports a group before its registration. No member can see that state, and the next
     /// coordinator reports what lasts of it, except for a deletion.
@@ -47,9 +50,14 @@ impl Cluster {
 }
 
 impl Scene<'_> {
-    /// Whether a former leader has noted its epoch at the end of a shortened log, and then copied an older epoch there. The
-    /// cache starts that one anew. The check names the offset only in this case.
+    /// Whether a former leader has noted its epoch at the end of a shortened log, and then copied an older epoch there, or
+    /// behind its own records. The cache starts that one anew. The check names the offset only in these cases.
     pub(in crate::judge) fn excuses_epoch_start(&self, violation: &Violation) -> bool {
+        if violation.detail == EPOCHS_GO_BACK {
+            let place = violation.partition.and_then(|id| self.cluster.partition(id)).zip(violation.offset);
+            return !self.setup.demands(violation.check)
+                && place.is_some_and(|(log, at)| self.may_differ_at(log, at));
+        }
         let fits = violation.finding == Finding::EpochCachedElsewhere && violation.offset.is_some();
         self.grants(&EXCUSE, fits && !self.setup.has_zookeeper() && !self.setup.demands(violation.check))
     }
@@ -70,7 +78,7 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{BrokerState, Event};
+    use super::{BrokerState, EPOCHS_GO_BACK, Event, Finding, Offset, Violation};
     use crate::{judge::testing::*, trace::world_event::Stop};
 
     #[test]
@@ -95,6 +103,24 @@ mod tests {
             bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 0, None).receives_broker_epoch(1);
             bench.say(b(1), Event::BrokerStateChanged { state });
             assert_eq!(bench.append(b(1), Leader, 0, 1, 9).fired(), fired);
+        }
+    }
+
+    /// Broker 1 has written @0 again.
+    #[test]
+    fn the_epochs_of_a_log_may_go_back_only_behind_a_rewritten_offset() {
+        let mut bench = Bench::of("epoch_cache_matches_log").begun();
+        bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]);
+        bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 0, None).append(b(1), Leader, 0, 1, 9);
+        for (detail, offset, is_excused) in [
+            (EPOCHS_GO_BACK, Some(0), true),
+            (EPOCHS_GO_BACK, Some(1), false),
+            ("", Some(1), true),
+            ("", None, false),
+        ] {
+            let wrong = Violation::new(Finding::EpochCachedElsewhere, "").in_partition(P).detailed(detail);
+            let wrong = wrong.of_record(offset.map(Offset));
+            assert_eq!(bench.judge.scene().excuses_epoch_start(&wrong), is_excused, "{detail}, {offset:?}");
         }
     }
 
