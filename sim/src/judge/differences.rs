@@ -9,7 +9,7 @@ use trial_model::{
     protocol::transactions::TransactionState,
     quorum::FLUSH_WAIT,
     time::Instant,
-    units::{NodeId, NodeSet, Offset, TopicPartition},
+    units::{NodeId, NodeSet, Offset},
 };
 
 use super::{scene::Scene, state::Cluster};
