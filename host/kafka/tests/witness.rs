@@ -189,3 +189,21 @@ fn a_broker_whose_start_fails_does_not_run() {
     }
     assert_eq!(events, [Event::BrokerStateChanged { state: BrokerState::ShuttingDown }]);
 }
+
+#[test]
+fn a_controller_resigns_when_a_write_fails() {
+    let (mut witness, node, mut events) = (Witness::default(), NodeId::controller(1), Vec::new());
+    witness.started(node, 0, Vec::new());
+    for text in [
+        "Becoming the active controller at epoch 1, next write offset 1.",
+        "writeNoOpRecord: event failed with NotLeaderException (treated as NotControllerException) at epoch 1 in 2 \
+         microseconds. Renouncing leadership and reverting to the last committed offset 138.",
+    ] {
+        witness.printed(
+            node,
+            &format!("INFO QuorumController - [QuorumController id=10001] {text}"),
+            &mut events,
+        );
+    }
+    assert!(matches!(events.last(), Some(Event::ControllerResigned { .. })), "{events:?}");
+}

@@ -336,7 +336,10 @@ fn of_server(text: &str) -> Option<Said<'_>> {
         _ if text.contains("Quota violated") && !text.contains("AlterLogDirs") => {
             Said::Throttles(if starts("Leader") { ReplicaRole::Leader } else { ReplicaRole::Follower })
         }
-        _ if starts("Renouncing the leadership") => Said::Resigned(epoch("at epoch ")?),
+        // The second line follows a failed write.
+        _ if starts("Renouncing the leadership") || text.contains("Renouncing leadership and reverting") => {
+            Said::Resigned(epoch("at epoch ")?)
+        }
         _ => return None,
     })
 }

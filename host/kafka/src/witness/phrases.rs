@@ -80,6 +80,7 @@ pub const PHRASES: &[Phrase] = &[
     phrase(Subject::Cluster, "Completed transition to "),
     phrase(Subject::Cluster, "Becoming the active controller at epoch "),
     phrase(Subject::Cluster, "Renouncing the leadership…at epoch "),
+    phrase(Subject::Cluster, "at epoch …Renouncing leadership and reverting"),
     phrase(Subject::Cluster, "Latest set of voters is").since(3, 9),
     phrase(Subject::Shutdowns, "Beginning controlled shutdown."),
     phrase(Subject::Shutdowns, "Transitioning from … to "),
