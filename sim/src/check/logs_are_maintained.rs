@@ -48,6 +48,8 @@ struct LogsAreMaintained {
     changes: BTreeMap<NodeId, u64>,
     /// How often each replica was stopped. That is such a change for its own chores.
     stops: BTreeMap<(NodeId, TopicPartition), u64>,
+    /// Where and when Apache Kafka has truncated each replica.
+    truncations: BTreeMap<(NodeId, TopicPartition), Vec<(Offset, Timestamp)>>,
 }
 
 impl Inspect for LogsAreMaintained {
@@ -103,10 +105,19 @@ impl Inspect for LogsAreMaintained {
         };
         let changes = self.changes.entry(node).or_default();
         *changes += outside.events.iter().filter(is_cut).count() as u64;
+        for event in outside.events {
+            if let Event::Truncated { partition, to, .. } = *event {
+                self.truncations.entry((node, partition)).or_default().push((to, outside.now.wall));
+            }
+        }
         let Some(now) = outside.rest else { return };
+        let truncations = |id| self.truncations.get(&(node, id)).map_or(&[][..], Vec::as_slice);
         let logs = outside.logs.iter().filter(|it| it.high_watermark > it.start);
-        let due =
-            logs.flat_map(|it| [unsaved_high_watermark(outside, it), expired_segment(outside, it)]).flatten();
+        let due = logs
+            .flat_map(|it| {
+                [unsaved_high_watermark(outside, it), expired_segment(outside, it, truncations(it.id))]
+            })
+            .flatten();
         let due = due.map(|(chore, patience)| ((chore, *changes), patience.saturating_add(MARGIN)));
         if let Some((((id, chore, _), _), waited)) = self.overdue.look(node, now, due) {
             tell(node, id, chore, waited, found);
@@ -221,17 +232,25 @@ fn unsaved_high_watermark(outside: &Outside<'_>, log: &ShownLog<'_>) -> Option<(
 }
 
 /// The chore of Apache Kafka whose oldest segment is past its retention.
-fn expired_segment(outside: &Outside<'_>, log: &ShownLog<'_>) -> Option<(Chore, Duration)> {
+fn expired_segment(
+    outside: &Outside<'_>,
+    log: &ShownLog<'_>,
+    truncations: &[(Offset, Timestamp)],
+) -> Option<(Chore, Duration)> {
     /// The default of `log.initial.task.delay.ms`. Older releases have no such key.
     const FIRST_CHECK: Duration = Duration::from_secs(30);
     let own = outside
         .config_of(log.id)
         .filter(|it| it.cleanup_policy.deletes() && !it.cleanup_policy.compacts())?;
     let retention = own.retention_ms?.as_millis().cast_signed();
-    let is_old =
-        |it: &Batch| i128::from(outside.now.wall.0) - i128::from(it.header().max_timestamp.0) > retention;
+    let has_expired = |time: Timestamp| i128::from(outside.now.wall.0) - i128::from(time.0) > retention;
+    let is_old = |it: &Batch| has_expired(it.header().max_timestamp);
     log.batches.first().filter(|it| is_old(it))?;
     let end = log.end_of_first_segment().filter(|end| *end <= log.high_watermark)?;
+    // A truncation can empty the time index. The segment is then as old as its file.
+    if truncations.iter().any(|(to, at)| *to == end && !has_expired(*at)) {
+        return None;
+    }
     let config = outside.first_config;
     let first = if outside.is_older { FIRST_CHECK } else { config.log_initial_task_delay_ms };
     let chore = (log.id, "delete the oldest segment", Some(end.0));

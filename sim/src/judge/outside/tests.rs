@@ -1,7 +1,8 @@
 //! The checks on a broker that shows only its frames and one log.
 
 use trial_model::{
-    event::{NumbersAsNames, ReplicaRole},
+    controller::record::{Record, TopicRecord},
+    event::{NumbersAsNames, ReplicaRole, TruncateReason},
     machine::{ConnectionId, Input},
     protocol::{
         ErrorCode,
@@ -24,6 +25,8 @@ struct Broker {
     uncleaned: Vec<Batch>,
     committed: u64,
     now: Instant,
+    image: Image,
+    config: BrokerConfig,
 }
 
 /// The batch with this offset and this sequence. There are two keys.
@@ -69,7 +72,15 @@ impl Broker {
             max_timestamp: Timestamp(0),
         });
         let events: Vec<Event> = appended.collect();
-        let mut broker = Broker { inspector, batches, uncleaned: Vec::new(), committed, now: Instant::ZERO };
+        let mut broker = Broker {
+            inspector,
+            batches,
+            uncleaned: Vec::new(),
+            committed,
+            now: Instant::ZERO,
+            image: Image::new(),
+            config: BrokerConfig::default(),
+        };
         assert_eq!(broker.step(&events, Vec::new()), None);
         broker
     }
@@ -78,10 +89,10 @@ impl Broker {
     fn step(&mut self, events: &[Event], exchanges: Vec<Exchange<'_>>) -> Option<&'static str> {
         let now = self.now + Duration::from_secs(1);
         self.now = now;
-        let (image, config) = (Image::new(), BrokerConfig::default());
         let log = ShownLog {
             id: P,
-            directory: Path::new("no-such-log"),
+            // It has no segment, so the first one ends with the log.
+            directory: Path::new(env!("CARGO_MANIFEST_DIR")),
             batches: &self.batches,
             uncleaned: &self.uncleaned,
             start: Offset::ZERO,
@@ -92,16 +103,16 @@ impl Broker {
         };
         let outside = Outside {
             node: NodeId::broker(1),
-            now: Now { monotonic: now, wall: Timestamp(0) },
+            now: Now { monotonic: now, wall: Timestamp(now.since(Instant::ZERO).as_millis() as i64) },
             events,
             exchanges,
             rest: Some(now),
-            image: &image,
+            image: &self.image,
             is_current: true,
             has_settings: true,
             are_disks_sound: true,
             is_older: false,
-            first_config: &config,
+            first_config: &self.config,
             active: None,
             logs: vec![log],
             groups: Vec::new(),
@@ -148,4 +159,22 @@ fn a_cleaning_keeps_the_newest_record_of_each_key() {
             Event::LogCleaned { partition: P, from: Offset::ZERO, to: Offset(6), kept: 6 - dropped, dropped };
         assert_eq!(broker.step(&[cleaned], Vec::new()), failed);
     }
+}
+
+#[test]
+fn a_truncated_segment_may_be_as_old_as_its_file() {
+    let overdue_after = |events: &[Event]| {
+        let mut broker = Broker::new(6);
+        broker
+            .image
+            .apply(Offset::ZERO, &Record::Topic(TopicRecord { topic: P.topic, name: "orders".into() }));
+        broker.config.log_retention_ms = Some(Duration::from_secs(4));
+        broker.config.log_retention_check_interval_ms = Duration::from_secs(1);
+        broker.config.log_initial_task_delay_ms = Duration::ZERO;
+        broker.step(events, Vec::new());
+        (3..20).find(|_| broker.step(&[], Vec::new()) == Some("logs_are_maintained"))
+    };
+    let (from, to, why) = (Offset(7), Offset(6), TruncateReason::Diverged);
+    let truncated = Event::Truncated { partition: P, from, to, why, high_watermark: to };
+    assert_eq!([overdue_after(&[]), overdue_after(&[truncated])], [Some(8), Some(10)]);
 }
