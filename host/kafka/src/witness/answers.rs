@@ -70,6 +70,9 @@ impl Witness {
         if let (Request::Fetch(_), Some(server)) = (request, self.servers.get_mut(&node)) {
             server.logs.values_mut().for_each(|log| log.readers.extend([client]));
         }
+        if request.api() == ApiKey::ShareFetch {
+            self.shares.asked(node, client);
+        }
         if let Request::AlterPartitionReassignments(it) = request {
             for (named, replicas) in &it.partitions {
                 let partition = self.partition_of(&PartitionRef::named(named.topic.clone(), named.partition));

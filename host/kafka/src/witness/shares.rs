@@ -8,7 +8,7 @@ use trial_model::{
     controller::image::Image,
     event::Event,
     museum::Museum,
-    protocol::share::ShareResponse,
+    protocol::share::{ShareResponse, StateBatch},
     record::batch::Batch,
     share::{ShareRules, record::StateRecord},
     units::{GroupId, LeaderEpoch, NodeId, Offset, TopicPartition},
@@ -24,6 +24,12 @@ pub struct Shares {
     unstarted: BTreeSet<(NodeId, GroupId, TopicPartition)>,
     /// The last start that was committed for each group and partition.
     starts: BTreeMap<(GroupId, TopicPartition), Option<Offset>>,
+    /// The open ShareFetch of each leader and member, with the final states that were written since it arrived.
+    waiting: BTreeMap<(NodeId, NodeId), Vec<(GroupId, TopicPartition, StateBatch)>>,
+}
+
+fn written(group: &GroupId, partition: TopicPartition, records: StateBatch) -> Event {
+    Event::ShareWritten { group: group.clone(), partition, records, error: None, is_late: true }
 }
 
 impl Shares {
@@ -59,7 +65,13 @@ impl Shares {
         Some(Event::SharePartitionLoaded { group, partition, start: start?, is_reset: false })
     }
 
-    /// A leader answers the ShareFetch of a member.
+    /// The ShareFetch of a member reaches a leader.
+    pub fn asked(&mut self, leader: NodeId, client: NodeId) {
+        self.waiting.insert((leader, client), Vec::new());
+    }
+
+    /// A leader answers the ShareFetch of a member. The response has waited for the write of its acknowledgements, so its
+    /// records may be done by now. Their final state is then told again.
     pub fn fetched(
         &mut self,
         (leader, client): (NodeId, NodeId),
@@ -68,6 +80,7 @@ impl Shares {
         events: &mut Vec<Event>,
     ) {
         let limit = ShareRules::of(group, image, &self.config, Museum::default()).most_deliveries;
+        let meanwhile = self.waiting.remove(&(leader, client)).unwrap_or_default();
         for (partition, records) in response
             .partitions
             .iter()
@@ -77,8 +90,17 @@ impl Shares {
                 let (group, start) = (group.clone(), records.first);
                 events.push(Event::SharePartitionLoaded { group, partition, start, is_reset: true });
             }
-            let (group, lock) = (group.clone(), response.lock);
-            events.push(Event::ShareAcquired { group, partition, client, records, lock, limit });
+            let lock = response.lock;
+            events.push(Event::ShareAcquired {
+                group: group.clone(),
+                partition,
+                client,
+                records,
+                lock,
+                limit,
+            });
+            let own = meanwhile.iter().filter(|it| it.0 == *group && it.1 == partition);
+            events.extend(own.filter_map(|it| ending(it.2, records)).map(|it| written(group, partition, it)));
         }
     }
 
@@ -106,14 +128,59 @@ impl Shares {
                 events.push(Event::ShareSnapshotKept { group, partition, log, at, is_reset: true });
             }
             for records in value.into_iter().flat_map(|it| it.state.batches) {
-                events.push(Event::ShareWritten {
-                    group: group.clone(),
-                    partition,
-                    records,
-                    error: None,
-                    is_late: true,
-                });
+                events.push(self.wrote(&group, partition, records));
             }
         }
+    }
+
+    fn wrote(&mut self, group: &GroupId, partition: TopicPartition, records: StateBatch) -> Event {
+        if records.state.is_final() {
+            self.waiting.values_mut().for_each(|it| it.push((group.clone(), partition, records)));
+        }
+        written(group, partition, records)
+    }
+}
+
+/// The part of a final state that ends this delivery, or a later one.
+fn ending(done: StateBatch, delivery: StateBatch) -> Option<StateBatch> {
+    let (first, last) = (done.first.max(delivery.first), done.last.min(delivery.last));
+    (first <= last && done.deliveries >= delivery.deliveries).then_some(StateBatch { first, last, ..done })
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{
+        protocol::share::{RecordState, SharedPartition},
+        units::TopicId,
+    };
+
+    use super::*;
+
+    #[test]
+    fn a_record_that_is_done_while_its_response_waits_stays_done() {
+        let (group, partition) = (GroupId::from("workers"), TopicPartition::new(TopicId(1), 0));
+        let (leader, client) = (NodeId::broker(1), NodeId(900));
+        let batch = |first, last, state, deliveries| StateBatch {
+            first: Offset(first),
+            last: Offset(last),
+            state,
+            deliveries,
+        };
+        let fetched = SharedPartition {
+            partition,
+            error: None,
+            acknowledge_error: None,
+            leader: None,
+            batches: Default::default(),
+            acquired: vec![batch(4, 6, RecordState::Acquired, 2)],
+        };
+        let response = ShareResponse { error: None, lock: Default::default(), partitions: vec![fetched] };
+        let (mut shares, mut events) = (Shares::default(), Vec::new());
+        shares.wrote(&group, partition, batch(4, 4, RecordState::Archived, 2));
+        shares.asked(leader, client);
+        shares.wrote(&group, partition, batch(5, 5, RecordState::Archived, 1));
+        shares.wrote(&group, partition, batch(6, 9, RecordState::Archived, 2));
+        shares.fetched((leader, client), (&group, &response), &Image::new(), &mut events);
+        assert_eq!(events[1..], [written(&group, partition, batch(6, 6, RecordState::Archived, 2))]);
     }
 }
