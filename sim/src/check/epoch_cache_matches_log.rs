@@ -351,7 +351,12 @@ fn compare(
         match cache.start_of(*epoch) {
             Some(known) if known == *base || (*base <= start && known <= start) => {}
             Some(known) if gone.is_some_and(|gone| *base <= gone) && known < until => {}
-            // An epoch starts where its leader's log ended at its election.
+            // An epoch starts where its leader's log ended at its election. On a new disk, that leader copies the epoch's
+            // records, of which compaction may have removed the first.
+            Some(known)
+                if gone.is_some()
+                    && known < *base
+                    && told.iter().all(|it| it.end <= known || it.base >= *base) => {}
             Some(known) => {
                 let wrong = format!("epoch {epoch} starts at {base}, but the cache says {known}");
                 return Some((Finding::EpochCachedElsewhere, wrong));
@@ -469,6 +474,16 @@ mod tests {
             let wrong = compare(&cache, (Offset(0), Offset(9)), Some(Offset(0)), &records, None);
             assert_eq!(wrong.is_some(), is_wrong, "epoch 1 starts at {start}");
         }
+    }
+
+    #[test]
+    fn an_epoch_may_start_in_the_gap_before_its_records() {
+        let records = [told(0, 0, 4), told(2, 7, 9)];
+        let is_right = |start: &u64| {
+            let cache = epochs(&[(0, 0), (2, *start)]);
+            compare(&cache, (Offset(0), Offset(9)), Some(Offset(0)), &records, None).is_none()
+        };
+        assert_eq!((1..9).filter(is_right).collect::<Vec<_>>(), [4, 5, 6, 7]);
     }
 
     #[test]
