@@ -9,7 +9,12 @@ use trial::{
     scenario, simulate,
     trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
 };
-use trial_model::{event::EventKind, protocol::ApiKey, time::Instant, units::NodeId};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::ApiKey,
+    time::Instant,
+    units::NodeId,
+};
 use trial_tests::root;
 
 /// Two brokers with these settings, and one fault at 3 s.
@@ -46,6 +51,29 @@ fn a_follower_waits_for_the_request_timeout() {
         let run = run(&cluster(json!({ key: 1_000 }), lost_fetch()));
         assert_eq!(run.acked.get(7).is_some_and(|it| *it > 0), recovers, "{key}");
     }
+}
+
+/// Sends all events of nodes, with their times.
+struct Timed(mpsc::Sender<(Instant, Event)>);
+
+impl Reader for Timed {
+    fn step(&mut self, step: Step<'_>, _: &RunNames) {
+        for event in step.events {
+            self.0.send((step.at, event.clone())).expect("the test still listens");
+        }
+    }
+
+    fn world(&mut self, _: Instant, _: &WorldEvent, _: &RunNames) {}
+}
+
+/// The events of a run, which must pass.
+fn timed_events(text: &Value) -> Vec<(Instant, Event)> {
+    let (sender, events) = mpsc::channel();
+    let scenario = scenario::load(&text.to_string(), &[]).expect("the scenario is valid");
+    let run =
+        simulate(&scenario, 1, Options { readers: vec![Box::new(Timed(sender))], ..Options::default() });
+    assert!(run.kept(), "{:?}", run.violations);
+    events.try_iter().collect()
 }
 
 #[test]
