@@ -77,6 +77,38 @@ fn timed_events(text: &Value) -> Vec<(Instant, Event)> {
 }
 
 #[test]
+fn a_coordinator_forgets_a_commit_whose_write_times_out() {
+    for (delay, outcome) in [("2s", "commit"), ("5s", "abort")] {
+        let events = timed_events(&json!({
+            "version": 1, "name": "late",
+            "topology": {
+                "controllers": 1, "brokers": 2,
+                "broker_config": {
+                    "transaction.state.log.num.partitions": 1,
+                    "transaction.state.log.replication.factor": 2,
+                    "transaction.abort.timed.out.transaction.cleanup.interval.ms": 1000
+                },
+                "topics": [{ "name": "orders", "assignment": [[1]] }]
+            },
+            "workload": [{ "producer": {
+                "name": "p", "topic": "orders", "rate": "2/s", "from": "3s", "until": "6s",
+                "transactions": { "for": "1s" }, "config": { "transaction.timeout.ms": 3000 }
+            } }],
+            "faults": [
+                { "id": "slow", "when": { "event": { "kind": "produce.end" } }, "do": { "delay": { "from": "all:brokers", "to": "all:brokers", "api": "FETCH", "by": delay } }, "for": "1s" },
+                { "id": "gone", "when": { "event": { "kind": "produce.end" }, "delay": "500ms" }, "do": { "crash": { "node": "p" } }, "for": "7s" }
+            ],
+            "phases": { "chaos": "14s", "settle": "30s" }
+        }));
+        let marker = events.iter().find_map(|(_, event)| match event {
+            Event::MarkerAppended { result, .. } => Some(result.to_string()),
+            _ => None,
+        });
+        assert_eq!(marker.as_deref(), Some(outcome), "{delay}");
+    }
+}
+
+#[test]
 fn a_coordinator_before_4_3_skips_no_marker() {
     let older = r#"_config": { "kafka.version": "4.2","#;
     let run = run(&changed("marker-for-a-partition-without-a-leader", r#"_config": {"#, older));
