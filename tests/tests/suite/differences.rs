@@ -116,6 +116,38 @@ fn a_coordinator_before_4_3_skips_no_marker() {
 }
 
 #[test]
+fn the_timeouts_of_servers_follow_the_wall_clock() {
+    let cut = json!({ "cut": { "sides": [["controller:active"], ["rest"]] } });
+    let pause = json!({ "pause": { "node": "broker-2" } });
+    // Without the jumps, these events come at 6.8, 7.8, 7.8, 8.2 and 6.1 s.
+    for (controllers, (node, at, by), (act, lasts), kind, seconds) in [
+        (3, ("all:controllers", "4s", "-5s"), (&cut, "10s"), EventKind::QuorumLeaderElected, 10..14),
+        (3, ("all:controllers", "4s", "-5s"), (&cut, "10s"), EventKind::QuorumResigned, 11..13),
+        (3, ("all:controllers", "5200ms", "5s"), (&cut, "10s"), EventKind::QuorumResigned, 5..6),
+        (1, ("broker-2", "6s", "-5s"), (&lost_fetch(), "700ms"), EventKind::IsrExpanded, 13..14),
+        (1, ("broker-1", "4s", "-5s"), (&pause, "7s"), EventKind::IsrProposed, 9..11),
+    ] {
+        let events = timed_events(&json!({
+            "version": 1, "name": "jump",
+            "topology": {
+                "controllers": controllers, "brokers": 2,
+                "broker_config": { "replica.lag.time.max.ms": 1000, "request.timeout.ms": 2000 },
+                "topics": [{ "name": "orders", "assignment": [[1, 2]] }]
+            },
+            "workload": [{ "producer": { "name": "p", "topic": "orders", "rate": "5/s" } }],
+            "faults": [
+                { "id": "jump", "when": { "at": at }, "do": { "clock_jump": { "node": node, "by": by } } },
+                { "id": "f", "when": { "at": "5s" }, "do": act, "for": lasts }
+            ],
+            "phases": { "chaos": "16s", "settle": "30s" }
+        }));
+        let mut times = events.iter().filter(|it| it.1.kind() == kind).map(|it| it.0.0 / 1_000_000_000);
+        let first = times.find(|it| *it >= 5);
+        assert!(first.is_some_and(|it| seconds.contains(&it)), "{kind:?} {by}: {first:?}");
+    }
+}
+
+#[test]
 fn an_upgrade_needs_segments_of_one_mebibyte() {
     for (bytes, fails) in [("1048575", true), ("1048576", false)] {
         let scenario = changed("small-segments-meet-an-upgrade", "500000", bytes);
