@@ -194,6 +194,8 @@ mod tests {
             }
             assert_eq!(bench.judge.recovery(bench.now()), recovery);
             bench.ack(P1, 0, 1);
+            assert_eq!(bench.judge.recovery(bench.now()), recovery, "consumers need time for a late record");
+            bench.wait(4);
             assert_eq!(bench.judge.recovery(bench.now()), Settled);
         }
     }

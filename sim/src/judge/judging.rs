@@ -1,6 +1,9 @@
 //! Passes events to the checks, keeps the state of the cluster and the history up to date, and collects violations.
 
-use std::{cell::RefCell, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    time::Duration,
+};
 
 use trial_model::{
     event::{Event, EventKind, EventNames, RecordTag},
@@ -69,6 +72,8 @@ pub struct Judge {
     against: Vec<Violation>,
     /// When [`Judge::recovery`] last saw each liveness check hold.
     held: RefCell<Lookup<&'static str, Instant>>,
+    /// Until when the run goes on because a check was undecided.
+    open_until: Cell<Instant>,
     checks: Vec<(CheckInfo, Box<dyn Check>)>,
     before: Vec<Vec<u16>>,
     after: Vec<Vec<u16>>,
@@ -128,6 +133,7 @@ impl Judge {
             clients: None,
             against: Vec::new(),
             held: RefCell::default(),
+            open_until: Cell::new(Instant::ZERO),
             checks,
             before,
             after,
@@ -350,10 +356,14 @@ impl Judge {
     /// Whether a run that could end at `at` would cut a retry or a commit short.
     fn has_open_work(&self, at: Instant) -> bool {
         let (scene, (phase, since)) = (Scene { at, ..self.scene() }, self.cluster.phase);
-        phase == Phase::Audit
-            && at >= since + SHORTEST_AUDIT
-            && (self.liveness().any(|(_, check)| check.is_undecided(scene))
-                || self.accounts.reading.awaits_commit(scene))
+        if phase != Phase::Audit || at < since + SHORTEST_AUDIT {
+            return false;
+        }
+        if self.liveness().any(|(_, check)| check.is_undecided(scene)) {
+            // Consumers get their usual time for the late records.
+            self.open_until.set(at + self.setup.patience.lag + SHORTEST_AUDIT);
+        }
+        at < self.open_until.get() || self.accounts.reading.awaits_commit(scene)
     }
 
     /// Ends the run: asks the checks that can judge only a whole run, and the liveness checks.
