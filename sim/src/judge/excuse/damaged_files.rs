@@ -33,9 +33,33 @@ impl Partition {
         self.has_stale_index(node)
             || !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_readers(it.end))
     }
+
+    /// Whether the ISR stays below `min.insync.replicas`, because the other replicas cannot get past damage.
+    fn is_stranded_by_damage(&self) -> bool {
+        let Some(state) = self.truth.as_ref().filter(|it| it.isr.len() < self.min_insync()) else {
+            return false;
+        };
+        state.replicas.iter().filter(|node| !self.waits_at_damage(**node)).count() < self.min_insync()
+    }
+
+    /// Whether the leader of such a partition hides the record at `next`. Its high watermark cannot reach its predecessor's.
+    fn holds_back(&self, next: Offset) -> bool {
+        let own = self.truth.as_ref().and_then(|state| self.replica(state.leader?)?.high_watermark);
+        own.filter(|own| *own < self.high_watermark && self.is_stranded_by_damage()).is_some_and(|own| {
+            self.transactions.next_readable(next, own, true).is_none_or(|first| {
+                // The last stable offset stays at a transaction whose marker is hidden.
+                self.transactions.has_one_across(first.next()) && self.transactions.has_one_across(own)
+            })
+        })
+    }
 }
 
 impl Scene<'_> {
+    /// Whether too few replicas get past damage for `acks=all`.
+    pub(super) fn is_stranded_by_damage(&self, partition: &Partition) -> bool {
+        self.grants(&EXCUSE, partition.is_stranded_by_damage())
+    }
+
     /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged.
     pub(crate) fn waits_at_damage(&self, partition: &Partition, node: NodeId) -> bool {
         self.grants(&EXCUSE, partition.waits_at_damage(node))
@@ -43,7 +67,7 @@ impl Scene<'_> {
 
     /// Whether consumers at `next` do not come past a damaged batch, of the leader or of a follower that they read from.
     pub(crate) fn stops_consumers(&self, partition: &Partition, next: Offset) -> bool {
-        self.grants(&EXCUSE, partition.stops_consumers(next))
+        self.grants(&EXCUSE, partition.stops_consumers(next) || partition.holds_back(next))
     }
 
     /// Whether damage has taken a record at `offset` from a leader.

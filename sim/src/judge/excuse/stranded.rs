@@ -13,6 +13,7 @@ impl Scene<'_> {
             && (self.grants(&removed_replicas::EXCUSE, partition.waits_for_removed_replica())
                 || self.grants(&late_eligible_leaders::EXCUSE, self.has_lost_last_candidate(partition))
                 || self.waits_for_shut_out(partition.id)
+                || self.is_stranded_by_damage(partition)
                 || lacks_isr() && self.lacks_failed_followers(partition)
                 || lacks_isr() && self.is_copied_slowly(partition.id))
     }
