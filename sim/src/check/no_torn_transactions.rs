@@ -25,10 +25,9 @@ impl Check for NoTornTransactions {
             }
             let records = || transaction.records.iter().map(|at| &scene.history.records[*at as usize]);
             let is_committed = transaction.outcome == TransactionOutcome::Committed;
-            // Where a log has lost a marker, the next one of the producer may commit records that were aborted before.
-            let proves =
-                |sent: &&SentRecord| sent.read_as_committed && !scene.excuses_outcome_of(INFO.name, sent);
-            let seen = records().find(proves);
+            let read = || records().filter(|sent| sent.read_as_committed);
+            let proof = read().find(|sent| !scene.excuses_outcome_of(INFO.name, sent));
+            let seen = proof.or_else(|| read().find(|_| !is_committed));
             if seen.is_none() && !is_committed {
                 continue;
             }
@@ -67,7 +66,10 @@ fn tell(
     found: &mut Found,
 ) {
     let place = |sent: &SentRecord| scene.history.partitions[sent.place as usize].id;
-    let excuse = scene.excuse(|scene| may_be_missing(scene, missing));
+    // Where a log has lost a marker, the next one of the producer may commit records that were aborted before.
+    let excuse = scene.excuse(|scene| {
+        may_be_missing(scene, missing) || seen.is_some_and(|sent| scene.excuses_outcome_of(INFO.name, sent))
+    });
     found.report_unless(excuse, INFO.name, |n| {
         let offset = missing.acked_at.or(missing.read_at);
         let at = offset.map_or("never written".into(), |offset| format!("@{offset}"));
