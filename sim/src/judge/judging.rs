@@ -188,6 +188,7 @@ impl Judge {
         }
         self.history.look_for_late_ends(&self.cluster.transactions, event);
         self.history.shared_epochs.hear(node, &self.cluster.transactions, event);
+        self.history.uncommitted_decisions.hear(&self.cluster, &self.history.transactions, event);
         self.history.producer_reloads.hear(at, node, event);
         self.history.look_for_new_numbers(&self.cluster, &self.setup, at, node, event);
         self.history.has_removed_replicas |= keeps_removed_replica(event);

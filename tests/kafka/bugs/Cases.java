@@ -2,6 +2,7 @@ import java.util.*;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 
 /** What the application does in each scenario of this folder. The argument names the method. */
@@ -29,6 +30,24 @@ public class Cases extends Clients {
         int all = acknowledged.size();
         acknowledged.removeAll(poll(3, reader()));
         check(all > 0 && acknowledged.isEmpty(), "the log lacks " + acknowledged.size() + " of " + all + " acknowledged records");
+    }
+
+    static void uncommittedDecisions() throws Exception {
+        var producer = inTransaction("max.block.ms=3000");
+        producer.send(record("a")).get();
+        producer.send(new ProducerRecord<>(TOPIC, 1, "b", "b")).get();
+        fault("the coordinator changes twice", 700);
+        try {
+            producer.commitTransaction();
+        } catch (org.apache.kafka.common.errors.TimeoutException unknown) {
+            producer.close(java.time.Duration.ZERO);
+        }
+        Thread.sleep(5000);
+        inTransaction();
+        var reader = reader("isolation.level=read_committed", "auto.offset.reset=earliest");
+        reader.assign(List.of(PARTITION, new TopicPartition(TOPIC, 1)));
+        var read = poll(2, reader);
+        check(read.size() != 1, "of the transaction [a, b] read_committed returns " + read);
     }
 
     static void forgottenBatches() throws Exception {

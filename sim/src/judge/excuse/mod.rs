@@ -84,6 +84,7 @@ mod static_leaders;
 mod stranded;
 mod trusted_restarts;
 mod unclean_elections;
+mod uncommitted_decisions;
 mod unreadable_checkpoints;
 mod unregistered_leaders;
 mod unrestored_stores;
@@ -117,6 +118,7 @@ pub(crate) use self::{
     rewrites::UnheededRestarts,
     same_names::MovesByName,
     skipped_markers::SkippedMarkers,
+    uncommitted_decisions::UncommittedDecisions,
     unreadable_checkpoints::DamagedCheckpoints,
     unregistered_leaders::EPOCHS_GO_BACK,
 };
@@ -251,6 +253,7 @@ excuses! {
     late_initializations
     lost_transaction_state
     repeated_epochs
+    uncommitted_decisions
     lost_markers
     skipped_markers
     replaced_transaction_coordinators

@@ -153,7 +153,8 @@ impl Scene<'_> {
             && (self.has_unwritten_states()
                 || self.grants(&late_ends::EXCUSE, has(&self.history.late_ends.ids))
                 || self.grants(&shared_epochs::EXCUSE, has(&self.history.shared_epochs.ids))
-                || self.has_lost_state_of(id))
+                || self.has_lost_state_of(id)
+                || self.has_lost_decision_of(id))
     }
 
     /// The same in one partition, which may itself have lost records and markers.

@@ -1,0 +1,189 @@
+//! A new transaction coordinator sends the markers of a decision that is not committed, and the decision is lost.
+//!
+//! Kafka: `TransactionStateManager.loadTransactionsForTxnTopicPartition`.
+
+use trial_model::{
+    event::{Event, ReplicaRole},
+    protocol::transactions::{TransactionResult, TransactionState},
+    units::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicPartition, TransactionalId},
+};
+
+use super::{Excuse, OnKafka};
+use crate::judge::{scene::Scene, state::Cluster, transactions::SentTransactions};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    name: "uncommitted_decisions",
+    is_bug: true,
+    lasts: true,
+    happens: "a new transaction coordinator loads a decision that is not committed and sends its markers, and the next coordinator lacks the decision",
+    then: "the transaction may be committed in one partition, and aborted in another",
+    ticket: "",
+    on_kafka: OnKafka::Seen("excuses/second-failover-tears-a-transaction"),
+};
+
+/// A transactional id without a committed decision, whose coordinator has begun with uncommitted records.
+///
+/// No event tells what these records say. A marker of that coordinator does.
+struct Inherited {
+    id: TransactionalId,
+    producer: ProducerId,
+    log: TopicPartition,
+    coordinator: LeaderEpoch,
+    /// The end of the uncommitted records.
+    end: Offset,
+    /// The result that the application had asked for by then.
+    asked: Option<TransactionResult>,
+    /// Whether the coordinator has appended a record. A marker may then follow from its own decision.
+    has_appended: bool,
+    /// Whether a later leader has begun before `end`.
+    is_lost: bool,
+    /// What the coordinator's marker says.
+    marked: Option<(ProducerEpoch, TransactionResult)>,
+    /// The next decision that is committed.
+    decided: Option<(ProducerEpoch, TransactionResult)>,
+}
+
+/// The decisions that coordinators may have loaded before they were committed.
+#[derive(Default)]
+pub(crate) struct UncommittedDecisions {
+    all: Vec<Inherited>,
+}
+
+impl UncommittedDecisions {
+    /// Processes an event, before the judge applies it.
+    #[inline]
+    pub(in crate::judge) fn hear(&mut self, cluster: &Cluster, sent: &SentTransactions, event: &Event) {
+        match *event {
+            Event::LeaderStarted { partition, epoch, log_end, .. } => {
+                self.begins(cluster, sent, partition, epoch, log_end);
+            }
+            Event::Appended { partition, role: ReplicaRole::Leader, epoch, .. } => {
+                for it in &mut self.all {
+                    it.has_appended |= (it.log, it.coordinator) == (partition, epoch);
+                }
+            }
+            Event::MarkerAppended { producer, epoch, result, coordinator, .. } => {
+                for it in &mut self.all {
+                    let is_loaded = !it.has_appended || it.asked == Some(result);
+                    if (it.producer, it.coordinator) == (producer, coordinator) && is_loaded {
+                        it.marked = Some((epoch, result));
+                    }
+                }
+            }
+            Event::TransactionStateChanged { ref transactional_id, state, epoch, .. } => {
+                let result = match state {
+                    TransactionState::PrepareCommit | TransactionState::CompleteCommit => {
+                        TransactionResult::Commit
+                    }
+                    TransactionState::PrepareAbort | TransactionState::CompleteAbort => {
+                        TransactionResult::Abort
+                    }
+                    _ => return,
+                };
+                self.all.retain(|it| it.is_lost || it.id != *transactional_id);
+                for it in self.all.iter_mut().filter(|it| it.id == *transactional_id) {
+                    it.decided.get_or_insert((epoch, result));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn begins(
+        &mut self,
+        cluster: &Cluster,
+        sent: &SentTransactions,
+        log: TopicPartition,
+        coordinator: LeaderEpoch,
+        end: Offset,
+    ) {
+        let Some(committed) = cluster.partition(log).map(|it| it.high_watermark) else { return };
+        self.all.retain(|it| it.is_lost || it.log != log || committed < it.end);
+        for it in &mut self.all {
+            it.is_lost |= it.log == log && it.coordinator < coordinator && end < it.end;
+        }
+        let asked =
+            |id: &TransactionalId| sent.all.iter().rev().filter(|it| it.id == *id).find_map(|it| it.asked);
+        let ids = cluster.transactions.all.iter().filter(|it| it.by == log && committed < end);
+        self.all.extend(ids.filter(|it| !it.state.is_prepared()).map(|it| Inherited {
+            id: it.id.clone(),
+            producer: it.producer,
+            log,
+            coordinator,
+            end,
+            asked: asked(&it.id).filter(|(_, at)| *at >= it.at).map(|(result, _)| result),
+            has_appended: false,
+            is_lost: false,
+            marked: None,
+            decided: None,
+        }));
+    }
+}
+
+impl Scene<'_> {
+    /// Whether a partition has the marker of a lost decision about this id, and no coordinator has decided the same
+    /// again. Without an id, about any.
+    pub(super) fn has_lost_decision_of(&self, id: Option<&TransactionalId>) -> bool {
+        let mut its =
+            self.history.uncommitted_decisions.all.iter().filter(|it| id.is_none_or(|id| it.id == *id));
+        self.grants(&EXCUSE, its.any(|it| it.is_lost && it.marked.is_some() && it.marked != it.decided))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{
+        protocol::transactions::{
+            TransactionResult::Commit,
+            TransactionState::{CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit},
+        },
+        time::Timestamp,
+        transaction::TRANSACTIONS_TOPIC,
+    };
+
+    use super::*;
+    use crate::judge::testing::*;
+
+    #[test]
+    fn only_a_decision_that_was_loaded_marked_and_lost_excuses() {
+        let begins = |epoch, end| Event::LeaderStarted {
+            partition: T,
+            epoch: LeaderEpoch(epoch),
+            log_end: Offset(end),
+            high_watermark: Offset::ZERO,
+            isr: set(&[1, 2, 3]),
+        };
+        for (case, before, loaded, appends, producer, kept, after, fired) in [
+            ("lost", Ongoing, 1, false, 7, 0, PrepareAbort, 0),
+            ("committed", PrepareCommit, 1, false, 7, 0, PrepareAbort, 1),
+            ("nothing to load", Ongoing, 0, false, 7, 0, PrepareAbort, 1),
+            ("its own decision", Ongoing, 1, true, 7, 0, PrepareAbort, 1),
+            ("of another producer", Ongoing, 1, false, 8, 0, PrepareAbort, 1),
+            ("kept", Ongoing, 1, false, 7, 1, PrepareAbort, 1),
+            ("only a later record is lost", Ongoing, 2, false, 7, 1, CompleteCommit, 1),
+            ("decided again", Ongoing, 1, false, 7, 0, PrepareCommit, 1),
+        ] {
+            let mut bench = Bench::of("transactions_end_one_way").begun();
+            bench.internal(T, TRANSACTIONS_TOPIC, false).txn_state(1, 1, before, 7, 4);
+            bench.say(b(2), begins(2, loaded));
+            if appends {
+                let own = Event::Appended {
+                    partition: T,
+                    role: ReplicaRole::Leader,
+                    base: Offset(1),
+                    end: Offset(2),
+                    epoch: LeaderEpoch(2),
+                    crc: 0,
+                    producer: None,
+                    control: false,
+                    max_timestamp: Timestamp(0),
+                };
+                bench.say(b(2), own);
+            }
+            bench.marker(1, 2, producer, 5, Commit, None, 0).say(b(3), begins(3, kept));
+            bench.txn_state(3, 3, after, 7, 5).txn_state(3, 3, Empty, 7, 6);
+            bench.marker(1, 3, 7, 6, Commit, Some(1), 2);
+            assert_eq!(bench.fired(), fired, "{case}");
+        }
+    }
+}
