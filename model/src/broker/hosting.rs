@@ -4,7 +4,7 @@
 //! A new coordinator first waits until all records from before its leader epoch are committed. Then it loads them, and
 //! then it begins to serve. Kafka's coordinator does not wait: it serves as soon as the log is loaded, even if the new
 //! leader does not know yet that these records are committed. An OffsetFetch there may miss commits that the previous
-//! coordinator had acknowledged.
+//! coordinator had acknowledged. For an exception, see [`HostedCoordinator::loads_at_once`].
 
 use alloc::{vec, vec::Vec};
 
@@ -49,6 +49,10 @@ pub(super) trait HostedCoordinator: Sized {
     /// Where loading ends: at the start of the leader epoch.
     fn loads_until(partition: &Partition, _: Museum) -> Option<Offset> {
         partition.leader().map(|leader| leader.epoch_start)
+    }
+    /// Whether it loads the log before all records from before its leader epoch are committed.
+    fn loads_at_once(_: &Broker, _: &Partition) -> bool {
+        false
     }
     /// Called before the coordinator of a partition stops, and also if there is none.
     fn before_stop(_: &mut Broker, _: Slot, _: &mut Effects) {}
@@ -202,7 +206,10 @@ impl Broker {
             let Some(end) = C::loads_until(&replica.partition, museum) else { return };
             let Some(coordinator) = C::all(self).by_slot.get(&slot) else { return };
             // Before the registration it answers no request, so there is nothing to wait for.
-            if replica.partition.high_watermark() < end && !self.has_former_roles() {
+            if replica.partition.high_watermark() < end
+                && !self.has_former_roles()
+                && !C::loads_at_once(self, &replica.partition)
+            {
                 return;
             }
             let from = coordinator.applied().max(replica.partition.log.start());
