@@ -137,6 +137,20 @@ mod tests {
     }
 
     #[test]
+    fn a_loaded_assignment_may_be_lost_until_a_member_has_it() {
+        for is_owned in [false, true] {
+            let mut bench = Bench::of(INFO.name);
+            bench.coordinates(1, 4).group(1, 4, GroupState::CompletingRebalance, 9, &[C1]);
+            bench.coordinates(2, 5).group(2, 5, GroupState::Stable, 9, &[C1]);
+            if is_owned {
+                bench.owns(C1, 9, &[P]);
+            }
+            bench.coordinates(3, 6).group(3, 6, GroupState::Stable, 8, &[C1]);
+            assert_eq!(bench.fired(), u64::from(is_owned));
+        }
+    }
+
+    #[test]
     fn a_forgotten_group_starts_from_generation_1() {
         let mut bench = Bench::of(INFO.name);
         bench.coordinates(1, 4).group(1, 4, GroupState::Stable, 5, &[C1]);

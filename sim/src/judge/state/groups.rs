@@ -328,6 +328,12 @@ impl Groups {
                     false => self.gives_up(now, node, group, *generation, partitions),
                 }
                 self.disown(node);
+                if let Some(known) =
+                    self.group_mut(group).filter(|it| !it.is_modern() && !partitions.is_empty())
+                    && (known.state, known.generation) == (GroupState::Stable, *generation)
+                {
+                    known.settled = known.settled.max(*generation);
+                }
                 for partition in partitions {
                     self.holders.entry(*partition).or_default().push(node);
                 }
@@ -401,6 +407,9 @@ impl Groups {
         let by = (*partition, *coordinator, node);
         let makes = group.coordinator == by
             && (group.state, group.generation) == (GroupState::CompletingRebalance, *generation);
+        // Kafka also loads an assignment that is not committed. It counts once a member has it.
+        let is_only_loaded = group.coordinator != by
+            && matches!(group.state, GroupState::PreparingRebalance | GroupState::CompletingRebalance);
         group.coordinator = by;
         match state {
             GroupState::Stable => group.became_stable(now, *generation, makes),
@@ -418,7 +427,9 @@ impl Groups {
             GroupState::PreparingRebalance | GroupState::CompletingRebalance => group.standings.clear(),
             GroupState::Stable if group.is_modern() => {}
             GroupState::Stable => {
-                group.settled = group.settled.max(*generation);
+                if !is_only_loaded {
+                    group.settled = group.settled.max(*generation);
+                }
                 let new: Vec<MemberId> =
                     members.iter().filter(|it| !group.written.contains(it)).cloned().collect();
                 group.written.extend(new);
