@@ -1,4 +1,4 @@
-//! A new transaction coordinator sends the markers of a decision that is not committed, and the decision is lost.
+//! A new transaction coordinator acts on a decision that is not committed, and the decision is lost.
 //!
 //! Kafka: `TransactionStateManager.loadTransactionsForTxnTopicPartition`.
 
@@ -15,15 +15,15 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "uncommitted_decisions",
     is_bug: true,
     lasts: true,
-    happens: "a new transaction coordinator loads a decision that is not committed and sends its markers, and the next coordinator lacks the decision",
-    then: "the transaction may be committed in one partition, and aborted in another",
+    happens: "a new transaction coordinator acts on an uncommitted decision to end a transaction or to add a partition, and the next coordinator lacks the decision",
+    then: "the transaction may be committed in one partition, and be aborted or stay open in another",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/second-failover-tears-a-transaction"),
 };
 
 /// A transactional id without a committed decision, whose coordinator has begun with uncommitted records.
 ///
-/// No event tells what these records say. A marker of that coordinator does.
+/// No event tells what these records say. A marker of that coordinator does, or a batch that it has admitted.
 struct Inherited {
     id: TransactionalId,
     producer: ProducerId,
@@ -33,12 +33,16 @@ struct Inherited {
     end: Offset,
     /// The result that the application had asked for by then.
     asked: Option<TransactionResult>,
+    /// Whether the coordinator has loaded them.
+    has_loaded: bool,
     /// Whether the coordinator has appended a record. A marker may then follow from its own decision.
     has_appended: bool,
     /// Whether a later leader has begun before `end`.
     is_lost: bool,
     /// What the coordinator's marker says.
     marked: Option<(ProducerEpoch, TransactionResult)>,
+    /// Where the producer has begun to write, although no committed state has the partition.
+    admitted: Vec<(TopicPartition, ProducerEpoch)>,
     /// The next decision that is committed.
     decided: Option<(ProducerEpoch, TransactionResult)>,
 }
@@ -70,7 +74,27 @@ impl UncommittedDecisions {
                     }
                 }
             }
-            Event::TransactionStateChanged { ref transactional_id, state, epoch, .. } => {
+            Event::TransactionsLoaded { partition, epoch, .. } => {
+                for it in &mut self.all {
+                    it.has_loaded |= (it.log, it.coordinator) == (partition, epoch);
+                }
+            }
+            Event::TransactionBegan { partition, producer, epoch, .. } => {
+                for it in self
+                    .all
+                    .iter_mut()
+                    .filter(|it| it.producer == producer && it.has_loaded && it.decided.is_none())
+                {
+                    if cluster
+                        .transactions
+                        .get(&it.id)
+                        .is_some_and(|known| !known.partitions.contains(&partition))
+                    {
+                        it.admitted.push((partition, epoch));
+                    }
+                }
+            }
+            Event::TransactionStateChanged { ref transactional_id, state, epoch, ref partitions, .. } => {
                 let result = match state {
                     TransactionState::PrepareCommit | TransactionState::CompleteCommit => {
                         TransactionResult::Commit
@@ -81,12 +105,22 @@ impl UncommittedDecisions {
                     _ => return,
                 };
                 self.all.retain(|it| it.is_lost || it.id != *transactional_id);
-                for it in self.all.iter_mut().filter(|it| it.id == *transactional_id) {
-                    it.decided.get_or_insert((epoch, result));
+                for it in self.all.iter_mut().filter(|it| it.id == *transactional_id && it.decided.is_none())
+                {
+                    it.decided = Some((epoch, result));
+                    let ended = cluster.transactions.get(&it.id).map(|known| known.epoch);
+                    it.admitted.retain(|(partition, began)| {
+                        ended != Some(*began) || !partitions.contains(partition)
+                    });
                 }
             }
             _ => {}
         }
+    }
+
+    /// Whether records were lost while a coordinator waited for their commit. Kafka's would have acted on them.
+    pub(in crate::judge) fn has_waited_in_vain(&self) -> bool {
+        self.all.iter().any(|it| it.is_lost && !it.has_loaded)
     }
 
     fn begins(
@@ -112,21 +146,25 @@ impl UncommittedDecisions {
             coordinator,
             end,
             asked: asked(&it.id).filter(|(_, at)| *at >= it.at).map(|(result, _)| result),
+            has_loaded: false,
             has_appended: false,
             is_lost: false,
             marked: None,
+            admitted: Vec::new(),
             decided: None,
         }));
     }
 }
 
 impl Scene<'_> {
-    /// Whether a partition has the marker of a lost decision about this id, and no coordinator has decided the same
-    /// again. Without an id, about any.
+    /// Whether a partition has a marker or a batch by a lost decision about this id, and no coordinator has decided
+    /// the same again. Without an id, about any.
     pub(super) fn has_lost_decision_of(&self, id: Option<&TransactionalId>) -> bool {
         let mut its =
             self.history.uncommitted_decisions.all.iter().filter(|it| id.is_none_or(|id| it.id == *id));
-        self.grants(&EXCUSE, its.any(|it| it.is_lost && it.marked.is_some() && it.marked != it.decided))
+        let differs =
+            |it: &Inherited| it.marked.is_some() && it.marked != it.decided || !it.admitted.is_empty();
+        self.grants(&EXCUSE, its.any(|it| it.is_lost && differs(it)))
     }
 }
 
@@ -144,15 +182,38 @@ mod tests {
     use super::*;
     use crate::judge::testing::*;
 
-    #[test]
-    fn only_a_decision_that_was_loaded_marked_and_lost_excuses() {
-        let begins = |epoch, end| Event::LeaderStarted {
+    fn begins(epoch: u32, end: u64) -> Event {
+        Event::LeaderStarted {
             partition: T,
             epoch: LeaderEpoch(epoch),
             log_end: Offset(end),
             high_watermark: Offset::ZERO,
             isr: set(&[1, 2, 3]),
-        };
+        }
+    }
+
+    #[test]
+    fn only_a_partition_that_no_committed_state_has_excuses() {
+        for (partition, kept, fired) in [(G, 0, 0), (G, 1, 1), (P, 0, 1)] {
+            let mut bench = Bench::of("transactions_end_one_way").begun();
+            bench.internal(T, TRANSACTIONS_TOPIC, false).txn_state(1, 1, Ongoing, 7, 4);
+            let loaded = Event::TransactionsLoaded {
+                partition: T,
+                epoch: LeaderEpoch(2),
+                end: Offset(1),
+                transactions: 1,
+            };
+            bench.say(b(2), begins(2, 1)).say(b(2), loaded);
+            let (producer, epoch, first) = (ProducerId(7), ProducerEpoch(4), Offset::ZERO);
+            bench.say(b(1), Event::TransactionBegan { partition, producer, epoch, first });
+            bench.say(b(3), begins(3, kept)).txn_state(3, 3, PrepareAbort, 7, 5);
+            bench.marker(1, 3, 7, 5, Commit, Some(0), 1);
+            assert_eq!(bench.fired(), fired, "{partition:?} {kept}");
+        }
+    }
+
+    #[test]
+    fn only_a_decision_that_was_loaded_marked_and_lost_excuses() {
         for (case, before, loaded, appends, producer, kept, after, fired) in [
             ("lost", Ongoing, 1, false, 7, 0, PrepareAbort, 0),
             ("committed", PrepareCommit, 1, false, 7, 0, PrepareAbort, 1),
