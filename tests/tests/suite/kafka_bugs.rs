@@ -171,3 +171,12 @@ fn a_dead_broker_cannot_take_a_setting_of_its_own() {
         assert_eq!(!events.with(EventKind::SettingChanged, "log.retention.ms").is_empty(), is_taken);
     }
 }
+
+#[test]
+fn a_high_latency_does_not_hide_a_torn_transaction() {
+    let (run, _) = run("excuses/second-failover-tears-a-transaction", &[]);
+    let told: Vec<&str> = run.against.iter().map(|it| it.headline.as_str()).collect();
+    for words in ["latency", "Kafka breaks a promise here: only a part of a transaction"] {
+        assert!(told.iter().any(|it| it.contains(words)), "{told:?}");
+    }
+}

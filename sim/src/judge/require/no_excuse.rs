@@ -30,11 +30,16 @@ pub(super) fn usual(_: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
 }
 
 /// What an excuse adds to the `others` that stand against a pass. These tell lost and repeated records already, but not that
-/// something never ends.
+/// something never ends, or that a transaction is not atomic.
 pub(in crate::judge) fn beside(others: &[Violation], excused: &[Excused]) -> Option<Violation> {
     let is_told = others.iter().any(|it| it.check == no_kafka_bugs::INFO.name);
     worst(excused.iter())
         .filter(|it| others.is_empty() || is_given_up(it) || !is_told && never_ends(it))
+        .or_else(|| {
+            excused
+                .iter()
+                .find(|it| matches!(it.first.finding, Finding::TransactionTorn | Finding::ReadsAbortedRecord))
+        })
         .map(violation)
 }
 
