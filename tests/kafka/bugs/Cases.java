@@ -50,6 +50,28 @@ public class Cases extends Clients {
         check(read.size() != 1, "of the transaction [a, b] read_committed returns " + read);
     }
 
+    static void hiddenAborts() throws Exception {
+        var producer = inTransaction();
+        var other = producer("transactional.id=till");
+        other.initTransactions();
+        for (var it : List.of(producer, other)) it.partitionsFor(TOPIC);
+        fault("the follower is away", 1000);
+        for (String value : List.of("a", "b")) {
+            producer.send(record(value)).get();
+            producer.abortTransaction();
+            producer.beginTransaction();
+        }
+        // The consumer's first fetch ends among these records, before the other producer's transaction.
+        for (int nth = 0; nth < 4; nth++) producer.send(new ProducerRecord<>(TOPIC, 0, "k".repeat(5000), "c")).get();
+        producer.commitTransaction();
+        other.beginTransaction();
+        other.send(record("d")).get();
+        other.commitTransaction();
+        fault("the leader changes when the follower is back", 9000);
+        var read = poll(2, reader("isolation.level=read_committed", "max.partition.fetch.bytes=8000"));
+        check(read.equals(List.of("c", "c", "c", "c", "d")), "a and b are aborted, and read_committed returns " + read);
+    }
+
     static void forgottenBatches() throws Exception {
         var producer = producer();
         producer.send(record("a")).get();
