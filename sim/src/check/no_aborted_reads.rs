@@ -74,8 +74,10 @@ fn judge(scene: Scene<'_>, read: Read, found: &mut Found) {
     if transaction.outcome != TransactionOutcome::Aborted {
         return;
     }
-    let excuse =
-        scene.excuse(|scene| scene.excuses_outcome_in(INFO.name, Some(&transaction.id), read.partition));
+    let excuse = scene.excuse(|scene| {
+        scene.excuses_outcome_in(INFO.name, Some(&transaction.id), read.partition)
+            || scene.hides_abort_at(INFO.name, Some(read.node), read.partition, read.offset)
+    });
     found.report_unless(excuse, INFO.name, |n| {
         let value = scene.history.show(sent.value);
         Violation::new(

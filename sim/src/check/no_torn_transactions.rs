@@ -26,7 +26,7 @@ impl Check for NoTornTransactions {
             let records = || transaction.records.iter().map(|at| &scene.history.records[*at as usize]);
             let is_committed = transaction.outcome == TransactionOutcome::Committed;
             let read = || records().filter(|sent| sent.read_as_committed);
-            let proof = read().find(|sent| !scene.excuses_outcome_of(INFO.name, sent));
+            let proof = read().find(|sent| !may_be_visible(scene, sent));
             let seen = proof.or_else(|| read().find(|_| !is_committed));
             if seen.is_none() && !is_committed {
                 continue;
@@ -58,6 +58,10 @@ fn may_be_missing(scene: Scene<'_>, sent: &SentRecord) -> bool {
     scene.excuses_loss_of(INFO.name, sent) || scene.excuses_outcome_of(INFO.name, sent)
 }
 
+fn may_be_visible(scene: Scene<'_>, sent: &SentRecord) -> bool {
+    scene.excuses_outcome_of(INFO.name, sent) || scene.hides_abort_of(INFO.name, sent)
+}
+
 fn tell(
     scene: Scene<'_>,
     transaction: &SentTransaction,
@@ -68,7 +72,7 @@ fn tell(
     let place = |sent: &SentRecord| scene.history.partitions[sent.place as usize].id;
     // Where a log has lost a marker, the next one of the producer may commit records that were aborted before.
     let excuse = scene.excuse(|scene| {
-        may_be_missing(scene, missing) || seen.is_some_and(|sent| scene.excuses_outcome_of(INFO.name, sent))
+        may_be_missing(scene, missing) || seen.is_some_and(|sent| may_be_visible(scene, sent))
     });
     found.report_unless(excuse, INFO.name, |n| {
         let offset = missing.acked_at.or(missing.read_at);

@@ -30,8 +30,10 @@ impl Check for NoUncommittedReads {
             return;
         }
         let node = scene.node;
-        let excuse =
-            scene.excuse(|scene| scene.excuses_outcome_in(INFO.name, Some(&transaction.id), partition));
+        let excuse = scene.excuse(|scene| {
+            scene.excuses_outcome_in(INFO.name, Some(&transaction.id), partition)
+                || scene.hides_abort_at(INFO.name, Some(node), partition, offset)
+        });
         found.report_unless(excuse, INFO.name, |n| {
             Violation::new(
                 Finding::ReadsUncommittedRecord,

@@ -60,8 +60,13 @@ impl Check for ResultsCountOnce {
                 0 | 1 => continue,
                 _ => Finding::TwoResults,
             };
-            let excuse =
-                scene.excuse(|scene| scene.excuses_count_of(INFO.name, &group, (partition, offset), places));
+            let excuse = scene.excuse(|scene| {
+                scene.excuses_count_of(INFO.name, &group, (partition, offset), places)
+                    || finding == Finding::NoResult
+                        && attempts
+                            .iter()
+                            .all(|it| scene.hides_abort_at(INFO.name, Some(it.0), partition, offset))
+            });
             found.report_unless(excuse, INFO.name, |n| {
                 let many = if finding == Finding::NoResult { "no result" } else { "several results" };
                 let headline = format!("{} @{offset} has {many} of {group}", Name(n, partition));

@@ -207,6 +207,7 @@ pub struct History {
     /// The records that producers have given new sequence numbers.
     pub(crate) renumberings: Renumberings,
     pub(super) skipped_markers: super::excuse::SkippedMarkers,
+    pub(super) hidden_aborts: super::excuse::HiddenAborts,
     pub(super) uncommitted_decisions: super::excuse::UncommittedDecisions,
     pub(super) touched: super::differences::Touched,
     /// When replicas have rebuilt their producer state.

@@ -209,6 +209,7 @@ impl Judge {
             self.history.late_metadata.hear(at, node, event);
         } else {
             self.history.skipped_markers.hear(&self.cluster, node, event);
+            self.history.hidden_aborts.hear(&self.setup, at, node, event);
             self.history.touched.hear(&self.cluster, at, node, event);
         }
         if is_clients(event) {

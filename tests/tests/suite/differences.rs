@@ -240,6 +240,14 @@ fn announced(scenario: &Scenario) -> String {
 }
 
 #[test]
+fn hidden_aborts_are_announced_only_to_a_reader_of_committed_records() {
+    for (level, is_told) in [("read_committed", true), ("read_uncommitted", false)] {
+        let scenario = changed("follower-hides-an-abort", "read_committed", level);
+        assert_eq!(announced(&scenario).contains("hidden_aborts"), is_told);
+    }
+}
+
+#[test]
 fn a_difference_is_announced_only_with_its_fault() {
     let cases = [
         (

@@ -32,6 +32,7 @@ mod former_processes;
 mod former_registrations;
 mod half_rebalances;
 mod hearing;
+mod hidden_aborts;
 mod kafka_bugs;
 mod late_batches;
 mod late_beginnings;
@@ -105,6 +106,7 @@ pub(crate) use self::{
     forgotten_owners::ForgottenOwners,
     forgotten_proposals::ForgottenFollower,
     former_log_starts::FormerLogStarts,
+    hidden_aborts::HiddenAborts,
     kafka_bugs::KafkaBug,
     late_metadata::{LateMetadata, OldBrokerLists},
     new_disks::NewDisks,
@@ -254,6 +256,7 @@ excuses! {
     lost_transaction_state
     repeated_epochs
     uncommitted_decisions
+    hidden_aborts
     lost_markers
     skipped_markers
     replaced_transaction_coordinators
