@@ -334,7 +334,11 @@ mod tests {
             let (mut disk, _) = damaged(true, 0);
             let file = FileName { suffix, ..FileName::of_log(ID, kind) };
             act(&mut disk, file, DiskOp::Replace(Bytes::new()));
-            assert_eq!(logs_to_keep(&disk, &[], &|_| None).next().map(|(_, log)| log.len()), kept, "{file:?}");
+            assert_eq!(
+                logs_to_keep(&disk, &[], &|_| None).next().map(|(_, log)| log.len()),
+                kept,
+                "{file:?}"
+            );
         }
     }
 
