@@ -9,7 +9,6 @@ use trial_model::{
 };
 
 use super::{
-    consequences::leads_to,
     evidence::Evidence,
     excuse::{EARLY_COMMITS, Excuse, Excused, MetadataScope, UNEXCUSED_LOSS},
     failure::ProgramContext,
@@ -294,6 +293,8 @@ pub struct Found {
     excused: Vec<Excused>,
     /// The metadata that `early_commits` has lost.
     pub(super) forgotten: Vec<MetadataScope>,
+    /// Whether the failure of a check tells of lost records.
+    tells_loss: fn(&str) -> bool,
 }
 
 /// A check keeps this many different failures of programs.
@@ -315,7 +316,13 @@ impl Found {
             asides: Vec::new(),
             excused: Vec::new(),
             forgotten: Vec::new(),
+            tells_loss: |_| false,
         }
+    }
+
+    /// Leaves out the consequences of a loss once such a check has failed.
+    pub(super) fn with_loss_checks(self, tells_loss: fn(&str) -> bool) -> Found {
+        Found { tells_loss, ..self }
     }
 
     pub(super) fn now(&mut self, at: Instant) {
@@ -332,7 +339,7 @@ impl Found {
         tell: impl FnOnce(&Found) -> Violation,
     ) {
         if *excuse == UNEXCUSED_LOSS {
-            if !self.counts.iter().any(|(failed, _)| leads_to(failed, "acked_records_are_readable")) {
+            if !self.counts.iter().any(|(failed, _)| (self.tells_loss)(failed)) {
                 self.decide(None, tell(self));
             }
             return;

@@ -14,6 +14,7 @@ use trial_model::{
 
 use super::{
     client::ClientWatch,
+    consequences::leads_to,
     counts::{StoreTotal, store_totals},
     excuse::{Excused, Hearing, THROTTLED_REPLICAS, keeps_removed_replica},
     found::{EarlyViolation, Found, Label, Violation},
@@ -121,7 +122,8 @@ impl Judge {
         let committed =
             setup.clients.iter().filter(|client| client.read_committed).map(|client| client.node).collect();
         Judge {
-            found: Found::new(names, setup.keep),
+            found: Found::new(names, setup.keep)
+                .with_loss_checks(|check| leads_to(check, "acked_records_are_readable")),
             cluster: Cluster::new(&setup),
             history: History::new(auditors)
                 .with_isolated(committed)
