@@ -225,7 +225,7 @@ impl Broker {
         }
     }
 
-    /// Ends a proposal that its leader has forgotten, whatever the response says. Returns false for any other.
+    /// Ends a proposal that its leader has forgotten, also if it was accepted. Returns false for any other.
     fn end_if_forgotten(&mut self, proposal: &IsrProposal) -> bool {
         let Some(slot) = self.replicas.find(proposal.partition) else { return false };
         let leader = self.replicas.get_mut(slot).and_then(|replica| replica.partition.leader_mut());

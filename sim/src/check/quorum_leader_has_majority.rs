@@ -73,7 +73,8 @@ impl Check for QuorumLeaderHasMajority {
                 continue;
             };
             let since = self.lonely[at].2;
-            if scene.at.since(since) <= scene.setup.patience.check_quorum {
+            let counts_from = since.max(scene.cluster.clocks.caught_up(voter.node));
+            if scene.at.since(counts_from) <= scene.setup.patience.check_quorum {
                 continue;
             }
             self.lonely[at].2 = Instant::FOREVER;

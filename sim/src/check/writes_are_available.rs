@@ -44,7 +44,7 @@ impl Check for WritesAreAvailable {
         }
         self.next = scene.at + Duration::from_secs(1);
         if !scene.cluster.faults.is_empty()
-            || scene.at.since(scene.cluster.disturbed) < patience
+            || scene.at.since(scene.cluster.disturbed.max(scene.cluster.clocks.all_caught_up())) < patience
             || !can_elect(scene)
         {
             return;

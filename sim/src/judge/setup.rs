@@ -347,6 +347,8 @@ pub struct JudgeSetup {
     pub security: Option<Box<trial_model::security::AuthSetup>>,
     /// The id of each `clock_jump`, and how many nanoseconds it adds.
     pub clock_jumps: Vec<(String, i64)>,
+    /// The same for `clock_offset`, whose end takes them back.
+    pub clock_offsets: Vec<(String, i64)>,
     /// The ids of the faults that end a process, such as `crash`. They have no end of their own.
     pub stops: BTreeSet<String>,
     /// The ids of those that restart nodes one after the other.

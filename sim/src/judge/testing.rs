@@ -108,6 +108,7 @@ fn setup(check: &'static str) -> JudgeSetup {
         quota_windows: Vec::new(),
         security: None,
         clock_jumps: Vec::new(),
+        clock_offsets: Vec::new(),
         controllers: (1..=3).map(c).collect(),
         brokers: (1..=3).map(b).collect(),
         clients: vec![

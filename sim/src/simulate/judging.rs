@@ -26,7 +26,7 @@ use crate::{
         Scenario,
         file::{self, Action, Actor, ClusterChange, Disturbed, Fault, Length, Part, apply},
         min_insync,
-        values::{CheckName, NodeKind, Selector, Shift},
+        values::{CheckName, Shift},
     },
     trace::names::{MIRROR, VERIFY},
 };
@@ -87,6 +87,7 @@ pub(super) fn judge_setup(
         writes_back: topology.disk.writeback.is_some(),
         quota_windows: quota_windows(topology),
         clock_jumps: scenario.faults.iter().filter_map(clock_jump).collect(),
+        clock_offsets: scenario.faults.iter().filter_map(clock_offset).collect(),
         security: super::auth_setup(scenario).map(Box::new),
         stops: faults_that(scenario, |act| act.about().length == Length::Returns),
         rolls: faults_that(scenario, |act| matches!(act, Action::Roll(_) | Action::Upgrade(_))),
@@ -439,9 +440,8 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
         controller.broker_session_timeout_ms.saturating_sub(usual.broker_session_timeout_ms),
         broker.zookeeper_session_timeout_ms.saturating_sub(usual.zookeeper_session_timeout_ms),
     );
-    let set_back = servers_set_back(scenario);
     Patience {
-        unavailability: defaults.unavailability + longer_session + set_back,
+        unavailability: defaults.unavailability + longer_session,
         progress: defaults.progress
             + answers
             + delay
@@ -449,7 +449,6 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
         check_quorum: controller.controller_quorum_fetch_timeout_ms * 3
             + Duration::from_secs(3)
             + writes_epoch
-            + set_back
             + backlog.unwrap_or_default(),
         delivery: delivery.max().map_or(defaults.delivery, |longest| longest + Duration::from_secs(30)),
         producer_expiration: expirations.fold(broker.producer_id_expiration_ms, Duration::min),
@@ -476,21 +475,9 @@ fn clock_jump(fault: &Fault) -> Option<(String, i64)> {
     Some((fault.id.clone(), it.by.nanos()))
 }
 
-/// How far faults may set the wall clocks of servers back. Those then detect a failure that much later.
-fn servers_set_back(scenario: &Scenario) -> Duration {
-    let planned = scenario.faults.iter().filter_map(|fault| {
-        let shift = match &fault.act {
-            Action::ClockJump(it) if it.by.back => it,
-            Action::ClockOffset(it) => it,
-            _ => return None,
-        };
-        let is_client = matches!(
-            shift.node,
-            Selector::Client(_) | Selector::Any(NodeKind::Clients) | Selector::All(NodeKind::Clients)
-        );
-        (!is_client).then(|| shift.by.by.0.saturating_mul(fault.times.unwrap_or(1)))
-    });
-    planned.fold(Duration::ZERO, Duration::saturating_add)
+fn clock_offset(fault: &Fault) -> Option<(String, i64)> {
+    let Action::ClockOffset(it) = &fault.act else { return None };
+    Some((fault.id.clone(), it.by.nanos()))
 }
 
 /// How far all wall clocks together are moved.

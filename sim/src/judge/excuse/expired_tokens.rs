@@ -37,7 +37,7 @@ impl Scene<'_> {
     /// Whether a server takes valid tokens for expired on this listener. A token is refreshed when a fifth of its
     /// lifetime is left.
     fn rejects_tokens(&self, server: NodeId, listener: fn(&AuthSetup) -> ListenerSecurity) -> bool {
-        let ahead = self.cluster.access.clocks.get(&server).and_then(|it| u128::try_from(*it).ok());
+        let ahead = self.cluster.clocks.jumped.get(&server).and_then(|it| u128::try_from(*it).ok());
         self.setup.security.as_deref().is_some_and(|it| {
             listener(it).sasl == Some(Mechanism::OAuthBearer)
                 && ahead > Some(it.token_lifetime.as_nanos() / 5)
@@ -71,7 +71,7 @@ impl Scene<'_> {
 
     /// Whether a partition needs such a controller to get a leader.
     pub(crate) fn lacks_leader_for_tokens(&self, partition: &Partition) -> bool {
-        let is_blocked = self.cluster.access.clocks.keys().any(|it| self.blocks_metadata(*it));
+        let is_blocked = self.cluster.clocks.jumped.keys().any(|it| self.blocks_metadata(*it));
         self.grants(&EXCUSE, is_blocked && !is_led(*self, partition))
     }
 
@@ -95,7 +95,7 @@ impl Scene<'_> {
         };
         // No node halts because of a token.
         let waits =
-            check.name != "nodes_stay_up" && self.cluster.access.clocks.keys().copied().any(is_needed);
+            check.name != "nodes_stay_up" && self.cluster.clocks.jumped.keys().copied().any(is_needed);
         self.grants(&EXCUSE, waits && !self.setup.demands(check.name))
     }
 

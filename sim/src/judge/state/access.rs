@@ -11,8 +11,6 @@ use trial_model::{
     units::{NodeId, Offset},
 };
 
-use crate::trace::world_event::WorldEvent;
-
 /// What the events tell about security.
 #[derive(Clone, Debug, Default)]
 pub struct Access {
@@ -20,8 +18,6 @@ pub struct Access {
     changes: BTreeMap<Offset, (Acl, bool)>,
     /// The nodes whose present processes were refused.
     pub refused: BTreeMap<NodeId, Refused>,
-    /// How far `clock_jump` has moved each wall clock, in nanoseconds. Tokens expire by these clocks.
-    pub clocks: BTreeMap<NodeId, i64>,
     /// Whether each server has ended a session or rejected a token as expired. Kafka's servers do not show their
     /// handshakes, and have no entry for an accepted one.
     pub has_rejected: BTreeMap<NodeId, bool>,
@@ -85,16 +81,6 @@ impl Access {
             known.blind_since = Some(now);
         }
         true
-    }
-
-    /// Processes the beginning of one of these `jumps`.
-    pub(super) fn move_clocks(&mut self, jumps: &[(String, i64)], event: &WorldEvent) {
-        let WorldEvent::FaultBegan { id, nodes: Some(nodes) } = event else { return };
-        let Some((_, by)) = jumps.iter().find(|(jump, _)| jump == id) else { return };
-        for node in nodes.iter() {
-            let ahead = self.clocks.entry(node).or_default();
-            *ahead = ahead.saturating_add(*by);
-        }
     }
 
     /// The offsets after each change of an ACL, from `from` on.

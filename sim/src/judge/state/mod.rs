@@ -18,11 +18,13 @@
 //! - `shares`: the records of share groups.
 //! - `pods`: what Kubernetes has done to the servers.
 //! - `calm`: whether only planned operations have happened.
+//! - `clocks`: the jumps of wall clocks.
 //! - `per_node`: a table for checks.
 
 mod access;
 pub mod shares;
 mod calm;
+mod clocks;
 mod damage;
 mod directories;
 mod per_node;
@@ -122,6 +124,7 @@ pub struct Cluster {
     pub(crate) pods: pods::PodHistory,
     /// The ACLs, and who was refused.
     pub access: Access,
+    pub(crate) clocks: clocks::Clocks,
     /// The records of share groups.
     pub shares: shares::Shares,
 }
@@ -158,6 +161,7 @@ impl Cluster {
             calm: Calm::default(),
             pods: Default::default(),
             access: Access::default(),
+            clocks: clocks::Clocks::default(),
             shares: shares::Shares::default(),
             setup: setup.clone(),
         }
@@ -693,7 +697,7 @@ impl Cluster {
     /// Processes an event of the simulated world.
     pub fn world(&mut self, now: Instant, event: &WorldEvent) {
         self.calm_before(now, event);
-        self.access.move_clocks(&self.setup.clock_jumps, event);
+        self.clocks.world(now, &self.setup, event);
         match event {
             WorldEvent::PhaseBegan(phase) => {
                 self.stack_ready = self.stack_ready.or((self.phase.0 == Phase::Startup).then_some(now));
