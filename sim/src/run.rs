@@ -138,6 +138,8 @@ pub struct Run {
     pub violations: Vec<Violation>,
     /// The violations that excuses have covered. They fail no run, unless it requires `no_excuse`.
     pub excused: Vec<Excused>,
+    /// The checks of which a violation was left out, because it follows from a reported loss.
+    pub after_loss: Vec<&'static str>,
     /// The known differences from Apache Kafka that a run of the model has touched.
     pub differences: Vec<&'static crate::judge::differences::Difference>,
     /// The events that had to occur.

@@ -884,6 +884,7 @@ fn report(
         delivered: tally.delivered(),
         clients: judge.as_ref().map_or(ClientTotals::default(), Judge::clients),
         excused: judge.as_ref().map_or(Vec::new(), |judge| judge.excused().to_vec()),
+        after_loss: judge.as_ref().map_or(Vec::new(), |judge| judge.after_loss().to_vec()),
         differences: judge
             .as_ref()
             .map_or(Vec::new(), |it| crate::judge::differences::touched_by(scenario, it.scene())),

@@ -291,6 +291,8 @@ pub struct Found {
     aside: Option<NodeId>,
     asides: Vec<EarlyViolation>,
     excused: Vec<Excused>,
+    /// The checks of which a violation was left out, because it follows from a reported loss.
+    pub(super) after_loss: Vec<&'static str>,
     /// The metadata that `early_commits` has lost.
     pub(super) forgotten: Vec<MetadataScope>,
     /// Whether the failure of a check tells of lost records.
@@ -315,6 +317,7 @@ impl Found {
             aside: None,
             asides: Vec::new(),
             excused: Vec::new(),
+            after_loss: Vec::new(),
             forgotten: Vec::new(),
             tells_loss: |_| false,
         }
@@ -335,12 +338,14 @@ impl Found {
     pub(super) fn excuse(
         &mut self,
         excuse: &'static Excuse,
-        check: &str,
+        check: &'static str,
         tell: impl FnOnce(&Found) -> Violation,
     ) {
         if *excuse == UNEXCUSED_LOSS {
             if !self.counts.iter().any(|(failed, _)| (self.tells_loss)(failed)) {
                 self.decide(None, tell(self));
+            } else if !self.after_loss.contains(&check) {
+                self.after_loss.push(check);
             }
             return;
         }

@@ -536,6 +536,11 @@ impl Judge {
         self.found.excused()
     }
 
+    /// The checks of which a violation was left out, because it follows from a reported loss.
+    pub fn after_loss(&self) -> &[&'static str] {
+        &self.found.after_loss
+    }
+
     /// How many violations each check has found; checks without one are left out.
     pub fn counts(&self) -> &[(&'static str, u64)] {
         self.found.counts()

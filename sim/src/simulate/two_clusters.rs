@@ -115,6 +115,7 @@ pub(super) fn add_other(
     run.differences.extend(other.differences);
     run.acted.extend(other.acted.into_iter().map(|it| ActedSetting { cluster: Some(alias.clone()), ..it }));
     run.violations.extend(other.violations.into_iter().map(|it| from_afar(it, &alias)));
+    run.after_loss.extend(other.after_loss);
     run.excused
         .extend(other.excused.into_iter().map(|it| Excused { first: from_afar(it.first, &alias), ..it }));
     run.against.extend(other.against.into_iter().map(|it| from_afar(it, &alias)));

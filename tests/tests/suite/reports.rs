@@ -53,6 +53,7 @@ fn passed() -> Summary {
         client_findings: Vec::new(),
         client_settings: Default::default(),
         excused: Vec::new(),
+        after_loss: Vec::new(),
         assertions: Default::default(),
         files_read: Default::default(),
         of_programs: Default::default(),

@@ -66,6 +66,9 @@ pub fn tested(case: &Case<'_>) -> TestReport {
     let case_of = |check: &str| match excused.get(check) {
         _ if broken.contains(&check) => failed(case, check),
         Some(excused) => TestCase::of(check, Outcome::Skipped, excused.sentence()),
+        None if summary.after_loss.iter().any(|it| it == check) => {
+            TestCase::of(check, Outcome::Skipped, "its violation follows from the reported loss")
+        }
         None => TestCase::passed(check),
     };
     let mut cases: Vec<TestCase> = checks.map(case_of).collect();

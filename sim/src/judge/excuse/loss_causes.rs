@@ -81,6 +81,7 @@ mod tests {
             bench.send(P1, 0).replicated(0, 1, 7, &[]).hw(1, 1, 1, &[1]).read(C1, 0, P1, 0);
             bench.elected(2, 2, &[2], true).leads(2, 2).read(C1, 1, P1, 0);
             assert_eq!((&bench.excuses()[..], bench.judge.counts()), (excuses, failed));
+            assert_eq!(bench.judge.after_loss() == ["no_duplicates"], judges_loss);
         }
     }
 }

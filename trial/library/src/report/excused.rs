@@ -102,12 +102,13 @@ impl Summary {
     /// What follows the number of checks that held: `, 2 excused, 1 not judged`.
     pub fn leniencies(&self) -> String {
         let checks = self.excused_checks();
-        let told = [Leniency::Excused, Leniency::NotJudged].map(|outcome| {
-            match checks.values().filter(|it| it.outcome == outcome).count() {
-                0 => String::new(),
-                count => format!(", {count} {}", outcome.name()),
-            }
-        });
+        let told =
+            [(Leniency::Excused, 0), (Leniency::NotJudged, self.after_loss.len())].map(|(outcome, more)| {
+                match checks.values().filter(|it| it.outcome == outcome).count() + more {
+                    0 => String::new(),
+                    count => format!(", {count} {}", outcome.name()),
+                }
+            });
         told.concat()
     }
 

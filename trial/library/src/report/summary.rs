@@ -152,6 +152,9 @@ pub struct Summary {
     /// The violations that excuses have covered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excused: Vec<ExcusedCheck>,
+    /// The checks that have found only what follows from a reported loss. They count as not judged.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub after_loss: Vec<String>,
     /// The wrong decision. `None` until [`explain`](Self::explain) has searched for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision: Option<Decision>,
@@ -277,6 +280,11 @@ pub struct Circumstances {
 /// The reason for an inconclusive run whose producers got no acknowledgement, although their topics exist.
 pub const NOTHING_ACKNOWLEDGED: &str = "no record was acknowledged, so the checks had nothing to examine";
 
+fn only_follows_loss(run: &Run, check: &str) -> bool {
+    let mut told = run.violations.iter().chain(run.excused.iter().map(|it| &it.first));
+    run.after_loss.contains(&check) && told.all(|it| it.check != check)
+}
+
 /// The remark on a pass that only Trial's own checks have judged.
 pub const UNCHECKED: &str = "the programs' results were not checked: there is no `verify`, and no assertion";
 
@@ -312,6 +320,11 @@ impl Summary {
             violations: run.violations.iter().map(Broken::from).collect(),
             programs: ProgramsSummary::of(scenario, run),
             excused: run.excused.iter().map(ExcusedCheck::from).collect(),
+            after_loss: checks
+                .iter()
+                .filter(|it| only_follows_loss(run, it))
+                .map(|it| (*it).into())
+                .collect(),
             decision: None,
             record: crate::explain::RecordSummary::named_by(scenario, run),
             hangs: super::hangs::of(run, verdict),
@@ -427,7 +440,12 @@ impl Summary {
     pub fn kept(&self) -> (usize, usize) {
         let all = self.checks.len() + self.goals.len();
         let missed = self.goals.iter().filter(|goal| goal.seen < goal.at_least).count();
-        (all.saturating_sub(self.broken().len() + self.excused_checks().len() + missed), all)
+        (
+            all.saturating_sub(
+                self.broken().len() + self.excused_checks().len() + self.after_loss.len() + missed,
+            ),
+            all,
+        )
     }
 }
 
